@@ -464,7 +464,7 @@ impl Simulation {
             self.now_ns = wake_ns;
             self.hosts[host].wake_ns = u64::MAX;
             self.hosts[host].wake = None;
-            self.tell(host, Event::Wake);
+            self.send_event(host, Event::Wake);
             return;
         }
         self.now_ns = self.event_queue.next_ns();
@@ -479,13 +479,13 @@ impl Simulation {
             SimulationEvent::ResponseArrives(ref answered) => self.on_answered(answered),
             SimulationEvent::NotificationArrives { host, life, server, voter, released } => {
                 if self.addresses[host][voter] == server && self.is_awake(host, life, happening) {
-                    self.tell(host, Event::ReleaseNotification { voter, released });
+                    self.send_event(host, Event::ReleaseNotification { voter, released });
                 }
             }
             SimulationEvent::WorkStopped { host, life } => {
                 if self.is_awake(host, life, happening) {
                     self.hosts[host].work_running = false;
-                    self.tell(host, Event::WorkStopped);
+                    self.send_event(host, Event::WorkStopped);
                     if self.hosts[host].is_leaving && self.comes_and_goes(host) {
                         self.crash(host, 0);
                     }
@@ -493,7 +493,7 @@ impl Simulation {
             }
             SimulationEvent::Campaigns { host, life } => {
                 if self.is_awake(host, life, happening) {
-                    self.tell(host, Event::Campaign);
+                    self.send_event(host, Event::Campaign);
                 }
             }
             SimulationEvent::Leaves { host, life } => self.leave(host, life, happening),

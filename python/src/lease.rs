@@ -86,7 +86,7 @@ impl Shared {
     }
 
     /// Calls a function on the leadership, unless it was released.
-    fn ask<T>(&self, read: impl FnOnce(&Leaderships) -> T) -> Option<T> {
+    fn read_leaderships<T>(&self, read: impl FnOnce(&Leaderships) -> T) -> Option<T> {
         self.held().as_ref().map(|held| read(&held.leaderships))
     }
 
@@ -100,12 +100,12 @@ impl Shared {
     /// Keeps the lease without a reference, until it is released or lost. Nobody learns of a loss, so the work gets all
     /// the time that remains.
     fn keep(self: &Arc<Self>) {
-        let Some(leadership) = self.ask(Clone::clone) else { return };
+        let Some(leadership) = self.read_leaderships(Clone::clone) else { return };
         let kept = Arc::clone(self);
         self.service.runtime.spawn(async move {
             leadership.wait().await;
             drop(leadership);
-            tokio::time::sleep(kept.ask(Leaderships::remaining).unwrap_or_default()).await;
+            tokio::time::sleep(kept.read_leaderships(Leaderships::remaining).unwrap_or_default()).await;
             // Its election may still refer to it.
             drop(kept.release(true));
         });
@@ -170,8 +170,8 @@ impl Lease {
         drop(self.shared.get().and_then(|shared| shared.take()));
     }
 
-    fn ask<T: Default>(&self, read: impl FnOnce(&Leaderships) -> T) -> T {
-        self.shared.get().and_then(|shared| shared.ask(read)).unwrap_or_default()
+    fn read_leaderships<T: Default>(&self, read: impl FnOnce(&Leaderships) -> T) -> T {
+        self.shared.get().and_then(|shared| shared.read_leaderships(read)).unwrap_or_default()
     }
 }
 
@@ -203,27 +203,27 @@ impl Lease {
 
     /// Whether it was neither released nor abandoned.
     fn is_kept(&self) -> bool {
-        self.ask(|_| true)
+        self.read_leaderships(|_| true)
     }
 
     /// Whether another process can have it although this one has not released it.
     pub fn is_lost(&self) -> bool {
-        self.ask(|leadership| leadership.remaining().is_zero())
+        self.read_leaderships(|leadership| leadership.remaining().is_zero())
     }
 
     /// Whether the work may go on.
     pub fn may_work(&self) -> bool {
-        self.ask(Leaderships::may_work)
+        self.read_leaderships(Leaderships::may_work)
     }
 
     /// For how many seconds no other process can have it.
     fn remaining(&self) -> f64 {
-        self.ask(Leaderships::remaining).as_secs_f64()
+        self.read_leaderships(Leaderships::remaining).as_secs_f64()
     }
 
     /// Asks the voters whether it is still held: a bool.
     fn verify(&self, py: Python<'_>) -> PyResult<Pending> {
-        let leadership = self.shared(py)?.ask(Clone::clone);
+        let leadership = self.shared(py)?.read_leaderships(Clone::clone);
         let verify = async move {
             match leadership {
                 Some(leadership) => leadership.verify().await,
@@ -236,7 +236,7 @@ impl Lease {
     /// Waits until the work must stop: the reason, or `None` after this many milliseconds.
     #[pyo3(signature = (limit = None))]
     fn wait(&self, py: Python<'_>, limit: Option<u64>) -> PyResult<Pending> {
-        let leadership = self.shared(py)?.ask(Clone::clone);
+        let leadership = self.shared(py)?.read_leaderships(Clone::clone);
         let wait = async move {
             let Some(leadership) = leadership else { return Some(word(EndReason::Resigned)) };
             within(limit, leadership.wait()).await.map(word)

@@ -51,10 +51,10 @@ const HEADINGS: [&str; 8] =
     ["ELECTION", "TERM", "LEADER", "FROM", "TO", "LED FOR", "ENDED", "NOBODY LED BEFORE"];
 
 pub(super) fn execute(loaded: Loaded, arguments: &HistoryArguments) -> anyhow::Result<Exit> {
-    block_on(tell(&warned(loaded), arguments))?
+    block_on(print_history(&warned(loaded), arguments))?
 }
 
-async fn tell(config: &Config, arguments: &HistoryArguments) -> anyhow::Result<Exit> {
+async fn print_history(config: &Config, arguments: &HistoryArguments) -> anyhow::Result<Exit> {
     let history = match History::read(config, arguments.all).await {
         Ok(history) => history,
         Err(error) => return Ok(output::fail(&error, Exit::NoQuorum)),

@@ -52,8 +52,8 @@ pub(super) fn fail(error: &impl Display, exit: Exit) -> Exit {
 }
 
 /// Asks at the terminal. Everything but a yes is a no.
-pub(super) fn is_confirmed(question: &str) -> io::Result<bool> {
-    print(&format!("{question} [y/N] "))?;
+pub(super) fn is_confirmed(prompt: &str) -> io::Result<bool> {
+    print(&format!("{prompt} [y/N] "))?;
     let mut response = String::new();
     io::stdin().read_line(&mut response)?;
     Ok(matches!(response.trim().to_ascii_lowercase().as_str(), "y" | "yes"))

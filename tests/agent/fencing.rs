@@ -14,9 +14,9 @@ const TTL: Duration = Duration::from_secs(10);
 
 /// A candidate whose work counts upwards in the resource.
 fn counter(voters: &Voters, identity: &str, resource: &dyn Resource) -> Agent {
-    let (worker, ask) = (example("worker.sh"), example(resource.example()));
+    let (worker, send_request) = (example("worker.sh"), example(resource.example()));
     let urls = voters.urls().into_iter().take(3);
-    let mut launch = Launch::exec(identity, urls, TTL, &[], &[&worker, &ask]);
+    let mut launch = Launch::exec(identity, urls, TTL, &[], &[&worker, &send_request]);
     for (name, value) in resource.environment() {
         launch = launch.environment(name, &value);
     }
@@ -61,24 +61,24 @@ fn a_late_write_of_a_deposed_leader_is_refused(resource: &dyn Resource) {
 
 /// Why to claim first: a leader that only reads can be overtaken by a late write of the one before.
 fn whoever_claims_before_reading_cannot_be_overtaken(resource: &dyn Resource) {
-    assert_eq!(resource.ask(10, &["write", "7"]).1, "7");
+    assert_eq!(resource.send_request(10, &["write", "7"]).1, "7");
     let read = resource.read();
     // Term 11 leads now, has read, and has not written yet.
     assert_eq!(
-        resource.ask(10, &["write", "8"]),
+        resource.send_request(10, &["write", "8"]),
         (true, "8".to_owned()),
         "nothing tells the resource of term 11"
     );
     assert_ne!(resource.read(), read, "what term 11 has read is no longer so");
     // Term 12 claims.
-    assert_eq!(resource.ask(12, &["claim"]), (true, "8".to_owned()));
+    assert_eq!(resource.send_request(12, &["claim"]), (true, "8".to_owned()));
     for term in [10, 11] {
-        let (is_taken, said) = resource.ask(term, &["write", "9"]);
+        let (is_taken, said) = resource.send_request(term, &["write", "9"]);
         assert!(!is_taken && said.contains("refused"), "{term}: {said}");
-        assert!(!resource.ask(term, &["claim"]).0);
+        assert!(!resource.send_request(term, &["claim"]).0);
     }
     assert_eq!(resource.read(), 8, "what term 12 has read is so");
-    assert_eq!(resource.ask(12, &["write", "9"]), (true, "9".to_owned()));
+    assert_eq!(resource.send_request(12, &["write", "9"]), (true, "9".to_owned()));
 }
 
 #[test]
@@ -120,8 +120,8 @@ fn whoever_claims_first_reads_what_stays_so() {
 #[test]
 fn the_service_remembers_the_largest_term_over_a_restart() {
     let mut service = Service::start();
-    assert!(service.ask(12, &["write", "9"]).0);
+    assert!(service.send_request(12, &["write", "9"]).0);
     service.restart();
     assert_eq!(service.read(), 9);
-    assert!(!service.ask(11, &["write", "10"]).0);
+    assert!(!service.send_request(11, &["write", "10"]).0);
 }

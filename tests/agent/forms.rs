@@ -298,7 +298,7 @@ fn a_switchover_chooses_the_next_leader(form: Form) {
     assert_eq!((team.led_by(&third), team.led_by(&first).len()), (vec![NAME], team.names().len() - 1));
     if let Candidate::Process(agent) = &first {
         eventually("it knows who leads", || {
-            body(&agent.ask(&format!("/status?election={NAME}")).1)["leader"]["identity"] == "third"
+            body(&agent.send_request(&format!("/status?election={NAME}")).1)["leader"]["identity"] == "third"
         });
         let url = format!("http://{}/switchover?to=second&election={NAME}", agent.address);
         ureq::post(url).send_empty().unwrap();
@@ -363,7 +363,7 @@ fn nobody_campaigns_for_a_worker_that_was_never_healthy(form: Form) {
     let candidate = team.start_checked("slow", &file);
     let Candidate::Process(agent) = &candidate else { return };
     throughout(TTL, || assert!(team.led_by(&candidate).is_empty()));
-    let (code, response) = agent.ask("/readyz");
+    let (code, response) = agent.send_request("/readyz");
     assert!(code == 503 && response.contains("the worker is not healthy"), "{response}");
     assert_eq!(team.history(), [""; 0]);
     eventually("status says why", || {

@@ -44,7 +44,7 @@ fn run_and_resign(name: &str, in_key: &str, servers: &Servers) {
     eventually("it leads", || agent.holds(3));
     assert_eq!(agent.status()["election"], name);
     let series = format!("quorate_is_leader{{election={}}} 1\n", json!(name));
-    assert!(agent.ask("/metrics").1.contains(&series), "{series}");
+    assert!(agent.send_request("/metrics").1.contains(&series), "{series}");
     assert!(servers.servers.iter().all(|server| has_key(server, in_key, "lease")));
     eventually("the voters say so", || status(name, servers)["leader"]["identity"] == "agent");
     assert_eq!(status(name, servers)["election"], name);

@@ -192,8 +192,8 @@ fn status_says_what_one_voter_does_not_promise() {
         assert_eq!(output.status.code(), Some(0));
         String::from_utf8(output.stdout).unwrap()
     };
-    for told in [status("table"), status("json")] {
-        assert!(told.contains("a: is the only voter"), "{told}");
-        assert!(told.contains("for about one ttl after it restarts"), "{told}");
+    for expected in [status("table"), status("json")] {
+        assert!(expected.contains("a: is the only voter"), "{expected}");
+        assert!(expected.contains("for about one ttl after it restarts"), "{expected}");
     }
 }

@@ -68,7 +68,7 @@ fn the_document_describes_every_route_and_response_and_no_other() {
 /// What every process answers, whatever its state.
 fn read_all(recorder: &Recorder, agent: &Agent) {
     for path in ["/", "/status", "/leaderz", "/verify?term=1", "/readyz", "/livez", "/healthz", "/metrics"] {
-        recorder.ask(agent, &format!("GET {path}"));
+        recorder.send_request(agent, &format!("GET {path}"));
     }
     recorder.send(agent, "GET /", "accept: text/html\r\n", "").finish();
 }
@@ -80,22 +80,24 @@ fn one_election(recorder: &Recorder, voters: &Voters) {
     let watch = recorder.send(&one, "GET /watch", "", "");
     eventually("it leads", || one.leads());
     let two = Launch::new("two", voters.urls(), TTL).start();
-    eventually("it may follow", || recorder.ask(&one, "POST /switchover?to=two&dryRun=true").0 == 200);
-    let verify = |term| recorder.ask(&one, &format!("GET /verify?term={term}&forMs=100")).0;
+    eventually("it may follow", || {
+        recorder.send_request(&one, "POST /switchover?to=two&dryRun=true").0 == 200
+    });
+    let verify = |term| recorder.send_request(&one, &format!("GET /verify?term={term}&forMs=100")).0;
     eventually("verified", || verify(one.term().unwrap()) == 200 && verify(1) == 409);
     read_all(recorder, &one);
     read_all(recorder, &two);
     for request in
         ["GET /page.css", "GET /page.js", "GET /?role=boss", "GET /readyz?role=boss", "GET /verify"]
     {
-        recorder.ask(&two, request);
+        recorder.send_request(&two, request);
     }
     for request in ["POST /resign", "POST /switchover"] {
-        recorder.ask(&two, &format!("{request}?force=true"));
+        recorder.send_request(&two, &format!("{request}?force=true"));
         recorder.send(&two, request, BROWSER, "").finish();
     }
-    recorder.ask(&two, "POST /switchover?to=nobody");
-    recorder.ask(&one, "POST /resign?forMs=60000");
+    recorder.send_request(&two, "POST /switchover?to=nobody");
+    recorder.send_request(&one, "POST /resign?forMs=60000");
     eventually("the other leads", || two.leads());
     let mut pause = process::quorate(&["pause", "--election=orders", "--for=1m"], voters.urls());
     said(pause.env("QUORATE_TIMING_VOTER_TIMEOUT", "2s"));
@@ -111,15 +113,15 @@ fn several_elections(recorder: &Recorder, voters: &Voters) {
     eventually("it leads", || agent.code("/leaderz?election=shard-0") == 200);
     read_all(recorder, &agent);
     for path in ["/", "/status", "/watch", "/leaderz", "/verify", "/readyz"] {
-        recorder.ask(&agent, &format!("GET {path}?election=other"));
+        recorder.send_request(&agent, &format!("GET {path}?election=other"));
     }
     for path in ["/status", "/watch"] {
-        recorder.ask(&agent, &format!("GET {path}?election=shard-0&election=shard-1"));
+        recorder.send_request(&agent, &format!("GET {path}?election=shard-0&election=shard-1"));
     }
     for request in
         ["POST /resign?election=other", "POST /switchover?election=other", "POST /resign?election=shard-0"]
     {
-        recorder.ask(&agent, request);
+        recorder.send_request(&agent, request);
     }
     agent.end();
     watch.finish();
@@ -130,7 +132,7 @@ fn without_voters(recorder: &Recorder) {
     eventually("an error", || agent.status()["voter"][0]["error"].is_string());
     read_all(recorder, &agent);
     let _watchers: Vec<_> = (0..128).map(|_| recorder.send(&agent, "GET /watch", "", "").started()).collect();
-    recorder.ask(&agent, "GET /watch");
+    recorder.send_request(&agent, "GET /watch");
 }
 
 /// A leader that cannot write its status file.
@@ -147,6 +149,6 @@ fn stuck(recorder: &Recorder, voters: &Voters) {
         shown["role"] == "leader"
     });
     fs::rename(&folder, parent.path().join("gone")).unwrap();
-    eventually("it is stuck", || agent.ask("/livez").1.contains("stuck: "));
+    eventually("it is stuck", || agent.send_request("/livez").1.contains("stuck: "));
     read_all(recorder, &agent);
 }

@@ -75,7 +75,7 @@ next_to_every_lock! {
         let agent = start_and_see_the_lock(&voters);
         let term = field(&voters.servers[0], ":highest");
         assert_eq!(term, quorate_testkit::candidate::FORMER_TERM.to_string(), "nothing was granted");
-        assert!(lock.give_back());
+        assert!(lock.release());
         eventually("it leads", || agent.leads());
         assert!(agent.term().unwrap() > quorate_testkit::candidate::FORMER_TERM);
     }
@@ -94,7 +94,7 @@ next_to_every_lock! {
         eventually("it holds all", || agent.holds(kind.voters()));
 
         // Theirs is over, and giving it back late takes nothing from us.
-        lock.give_back();
+        lock.release();
         assert!(voters.servers.iter().all(has_lease));
         eventually("all are renewed", || agent.holds(kind.voters()));
         assert_eq!(count(&agent.log(), "lost"), 0);
@@ -146,8 +146,8 @@ fn a_lock_without_ttl_stays_until_it_is_given_back_and_everybody_is_told() {
     eventually("the metric tells", || agent.metric("quorate_voter_foreign_key{voter=\"a\"}") > 0.0);
     let mut status = quorate(&["status", "--election=orders", "--allow-single-voter"], voters.urls());
     status.env("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
-    let told = String::from_utf8(status.output().unwrap().stdout).unwrap();
-    assert!(told.contains("has no ttl"), "{told}");
+    let reported = String::from_utf8(status.output().unwrap().stdout).unwrap();
+    assert!(reported.contains("has no ttl"), "{reported}");
 
     let begun = boot();
     // Longer than any lease of ours lasts.
@@ -155,6 +155,6 @@ fn a_lock_without_ttl_stays_until_it_is_given_back_and_everybody_is_told() {
         assert!(!agent.leads());
         std::thread::sleep(TTL / 100);
     }
-    assert!(lock.give_back());
+    assert!(lock.release());
     eventually("it leads", || agent.leads());
 }

@@ -38,7 +38,7 @@ fn is_quiet(err: &str, asked: Duration) -> bool {
 }
 
 /// A request with these headers; the code, and the whole answer.
-fn ask(address: SocketAddr, request: &str, headers: &[&str]) -> (u16, String) {
+fn send_request(address: SocketAddr, request: &str, headers: &[&str]) -> (u16, String) {
     ask_over(TcpStream::connect(address).unwrap(), request, headers)
 }
 
@@ -215,7 +215,7 @@ fn clients_that_may_not_ask_are_refused_and_change_nothing() {
             ("X-Real-IP: 10.0.0.1", "proxy"),
             ("Authorization: Bearer guess", "not configured"),
         ] {
-            let (code, response) = ask(leader.address, request, &[header]);
+            let (code, response) = send_request(leader.address, request, &[header]);
             assert!(code == 403 && response.contains(words), "{request} {header}: {response}");
         }
         // As a service mesh passes on what others ask.
@@ -254,7 +254,7 @@ fn malformed_requests_are_refused_and_change_nothing() {
         ("POST /resign?forMs=999", 400, "from 1000 to 3600000"),
         ("POST /resign?forMs=99999999999999999999", 400, "from 1000 to 3600000"),
     ] {
-        let (code, response) = ask(leader.address, request, &[]);
+        let (code, response) = send_request(leader.address, request, &[]);
         assert!(code == expected && response.contains(words), "{request}: {response}");
     }
     assert_eq!((leader.leads(), leader.term()), (true, term));
@@ -273,20 +273,21 @@ fn whoever_has_the_token_may_ask_through_a_proxy_and_the_token_can_be_rotated() 
     let bearer = |token: &str| format!("Authorization: bearer {token}");
     let proxied = "X-Forwarded-For: 10.0.0.1";
     for wrong in ["", "first", "first-token-and-more", "Basic first-token"] {
-        let (code, response) = ask(leader.address, "POST /resign", &[&bearer(wrong), proxied]);
+        let (code, response) = send_request(leader.address, "POST /resign", &[&bearer(wrong), proxied]);
         assert!(code == 403 && !response.contains("first-token"), "{wrong:?}: {response}");
     }
     assert!(leader.leads());
     let switchover =
-        |token: &str| ask(leader.address, "POST /switchover?to=leader", &[&bearer(token), proxied]);
+        |token: &str| send_request(leader.address, "POST /switchover?to=leader", &[&bearer(token), proxied]);
     assert_eq!((switchover("first").0, switchover("first-token").0), (403, 200), "it leads already");
-    let (code, response) = ask(leader.address, "POST /resign?forMs=1000", &[&bearer("first-token"), proxied]);
+    let (code, response) =
+        send_request(leader.address, "POST /resign?forMs=1000", &[&bearer("first-token"), proxied]);
     assert_eq!(code, 200, "{response}");
     assert!(response.contains("is released; this candidate does not campaign for 1 s"), "{response}");
     eventually("it leads again", || leader.leads());
 
     std::fs::write(&file, "second-token\n").unwrap();
-    assert_eq!(ask(leader.address, "POST /resign", &[&bearer("first-token")]).0, 403);
+    assert_eq!(send_request(leader.address, "POST /resign", &[&bearer("first-token")]).0, 403);
     let address = leader.address.to_string();
     let (code, _, err) = resign(&["--address", &address, "--token-file", "/nowhere"]);
     assert!(code == Some(64) && err.contains("the token file /nowhere cannot be read"), "{err}");

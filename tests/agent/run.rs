@@ -10,8 +10,8 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 use quorate_local::{ReservedPort, RestartData};
 use quorate_testkit::candidate::{
-    Agent, Launch, NOWHERE, Voters, ask, boot, count, eventually, has_lease, is_held, leader_and_standby,
-    lines, since, throughout,
+    Agent, Launch, NOWHERE, Voters, boot, count, eventually, has_lease, is_held, leader_and_standby, lines,
+    send_request, since, throughout,
 };
 use quorate_testkit::process::{Process, quorate};
 use quorate_testkit::{RIGHTS, Version, start};
@@ -52,12 +52,12 @@ fn whoever_comes_after_a_crash_says_whose_lease_it_waits_for_and_until_when() {
     eventually("it tells", || !lines(&next.log(), "elected").is_empty());
     let log = next.log();
     for message in ["leader changed", "waiting: the leader does not renew its lease"] {
-        let told = lines(&log, message);
-        assert_eq!(told.len(), 1, "{log}");
-        assert_eq!((&told[0]["leader"], &told[0]["term"]), (&"crashed".into(), &term.into()));
-        let at = |field: &str| told[0][field].as_str().unwrap().parse::<jiff::Timestamp>().unwrap();
+        let reported = lines(&log, message);
+        assert_eq!(reported.len(), 1, "{log}");
+        assert_eq!((&reported[0]["leader"], &reported[0]["term"]), (&"crashed".into(), &term.into()));
+        let at = |field: &str| reported[0][field].as_str().unwrap().parse::<jiff::Timestamp>().unwrap();
         let left_ms = at("until").as_millisecond() - at("timestamp").as_millisecond();
-        assert!((1..=5_000).contains(&left_ms), "{told:?}");
+        assert!((1..=5_000).contains(&left_ms), "{reported:?}");
     }
     assert_eq!(lines(&log, "elected")[0]["reason"], "expired");
 }
@@ -67,7 +67,7 @@ fn a_candidate_is_elected_tells_so_everywhere_and_releases_at_sigterm() {
     let voters = Voters::experienced(5, LONG_TTL);
     let agent = tolerant_agent("one", voters.urls()).start();
     eventually("a leader", || agent.leads());
-    let (_, response) = agent.ask("/leaderz");
+    let (_, response) = agent.send_request("/leaderz");
     let status = agent.status();
     let term = status["term"].as_u64().unwrap();
     assert!(response.contains(&format!("quorate-term: {term}\r\n")), "{response}");
@@ -87,7 +87,7 @@ fn a_candidate_is_elected_tells_so_everywhere_and_releases_at_sigterm() {
     assert_eq!(agent.code("/livez"), 200);
     assert_eq!(agent.code(&format!("/verify?term={term}&forMs=100")), 200);
     assert_eq!(agent.code(&format!("/verify?term={}", term - 1)), 409);
-    let (_, metrics) = agent.ask("/metrics");
+    let (_, metrics) = agent.send_request("/metrics");
     assert!(metrics.contains("quorate_is_leader{election=\"orders\"} 1"), "{metrics}");
 
     let (code, log) = agent.end();
@@ -131,8 +131,8 @@ fn a_second_signal_ends_at_once() {
     agent.signal(Signal::SIGINT);
     let (code, log) = agent.ended();
     assert_eq!(code, Some(128 + 2), "{log}");
-    let told = lines(&log, "second signal: exiting");
-    assert_eq!((told.len(), told[0]["signal"].as_str()), (1, Some("SIGINT")), "{log}");
+    let reported = lines(&log, "second signal: exiting");
+    assert_eq!((reported.len(), reported[0]["signal"].as_str()), (1, Some("SIGINT")), "{log}");
 }
 
 /// As `nohup` starts it.
@@ -233,8 +233,8 @@ fn a_standby_leaves_at_once_and_a_leader_without_voters_within_the_voter_timeout
     assert_eq!(code, Some(0));
     assert!(since(asked) < TTL / 2, "{:?}", since(asked));
     // It does not claim what no voter has heard.
-    let told = ["releasing", "released", "no voter acknowledged"].map(|message| count(&log, message));
-    assert_eq!(told, [1, 0, 1], "{log}");
+    let reported = ["releasing", "released", "no voter acknowledged"].map(|message| count(&log, message));
+    assert_eq!(reported, [1, 0, 1], "{log}");
 }
 
 #[test]
@@ -245,9 +245,9 @@ fn a_release_that_some_voters_did_not_hear_names_them() {
     eventually("all three held", || agent.holds(3));
     voters.stop(1..2);
     let (code, log) = agent.end();
-    let told = lines(&log, "released at 2 of 3 voters");
-    assert_eq!((code, told.len()), (Some(0), 1), "{log}");
-    assert_eq!(told[0]["silent"], "b");
+    let reported = lines(&log, "released at 2 of 3 voters");
+    assert_eq!((code, reported.len()), (Some(0), 1), "{log}");
+    assert_eq!(reported[0]["silent"], "b");
 }
 
 /// `PUBLISH` is refused there, after the release was written.
@@ -322,12 +322,13 @@ fn hints_that_cannot_be_heard_are_told_and_counted_once() {
     voters.servers[1].command(&["ACL", "SETUSER", "default", "-subscribe"]).unwrap();
     let agent = tolerant_agent("one", voters.urls()).start();
     eventually("a leader of all", || agent.holds(3));
-    let told = |agent: &Agent| lines(&agent.log(), "cannot subscribe to release notifications of this voter");
-    eventually("it says so", || !told(&agent).is_empty());
+    let reported =
+        |agent: &Agent| lines(&agent.log(), "cannot subscribe to release notifications of this voter");
+    eventually("it says so", || !reported(&agent).is_empty());
     assert!(agent.metric("quorate_voter_errors_total{voter=\"b\",kind=\"noperm\"}") > 0.0);
-    let told = told(&agent);
+    let reported = reported(&agent);
     assert_eq!(
-        (told.len(), told[0]["voter"].as_str(), told[0]["kind"].as_str()),
+        (reported.len(), reported[0]["voter"].as_str(), reported[0]["kind"].as_str()),
         (1, Some("b"), Some("noperm"))
     );
     assert_eq!(agent.end().0, Some(0));
@@ -421,7 +422,7 @@ fn a_log_that_nobody_reads_stops_neither_the_election_nor_the_end() {
     let mut command = quorate(&["run", "--election=orders", "--ttl=5s", &listen], voters.urls());
     command.env("QUORATE_TIMING_VOTER_TIMEOUT", "1s");
     let mut child = Process(command.stderr(full).spawn().unwrap());
-    let leads = || ask(free, "/leaderz").is_ok_and(|(code, _)| code == 200);
+    let leads = || send_request(free, "/leaderz").is_ok_and(|(code, _)| code == 200);
     eventually("a leader that cannot log", leads);
     throughout(WATCHED_TTL, || assert!(leads()));
     child.signal(Signal::SIGTERM);
@@ -442,7 +443,7 @@ fn a_forged_name_cannot_move_the_cursor_of_whoever_reads_it() {
     }
     let shown = r"\u{1b}]0;owned\u{7}\u{d}\u{a}x";
     eventually("the forged name", || standby.sees(shown));
-    let (code, response) = standby.ask("/leaderz");
+    let (code, response) = standby.send_request("/leaderz");
     let (head, body) = response.split_once("\r\n\r\n").unwrap();
     assert_eq!((code, body), (503, format!("not leading; the leader is {shown}\n").as_str()));
     assert!(head.contains(&format!("quorate-leader: {shown}")), "{head}");

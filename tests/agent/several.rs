@@ -71,7 +71,7 @@ fn each_election_answers_by_its_name_and_leaderz_never_without_one() {
     for name in led(&one) {
         let path = |route: &str| format!("/{route}?election={name}");
         assert_eq!((one.code(&path("leaderz")), two.code(&path("leaderz"))), (200, 503), "{name}");
-        let status = body(&one.ask(&path("status")).1);
+        let status = body(&one.send_request(&path("status")).1);
         assert_eq!((&status["election"], &status["role"]), (&name.as_str().into(), &"leader".into()));
         assert_eq!(status["voter"].as_array().unwrap().len(), 3);
         let term = status["term"].as_u64().unwrap();
@@ -92,7 +92,7 @@ fn each_election_answers_by_its_name_and_leaderz_never_without_one() {
         assert_eq!(one.code(path), code, "{path}");
     }
     eventually("it knows all leaders", || one.metric("quorate_set_leaderless") < 1.0);
-    let (_, metrics) = one.ask("/metrics");
+    let (_, metrics) = one.send_request("/metrics");
     for line in [
         r#"quorate_set_size{election="several"} 6"#.to_owned(),
         r#"quorate_set_led{election="several"} 3"#.to_owned(),
@@ -121,7 +121,7 @@ fn a_voter_that_goes_and_comes_back_is_logged_once_and_not_for_each_election() {
     voters.resume(0..1);
     for number in 0..6 {
         eventually("each has noticed that it is back", || {
-            let status = body(&agent.ask(&format!("/status?election=shard-{number}")).1);
+            let status = body(&agent.send_request(&format!("/status?election=shard-{number}")).1);
             status["voter"][0]["reachable"] == true && status["voter"][0]["error"].is_null()
         });
     }
@@ -189,22 +189,28 @@ fn some_elections_or_all_are_handed_over_and_the_share_comes_back() {
     let voters = Voters::experienced(3, TTL);
     let [one, two] = pair(&voters);
     let moved = led(&one)[0].clone();
-    let told = one.resign(&["--election", &moved]);
-    assert!(told.contains("is released") && told.contains("two leads 1 of them"), "{told}");
+    let reported = one.resign(&["--election", &moved]);
+    assert!(reported.contains("is released") && reported.contains("two leads 1 of them"), "{reported}");
     // The voters show a leader before it has their responses.
     eventually("it knows", || two.code(&format!("/leaderz?election={moved}")) == 200);
     let is_even = || [&one, &two].map(|agent| led(agent).len()) == [3, 3];
     eventually("it is even again", is_even);
     let some = &led(&one)[..2];
-    let told = one.resign(&["--election", &some[0], "--election", &some[1]]);
-    assert!(told.contains("2 elections are released") && told.contains("two leads 2 of them"), "{told}");
+    let reported = one.resign(&["--election", &some[0], "--election", &some[1]]);
+    assert!(
+        reported.contains("2 elections are released") && reported.contains("two leads 2 of them"),
+        "{reported}"
+    );
     eventually("it is even again", is_even);
 
     let asked = boot();
-    let told = one.resign(&["--for", "6s", "-o", "json"]);
-    let told: Value = serde_json::from_str(&told).unwrap();
-    let elections = told["elections"].as_array().unwrap();
-    assert!(elections.len() == 3 && elections.iter().all(|one| one["leader"]["identity"] == "two"), "{told}");
+    let reported = one.resign(&["--for", "6s", "-o", "json"]);
+    let reported: Value = serde_json::from_str(&reported).unwrap();
+    let elections = reported["elections"].as_array().unwrap();
+    assert!(
+        elections.len() == 3 && elections.iter().all(|one| one["leader"]["identity"] == "two"),
+        "{reported}"
+    );
     eventually("it knows", || led(&two).len() == 6);
     assert!(since(asked) < AWAY, "{:?}", since(asked));
     while since(asked) < AWAY {
@@ -221,7 +227,7 @@ fn more_elections_than_may_have_series_of_their_own_have_none() {
     let launch = Launch::new("one", voters.urls(), TTL).election(SHARDS);
     let agent = launch.environment("QUORATE_METRICS_OWN_SERIES", "5").start();
     eventually("it leads all", || agent.metric(r#"quorate_set_led{election="several"}"#) >= 6.0);
-    assert!(!agent.ask("/metrics").1.contains("shard-"));
+    assert!(!agent.send_request("/metrics").1.contains("shard-"));
 }
 
 /// The second to join has the larger weight: without it, nothing would give it more than half.
@@ -253,28 +259,28 @@ fn a_candidate_of_weight_two_leads_twice_as_many_and_without_balance_the_first_k
 #[test]
 fn status_and_wait_tell_who_leads_how_many_and_which_have_no_leader() {
     let voters = Voters::experienced(3, TTL);
-    let (code, told) = quorate("wait", &voters, &["--election", SHARDS, "--timeout=0"]);
-    assert!(code == Some(75) && told.contains("6 of 6 elections have no leader"), "{told}");
+    let (code, reported) = quorate("wait", &voters, &["--election", SHARDS, "--timeout=0"]);
+    assert!(code == Some(75) && reported.contains("6 of 6 elections have no leader"), "{reported}");
     let agents = pair(&voters);
-    let (code, told) = quorate("wait", &voters, &["--election", SHARDS]);
-    assert_eq!((code, told.as_str()), (Some(0), "6 elections have a leader\n"));
+    let (code, reported) = quorate("wait", &voters, &["--election", SHARDS]);
+    assert_eq!((code, reported.as_str()), (Some(0), "6 elections have a leader\n"));
     let more = ["--election", SHARDS, "--election", "shard-9"];
-    let (code, told) = quorate("status", &voters, &more);
+    let (code, reported) = quorate("status", &voters, &more);
     for part in ["7, 1 without a leader", "3 of 3 can vote", "one (", "two (", "shard-9"] {
-        assert!(code == Some(0) && told.contains(part), "{part} is missing in\n{told}");
+        assert!(code == Some(0) && reported.contains(part), "{part} is missing in\n{reported}");
     }
-    let (_, told) = quorate("status", &voters, &[&more[..], &["-o", "json"]].concat());
-    let told: Value = serde_json::from_str(&told).unwrap();
-    assert_eq!(told["withoutLeader"], serde_json::json!(["shard-9"]));
-    let led_by = |place: usize| &told["leaders"][place];
+    let (_, reported) = quorate("status", &voters, &[&more[..], &["-o", "json"]].concat());
+    let reported: Value = serde_json::from_str(&reported).unwrap();
+    assert_eq!(reported["withoutLeader"], serde_json::json!(["shard-9"]));
+    let led_by = |place: usize| &reported["leaders"][place];
     assert_eq!((&led_by(0)["identity"], &led_by(1)["identity"]), (&"one".into(), &"two".into()));
     assert_eq!(led_by(0)["elections"], serde_json::json!(led(&agents[0])));
-    assert_eq!(told["elections"][0]["state"], "leading");
+    assert_eq!(reported["elections"][0]["state"], "leading");
 
-    let (code, told) = quorate("check", &voters, &more);
-    assert!(code == Some(0) && told.contains("7 elections are configured"), "{told}");
-    let (code, told) = quorate("wait", &voters, &["--election", SHARDS, "--self"]);
-    assert!(code == Some(64) && told.contains("name one by --election"), "{told}");
+    let (code, reported) = quorate("check", &voters, &more);
+    assert!(code == Some(0) && reported.contains("7 elections are configured"), "{reported}");
+    let (code, reported) = quorate("wait", &voters, &["--election", SHARDS, "--self"]);
+    assert!(code == Some(64) && reported.contains("name one by --election"), "{reported}");
 }
 
 /// Each reads of a pause when its time has come, and nobody tells it.
@@ -292,8 +298,8 @@ fn no_candidate_takes_over_what_another_one_lets_go_for_a_pause() {
         });
     }
     let begun_us = i64::try_from(clock::now().wall_us).unwrap();
-    let (code, told) = quorate("pause", &voters, &["--election", SHARDS, "--all", "--for=1h"]);
-    assert_eq!(code, Some(0), "{told}");
+    let (code, reported) = quorate("pause", &voters, &["--election", SHARDS, "--all", "--for=1h"]);
+    assert_eq!(code, Some(0), "{reported}");
     for agent in &agents {
         eventually("each election is shown as paused", || {
             let status = agent.status();
@@ -301,8 +307,8 @@ fn no_candidate_takes_over_what_another_one_lets_go_for_a_pause() {
         });
     }
     eventually("who waits is told why", || {
-        let told = quorate("wait", &voters, &["--election", SHARDS, "--timeout=0"]).1;
-        told.contains("6 of 6 elections have no leader; paused: 6")
+        let reported = quorate("wait", &voters, &["--election", SHARDS, "--timeout=0"]).1;
+        reported.contains("6 of 6 elections have no leader; paused: 6")
     });
     for agent in agents {
         let elected = lines(&agent.end().1, "elected");

@@ -21,7 +21,7 @@ pub(crate) fn promised_end(leader: &Agent, term: u64, more: &str) -> Duration {
     let mut end = None;
     eventually("a yes", || {
         let asked = boot();
-        let (code, response) = leader.ask(&format!("/verify?term={term}{more}"));
+        let (code, response) = leader.send_request(&format!("/verify?term={term}{more}"));
         end = (code == 200).then(|| asked + validity(&response));
         end.is_some()
     });
@@ -60,26 +60,26 @@ fn the_response_names_the_promised_time_and_other_answers_promise_none() {
     let voters = Voters::experienced(3, TTL);
     let [leader, standby] = pair(&voters, TTL);
     let term = leader.term().unwrap();
-    let ask = |agent: &Agent, more: &str| {
+    let send_request = |agent: &Agent, more: &str| {
         let mut answer = (0, String::new());
         eventually("the voters answer", || {
-            answer = agent.ask(&format!("/verify?{more}"));
+            answer = agent.send_request(&format!("/verify?{more}"));
             answer.0 != 503
         });
         answer
     };
-    assert_eq!(ask(&leader, &format!("term={}", term - 1)).0, 409);
+    assert_eq!(send_request(&leader, &format!("term={}", term - 1)).0, 409);
     for wrong in ["", "-1", "1.5", "2s"] {
-        let (code, response) = ask(&leader, &format!("term={term}&forMs={wrong}"));
+        let (code, response) = send_request(&leader, &format!("term={term}&forMs={wrong}"));
         assert!(code == 400 && response.contains("invalid forMs"), "{response}");
     }
-    assert_eq!(validity(&ask(&leader, &format!("term={term}&forMs=0")).1), Duration::ZERO);
+    assert_eq!(validity(&send_request(&leader, &format!("term={term}&forMs=0")).1), Duration::ZERO);
     let (_, log) = leader.end();
     assert_eq!((count(&log, "keeping the lease"), count(&log, "released")), (0, 1), "{log}");
 
     eventually("the next leader", || standby.leads());
     let term = standby.term().unwrap();
-    let promised = |more: &str| validity(&ask(&standby, &format!("term={term}{more}")).1);
+    let promised = |more: &str| validity(&send_request(&standby, &format!("term={term}{more}")).1);
     assert_eq!(promised("&forMs=700"), Duration::from_millis(700));
     for all in ["", "&forMs=18446744073709551615"] {
         // It ends when `exec` would kill its command.

@@ -45,17 +45,17 @@ fn the_worker_gets_a_lease_at_the_socket_that_its_variable_names() {
     command.env("QUORATE_CONFIG", file).env("QUORATE_HTTP_LISTEN", "127.0.0.1:0");
     let _agent = Running(command.stderr(Stdio::null()).spawn().unwrap());
     eventually("the agent listens", || UnixStream::connect(&socket).is_ok());
-    let ask = |request: &str| {
+    let send_request = |request: &str| {
         let (mut stream, mut response) = (UnixStream::connect(&socket).unwrap(), String::new());
         stream.write_all(request.as_bytes()).unwrap();
         stream.read_to_string(&mut response).unwrap();
         response
     };
-    let metrics = ask("GET /metrics HTTP/1.0\r\n\r\n");
+    let metrics = send_request("GET /metrics HTTP/1.0\r\n\r\n");
     assert!(metrics.contains(r#"quorate_set_size{election="orders"} 0"#), "{metrics}");
     let body = r#"{"name": "orders", "waitMs": 60000}"#;
     let head = "POST /leases HTTP/1.1\r\nHost: agent\r\nConnection: close\r\nContent-Type: application/json";
-    let response = ask(&format!("{head}\r\nContent-Length: {}\r\n\r\n{body}", body.len()));
+    let response = send_request(&format!("{head}\r\nContent-Length: {}\r\n\r\n{body}", body.len()));
     assert!(response.starts_with("HTTP/1.1 200"), "{response}");
     assert_eq!(fs::metadata(&socket).unwrap().permissions().mode() & 0o777, 0o666, "for any user");
 }
@@ -76,7 +76,7 @@ fn values_of_a_candidate_are_refused() {
     for (key, value) in
         [("elections", "{a,b}"), ("health.http", "http://a"), ("readiness", "leader"), ("watchdog", "kill")]
     {
-        let told = consumer.refused("helm-4", &[AGENT, &format!("--set=quorate.{key}={value}")]);
-        assert!(told.contains(&format!("quorate.{key} does not go with mode=agent")), "{told}");
+        let reported = consumer.refused("helm-4", &[AGENT, &format!("--set=quorate.{key}={value}")]);
+        assert!(reported.contains(&format!("quorate.{key} does not go with mode=agent")), "{reported}");
     }
 }

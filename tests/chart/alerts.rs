@@ -236,7 +236,7 @@ pub fn exported() -> BTreeSet<String> {
     ];
     let agent = place.iter().fold(launch, |launch, (name, value)| launch.environment(name, value)).start();
     eventually("it leads", || agent.leads());
-    let text = agent.ask("/metrics").1;
+    let text = agent.send_request("/metrics").1;
     let lines = text.lines().filter(|line| line.starts_with("quorate_"));
     lines.filter_map(|line| line.split(['{', ' ']).next()).map(str::to_owned).collect()
 }

@@ -22,8 +22,8 @@ fn no_service_leads_to_the_leader_unless_a_value_asks_for_it() {
 fn notes_say_who_leads_and_what_to_expect() {
     let notes_with = |name: &str, more: &[&str]| {
         let install = ["install", "release", "--dry-run=client", "--namespace=space", "--values"];
-        let told = said(tool("helm-4").args(install).args([values(name), chart()]).args(more));
-        told.split_once("NOTES:").unwrap().1.to_owned()
+        let reported = said(tool("helm-4").args(install).args([values(name), chart()]).args(more));
+        reported.split_once("NOTES:").unwrap().1.to_owned()
     };
     let notes = |name: &str| notes_with(name, &[]);
     let own = notes("own-voters");

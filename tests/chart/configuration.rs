@@ -36,10 +36,10 @@ pub fn assert_taken(name: &str, text: &str) {
         .arg(&file)
         .output()
         .unwrap();
-    let told = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{name}: {told}\n{text}");
+    let reported = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{name}: {reported}\n{text}");
     // Odd names are legal, and get a warning.
-    assert!(told.lines().all(|line| line.starts_with("quorate: the election ")), "{name}: {told}");
+    assert!(reported.lines().all(|line| line.starts_with("quorate: the election ")), "{name}: {reported}");
 }
 
 #[test]

@@ -105,8 +105,8 @@ fn the_example_prometheus_takes_its_configuration_and_the_rules() {
     fs::write(folder.path().join("rules.yaml"), &rules.stdout).unwrap();
     for check in [["check", "rules", "rules.yaml"], ["check", "config", "configuration"]] {
         let output = tool("promtool").args(check).current_dir(folder.path()).output().unwrap();
-        let told = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-        assert!(output.status.success() && told.contains(" rules found"), "{told}");
+        let reported = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        assert!(output.status.success() && reported.contains(" rules found"), "{reported}");
     }
 }
 
@@ -171,7 +171,7 @@ fn the_voter_s_arguments_and_users_are_what_a_candidate_wants() {
         Command::new(Version::Redis70.binary()).args(arguments).stdout(Stdio::null()).spawn().unwrap();
     let _server = Running(server);
 
-    let mut told = String::new();
+    let mut reported = String::new();
     eventually("nothing is wrong with it", || {
         let output = Command::new(env!("CARGO_BIN_EXE_quorate"))
             .args(["check", "--election", "ledger", "--allow-single-voter", "--username", "quorate"])
@@ -182,33 +182,33 @@ fn the_voter_s_arguments_and_users_are_what_a_candidate_wants() {
             .arg(path("tls.crt"))
             .output()
             .unwrap();
-        told = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        reported = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
         output.status.success()
     });
-    assert!(told.contains("primary") && told.contains("noeviction"), "{told}");
+    assert!(reported.contains("primary") && reported.contains("noeviction"), "{reported}");
 }
 
 /// The consumer's script, as its container runs it.
 struct Consumer {
     script: Running,
-    told: PathBuf,
+    reported: PathBuf,
 }
 
 impl Consumer {
     fn start(folder: &std::path::Path, queue: &str) -> Self {
         let all = example("queue-consumer.yaml");
         let text = object(&all, "ConfigMap", "")["data"]["consume.sh"].as_str().unwrap().to_owned();
-        let (file, told) = (folder.join("consume.sh"), folder.join("told"));
+        let (file, reported) = (folder.join("consume.sh"), folder.join("told"));
         fs::write(&file, text).unwrap();
         let script = Command::new("bash")
             .arg(file)
             .env("QUORATE_STATUS_FILE", folder.join("status"))
             .env("QUEUE", queue)
-            .stdout(fs::File::create(&told).unwrap())
+            .stdout(fs::File::create(&reported).unwrap())
             .stderr(Stdio::null())
             .spawn()
             .unwrap();
-        Self { script: Running(script), told }
+        Self { script: Running(script), reported }
     }
 
     /// Whether it is between two attempts.
@@ -218,8 +218,8 @@ impl Consumer {
         children(Pid::from_raw(self.script.0.id().cast_signed())).iter().any(is_sleep)
     }
 
-    fn told(&self) -> String {
-        fs::read_to_string(&self.told).unwrap()
+    fn reported(&self) -> String {
+        fs::read_to_string(&self.reported).unwrap()
     }
 }
 
@@ -234,7 +234,7 @@ fn the_consumer_takes_orders_while_its_candidate_leads_and_never_after_a_newer_o
     let order = |name: &str| queue.command(&["RPUSH", "{orders}:waiting", name]).unwrap();
     let consumer = Consumer::start(folder.path(), &queue.url());
     order("first");
-    eventually("the first is taken", || consumer.told().contains(": first\n"));
+    eventually("the first is taken", || consumer.reported().contains(": first\n"));
 
     agent.signal(Signal::SIGSTOP);
     let deadline = || {
@@ -248,17 +248,17 @@ fn the_consumer_takes_orders_while_its_candidate_leads_and_never_after_a_newer_o
     order("second");
     let begun = boot();
     while since(begun) < TTL {
-        assert!(!consumer.told().contains("second"), "taken after the deadline");
+        assert!(!consumer.reported().contains("second"), "taken after the deadline");
         std::thread::sleep(Duration::from_millis(50));
     }
     agent.signal(Signal::SIGCONT);
-    eventually("the second is taken by the next term", || consumer.told().contains(": second\n"));
+    eventually("the second is taken by the next term", || consumer.reported().contains(": second\n"));
 
     queue.command(&["SET", "{orders}:term", "9007199254740991"]).unwrap();
     order("third");
     let begun = boot();
     while since(begun) < TTL {
-        assert!(!consumer.told().contains("third"), "taken after a newer leader");
+        assert!(!consumer.reported().contains("third"), "taken after a newer leader");
         std::thread::sleep(Duration::from_millis(50));
     }
     assert_eq!(queue.command(&["LLEN", "{orders}:waiting"]).unwrap(), "1");

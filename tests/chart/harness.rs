@@ -65,7 +65,7 @@ pub fn template<S: AsRef<OsStr>>(helm: &str, chart: &Path, more: &[S]) -> Result
 
 /// What is rendered, as text.
 pub fn rendered<S: AsRef<OsStr>>(helm: &str, more: &[S]) -> String {
-    template(helm, &chart(), more).unwrap_or_else(|told| panic!("{helm}: {told}"))
+    template(helm, &chart(), more).unwrap_or_else(|reported| panic!("{helm}: {reported}"))
 }
 
 /// What is rendered with bundled voters, and more.

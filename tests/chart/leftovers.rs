@@ -25,9 +25,9 @@ fn removed(more: &[&str], seen: &Value) -> Vec<[String; 3]> {
             .filter(|one| one["metadata"]["annotations"]["helm.sh/hook"].is_string() && is_removal(one));
         hooks
             .map(|one| {
-                let told = &one["metadata"]["annotations"];
-                assert_eq!(told["helm.sh/hook-delete-policy"], "before-hook-creation,hook-succeeded");
-                [&one["kind"], &one["metadata"]["name"], &told["helm.sh/hook"]]
+                let reported = &one["metadata"]["annotations"];
+                assert_eq!(reported["helm.sh/hook-delete-policy"], "before-hook-creation,hook-succeeded");
+                [&one["kind"], &one["metadata"]["name"], &reported["helm.sh/hook"]]
                     .map(|text| text.as_str().unwrap().to_owned())
             })
             .collect::<Vec<_>>()

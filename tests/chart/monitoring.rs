@@ -152,11 +152,11 @@ fn webhook() -> (SocketAddr, Arc<Mutex<Vec<Value>>>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     let heard = Arc::new(Mutex::new(Vec::new()));
-    let told = Arc::clone(&heard);
+    let reported = Arc::clone(&heard);
     std::thread::spawn(move || {
         for stream in listener.incoming() {
             let posted = posted(stream.unwrap());
-            told.lock().unwrap().extend(posted["alerts"].as_array().unwrap().iter().cloned());
+            reported.lock().unwrap().extend(posted["alerts"].as_array().unwrap().iter().cloned());
         }
     });
     (address, heard)
@@ -169,8 +169,8 @@ fn posted(stream: TcpStream) -> Value {
         let mut line = String::new();
         reader.read_line(&mut line).unwrap();
         let line = line.trim_end().to_ascii_lowercase();
-        if let Some(told) = line.strip_prefix("content-length: ") {
-            length = told.parse().unwrap();
+        if let Some(reported) = line.strip_prefix("content-length: ") {
+            length = reported.parse().unwrap();
         }
         if line.is_empty() {
             break;

@@ -70,7 +70,7 @@ fn a_release_may_be_called_off_or_2024() {
 #[test]
 fn what_the_binary_would_refuse_is_refused_before_there_is_a_pod() {
     let long = "я".repeat(101);
-    for (name, told) in [
+    for (name, expected) in [
         (long.as_str(), "longer than 200 bytes: set election"),
         (" a", "must not begin or end with a space"),
         ("a\nb", r#"election is "a\nb" and must be one line"#),
@@ -83,7 +83,7 @@ fn what_the_binary_would_refuse_is_refused_before_there_is_a_pod() {
             let set = format!("election={}", json!(name));
             let arguments = [BUNDLED_VOTERS[0], BUNDLED_VOTERS[1], "--set-json", &set];
             let error = template(helm, &chart(), &arguments).unwrap_err();
-            assert!(error.contains(told), "{name:?}: {error}");
+            assert!(error.contains(expected), "{name:?}: {error}");
         }
     }
 }

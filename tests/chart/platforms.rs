@@ -128,17 +128,17 @@ fn in_a_mesh_only_candidates_have_a_proxy_and_reach_voters_without_it() {
         (HELMS[1], "### Linkerd", "linkerd.io/inject", "config.linkerd.io/skip-outbound-ports"),
     ] {
         let all = with(helm, &block(heading));
-        let told = |metadata: &Value| {
+        let reported = |metadata: &Value| {
             let word = [&metadata["labels"][key], &metadata["annotations"][key]]
                 .into_iter()
                 .find(|one| one.is_string());
             word.cloned().unwrap_or_default()
         };
         for metadata in [&pod(&all, "StatefulSet")["metadata"], &object(&all, "Pod", "-check")["metadata"]] {
-            assert!(["false", "disabled"].map(Value::from).contains(&told(metadata)), "{metadata}");
+            assert!(["false", "disabled"].map(Value::from).contains(&reported(metadata)), "{metadata}");
         }
         let candidates = &pod(&all, "Deployment")["metadata"];
-        assert_eq!((told(candidates), &candidates["annotations"][port]), (Value::Null, &json!("6379")));
+        assert_eq!((reported(candidates), &candidates["annotations"][port]), (Value::Null, &json!("6379")));
         let policy = &object(&all, "NetworkPolicy", "release-quorate")["spec"];
         let rules = |key: &str| policy[key].as_array().unwrap().len();
         assert_eq!((rules("ingress"), rules("egress")), (2, 3), "{policy}");

@@ -118,11 +118,13 @@ fn bad_values_get_a_sentence() {
         let more = values.iter().flat_map(|value| ["--set", value]);
         let arguments: Vec<_> = first.iter().copied().chain(more).collect();
         for helm in HELMS {
-            let Err(told) = template(helm, &chart(), &arguments) else { panic!("{helm} took {values:?}") };
+            let Err(reported) = template(helm, &chart(), &arguments) else {
+                panic!("{helm} took {values:?}")
+            };
             for word in *words {
-                assert!(told.contains(word), "{helm} {values:?} lacks {word:?}: {told}");
+                assert!(reported.contains(word), "{helm} {values:?} lacks {word:?}: {reported}");
             }
-            assert!(!told.contains("sesame"), "{told}");
+            assert!(!reported.contains("sesame"), "{reported}");
         }
     }
 }

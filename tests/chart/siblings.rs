@@ -68,9 +68,9 @@ fn two_that_would_share_an_election_by_default_are_refused() {
     for helm in HELMS {
         for (chart, template) in [(chart(), ""), (library(), both)] {
             let parent = parent(&chart, template);
-            let told = refused(helm, &parent, "").unwrap();
+            let reported = refused(helm, &parent, "").unwrap();
             for words in ["both elect space-release", "orders.election and billing.election"] {
-                assert!(told.contains(words), "{told}");
+                assert!(reported.contains(words), "{reported}");
             }
             for apart in ["orders.election=orders", "billing.keyPrefix=billing"] {
                 assert_eq!(refused(helm, &parent, apart), None, "{helm} {apart}");
@@ -91,9 +91,9 @@ fn two_that_would_make_the_same_objects_are_refused() {
             let parent = grandparent(&chart, template);
             let name = if chart == library() { "fullnameOverride" } else { "nameOverride" };
             for election in ["", "orders.quorate.election=orders"] {
-                let told = refused(helm, &parent, election).unwrap();
+                let reported = refused(helm, &parent, election).unwrap();
                 for words in ["both make the objects release-quorate", &format!("set quorate.{name}")] {
-                    assert!(told.contains(words), "{told}");
+                    assert!(reported.contains(words), "{reported}");
                 }
             }
             let apart = format!("orders.quorate.election=orders,orders.quorate.{name}=orders");

@@ -176,23 +176,26 @@ fn values_that_would_hurt_are_refused() {
     for helm in HELMS {
         let consumer = Consumer::new(helm);
         let refused = |more: &str| consumer.refused(helm, &["--set-json", more]);
-        let told = refused("quorate.voters=[]");
-        assert!(told.contains("name 3, 5, 7 or 9 independent Redis servers in quorate.voters"), "{told}");
+        let reported = refused("quorate.voters=[]");
+        assert!(
+            reported.contains("name 3, 5, 7 or 9 independent Redis servers in quorate.voters"),
+            "{reported}"
+        );
         let one = r#"{"name":"a","url":"redis://a"}"#;
-        let told = refused(&format!("quorate.voters=[{one},{one},{one}]"));
-        assert!(told.contains("two voters have the name a"), "{told}");
-        let told = refused(r#"quorate.electoin="x""#);
-        assert!(told.contains("electoin"), "{told}");
-        let told = refused(r#"quorate.timing.drainTimeout="30s""#);
-        assert!(told.contains("drainTimeout"), "the worker drains, not the sidecar: {told}");
-        let told = refused(r#"quorate.extraArgs=["--voter=d=redis://d"]"#);
-        assert!(told.contains("extraArgs has --voter"), "{told}");
-        let told = refused(r#"quorate.health={"image": "", "http": "http://127.0.0.1"}"#);
-        assert!(told.contains("image") && told.contains("http"), "{told}");
-        let told = refused(r#"quorate.timing.ttl="20m""#);
-        assert!(told.contains("timing.ttl=20m must be from 1s to 10m"), "{told}");
-        let told = refused(r#"quorate.timing.stopGrace="6s""#);
-        assert!(told.contains("timing.stopGrace=6s must be from 0ms to 5s"), "{told}");
+        let reported = refused(&format!("quorate.voters=[{one},{one},{one}]"));
+        assert!(reported.contains("two voters have the name a"), "{reported}");
+        let reported = refused(r#"quorate.electoin="x""#);
+        assert!(reported.contains("electoin"), "{reported}");
+        let reported = refused(r#"quorate.timing.drainTimeout="30s""#);
+        assert!(reported.contains("drainTimeout"), "the worker drains, not the sidecar: {reported}");
+        let reported = refused(r#"quorate.extraArgs=["--voter=d=redis://d"]"#);
+        assert!(reported.contains("extraArgs has --voter"), "{reported}");
+        let reported = refused(r#"quorate.health={"image": "", "http": "http://127.0.0.1"}"#);
+        assert!(reported.contains("image") && reported.contains("http"), "{reported}");
+        let reported = refused(r#"quorate.timing.ttl="20m""#);
+        assert!(reported.contains("timing.ttl=20m must be from 1s to 10m"), "{reported}");
+        let reported = refused(r#"quorate.timing.stopGrace="6s""#);
+        assert!(reported.contains("timing.stopGrace=6s must be from 0ms to 5s"), "{reported}");
         assert!(refused(r#"quorate.health.interval="0s""#).contains("interval"));
         let long = refused(&format!(r#"quorate.election="{}""#, "s".repeat(201)));
         assert!(long.contains("longer than 200 bytes: set quorate.election"), "{long}");
@@ -222,8 +225,8 @@ fn an_upgrade_that_would_make_two_leaders_is_refused() {
             (r#"quorate.election="other""#.into(), "is quorate/orders and would become quorate/other"),
             (r#"quorate.timing.ttl="21s""#.into(), "the ttl is 10000 ms and would become 21000 ms"),
         ] {
-            let told = consumer.refused(helm, &[&same[..], &["--set-json", &more]].concat());
-            assert!(told.contains(words), "{told}");
+            let reported = consumer.refused(helm, &[&same[..], &["--set-json", &more]].concat());
+            assert!(reported.contains(words), "{reported}");
         }
     }
 }

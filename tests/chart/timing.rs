@@ -48,14 +48,14 @@ fn refused(timing: &[(&str, &str)]) -> Option<String> {
 fn the_chart_and_the_candidates_take_the_same_timings() {
     let mut taken = 0;
     for (number, timing) in TIMINGS.into_iter().enumerate() {
-        let told = refused(timing);
+        let reported = refused(timing);
         let values: Vec<_> = timing.iter().map(|(key, value)| format!("timing.{key}={value}")).collect();
         let values = values.join(",");
         let arguments = [BUNDLED_VOTERS[0], BUNDLED_VOTERS[1], "--set", &values];
         let error = template(HELMS[number % 2], &chart(), &arguments).err();
-        assert_eq!(error.is_some(), told.is_some(), "{values}: {told:?}, {error:?}");
+        assert_eq!(error.is_some(), reported.is_some(), "{values}: {reported:?}, {error:?}");
         assert!(error.is_none_or(|error| error.contains("quorate: timing")), "{values}");
-        taken += usize::from(told.is_none());
+        taken += usize::from(reported.is_none());
     }
     assert!((8..TIMINGS.len() - 8).contains(&taken), "{taken}: the list has both kinds");
 }

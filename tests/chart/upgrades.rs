@@ -74,9 +74,9 @@ const OTHERS: [&str; 4] = [
 fn other_voters_are_refused_unless_everything_was_stopped() {
     assert_eq!(refused(&[], &[]), None);
     assert_eq!(refused(&OTHERS, &OTHERS), None);
-    let told = refused(&OTHERS, &[]).unwrap();
+    let reported = refused(&OTHERS, &[]).unwrap();
     for word in ["a=redis://a", "voter-0=", "quorate reset", "votersChanged=iStoppedEverything"] {
-        assert!(told.contains(word), "{told}");
+        assert!(reported.contains(word), "{reported}");
     }
     assert_eq!(refused(&OTHERS, &["--set", "quorate.votersChanged=iStoppedEverything"]), None);
 }
@@ -93,9 +93,9 @@ fn other_trust_is_refused_unless_everything_was_stopped() {
 #[test]
 fn another_name_is_refused_unless_everything_was_stopped() {
     for more in ["quorate.election=other", "quorate.keyPrefix=other"] {
-        let told = refused(&[], &["--set", more]).unwrap();
+        let reported = refused(&[], &["--set", more]).unwrap();
         for word in ["quorate/space-release", "other", "side by side", "votersChanged=iStoppedEverything"] {
-            assert!(told.contains(word), "{told}");
+            assert!(reported.contains(word), "{reported}");
         }
         let stopped = ["--set", more, "--set", "quorate.votersChanged=iStoppedEverything"];
         assert_eq!(refused(&[], &stopped), None);
@@ -106,9 +106,11 @@ fn another_name_is_refused_unless_everything_was_stopped() {
 fn a_ttl_changes_by_at_most_a_factor_of_two() {
     for (before, is_taken) in [(10_000, true), (5_000, true), (20_000, true), (4_999, false), (20_001, false)]
     {
-        let told = refused(&["--set", &format!("quorate.timing.ttl={before}ms")], &[]);
-        assert_eq!(told.is_none(), is_taken, "{before}: {told:?}");
-        assert!(told.is_none_or(|told| told.contains("factor of two") && told.contains(&before.to_string())));
+        let reported = refused(&["--set", &format!("quorate.timing.ttl={before}ms")], &[]);
+        assert_eq!(reported.is_none(), is_taken, "{before}: {reported:?}");
+        assert!(reported.is_none_or(
+            |reported| reported.contains("factor of two") && reported.contains(&before.to_string())
+        ));
     }
 }
 
@@ -119,9 +121,9 @@ fn objects_of_another_release_are_named_and_not_compared() {
         json!({"meta.helm.sh/release-name": release, "quorate.dev/election": "quorate/space-orders",
             "quorate.dev/voters": "a=redis://a"})
     };
-    let told = refused_after(&notes("orders"), &[]).unwrap();
+    let reported = refused_after(&notes("orders"), &[]).unwrap();
     for words in ["the objects release-quorate belong to the release orders", "set fullnameOverride"] {
-        assert!(told.contains(words), "{told}");
+        assert!(reported.contains(words), "{reported}");
     }
     assert!(refused_after(&notes("release"), &[]).unwrap().contains("quorate reset"));
 }

@@ -61,13 +61,13 @@ fn the_chart_and_the_candidates_take_the_same_urls_of_voters() {
         let voters = json!([one("a", url), one("b", "redis://other-b"), one("c", "redis://other-c")]);
         let set = format!("voters={voters}");
         let error = template(HELMS[number % 2], &chart(), &["--set-json", &set]).err();
-        let told = Endpoint::parse(url).err();
-        assert_eq!(error.is_some(), told.is_some(), "{url}: {told:?}, {error:?}");
+        let reported = Endpoint::parse(url).err();
+        assert_eq!(error.is_some(), reported.is_some(), "{url}: {reported:?}, {error:?}");
         assert!(
             error.is_none_or(|error| error.contains("the URL of voter a: write redis://HOST:PORT")),
             "{url}"
         );
-        taken += usize::from(told.is_none());
+        taken += usize::from(reported.is_none());
     }
     assert!((8..URLS.len() - 8).contains(&taken), "{taken}: the list has both kinds");
 }

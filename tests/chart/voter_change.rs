@@ -240,8 +240,8 @@ fn without_a_cluster_the_immutable_map_takes_the_installed_list_as_former_and_th
     assert_eq!(fixed(json!({"formerVoters": own("abc"), "voters": own("def")})), installed);
     let untold = fixed(json!({"voters": own("def")}));
     assert!(untold.0 == installed.0 && untold.1 != installed.1);
-    let told = fixed(json!({"voters": own("def"), "voterChange": {"stage": "finished"}}));
-    assert!(told.0 != installed.0 && told.1 == untold.1);
+    let reported = fixed(json!({"voters": own("def"), "voterChange": {"stage": "finished"}}));
+    assert!(reported.0 != installed.0 && reported.1 == untold.1);
 }
 
 #[test]

@@ -283,8 +283,8 @@ fn a_voter_is_ready_when_it_may_vote() {
     const TTL: Duration = Duration::from_secs(15);
     let voters = [Version::Redis70, Version::Redis62, Version::Valkey81].map(Boxed::start);
     for voter in &voters {
-        let (ready, told) = voter.may_vote(3600);
-        assert!(!ready && told.contains("no data yet"), "{told}");
+        let (ready, reported) = voter.may_vote(3600);
+        assert!(!ready && reported.contains("no data yet"), "{reported}");
         assert!(voter.may_vote(0).0, "up for long enough, and knows no election");
     }
 
@@ -459,9 +459,9 @@ fn a_voter_is_asked_with_the_previous_password_until_it_restarts_with_the_new_on
     fs::write(voter.folder.path().join("password"), "open").unwrap();
     assert_eq!(voter.may_vote(0), (true, String::new()));
     fs::write(voter.folder.path().join("previousPassword"), "forgotten").unwrap();
-    let (ready, told) = voter.may_vote(0);
-    assert!(!ready && told.contains("cannot log in") && told.contains("WRONGPASS"), "{told}");
-    assert!(!told.contains("forgotten") && !told.contains("open"), "{told}");
+    let (ready, reported) = voter.may_vote(0);
+    assert!(!ready && reported.contains("cannot log in") && reported.contains("WRONGPASS"), "{reported}");
+    assert!(!reported.contains("forgotten") && !reported.contains("open"), "{reported}");
 }
 
 /// The wait of a voter that knows nothing is longer than anybody's belief.
@@ -472,7 +472,7 @@ fn the_probe_waits_longer_than_a_ttl() {
         let all = in_the_box("helm-4", &["--set", &ttl]);
         let container = &object(&all, "StatefulSet", "-voter")["spec"]["template"]["spec"]["containers"][0];
         let is_it = |one: &&Value| one["name"] == "FORGOTTEN_AFTER";
-        let told = container["env"].as_array().unwrap().iter().find(is_it).unwrap();
-        assert_eq!(told["value"], seconds.to_string(), "{ttl}");
+        let reported = container["env"].as_array().unwrap().iter().find(is_it).unwrap();
+        assert_eq!(reported["value"], seconds.to_string(), "{ttl}");
     }
 }

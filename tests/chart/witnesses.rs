@@ -80,7 +80,7 @@ fn the_network_policy_admits_every_port_of_the_urls_and_those_that_are_announced
 
 #[test]
 fn one_voter_twice_and_a_login_in_the_url_are_refused() {
-    for (number, (url, told)) in [
+    for (number, (url, expected)) in [
         ("redis+sentinel://S3:26379,s4,s5/shop", "a and b are the same server, s3:26379/shop"),
         ("redis://n2:7002", "b and c are the same server, n2:7002"),
         ("redis+sentinel://:sesame@s4,s5,s6/shop", "has a user or a password"),
@@ -92,7 +92,7 @@ fn one_voter_twice_and_a_login_in_the_url_are_refused() {
         let mut values = values();
         values["voters"][1]["url"] = url.into();
         let error = of_chart(HELMS[number % 2], &values).unwrap_err();
-        assert!(error.contains(told) && !error.contains("sesame"), "{error}");
+        assert!(error.contains(expected) && !error.contains("sesame"), "{error}");
     }
     let mut values = values();
     values["voters"][0]["url"] = "redis://a".into();

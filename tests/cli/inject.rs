@@ -15,7 +15,7 @@ fn inject(input: &[u8], flags: &[&str]) -> Output {
     command.env_clear().arg("inject").args(flags).stdin(File::open(&file).unwrap()).output().unwrap()
 }
 
-fn told(output: &Output) -> String {
+fn reported(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
@@ -26,7 +26,11 @@ fn manifests_go_to_standard_output_and_the_report_to_standard_error() {
     for command in ["/entry 'a b'", r#"["/entry"] ["a b"]"#, r#"null ["/entry","a b"]"#] {
         let flags = ["--release=leader", "--command", command, "--options", "--health-interval 1s --ttl=5s"];
         let output = inject(&utf16, &flags);
-        assert!(output.status.success() && told(&output).contains("deployment/billing"), "{}", told(&output));
+        assert!(
+            output.status.success() && reported(&output).contains("deployment/billing"),
+            "{}",
+            reported(&output)
+        );
         let object: Value = serde_json::from_slice(&output.stdout).unwrap();
         let words = object["spec"]["template"]["spec"]["containers"][0]["command"].as_array().unwrap();
         let end = json!(["--health-interval", "1s", "--ttl=5s", "--", "/entry", "a b"]);
@@ -60,7 +64,7 @@ fn the_agent_reads_sentinels_and_a_cluster_from_the_variables_that_it_gets() {
     let flags =
         ["--agent", "--trust-servers=data", "--secret=sentinel=theirs", &voters[0], &voters[1], &voters[2]];
     let output = inject(WORKLOAD.as_bytes(), &flags);
-    assert!(output.status.success(), "{}", told(&output));
+    assert!(output.status.success(), "{}", reported(&output));
     let object: Value = serde_json::from_slice(&output.stdout).unwrap();
 
     let folder = tempfile::tempdir().unwrap();
@@ -75,7 +79,7 @@ fn the_agent_reads_sentinels_and_a_cluster_from_the_variables_that_it_gets() {
     let output = agent.env_clear().envs(env).args(["agent", "--print-config"]).output().unwrap();
     let printed = String::from_utf8_lossy(&output.stdout);
     for wanted in urls.into_iter().chain(["trustServers: data", "sentinelPasswordFile", "0666"]) {
-        assert!(printed.contains(wanted), "{wanted}: {printed}{}", told(&output));
+        assert!(printed.contains(wanted), "{wanted}: {printed}{}", reported(&output));
     }
 }
 
@@ -104,9 +108,9 @@ fn what_the_pods_would_refuse_is_refused_and_nothing_is_printed() {
         (&["--release=leader", "--election= a"], 2, "election"),
     ] {
         let output = inject(format!("{{\"kind\": \"Service\"}}\n{WORKLOAD}").as_bytes(), flags);
-        let told = told(&output);
-        assert_eq!((output.status.code(), output.stdout.len()), (Some(code), 0), "{flags:?}: {told}");
-        assert!(told.contains(said) && !told.contains("hunter2"), "{flags:?}: {told}");
+        let reported = reported(&output);
+        assert_eq!((output.status.code(), output.stdout.len()), (Some(code), 0), "{flags:?}: {reported}");
+        assert!(reported.contains(said) && !reported.contains("hunter2"), "{flags:?}: {reported}");
     }
 }
 
@@ -119,7 +123,7 @@ fn a_probe_that_the_pods_would_refuse_is_refused_without_its_secret() {
         inject(WORKLOAD.replace(r#"{"port": 80}"#, request).as_bytes(), &flags),
         inject(WORKLOAD.as_bytes(), &[flags[0], flags[1], &option]),
     ] {
-        let message = told(&output);
+        let message = reported(&output);
         assert!(!output.status.success() && output.stdout.is_empty(), "{message}");
         assert!(message.contains("\"Authorization\"") && !message.contains("sesame"), "{message}");
     }

@@ -37,21 +37,27 @@ impl Trio {
         trio
     }
 
-    async fn ask(&self, index: usize, operation: Operation) -> VoterResponse {
+    async fn send_request(&self, index: usize, operation: Operation) -> VoterResponse {
         let scope = Scope::new("quorate", "orders", VOTERS, VOTERS[index]);
         let request = VoterRequest::from(operation);
-        Voter::new(settings(&self.urls[index])).ask(&scope, &request, WHO, TEST_TIMEOUT).await.response
+        Voter::new(settings(&self.urls[index]))
+            .send_request(&scope, &request, WHO, TEST_TIMEOUT)
+            .await
+            .response
     }
 
     async fn propose(&self, index: usize) -> quorate_proto::Observation {
-        observation(self.ask(index, Operation::observe(Some(1))).await)
+        observation(self.send_request(index, Operation::observe(Some(1))).await)
     }
 
     async fn take(&self, index: usize) {
         let instance = self.propose(index).await.memory.instance;
-        assert_eq!(self.ask(index, quorate_testkit::ripen(instance, 100, TTL)).await, VoterResponse::Joined);
+        assert_eq!(
+            self.send_request(index, quorate_testkit::ripen(instance, 100, TTL)).await,
+            VoterResponse::Joined
+        );
         let seen = self.propose(index).await.seen;
-        let taken = self.ask(index, quorate_testkit::grant(1, GrantTerm::Proposed(101), seen)).await;
+        let taken = self.send_request(index, quorate_testkit::grant(1, GrantTerm::Proposed(101), seen)).await;
         assert_eq!(taken, VoterResponse::Granted { term: 101, version: 1 });
     }
 
@@ -66,7 +72,7 @@ impl Trio {
         Process(self.command(&["--watch"]).args(more).stdout(Stdio::piped()).spawn().unwrap())
     }
 
-    fn told(&self) -> (String, Option<i32>) {
+    fn reported(&self) -> (String, Option<i32>) {
         let Output { status, stdout, stderr } = self.command(&[]).output().unwrap();
         assert!(stderr.is_empty(), "{}", String::from_utf8_lossy(&stderr));
         (String::from_utf8(stdout).unwrap(), status.code())
@@ -98,7 +104,7 @@ fn says(text: &str, all: &[&str]) {
 #[test]
 fn before_the_first_election_it_says_so_and_writes_nothing() {
     let trio = Trio::new();
-    let (text, code) = trio.told();
+    let (text, code) = trio.reported();
     says(&text, &["too few voters can vote yet", "amnesia", "quorum 2"]);
     assert_eq!(code, Some(0));
     assert!(trio.servers.iter().all(|server| server.command(&["DBSIZE"]).unwrap() == "0"));
@@ -108,7 +114,7 @@ fn before_the_first_election_it_says_so_and_writes_nothing() {
 async fn a_leader_is_told_with_term_validity_and_margin_and_nothing_is_changed() {
     let trio = Trio::led().await;
     let before = trio.everything();
-    let (text, code) = trio.told();
+    let (text, code) = trio.reported();
     says(&text, &["orders-1 (eu, 10.1.2.3:9797)", "101", "2026-01-02T03:04:05.678Z", " left of 10.0 s"]);
     says(&text, &["3 of 3 can vote, quorum 2: 1 more may fail", "3 hold the leader, 1 more than needed"]);
     says(&text, &[&Version::Redis70.number()]);
@@ -154,11 +160,11 @@ async fn the_json_has_the_shape_of_slash_status() {
 async fn a_voter_down_costs_margin_and_a_quorum_down_is_69_with_names_and_reasons() {
     let mut trio = Trio::led().await;
     trio.servers[2].kill();
-    let (text, code) = trio.told();
+    let (text, code) = trio.reported();
     says(&text, &["orders-1", "2 of 3 can vote, quorum 2: no more may fail", "c: nothing listens"]);
     assert_eq!(code, Some(0));
     trio.servers[1].suspend().unwrap();
-    let (text, code) = trio.told();
+    let (text, code) = trio.reported();
     says(&text, &["unknown: 1 of 3 voters answer, and 2 are needed", "b: ", "c: nothing listens"]);
     assert_eq!(code, Some(69));
     let (found, code) = trio.json();
@@ -170,9 +176,9 @@ async fn a_voter_down_costs_margin_and_a_quorum_down_is_69_with_names_and_reason
 async fn a_voter_that_forgot_is_joining_and_its_leader_stays() {
     let mut trio = Trio::led().await;
     trio.servers[0].restart(RestartData::Empty).unwrap();
-    says(&trio.told().0, &["a: stores nothing yet, or lost its data"]);
+    says(&trio.reported().0, &["a: stores nothing yet, or lost its data"]);
     trio.propose(0).await;
-    let (text, code) = trio.told();
+    let (text, code) = trio.reported();
     says(&text, &["orders-1", "joining", "no floor", "a: is new or lost its data", "2 of 3 can vote"]);
     assert_eq!(code, Some(0));
 }
@@ -183,11 +189,11 @@ async fn a_released_and_an_expired_lease_are_told_apart() {
     for server in &trio.servers {
         server.command(&["DEL", "quorate:{orders}:lease"]).unwrap();
     }
-    says(&trio.told().0, &["none: the lease of orders-1 (eu, 10.1.2.3:9797), term 101, has expired"]);
+    says(&trio.reported().0, &["none: the lease of orders-1 (eu, 10.1.2.3:9797), term 101, has expired"]);
     for index in 0..VOTERS.len() {
-        trio.ask(index, Operation::Release { ballot: Ballot(1) }).await;
+        trio.send_request(index, Operation::Release { ballot: Ballot(1) }).await;
     }
-    let (text, code) = trio.told();
+    let (text, code) = trio.reported();
     says(&text, &["none: nobody holds this name", "old enough", "3 of 3 can vote"]);
     let row: Vec<&str> =
         text.lines().find(|line| line.starts_with("a ")).unwrap().split_whitespace().collect();
@@ -199,7 +205,7 @@ async fn a_released_and_an_expired_lease_are_told_apart() {
 async fn a_record_of_other_voters_shows_both_lists() {
     let trio = Trio::led().await;
     trio.servers[1].command(&["HSET", "quorate:memory", ":voters", "1 a,b,d"]).unwrap();
-    says(&trio.told().0, &["mismatch", "1 a,b,d", "1 a,b,c", "orders-1"]);
+    says(&trio.reported().0, &["mismatch", "1 a,b,d", "1 a,b,c", "orders-1"]);
 }
 
 #[tokio::test]
@@ -207,7 +213,7 @@ async fn a_replica_counts_for_nothing() {
     let trio = Trio::led().await;
     let elsewhere = Version::Redis70.start();
     trio.servers[2].replicate(Some(&elsewhere)).unwrap();
-    let (text, code) = trio.told();
+    let (text, code) = trio.reported();
     says(&text, &["it is a replica; a voter must be a primary of its own", "orders-1", "2 of 3 can vote"]);
     assert_eq!(code, Some(0));
 }
@@ -218,7 +224,7 @@ async fn one_server_under_two_names_counts_as_none() {
     // Neither address nor database is the same, only the process.
     trio.urls[1] = format!("unix://{}?db=1", trio.servers[0].socket().display());
     trio.propose(1).await;
-    let (text, code) = trio.told();
+    let (text, code) = trio.reported();
     says(&text, &["a: is the same server as b", "b: is the same server as a", "duplicate"]);
     assert_eq!(code, Some(69));
 }
@@ -228,7 +234,7 @@ async fn a_foreign_key_that_never_ends_and_a_policy_that_forgets_are_told_by_vot
     let trio = Trio::led().await;
     trio.servers[0].command(&["SET", "quorate:{orders}:lease", "redlock"]).unwrap();
     trio.servers[1].command(&["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"]).unwrap();
-    let (text, _) = trio.told();
+    let (text, _) = trio.reported();
     says(&text, &["a: the lease key belongs to a client that is not Quorate and has no ttl", "foreign"]);
     says(&text, &["b: maxmemory-policy allkeys-lru may evict what the voter remembers"]);
     assert_eq!(trio.servers[0].command(&["GET", "quorate:{orders}:lease"]).unwrap(), "redlock");
@@ -258,7 +264,7 @@ async fn a_watch_tells_each_change_once_and_ends_when_told_to() {
     let changed = next();
     assert_eq!((&changed["voter"][2]["state"], &changed["margin"]["mayFail"]), (&json!("silent"), &json!(0)));
     for index in 0..2 {
-        trio.ask(index, Operation::Release { ballot: Ballot(1) }).await;
+        trio.send_request(index, Operation::Release { ballot: Ballot(1) }).await;
     }
     // It may have looked between the two releases.
     let mut after = next();

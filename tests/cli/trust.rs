@@ -30,7 +30,7 @@ fn without_info() -> (Voters, Urls) {
 }
 
 /// The exit code, and everything said.
-fn ask(urls: &Urls, trust: &str, line: &[&str]) -> (Option<i32>, String) {
+fn send_request(urls: &Urls, trust: &str, line: &[&str]) -> (Option<i32>, String) {
     // A longer ttl allows a longer timeout: the machine may be busy.
     let (ttl, timeout) = match line[0] {
         "reset" | "exec" => ("--ttl=2s", "400ms"),
@@ -62,10 +62,10 @@ fn term_of(agent: &Agent, voters: usize) -> u64 {
 #[ignore = "needs other versions of the server"]
 fn servers_without_info_are_refused_with_the_name_of_the_mode_that_opens_them() {
     let (voters, urls) = without_info();
-    let (code, said) = ask(&urls, "none", &["status"]);
+    let (code, said) = send_request(&urls, "none", &["status"]);
     assert_eq!((code, said.matches("`trustServers: data`").count()), (Some(69), 3), "{said}");
     for line in [&["check"][..], &["reset", "--yes"]] {
-        let (code, said) = ask(&urls, "none", line);
+        let (code, said) = send_request(&urls, "none", line);
         assert!(code != Some(0) && said.contains("trustServers: data"), "{line:?}: {said}");
     }
     // With a long voter timeout: after a timeout in the log, the next error of that voter is logged much later.
@@ -79,7 +79,7 @@ fn servers_without_info_are_refused_with_the_name_of_the_mode_that_opens_them() 
 fn every_command_works_with_data_on_servers_without_info() {
     let (voters, urls) = without_info();
     let succeeds = |line: &[&str]| {
-        let (code, said) = ask(&urls, "data", line);
+        let (code, said) = send_request(&urls, "data", line);
         assert_eq!(code, Some(0), "{line:?}: {said}");
         said
     };
@@ -95,7 +95,7 @@ fn every_command_works_with_data_on_servers_without_info() {
         assert_eq!(report["trustServers"], "data", "{command}");
     }
     eventually("the history names it", || succeeds(&["history"]).contains("leader"));
-    assert_eq!(ask(&urls, "data", &["reset", "--yes"]).0, Some(1), "a candidate runs");
+    assert_eq!(send_request(&urls, "data", &["reset", "--yes"]).0, Some(1), "a candidate runs");
     succeeds(&["pause", "--for=1h"]);
     eventually("nobody leads", || !leader.leads());
     succeeds(&["resume"]);
@@ -139,7 +139,7 @@ fn data_waits_a_ttl_after_a_flush_or_a_restart_and_keeps_a_memory_that_the_serve
 #[ignore = "needs other versions of the server"]
 fn all_leads_at_once_on_new_flushed_and_restarted_servers_and_terms_grow() {
     let (mut voters, urls) = without_info();
-    let (code, said) = ask(&urls, "all", &["status"]);
+    let (code, said) = send_request(&urls, "all", &["status"]);
     assert!(
         code == Some(0) && said.contains("nobody holds this name") && !said.contains("too few"),
         "{said}"
@@ -150,7 +150,7 @@ fn all_leads_at_once_on_new_flushed_and_restarted_servers_and_terms_grow() {
         eventually("it leads", || leader.leads());
         let term = leader.term().unwrap();
         assert!(term > std::mem::replace(&mut before, term), "round {round}");
-        let (code, said) = ask(&urls, "all", &["status"]);
+        let (code, said) = send_request(&urls, "all", &["status"]);
         assert!(code == Some(0) && said.contains("all (trustServers): two may lead if"), "{said}");
         leader.crash();
         for server in &mut voters.servers {
@@ -176,14 +176,14 @@ fn a_client_with_another_mode_stays_out_until_a_reset_changes_the_mode() {
         eventually("it is inert", || other.log().contains(&both));
         assert!(other.log().contains("`quorate reset`") && !other.leads());
         for command in ["status", "check"] {
-            let (code, said) = ask(&urls, ours, &[command]);
+            let (code, said) = send_request(&urls, ours, &[command]);
             let both = format!("trustServers there: {theirs}, here: {ours}");
             assert!(code != Some(0) && said.contains(&both) && said.contains("`quorate reset`"), "{said}");
         }
         assert_eq!(field(&voters.servers[0], ":instance"), instance);
         other.crash();
         assert_eq!(leader.end().0, Some(0));
-        let (code, said) = ask(&urls, ours, &["reset", "--yes"]);
+        let (code, said) = send_request(&urls, ours, &["reset", "--yes"]);
         assert_eq!(code, Some(0), "{said}");
     }
 }

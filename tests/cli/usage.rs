@@ -120,8 +120,8 @@ fn the_manual_has_a_page_for_every_command_with_every_flag_and_example_of_its_he
     let file = directory.path().join("file");
     std::fs::write(&file, "").unwrap();
     let output = quorate(&["man", file.to_str().unwrap()]);
-    let told = String::from_utf8(output.stderr).unwrap();
-    assert!(output.status.code() == Some(1) && told.contains("give a directory"), "{told}");
+    let reported = String::from_utf8(output.stderr).unwrap();
+    assert!(output.status.code() == Some(1) && reported.contains("give a directory"), "{reported}");
 }
 
 /// What a command writes to a terminal.
@@ -215,9 +215,9 @@ fn a_password_in_a_url_that_is_in_the_wrong_place_is_not_repeated() {
         vec!["run", "--log-level", "redis://user:hunter2@host"],
     ] {
         let Output { status, stdout, stderr } = quorate(&arguments);
-        let told = String::from_utf8([stdout, stderr].concat()).unwrap();
-        assert!(matches!(status.code(), Some(2 | 64)), "{arguments:?}: {told}");
-        assert!(told.contains("***") && !told.contains("hunter2"), "{arguments:?}: {told}");
+        let reported = String::from_utf8([stdout, stderr].concat()).unwrap();
+        assert!(matches!(status.code(), Some(2 | 64)), "{arguments:?}: {reported}");
+        assert!(reported.contains("***") && !reported.contains("hunter2"), "{arguments:?}: {reported}");
     }
 }
 
@@ -247,8 +247,11 @@ fn an_answer_that_cannot_be_written_is_a_failure_with_a_sentence() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
     let output = command.arg("version").stdout(full).stderr(Stdio::piped()).spawn().unwrap();
     let output = output.wait_with_output().unwrap();
-    let told = String::from_utf8(output.stderr).unwrap();
-    assert!(output.status.code() == Some(1) && told.contains("standard output cannot be written"), "{told}");
+    let reported = String::from_utf8(output.stderr).unwrap();
+    assert!(
+        output.status.code() == Some(1) && reported.contains("standard output cannot be written"),
+        "{reported}"
+    );
 }
 
 #[test]

@@ -41,12 +41,12 @@ fn an_api_server_that_is_stopped_is_not_noticed() {
     let is_shown = || {
         let leases = space.get(&["leases"]);
         let events = space.get(&["events"]);
-        let told = |event: &Value| {
+        let reported = |event: &Value| {
             event["reason"] == "LeaderElected" && event["involvedObject"]["name"] == leader.as_str()
         };
         space.pods("quorate.dev/role=leader").iter().map(name).eq([leader.clone()])
             && leases["items"][0]["spec"]["holderIdentity"] == leader.as_str()
-            && events["items"].as_array().unwrap().iter().any(told)
+            && events["items"].as_array().unwrap().iter().any(reported)
     };
     eventually("label, mirror and Event show it", TEST_TIMEOUT, is_shown);
     let onlookers = Onlookers::of(&ours, &space, CANDIDATES);

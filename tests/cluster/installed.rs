@@ -9,7 +9,7 @@ use super::release::{HELMS, Release, VALUES};
 use super::watch::Watch;
 
 /// Long enough for a second leader to show.
-const LOOK: Duration = Duration::from_secs(3);
+const POLL_INTERVAL: Duration = Duration::from_secs(3);
 
 /// Helm 3 already returns when all but `maxUnavailable` of them are.
 fn all_are_ready(release: &Release) {
@@ -26,7 +26,7 @@ fn it_is_installed_tested_upgraded_rolled_back_and_removed() {
         let release = Release::install(&space, helm, &[]);
         all_are_ready(&release);
         let watch = Watch::over(&space);
-        std::thread::sleep(LOOK);
+        std::thread::sleep(POLL_INTERVAL);
         watch.end().was_only_handed_over(0..=0);
 
         release.helm(&["test", "elector", "--logs", "--timeout=5m"]);
@@ -78,8 +78,8 @@ fn other_timings_fewer_candidates_and_a_new_password_only_hand_over() {
     assert_eq!(release.candidates().len(), 2);
     watched(&["bundledVoters.passwordRotation=1"]).was_only_handed_over(0..=0);
     assert_ne!(password(), first);
-    let told = release.failed(&["--set=bundledVoters.replicas=5"]);
-    assert!(told.contains("votersChanged=iStoppedEverything"), "{told}");
+    let reported = release.failed(&["--set=bundledVoters.replicas=5"]);
+    assert!(reported.contains("votersChanged=iStoppedEverything"), "{reported}");
 }
 
 /// The `StatefulSet` replaces the second voter only when the first new one is Ready, which no quorum can let in yet.

@@ -80,8 +80,8 @@ fn one_that_could_not_be_made_says_so_and_leaves_nothing() {
     fs::set_permissions(&broken, fs::Permissions::from_mode(0o755)).unwrap();
     let path = format!("{}:{}", folder.path().display(), std::env::var("PATH").unwrap());
     let output = second_cluster.0.script(&["up"]).env("PATH", path).output().unwrap();
-    let told = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(!output.status.success() && told.contains("containerd of node 1"), "{told}");
+    let reported = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert!(!output.status.success() && reported.contains("containerd of node 1"), "{reported}");
     down(&second_cluster);
     assert_eq!(host(), before);
 }

@@ -31,12 +31,13 @@ fn wrapped_work_of_an_old_pod_ends_before_that_of_a_new_one_begins() {
 fn a_worker_that_asks_the_service_is_told_which_candidate_leads() {
     let space = Space::new("asks");
     let release = Release::install(&space, HELMS[0], &[]);
-    let ask = r"exec 3<>/dev/tcp/elector-quorate/9797; printf 'GET /leaderz HTTP/1.0\r\n\r\n' >&3; cat <&3";
+    let send_request =
+        r"exec 3<>/dev/tcp/elector-quorate/9797; printf 'GET /leaderz HTTP/1.0\r\n\r\n' >&3; cat <&3";
     for _ in 0..10 {
         eventually("the response names the leader", TEST_TIMEOUT, || {
-            let asked = ["exec", "elector-quorate-voter-0", "--", "bash", "-c", ask];
-            let told = words(&space.kubectl(&asked).output().unwrap());
-            release.leader().is_some_and(|leader| told.contains(&format!("the leader is {leader}")))
+            let asked = ["exec", "elector-quorate-voter-0", "--", "bash", "-c", send_request];
+            let reported = words(&space.kubectl(&asked).output().unwrap());
+            release.leader().is_some_and(|leader| reported.contains(&format!("the leader is {leader}")))
         });
     }
 }
@@ -49,8 +50,9 @@ fn pods_whose_command_fails_are_not_ready_and_helm_waits_for_them_in_vain() {
     let chart = package().join("charts/quorate");
     let chart = chart.to_str().unwrap();
     let crashes = "--set=work.command={sh,-c,exit 3}";
-    let told = release.refused(&["install", "elector", chart, &values, crashes, "--wait", "--timeout=30s"]);
-    assert!(told.contains("deadline exceeded"), "{told}");
+    let reported =
+        release.refused(&["install", "elector", chart, &values, crashes, "--wait", "--timeout=30s"]);
+    assert!(reported.contains("deadline exceeded"), "{reported}");
     let was_restarted =
         |pod: &Value| pod["status"]["containerStatuses"][0]["lastState"]["terminated"]["exitCode"] == 3;
     eventually(
@@ -61,8 +63,8 @@ fn pods_whose_command_fails_are_not_ready_and_helm_waits_for_them_in_vain() {
             pods.len() == 3 && pods.iter().all(|pod| !is_ready(pod) && was_restarted(pod))
         },
     );
-    let told = release.failed(&["--wait", "--timeout=20s"]);
-    assert!(told.contains("deadline exceeded"), "{told}");
+    let reported = release.failed(&["--wait", "--timeout=20s"]);
+    assert!(reported.contains("deadline exceeded"), "{reported}");
     eventually("a container waits for its next start", TEST_TIMEOUT, || {
         let waits = |pod: &Value| {
             pod["status"]["containerStatuses"][0]["state"]["waiting"]["reason"] == "CrashLoopBackOff"
@@ -88,8 +90,8 @@ fn an_upgrade_to_work_that_crashes_fails_and_the_old_pod_works_on_until_the_roll
         let crashes = format!("--set=work.command={{sh,-c,echo {helm}; exit 3}}");
         let release = Release::of(&team.space, helm);
         let before = team.last().unwrap();
-        let told = release.failed(&[&crashes, "--wait", "--timeout=20s"]);
-        assert!(told.contains("deadline exceeded"), "{told}");
+        let reported = release.failed(&[&crashes, "--wait", "--timeout=20s"]);
+        assert!(reported.contains("deadline exceeded"), "{reported}");
         eventually("the trial has failed, and the old pod works again", TEST_TIMEOUT, || {
             team.last().is_some_and(|act| act.term > before.term)
                 && pods().iter().any(|pod| {

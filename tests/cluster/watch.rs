@@ -117,7 +117,7 @@ impl Asker {
                 for pod in pods.iter().filter_map(Value::as_array).flatten().map(name) {
                     if known.insert(pod.clone()) {
                         let port = proxy.port;
-                        scope.spawn(move || self.ask(port, &pod));
+                        scope.spawn(move || self.send_request(port, &pod));
                     }
                 }
                 sleep(PACE * 10);
@@ -125,7 +125,7 @@ impl Asker {
         });
     }
 
-    fn ask(&self, port: u16, pod: &str) {
+    fn send_request(&self, port: u16, pod: &str) {
         let path = format!("/api/v1/namespaces/{}/pods/{pod}:9797/proxy/status", self.space);
         while !self.ended.load(Ordering::Relaxed) {
             let asked = boot();
@@ -146,9 +146,12 @@ impl Asker {
 
 /// Why its term began.
 pub fn elected_for(status: &Value, term: u64) -> String {
-    let is_it = |told: &&Value| told["event"] == "elected" && told["term"] == term;
-    let told = status["lastTransitions"].as_array().and_then(|all| all.iter().rev().find(is_it));
-    told.map_or_else(|| "not told".to_owned(), |told| told["reason"].as_str().unwrap_or("none").to_owned())
+    let is_it = |reported: &&Value| reported["event"] == "elected" && reported["term"] == term;
+    let reported = status["lastTransitions"].as_array().and_then(|all| all.iter().rev().find(is_it));
+    reported.map_or_else(
+        || "not told".to_owned(),
+        |reported| reported["reason"].as_str().unwrap_or("none").to_owned(),
+    )
 }
 
 /// All that was answered, by time.

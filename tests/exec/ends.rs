@@ -29,8 +29,8 @@ fn the_command_knows_its_term_and_its_code_is_passed_on() {
         {
             assert!(environment.lines().any(|found| found == line), "{line} in {environment}");
         }
-        let told = lines(&log, "listening")[0]["address"].as_str().unwrap().to_owned();
-        assert!(environment.contains(&format!("QUORATE_ADDRESS={told}\n")), "{environment}");
+        let reported = lines(&log, "listening")[0]["address"].as_str().unwrap().to_owned();
+        assert!(environment.contains(&format!("QUORATE_ADDRESS={reported}\n")), "{environment}");
         assert!(environment.contains(&format!("QUORATE_STATUS_FILE={}\n", stage.file("status.one"))));
         stage.is_released(&log);
         assert!(!stage.path("status.one").exists(), "the status file is removed");
@@ -311,7 +311,7 @@ fn a_new_candidate_is_not_ready_before_its_command_has_worked() {
     let agent = stage.exec("one", &[], line);
     let is_not_ready = |reason: &str| {
         eventually(reason, || {
-            let (code, response) = agent.ask("/readyz");
+            let (code, response) = agent.send_request("/readyz");
             assert_eq!(code, 503, "{response}");
             response.contains(reason)
         });
@@ -322,8 +322,8 @@ fn a_new_candidate_is_not_ready_before_its_command_has_worked() {
     is_not_ready("may still crash at start");
     std::fs::remove_file(stage.path("wait")).unwrap();
     is_not_ready("the command failed");
-    let told = agent.logged("the command failed");
-    assert_eq!((&told[0]["level"], &told[0]["code"]), (&"WARN".into(), &3.into()), "{told:?}");
+    let reported = agent.logged("the command failed");
+    assert_eq!((&reported[0]["level"], &reported[0]["code"]), (&"WARN".into(), &3.into()), "{reported:?}");
     std::fs::write(stage.path("mended"), "").unwrap();
     eventually("it works", || agent.code("/readyz") == 200 && agent.leads());
 }
@@ -334,7 +334,7 @@ fn a_leader_that_keeps_the_lease_of_a_failed_command_is_not_ready() {
         let stage = Stage::new(STEADY);
         let agent = stage.exec("one", &[option], "exit 3");
         eventually(option, || {
-            let (code, response) = agent.ask("/readyz");
+            let (code, response) = agent.send_request("/readyz");
             assert_eq!(code, 503, "{response}");
             response.contains("the command failed") && agent.leads()
         });
@@ -351,7 +351,7 @@ fn a_candidate_is_not_ready_in_the_pause_after_its_command_failed() {
     eventually("the command has worked", || agent.code("/readyz") == 200);
     std::fs::write(stage.path("broken"), "").unwrap();
     eventually("it is not ready, and says why", || {
-        let (code, response) = agent.ask("/readyz");
+        let (code, response) = agent.send_request("/readyz");
         code == 503 && response.contains("the command failed")
     });
     // A try is then long enough to be seen, and too short to count as working.
@@ -416,8 +416,8 @@ fn a_command_is_looked_for_where_the_system_will_look() {
         let mut command = tolerant_quorate(&JOB, &stage.voters);
         command.envs(path.map(|path| ("PATH", path)));
         let output = command.args(["--", &job]).output().unwrap();
-        let told = String::from_utf8_lossy(&output.stderr);
-        assert_eq!(output.status.code(), Some(7), "{job}: {told}");
+        let reported = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(7), "{job}: {reported}");
     }
 }
 
@@ -435,8 +435,12 @@ fn a_script_with_windows_line_ends_is_found_before_anybody_waits_wherever_it_is_
         let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
         let voters = stage.voters.urls().into_iter().map(|(name, url)| format!("--voter={name}={url}"));
         let output = command.args(["exec", "--election=x"]).args(voters).args(options).output().unwrap();
-        let told = String::from_utf8_lossy(&output.stderr);
-        assert_eq!((output.status.code(), told.contains("Windows line ends")), (Some(127), true), "{told}");
+        let reported = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(
+            (output.status.code(), reported.contains("Windows line ends")),
+            (Some(127), true),
+            "{reported}"
+        );
     }
 }
 

@@ -85,8 +85,8 @@ fn where_parts_of_proc_are_hidden_the_command_gets_no_new_one_unasked() {
         let stage = Stage::new(TTL);
         let launch = stage.launch("one", &[], "sleep 60");
         let agent = launch.under("unshare", &["--mount", "sh", "-c", hidden, "sh"]).start();
-        let told = lines(&agent.log(), "protections");
-        assert_eq!(told[0]["pid_namespace"], expected, "{told:?}");
+        let reported = lines(&agent.log(), "protections");
+        assert_eq!(reported[0]["pid_namespace"], expected, "{reported:?}");
         agent.end();
     }
 }

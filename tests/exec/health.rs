@@ -46,9 +46,12 @@ fn a_check_by_command_that_fails_too_often_in_a_row_makes_its_leader_stand_back_
     falls_ill(&stage, &agent, 2);
     let (code, log) = agent.end();
     assert_eq!(code, Some(128 + 15));
-    let told = lines(&log, "the work is unhealthy");
-    assert_eq!((&told[0]["pause_ms"], &told[1]["pause_ms"]), (&1_000.into(), &2_000.into()), "{log}");
-    assert!(told[0]["why"].as_str().unwrap().contains("it ends with 1: the database is gone"), "{told:?}");
+    let reported = lines(&log, "the work is unhealthy");
+    assert_eq!((&reported[0]["pause_ms"], &reported[1]["pause_ms"]), (&1_000.into(), &2_000.into()), "{log}");
+    assert!(
+        reported[0]["why"].as_str().unwrap().contains("it ends with 1: the database is gone"),
+        "{reported:?}"
+    );
     assert_eq!(count(&log, "lost"), 0, "it is handed over, not lost: {log}");
 }
 
@@ -75,9 +78,9 @@ fn a_check_by_http_heeds_the_answer() {
     eventually("it runs", || runs(&stage) == 1);
     falls_ill(&stage, &agent, 1);
     let (_, log) = agent.end();
-    let told = lines(&log, "the work is unhealthy");
-    assert!(told[0]["why"].as_str().unwrap().contains("503"), "{log}");
-    assert_eq!(told.len(), 1, "{log}");
+    let reported = lines(&log, "the work is unhealthy");
+    assert!(reported[0]["why"].as_str().unwrap().contains("503"), "{log}");
+    assert_eq!(reported.len(), 1, "{log}");
 }
 
 #[test]

@@ -117,7 +117,7 @@ fn a_crash_ends_the_process_with_its_code_and_the_fourth_process_stays_up() {
         assert_eq!(child.wait_with_output().unwrap().status.code(), Some(7));
     }
     let agent = stage.exec("one", &options, "exit 7");
-    eventually("it stands back", || agent.ask("/readyz").1.contains("the command failed here"));
+    eventually("it stands back", || agent.send_request("/readyz").1.contains("the command failed here"));
     let (code, log) = agent.end();
     assert_eq!((code, count(&log, "command started")), (Some(0), 0), "{log}");
 }

@@ -172,13 +172,13 @@ fn a_failed_promotion_is_taken_back_and_another_candidate_gets_its_turn() {
         eventually("the other is promoted", || promoted(&stage, "two").is_some());
         assert!(two.leads());
         let log = one.log();
-        let told = &lines(&log, "the promotion failed")[0];
+        let reported = &lines(&log, "the promotion failed")[0];
         assert_eq!(
-            (&told["pause_ms"], starts(&stage, "one")),
+            (&reported["pause_ms"], starts(&stage, "one")),
             (&1_000.into(), 1),
             "it is not restarted: {log}"
         );
-        assert_eq!(told["code"], if promote == "exit 3" { 3 } else { 128 + 9 }, "{log}");
+        assert_eq!(reported["code"], if promote == "exit 3" { 3 } else { 128 + 9 }, "{log}");
     }
 }
 

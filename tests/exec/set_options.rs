@@ -73,7 +73,9 @@ fn the_pause_after_a_crash_doubles_for_each_name_and_the_failure_is_shown() {
     end(&stage, "shard-1", 3);
     eventually("the other has crashed", || !pauses_ms(&agent, ENDED, "shard-1").is_empty());
     assert_eq!(pauses_ms(&agent, ENDED, "shard-1")[0], 1_000);
-    eventually("the process is not ready", || agent.ask("/readyz").1.contains("the command failed here"));
+    eventually("the process is not ready", || {
+        agent.send_request("/readyz").1.contains("the command failed here")
+    });
     eventually("the history says why", || {
         let history =
             said(&mut tolerant_quorate(&["history", "--election=shard-0", "--output=json"], &stage.voters));

@@ -224,7 +224,7 @@ fn names_in_a_file_are_read_again() {
 #[test]
 fn what_is_for_one_election_is_refused_for_several() {
     let stage = Stage::new();
-    for (options, told) in [
+    for (options, expected) in [
         (&["--acquire-timeout", "0"][..], "not being elected is no reason to give up"),
         (
             &["--election-file", "/nowhere"],
@@ -232,7 +232,7 @@ fn what_is_for_one_election_is_refused_for_several() {
         ),
     ] {
         let refused = stage.launch("one", "shard-{0..3}", options, "true").refused(64);
-        assert!(refused.contains(told), "{refused}");
+        assert!(refused.contains(expected), "{refused}");
     }
 }
 
@@ -247,8 +247,10 @@ fn the_process_answers_over_http_for_all_of_its_commands() {
     eventually("it leads all", || (0..3).all(leads));
     assert_eq!(agent.code("/leaderz"), 400);
     for name in ["shard-0", "shard-1", "shard-2"] {
-        let told = || fs::read_to_string(stage.directory.path().join(name)).unwrap_or_default();
-        eventually("its command knows whom to ask", || told().starts_with(&format!("{}\n{{", agent.address)));
+        let reported = || fs::read_to_string(stage.directory.path().join(name)).unwrap_or_default();
+        eventually("its command knows whom to ask", || {
+            reported().starts_with(&format!("{}\n{{", agent.address))
+        });
     }
     for command in children(agent.pid()).into_iter().flat_map(children).take(1) {
         kill(command, Signal::SIGTERM).unwrap();
@@ -266,7 +268,7 @@ fn a_new_process_is_not_ready_before_one_of_its_commands_has_worked() {
         let line = format!(r#"test -e "$1" && {remedy}; exit 3"#);
         let agent = stage.launch("one", "shard-{0..1}", &[], &line).start();
         eventually("they crash", || agent.log().matches("the command failed").count() > 2);
-        eventually("it says so", || agent.ask("/readyz").1.contains("may still crash at start"));
+        eventually("it says so", || agent.send_request("/readyz").1.contains("may still crash at start"));
         fs::write(stage.directory.path().join("shard-1"), "").unwrap();
         eventually(remedy, || agent.code("/readyz") == 200);
     }

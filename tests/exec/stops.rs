@@ -152,7 +152,7 @@ fn a_renewal_after_soft_does_not_bring_leadership_back() {
     let before = stage.until_when("one", "it is asked to stop", || stage.text("asked") == "asked\n");
     stage.voters.resume(0..2);
     while agent.term() == Some(term) {
-        let (code, response) = agent.ask("/leaderz");
+        let (code, response) = agent.send_request("/leaderz");
         let is_same = response.to_lowercase().contains(&format!("quorate-term: {term}\r\n"));
         assert!(code == 503 || !is_same, "leads again under term {term}");
     }

@@ -49,7 +49,7 @@ fn leads_set(agent: &Agent) -> bool {
 }
 
 fn shows_stuck(agent: &Agent) -> bool {
-    let metrics = agent.ask("/metrics").1;
+    let metrics = agent.send_request("/metrics").1;
     metrics.lines().any(|line| line.starts_with("quorate_inert{") && line.ends_with(r#"reason="stuck"} 1"#))
 }
 
@@ -58,7 +58,7 @@ fn is_stuck(agent: &Agent, cause: &str) {
     eventually("it is logged", || count(&agent.log(), "stuck") > 0);
     let log = agent.log();
     assert!(lines(&log, "stuck")[0]["cause"].as_str().unwrap().contains(cause), "{log}");
-    let (code, response) = agent.ask("/livez");
+    let (code, response) = agent.send_request("/livez");
     assert!(code == 503 && response.contains("stuck"), "{response}");
     assert_eq!(count(&log, "releasing"), 0, "{log}");
     eventually("an alert would fire", || shows_stuck(agent));

@@ -31,7 +31,7 @@ fn an_end_with_0_proves_a_revision_only_if_its_work_was_ready() {
     let _old = ready(pod(&stage, "old", &[QUICK], STAYS));
     let usage = pod(&stage, "usage", &["--readiness-probe", &needs(&stage, "never", 1)], "true").start();
     eventually("the old one works again", || stage.text("runs").ends_with("usage\nold\n"));
-    eventually("the trial was in vain", || usage.ask("/readyz").1.contains("is not proven after"));
+    eventually("the trial was in vain", || usage.send_request("/readyz").1.contains("is not proven after"));
     usage.end();
     ready(pod(&stage, "brief", &[], "true"));
 }

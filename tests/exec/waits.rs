@@ -18,7 +18,7 @@ fn wait(voters: &Voters, arguments: &[&str]) -> Command {
     command
 }
 
-fn told(child: Child) -> (Option<i32>, String, String) {
+fn reported(child: Child) -> (Option<i32>, String, String) {
     let Output { status, stdout, stderr } = child.wait_with_output().unwrap();
     (status.code(), String::from_utf8(stdout).unwrap(), String::from_utf8(stderr).unwrap())
 }
@@ -32,8 +32,8 @@ fn waiting_ends_when_the_leader_is_there_that_was_waited_for() {
     eventually("it leads", || other.leads());
     let other_term = other.term().unwrap();
     let line = format!("other {other_term}\n");
-    assert_eq!(told(any), (Some(0), line.clone(), String::new()));
-    assert_eq!(told(wait(&voters, &["--leader", "other"]).spawn().unwrap()).1, line);
+    assert_eq!(reported(any), (Some(0), line.clone(), String::new()));
+    assert_eq!(reported(wait(&voters, &["--leader", "other"]).spawn().unwrap()).1, line);
     let seen = format!("quorate: waiting for me to lead: other leads term {other_term}");
     let mut errors = BufReader::new(myself.stderr.take().unwrap()).lines();
     assert!(errors.any(|line| line.unwrap() == seen), "never: {seen}");
@@ -41,7 +41,7 @@ fn waiting_ends_when_the_leader_is_there_that_was_waited_for() {
     assert_eq!(other.end().0, Some(0));
     let me = Launch::new("me", voters.urls().into_iter().take(3), STEADY).start();
     eventually("it leads", || me.leads());
-    let (code, out, _) = told(myself);
+    let (code, out, _) = reported(myself);
     assert_eq!((code, out), (Some(0), format!("me {}\n", me.term().unwrap())));
 }
 
@@ -49,16 +49,16 @@ fn waiting_ends_when_the_leader_is_there_that_was_waited_for() {
 fn waiting_gives_up_and_says_whether_the_voters_were_there() {
     let voters = Voters::experienced(3, STEADY);
     let asked = boot();
-    let (code, out, err) = told(wait(&voters, &["--leader", "x", "--timeout", "300ms"]).spawn().unwrap());
+    let (code, out, err) = reported(wait(&voters, &["--leader", "x", "--timeout", "300ms"]).spawn().unwrap());
     let said = "quorate: waiting for x to lead: nobody leads\nquorate: x does not lead: nobody leads\n";
     assert_eq!((code, out.as_str(), err.as_str()), (Some(75), "", said));
     assert!(since(asked) >= Duration::from_millis(300));
-    let (code, _, err) = told(wait(&voters, &["--timeout", "0"]).spawn().unwrap());
+    let (code, _, err) = reported(wait(&voters, &["--timeout", "0"]).spawn().unwrap());
     assert_eq!((code, err.as_str()), (Some(75), "quorate: nobody leads\n"), "it looked once");
-    let (code, _, err) = told(wait(&voters, &["--leader", ""]).spawn().unwrap());
+    let (code, _, err) = reported(wait(&voters, &["--leader", ""]).spawn().unwrap());
     assert!(code == Some(2) && err.contains("a value is required"), "{err}");
     voters.stop(0..2);
-    let (code, _, err) = told(
+    let (code, _, err) = reported(
         wait(&voters, &["--timeout", "300ms"]).env("QUORATE_TIMING_VOTER_TIMEOUT", "600ms").spawn().unwrap(),
     );
     assert_eq!((code, err.as_str()), (Some(69), "quorate: nobody leads: no quorum of voters answers\n"));

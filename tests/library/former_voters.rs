@@ -38,13 +38,13 @@ fn locks_exclude_the_former_list_and_go_on_when_its_servers_are_off() {
 #[test]
 fn former_voters_that_do_not_fit_are_refused_with_what_to_do() {
     let builder = Voters::builder().voter("a", "redis://one").allow_single_voter();
-    for (name, url, told) in [
+    for (name, url, expected) in [
         ("a", "redis://one", "former_voters must differ from voters"),
         ("a", "redis://:hunter2@two", "give a new server a new name"),
         ("b", "redis://one/1", "b and a are both one:6379"),
         ("b", "http://:hunter2@two", "the URL of voter b has a scheme"),
     ] {
         let message = builder.clone().former_voter(name, url).build().unwrap_err().to_string();
-        assert!(message.contains(told) && !message.contains("hunter2"), "{message}");
+        assert!(message.contains(expected) && !message.contains("hunter2"), "{message}");
     }
 }

@@ -180,20 +180,20 @@ fn a_name_that_is_lost_while_the_next_is_awaited_is_taken_again() {
 fn the_holder_is_known_at_the_first_call_or_the_error_names_the_voters() {
     let servers = Servers::experienced(3, LONG_TTL);
     block_on(async {
-        let ask = async |name: &str| lock(&connect(&servers), name, "asker").holder().await;
-        assert_eq!(ask("job").await, Ok(None));
+        let send_request = async |name: &str| lock(&connect(&servers), name, "asker").holder().await;
+        assert_eq!(send_request("job").await, Ok(None));
         let held = soon(lock(&connect(&servers), "job", "worker").take()).await.unwrap();
-        let holder = ask("job").await.unwrap().unwrap();
+        let holder = send_request("job").await.unwrap().unwrap();
         assert_eq!((holder.identity.as_deref(), holder.term), (Some("worker"), held.term()));
         held.release().await;
-        assert_eq!(ask("job").await, Ok(None));
+        assert_eq!(send_request("job").await, Ok(None));
 
         let set =
             |voter: usize| servers.servers[voter].command(&["SET", "quorate:{old}:lease", "x"]).unwrap();
         set(0);
-        assert_eq!(ask("old").await, Ok(None));
+        assert_eq!(send_request("old").await, Ok(None));
         set(1);
-        assert_eq!(ask("old").await, Err(Error::Locked { lock: "old".to_owned(), holder: None }));
+        assert_eq!(send_request("old").await, Err(Error::Locked { lock: "old".to_owned(), holder: None }));
         assert_eq!(lock(&connect(&servers), "old", "").is_locked().await, Ok(true));
 
         // One voter is held and one is free: the third decides.
@@ -203,7 +203,7 @@ fn the_holder_is_known_at_the_first_call_or_the_error_names_the_voters() {
             matches!(&unknown, Error::HolderUnknown { missing, .. } if missing.contains_key("b")),
             "{unknown}"
         );
-        assert_eq!(soon(ask("unused")).await, Ok(None));
+        assert_eq!(soon(send_request("unused")).await, Ok(None));
         servers.resume(1..2);
     });
 }

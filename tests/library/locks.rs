@@ -108,8 +108,8 @@ fn a_release_does_not_count_on_a_voter_that_another_holds() {
 fn listeners(server: &LocalServer) -> usize {
     let channels = server.command(&["PUBSUB", "CHANNELS", "*:hint"]).unwrap();
     let count = |channel: &str| {
-        let told = server.command(&["PUBSUB", "NUMSUB", channel]).unwrap();
-        told.lines().last().and_then(|count| count.parse::<usize>().ok()).unwrap_or_default()
+        let reported = server.command(&["PUBSUB", "NUMSUB", channel]).unwrap();
+        reported.lines().last().and_then(|count| count.parse::<usize>().ok()).unwrap_or_default()
     };
     channels.lines().filter(|channel| !channel.is_empty()).map(count).sum()
 }

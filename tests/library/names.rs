@@ -36,19 +36,19 @@ fn watched() -> Servers {
 /// Three round trips make a leader: a majority is asked these questions first, and no others. On a busy machine a response may be
 /// so late that a voter is polled again before the grant, so this has to be seen in one of several elections.
 fn is_elected_at_once(elect: impl Fn(&Servers)) {
-    let tries: Vec<_> = (0..5).map_while(|_| questions_of(&elect).err()).collect();
+    let tries: Vec<_> = (0..5).map_while(|_| requests_of(&elect).err()).collect();
     assert!(tries.len() < 5, "{tries:?}");
 }
 
 /// What each voter was asked first, if it was more than that.
-fn questions_of(elect: impl Fn(&Servers)) -> Result<(), Vec<Vec<String>>> {
-    const QUESTIONS: [&str; 5] = ["observe", "join", "grant", "confirm", "release"];
+fn requests_of(elect: impl Fn(&Servers)) -> Result<(), Vec<Vec<String>>> {
+    const REQUESTS: [&str; 5] = ["observe", "join", "grant", "confirm", "release"];
     let servers = watched();
     elect(&servers);
     let asked = |server: &LocalServer| {
         let log = server.command(&["SLOWLOG", "GET", "1000"]).unwrap();
         // The latest is told first.
-        let asked = log.lines().rev().filter(|word| QUESTIONS.contains(word));
+        let asked = log.lines().rev().filter(|word| REQUESTS.contains(word));
         asked.take(3).map(str::to_owned).collect::<Vec<_>>()
     };
     let asked: Vec<_> = servers.servers.iter().map(asked).collect();
@@ -144,16 +144,16 @@ fn scope(name: &str) -> Scope {
     Scope::new("quorate", name, ["a", "b", "c"], "a")
 }
 
-async fn ask(voter: &Voter, scope: &Scope, operation: Operation) -> VoterResponse {
-    voter.ask(scope, &VoterRequest::from(operation), WHO, TEST_TIMEOUT).await.response
+async fn send_request(voter: &Voter, scope: &Scope, operation: Operation) -> VoterResponse {
+    voter.send_request(scope, &VoterRequest::from(operation), WHO, TEST_TIMEOUT).await.response
 }
 
 /// Makes a memory that is older than any ttl.
 async fn begin(voter: &Voter) -> Instance {
     let scope = scope("orders");
-    let look = ask(voter, &scope, Operation::observe(Some(1))).await;
+    let look = send_request(voter, &scope, Operation::observe(Some(1))).await;
     let instance = observation(look).memory.instance;
-    assert_eq!(ask(voter, &scope, ripen(instance, 100, TTL)).await, VoterResponse::Joined);
+    assert_eq!(send_request(voter, &scope, ripen(instance, 100, TTL)).await, VoterResponse::Joined);
     instance
 }
 
@@ -161,7 +161,7 @@ async fn take_and_release(voter: &Voter, number: usize, instance: Instance) {
     let (scope, ballot) = (scope(&format!("invoice-{number}")), Ballot(number as u128));
     // Without having looked: no version is as large as this.
     let seen = RecordVersion { instance, holder: None, version: TERM_LIMIT - 1, released: true };
-    let granted = ask(voter, &scope, grant(ballot.0, GrantTerm::Free(0), seen)).await;
+    let granted = send_request(voter, &scope, grant(ballot.0, GrantTerm::Free(0), seen)).await;
     assert!(matches!(granted, VoterResponse::Granted { .. }), "{granted:?}");
-    assert_eq!(ask(voter, &scope, Operation::Release { ballot }).await, VoterResponse::Released);
+    assert_eq!(send_request(voter, &scope, Operation::Release { ballot }).await, VoterResponse::Released);
 }

@@ -50,7 +50,7 @@ fn a_program_has_the_series_of_an_agent() {
     block_on(async {
         let metrics = Metrics::new();
         let _election = candidate("program").metrics(&metrics).start(&connect(&servers)).unwrap();
-        let (_, response) = agent.ask("/metrics");
+        let (_, response) = agent.send_request("/metrics");
         let (_, body) = response.split_once("\r\n\r\n").unwrap();
         assert_eq!(series(&metrics.render()), series(body));
     });

@@ -17,7 +17,7 @@ fn voters_that_cannot_be_are_refused_with_what_to_do() {
     let none: [(&str, &str); 0] = [];
     let urls = |count: usize| (0..count).map(|n| (format!("v{n}"), format!("redis://host-{n}")));
     let builder = || Voters::builder().voter("a", "redis://one").voter("b", "redis://two");
-    for (refused, told) in [
+    for (refused, expected) in [
         (Voters::new(none), "voters must be 3, 5, 7 or 9, and none is given"),
         (Voters::new(urls(1)), "allow_single_voter"),
         (Voters::new(urls(4)), "4 are given: an even number"),
@@ -38,7 +38,7 @@ fn voters_that_cannot_be_are_refused_with_what_to_do() {
         ),
     ] {
         let message = refused.unwrap_err().to_string();
-        assert!(message.contains(told), "{told:?} is missing in: {message}");
+        assert!(message.contains(expected), "{expected:?} is missing in: {message}");
         assert_eq!(message.lines().count(), 1);
     }
     assert!(Voters::builder().voter("a", "redis://one").allow_single_voter().build().is_ok());
@@ -50,7 +50,7 @@ fn voters_that_cannot_be_are_refused_with_what_to_do() {
 fn elections_that_cannot_be_are_refused_with_what_to_do() {
     let voters = three("redis://one").unwrap();
     let builder = || Election::builder("orders");
-    for (refused, told) in [
+    for (refused, expected) in [
         (Election::builder("orders\n"), "election = \"orders\\n\" must be one line of printable text"),
         (builder().key_prefix("{x}"), "key_prefix = \"{x}\" must be"),
         (builder().identity("a\nb"), "identity = \"a\\nb\" must be at most 253 bytes"),
@@ -64,7 +64,7 @@ fn elections_that_cannot_be_are_refused_with_what_to_do() {
         (builder().stop_grace(Duration::from_secs(5)), "stop_grace = \"5s\" must be less than 4.898s"),
     ] {
         let message = block_on(async { refused.start(&voters) }).unwrap_err().to_string();
-        assert!(message.contains(told), "{told:?} is missing in: {message}");
+        assert!(message.contains(expected), "{expected:?} is missing in: {message}");
         assert_eq!(message.lines().count(), 1);
     }
     assert_eq!(builder().start(&voters).unwrap_err(), Error::NoRuntime);

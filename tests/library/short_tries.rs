@@ -125,18 +125,20 @@ fn hold_accounts(servers: &Servers) -> [Agent; 5] {
 /// For how long the marks of this host show each later account to be unchanged, at one voter.
 fn watched_for(servers: &Servers) -> Vec<Option<Duration>> {
     let voter = quorate_redis::Voter::new(quorate_testkit::settings(&servers.servers[0].url()));
-    let ask = |name: &&str| {
+    let send_request = |name: &&str| {
         let scope = quorate_redis::Scope::new("quorate", name, ["a", "b", "c"], "a");
         let options = PollOptions { asks_marks: true, ..PollOptions::default() };
         let sent = Some(quorate_host::clock::now().into());
         let request = VoterRequest { sent, ..Operation::Observe { proposal: Some(1), options }.into() };
         let voter = &voter;
         async move {
-            quorate_testkit::observation(voter.ask(&scope, &request, "", WAIT_TIMEOUT).await.response)
-                .unchanged
+            quorate_testkit::observation(
+                voter.send_request(&scope, &request, "", WAIT_TIMEOUT).await.response,
+            )
+            .unchanged
         }
     };
-    block_on(join_all(ACCOUNTS[1..].iter().map(ask)))
+    block_on(join_all(ACCOUNTS[1..].iter().map(send_request)))
 }
 
 #[test]
@@ -204,9 +206,12 @@ fn a_job_that_gives_up_on_another_host_leaves_its_marks_and_one_without_them_say
 
     let unmarked = elsewhere("unmarked");
     eventually("it runs", || count(&unmarked.log(), "elected") == 1);
-    let told = waits(unmarked);
-    assert_eq!((told.len(), &told[0]["level"], &told[0]["holder"]), (1, &"WARN".into(), &"crashed".into()));
-    assert!(told[0]["wait_ms"].as_u64().unwrap() > 4_000, "{told:?}");
+    let reported = waits(unmarked);
+    assert_eq!(
+        (reported.len(), &reported[0]["level"], &reported[0]["holder"]),
+        (1, &"WARN".into(), &"crashed".into())
+    );
+    assert!(reported[0]["wait_ms"].as_u64().unwrap() > 4_000, "{reported:?}");
 }
 
 /// Its turn in the queue comes at about the moment at which it gives up, so a single try would seldom show a fault.

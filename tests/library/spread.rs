@@ -77,8 +77,8 @@ impl Program {
 
     /// Returns when everything is released.
     fn end(self) {
-        let (tell, ended) = oneshot::channel();
-        self.elections.send(tell).unwrap();
+        let (sender, ended) = oneshot::channel();
+        self.elections.send(sender).unwrap();
         self.runtime.block_on(soon(ended)).unwrap();
     }
 
@@ -198,14 +198,14 @@ fn names_come_and_go_while_the_others_are_led_on() {
 fn sets_that_cannot_be_are_refused_with_what_to_do() {
     let voters = quorate::Voters::new([("a", "redis://a"), ("b", "redis://b"), ("c", "redis://c")]).unwrap();
     let short = |election: quorate::ElectionBuilder| election.ttl(Duration::ZERO);
-    for (refused, told) in [
+    for (refused, expected) in [
         (described(shards(1), "x").weight(0), "weight = \"0\" must be 1 to 1000: leave it out for 1"),
         (described(shards(1), "x").weight(1001), "weight = \"1001\" must be"),
         (Elections::builder([" x"]), "election = \" x\" must not begin or end with a space"),
         (Elections::builder(["x"]).each(short), "ttl = \"0ns\" must be"),
     ] {
         let message = block_on(async { refused.start(&voters) }).unwrap_err().to_string();
-        assert!(message.contains(told), "{told:?} is missing in: {message}");
+        assert!(message.contains(expected), "{expected:?} is missing in: {message}");
     }
     assert_eq!(described(shards(1), "x").start(&voters).unwrap_err(), quorate::Error::NoRuntime);
 }

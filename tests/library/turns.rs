@@ -158,11 +158,11 @@ fn tasks_of_one_program_wait_in_that_program_in_their_order_and_are_told_who_hol
         }
         assert!(tokio::time::timeout(Duration::from_millis(1), given_up).await.is_err());
         until(|| queued(&servers.servers) >= 1).await;
-        let is_told = async || {
+        let is_notified = async || {
             let refused = lock(&voters).wait(Duration::from_millis(50)).take().await.unwrap_err();
             matches!(refused, Error::Locked { holder: Some(holder), .. } if holder.identity.as_deref() == Some("another"))
         };
-        soon(async { while !is_told().await {} }).await;
+        soon(async { while !is_notified().await {} }).await;
         assert!(queued(&servers.servers) <= servers.servers.len(), "one of them has a place");
         held.release().await;
         soon(futures_util::future::join_all(tasks)).await;

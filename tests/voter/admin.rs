@@ -117,7 +117,7 @@ on_every_server! {
         let confirm = Operation::Confirm { ballot: Ballot(2), term: 102, ttl: TTL };
         let request = VoterRequest::from(confirm);
         let billing = Scope::new("quorate", "billing", NAMES, "a");
-        candidate.ask(&billing, &request, WHO, TEST_TIMEOUT).await;
+        candidate.send_request(&billing, &request, WHO, TEST_TIMEOUT).await;
         assert_ne!(rig.survey().await.fingerprint(), survey.fingerprint());
         assert_eq!(rig.remove(&survey).await, Removal::Changed);
         let survey = rig.survey().await;
@@ -197,12 +197,12 @@ on_every_server! {
 on_every_server! {
     async fn whoever_listens_to_hints_is_counted(version) {
         let rig = Rig::new(version);
-        let (tell, _notifications) = tokio::sync::mpsc::channel(1);
+        let (sender, _notifications) = tokio::sync::mpsc::channel(1);
         assert_eq!(rig.voter.listeners(&rig.scope, ["billing", "orders"], TEST_TIMEOUT).await.unwrap().own, 0);
         let other = Voter::new(settings(&rig.server.url()));
-        other.listen(&Scope::new("quorate", "orders", NAMES, "a"), tell);
+        other.listen(&Scope::new("quorate", "orders", NAMES, "a"), sender);
         let request = VoterRequest::from(Operation::observe(None));
-        other.ask(&rig.scope, &request, WHO, TEST_TIMEOUT).await;
+        other.send_request(&rig.scope, &request, WHO, TEST_TIMEOUT).await;
         let mut count = 0;
         for _ in 0..200 {
             count = rig.voter.listeners(&rig.scope, ["billing", "orders"], TEST_TIMEOUT).await.unwrap().own;

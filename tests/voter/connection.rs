@@ -26,7 +26,7 @@ const SHORT: Duration = Duration::from_millis(200);
 
 async fn look(voter: &Voter, timeout: Duration) -> Reply {
     let request = VoterRequest::from(Operation::observe(Some(1)));
-    voter.ask(&quorate_testkit::scope(), &request, WHO, timeout).await
+    voter.send_request(&quorate_testkit::scope(), &request, WHO, timeout).await
 }
 
 async fn error(voter: &Voter) -> VoterError {

@@ -149,7 +149,7 @@ impl Pair {
                 }
                 self.run = run_of(&self.rig);
                 // The first question may be the one that finds the old connection dead.
-                self.ask(&scope, Operation::Release { ballot: Ballot(99) }.into(), true).await;
+                self.send_request(&scope, Operation::Release { ballot: Ballot(99) }.into(), true).await;
             }
             89..=92 if self.primary => self.ask_together(step).await,
             85..=88 if self.primary => {
@@ -163,17 +163,18 @@ impl Pair {
             }
             14..=16 => {
                 let others = self.others.clone();
-                self.ask(&others, Operation::observe(Some(step.term.into())).into(), false).await;
+                self.send_request(&others, Operation::observe(Some(step.term.into())).into(), false).await;
             }
             _ => {
                 let seen = self.seen[info];
                 let (operation, high_water) = (operation(step, seen), high_water(step, seen));
                 let sent = self.reading(step);
-                self.ask(&scope, VoterRequest { operation, high_water, sent, list: None }, false).await;
+                self.send_request(&scope, VoterRequest { operation, high_water, sent, list: None }, false)
+                    .await;
             }
         }
         for scope in self.scopes.clone() {
-            self.ask(&scope, Operation::observe(None).into(), false).await;
+            self.send_request(&scope, Operation::observe(None).into(), false).await;
         }
         if self.trust == TrustServers::Data && self.primary && step.term.is_multiple_of(3) {
             self.mark_held_record(info, step).await;
@@ -193,8 +194,12 @@ impl Pair {
         let options = PollOptions { unchanged: Some(TTLS[0]), ..PollOptions::default() };
         let operation = Operation::Observe { proposal: Some(1), options };
         let high_water = Some(HighWater { instance: seen.instance, version: seen.version });
-        self.ask(&scope, VoterRequest { operation, high_water, sent: self.reading(step), list: None }, false)
-            .await;
+        self.send_request(
+            &scope,
+            VoterRequest { operation, high_water, sent: self.reading(step), list: None },
+            false,
+        )
+        .await;
     }
 
     /// Some requests have no clocks, and some were overtaken.
@@ -244,7 +249,8 @@ impl Pair {
         };
         let requests: Vec<_> = (0..12).map(request).collect();
         let voter = &self.rig.voter;
-        let asked = requests.iter().map(|(scope, request)| voter.ask(scope, request, WHO, TEST_TIMEOUT));
+        let asked =
+            requests.iter().map(|(scope, request)| voter.send_request(scope, request, WHO, TEST_TIMEOUT));
         let replies = futures_util::future::join_all(asked).await;
         for ((scope, request), reply) in requests.iter().zip(replies) {
             let caller = Caller { lists: scope.lists().text(), voter: self.name, election: scope.election() };
@@ -253,10 +259,10 @@ impl Pair {
         }
     }
 
-    async fn ask(&mut self, scope: &Scope, request: VoterRequest, may_fail: bool) -> VoterResponse {
+    async fn send_request(&mut self, scope: &Scope, request: VoterRequest, may_fail: bool) -> VoterResponse {
         let request = VoterRequest { list: self.list.filter(|_| *scope != self.others), ..request };
         self.time_us = time_of(&self.rig);
-        let reply = self.rig.voter.ask(scope, &request, WHO, TEST_TIMEOUT).await;
+        let reply = self.rig.voter.send_request(scope, &request, WHO, TEST_TIMEOUT).await;
         if may_fail && reply.response == VoterResponse::Silent {
             return reply.response;
         }

@@ -26,11 +26,11 @@ on_every_server! {
     async fn only_the_next_waiter_is_called_and_nothing_is_left(version) {
         let rig = Rig::joined(version).await;
         let [a, b, c, d] = &tickets(&rig);
-        assert_eq!(a.visit(QueueVisit::Look, TEST_TIMEOUT).await.unwrap(), None, "nothing to wait for");
+        assert_eq!(a.visit(QueueVisit::Peek, TEST_TIMEOUT).await.unwrap(), None, "nothing to wait for");
         assert_eq!(rig.redis(&["EXISTS", KEY]), "0");
         rig.taken_by(1).await;
         for (ticket, ahead) in [(a, 0), (b, 1), (c, 2), (d, 3), (b, 1)] {
-            assert_eq!(visit(ticket, QueueVisit::Look).await, QueuePlace { ahead, check_in: None });
+            assert_eq!(visit(ticket, QueueVisit::Peek).await, QueuePlace { ahead, check_in: None });
         }
         assert!(rig.redis(&["PTTL", KEY]).parse::<i64>().unwrap() > 0);
         visit(b, QueueVisit::Leave).await;
@@ -49,20 +49,20 @@ on_every_server! {
     async fn only_a_waiter_that_moves_up_to_the_second_place_is_told_so(version) {
         let rig = Rig::joined(version).await;
         let all @ [a, _, c, ..] = &tickets::<5>(&rig);
-        let told = async || {
-            let is_told = |ticket| tokio::time::timeout(Duration::from_millis(20), Ticket::became_second(ticket));
-            join_all(all.iter().map(is_told)).await.iter().map(Result::is_ok).collect::<Vec<_>>()
+        let reported = async || {
+            let is_notified = |ticket| tokio::time::timeout(Duration::from_millis(20), Ticket::became_second(ticket));
+            join_all(all.iter().map(is_notified)).await.iter().map(Result::is_ok).collect::<Vec<_>>()
         };
         rig.taken_by(1).await;
         for ticket in all.iter().chain(all) {
             visit(ticket, QueueVisit::Wait).await;
         }
-        assert_eq!(told().await, [false; 5]);
+        assert_eq!(reported().await, [false; 5]);
         visit(a, QueueVisit::Leave).await;
-        assert_eq!(told().await, [false, false, true, false, false]);
+        assert_eq!(reported().await, [false, false, true, false, false]);
         assert!(!is_called(c).await);
         visit(c, QueueVisit::Leave).await;
-        assert_eq!(told().await, [false, false, false, true, false]);
+        assert_eq!(reported().await, [false, false, false, true, false]);
     }
 }
 

@@ -19,7 +19,7 @@ use serde_json::Value;
 /// How long a line of the log may take: at servers without data, the first leader waits for a ttl.
 const LINE_LIMIT: Duration = Duration::from_mins(1);
 /// How long any response may take before the run fails.
-const ANSWER_LIMIT: Duration = Duration::from_secs(10);
+const MAX_RESPONSE_BYTES: Duration = Duration::from_secs(10);
 /// The first election at empty servers waits for O.
 const LEADER_LIMIT: Duration = Duration::from_mins(1);
 /// How many lines of the log are kept, to explain a failure.
@@ -85,9 +85,9 @@ impl Agent {
             .spawn()
             .context("quorate does not start: `make bench` builds it")?;
         let log = child.stderr.take().context("no stderr")?;
-        let (tell, told) = channel();
+        let (sender, reported) = channel();
         let (address, kept) = (SocketAddr::from(([127, 0, 0, 1], 0)), Arc::default());
-        let mut agent = Self { child, address, log: told, last_lines: Arc::clone(&kept) };
+        let mut agent = Self { child, address, log: reported, last_lines: Arc::clone(&kept) };
         let mut lines = BufReader::new(log).lines();
         loop {
             let line = lines.next().context("ended without listening")??;
@@ -107,7 +107,7 @@ impl Agent {
                 keep(&kept, &line);
                 if has_work && let Ok(line) = serde_json::from_str(&line) {
                     // There may be no receiver any more.
-                    let _ = tell.send(line);
+                    let _ = sender.send(line);
                 }
             }
         });
@@ -122,12 +122,12 @@ impl Agent {
         Client::connect(self.address)
     }
 
-    pub fn ask(&self, path: &str) -> Result<Answer> {
+    pub fn send_request(&self, path: &str) -> Result<Answer> {
         self.client()?.get(path)
     }
 
     pub fn status(&self) -> Result<Value> {
-        Ok(serde_json::from_str(&self.ask("/status")?.body)?)
+        Ok(serde_json::from_str(&self.send_request("/status")?.body)?)
     }
 
     pub fn signal(&self, signal: Signal) -> Result<()> {
@@ -135,7 +135,7 @@ impl Agent {
     }
 
     /// The next line of its log with this message.
-    pub fn told(&self, message: &str) -> Result<Value> {
+    pub fn reported(&self, message: &str) -> Result<Value> {
         loop {
             let line = self.log.recv_timeout(LINE_LIMIT).with_context(|| format!("never: {message}"))?;
             if says(&line, message) {
@@ -169,9 +169,9 @@ impl Agent {
     }
 
     /// Subscribes. Returns when the first event, which is the present state, has been read; that one is not sent on.
-    pub fn watch(&self, by: usize, tell: Sender<Told>) -> Result<()> {
+    pub fn watch(&self, by: usize, sender: Sender<Told>) -> Result<()> {
         let mut stream = TcpStream::connect(self.address)?;
-        stream.set_read_timeout(Some(ANSWER_LIMIT))?;
+        stream.set_read_timeout(Some(MAX_RESPONSE_BYTES))?;
         stream.write_all(b"GET /watch HTTP/1.1\r\nhost: x\r\n\r\n")?;
         let mut lines = BufReader::new(stream.try_clone()?).lines();
         while !lines.next().context("/watch ended")??.starts_with("data:") {}
@@ -180,7 +180,7 @@ impl Agent {
             for line in lines.map_while(Result::ok) {
                 let at = Instant::now();
                 let Some(event) = line.strip_prefix("event: ") else { continue };
-                if tell.send(Told { by, event: event.to_owned(), at }).is_err() {
+                if sender.send(Told { by, event: event.to_owned(), at }).is_err() {
                     return;
                 }
             }
@@ -273,7 +273,7 @@ impl Client {
     pub fn connect(address: SocketAddr) -> Result<Self> {
         let stream = TcpStream::connect(address)?;
         stream.set_nodelay(true)?;
-        stream.set_read_timeout(Some(ANSWER_LIMIT))?;
+        stream.set_read_timeout(Some(MAX_RESPONSE_BYTES))?;
         Ok(Self { stream: BufReader::new(stream) })
     }
 

@@ -228,7 +228,7 @@ impl Stamps {
 }
 
 impl MetricsSink for Stamps {
-    fn note(&self, fact: MetricEvent) {
+    fn record(&self, fact: MetricEvent) {
         if matches!(fact, MetricEvent::Elected(_)) {
             locked(&self.elected).get_or_insert_with(Instant::now);
             self.is_elected.notify_one();
@@ -243,11 +243,11 @@ struct Stamped {
 }
 
 impl VoterPort for Stamped {
-    fn ask(&self, request: VoterRequest, who: Arc<str>, timeout: Duration) -> BoxFuture<Reply> {
+    fn send_request(&self, request: VoterRequest, who: Arc<str>, timeout: Duration) -> BoxFuture<Reply> {
         if matches!(request.operation, Operation::Grant { .. }) {
             locked(&self.stamps.granting).get_or_insert_with(Instant::now);
         }
-        self.voter.ask(request, who, timeout)
+        self.voter.send_request(request, who, timeout)
     }
 }
 

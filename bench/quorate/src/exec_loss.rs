@@ -29,7 +29,7 @@ const TRIALS: (usize, usize) = (500, 12);
 /// Groups at the same time.
 const GROUPS: (usize, usize) = (16, 4);
 const VOTERS: usize = 3;
-const LOOK: Duration = Duration::from_millis(2);
+const POLL_INTERVAL: Duration = Duration::from_millis(2);
 /// A command that has not acted for this long no longer acts.
 const SILENCE: Duration = Duration::from_secs(1);
 const WAIT_TIMEOUT: Duration = Duration::from_mins(1);
@@ -54,10 +54,10 @@ pub fn measure() -> Result<()> {
         "exec, quorum lost: {count} trials in {seconds} s, {groups} groups of {VOTERS} servers at once"
     ))
     .print()?;
-    tell(&trials)
+    print_results(&trials)
 }
 
-fn tell(trials: &[Trial]) -> Result<()> {
+fn print_results(trials: &[Trial]) -> Result<()> {
     let acted: Vec<f64> = trials.iter().map(|trial| trial.acted_ms).collect();
     let reaped: Vec<f64> = trials.iter().filter_map(|trial| trial.reaped_ms).collect();
     Figure::of_ms("Quorate exec, quorum lost: last act before until", &acted)?.print()?;
@@ -150,7 +150,7 @@ impl Group {
             if began.elapsed() > WAIT_TIMEOUT {
                 bail!("no end of the command of term {term} is logged: {}", self.activity(term, until)?);
             }
-            thread::sleep(LOOK);
+            thread::sleep(POLL_INTERVAL);
         };
         stopped(&self.servers, |server| Ok(server.resume()?))?;
         let last = work::last_act(&self.beats, term).context("it never acted")?;
@@ -200,15 +200,18 @@ impl Group {
             if let Some((term, until)) = claim {
                 // The file may be old: on a slow disk, or from a killed elector. And the term of the last trial holds
                 // its voters until `until`, although its command has ended: only the phase tells.
-                let told = self.agent.status()?;
-                if told["term"] == term && told["phase"] == "leading" && told["votersHeld"] == VOTERS {
+                let reported = self.agent.status()?;
+                if reported["term"] == term
+                    && reported["phase"] == "leading"
+                    && reported["votersHeld"] == VOTERS
+                {
                     return Ok((term, until));
                 }
             }
             if began.elapsed() > WAIT_TIMEOUT {
                 bail!("nobody leads");
             }
-            thread::sleep(LOOK);
+            thread::sleep(POLL_INTERVAL);
         }
     }
 }

@@ -23,7 +23,7 @@ const SPREAD: Duration = Duration::from_millis(100);
 /// What may be added to the time that the command itself takes to stop.
 const ALLOWANCE_MS: f64 = 40.0;
 const WAIT_TIMEOUT: Duration = Duration::from_mins(1);
-const LOOK: Duration = Duration::from_millis(2);
+const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 pub fn measure(urls: &[String]) -> Result<()> {
     let scratch = Scratch::new("exec-next")?;
@@ -58,7 +58,7 @@ fn start(file: &std::path::Path, number: usize) -> Result<Duration> {
         if began.elapsed() > WAIT_TIMEOUT {
             bail!("no worker starts");
         }
-        thread::sleep(LOOK);
+        thread::sleep(POLL_INTERVAL);
     }
 }
 

@@ -81,7 +81,7 @@ fn start_under(urls: &[String], shelter: &str, round: usize, file: &Path) -> Res
     let identity = format!("{shelter}-{round}");
     let spec = Spec { election: "bench-exec-start", identity, ttl: None, urls, work: Some(&work) };
     let Ok(agent) = Agent::start(&spec) else { return Ok(None) };
-    let elected = agent.told("elected")?;
+    let elected = agent.reported("elected")?;
     agent.reap()?;
     // The log has the wall clock, the work the boot clock: read both at one instant.
     let (boot, wall) = (work::boot()?, std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH)?);

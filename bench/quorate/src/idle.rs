@@ -32,10 +32,10 @@ pub fn measure(urls: &[String]) -> Result<()> {
         work: None,
     };
     let leader = Agent::start(&spec("leader"))?;
-    wait("a leader", || Ok(leader.ask("/leaderz")?.code == 200))?;
+    wait("a leader", || Ok(leader.send_request("/leaderz")?.code == 200))?;
     let alone = scripts_per_second(urls, idle)?;
     let standby = Agent::start(&spec("standby"))?;
-    wait("a standby", || Ok(standby.ask("/readyz?role=standby")?.code == 200))?;
+    wait("a standby", || Ok(standby.send_request("/readyz?role=standby")?.code == 200))?;
     // Its start is not part of the idle time.
     thread::sleep(Duration::from_secs(2));
     let before = (cpu(leader.pid())?, cpu(standby.pid())?);

@@ -32,7 +32,7 @@ pub fn measure(urls: &[String]) -> Result<()> {
 
 fn measure_on(urls: &[String], socket: &Path) -> Result<()> {
     let agent = Agent::start_for_leases(urls, socket)?;
-    wait("a ready agent", || Ok(agent.ask("/readyz")?.code == 200))?;
+    wait("a ready agent", || Ok(agent.send_request("/readyz")?.code == 200))?;
     let (library, leases) = Builder::new_multi_thread().enable_all().build()?.block_on(async {
         let voters = Voters::new(NAMES.into_iter().zip(urls))?;
         // Before connecting: the agent closes a connection that is idle for as long as this may take.
@@ -59,8 +59,11 @@ async fn in_turns(voters: Voters, mut client: LeaseClient) -> Result<(Vec<Durati
 
         let began = Instant::now();
         let asked = json!({"name": format!("agent-{number}"), "waitMs": START_LIMIT.as_millis()});
-        let lease: Value = serde_json::from_slice(&client.ask("POST /leases", &asked.to_string()).await?)?;
-        client.ask(&format!("DELETE /leases/{}", lease["id"].as_str().context("no id")?), "").await?;
+        let lease: Value =
+            serde_json::from_slice(&client.send_request("POST /leases", &asked.to_string()).await?)?;
+        client
+            .send_request(&format!("DELETE /leases/{}", lease["id"].as_str().context("no id")?), "")
+            .await?;
         leases.push(began.elapsed());
     }
     Ok((library, leases))
@@ -70,7 +73,7 @@ struct LeaseClient(BufReader<UnixStream>);
 
 impl LeaseClient {
     /// The body of a successful response.
-    async fn ask(&mut self, what: &str, body: &str) -> Result<Vec<u8>> {
+    async fn send_request(&mut self, what: &str, body: &str) -> Result<Vec<u8>> {
         let headers =
             format!("host: localhost\r\ncontent-type: application/json\r\ncontent-length: {}", body.len());
         self.0.write_all(format!("{what} HTTP/1.1\r\n{headers}\r\n\r\n{body}").as_bytes()).await?;

@@ -102,12 +102,12 @@ impl Bare {
 
     /// Returns when a quorum has responded, without waiting for the others.
     async fn round(&self, script: &Script, name: &str) -> Result<()> {
-        let ask = |mut connection: MultiplexedConnection| {
+        let send_request = |mut connection: MultiplexedConnection| {
             let mut call = script.key(name);
             call.arg(name).arg(TTL.as_millis().to_string());
             async move { call.invoke_async::<redis::Value>(&mut connection).await }
         };
-        let mut responses: FuturesUnordered<_> = self.connections.iter().cloned().map(ask).collect();
+        let mut responses: FuturesUnordered<_> = self.connections.iter().cloned().map(send_request).collect();
         for _ in 0..=self.connections.len() / 2 {
             responses.next().await.context("too few servers answered")??;
         }

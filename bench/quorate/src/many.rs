@@ -62,8 +62,8 @@ pub fn measure() -> Result<()> {
     for _ in 0..samples(HANDOVERS.0, HANDOVERS.1) {
         let next = Member::start(count, ttl, &urls)?;
         thread::sleep(SETTLES_WITHIN);
-        let told = leader.end()?;
-        took.push(milliseconds(next.leads_all()?.saturating_sub(told)));
+        let reported = leader.end()?;
+        took.push(milliseconds(next.leads_all()?.saturating_sub(reported)));
         leader.ended()?;
         leader = next;
     }

@@ -29,7 +29,7 @@ pub struct Member {
     child: Child,
     /// Closing it ends the process cleanly.
     stdin: Option<ChildStdin>,
-    told: Receiver<String>,
+    reported: Receiver<String>,
 }
 
 impl Member {
@@ -47,9 +47,9 @@ impl Member {
             .stdout(Stdio::piped())
             .spawn()?;
         let (stdin, lines) = (child.stdin.take(), BufReader::new(child.stdout.take().context("no stdout")?));
-        let (tell, told) = channel();
-        thread::spawn(move || lines.lines().map_while(Result::ok).try_for_each(|line| tell.send(line)));
-        Ok(Self { child, stdin, told })
+        let (sender, reported) = channel();
+        thread::spawn(move || lines.lines().map_while(Result::ok).try_for_each(|line| sender.send(line)));
+        Ok(Self { child, stdin, reported })
     }
 
     pub fn pid(&self) -> u32 {
@@ -63,7 +63,7 @@ impl Member {
 
     /// How many elections it has lost since it was last asked.
     pub fn lost(&self) -> usize {
-        self.told.try_iter().filter(|line| line.starts_with(LOST)).count()
+        self.reported.try_iter().filter(|line| line.starts_with(LOST)).count()
     }
 
     /// Asks it to hand over all elections, and returns when.
@@ -81,7 +81,7 @@ impl Member {
     fn hears(&self, beginning: &str) -> Result<Duration> {
         loop {
             let line =
-                self.told.recv_timeout(LIMIT).with_context(|| format!("it never said: {beginning}"))?;
+                self.reported.recv_timeout(LIMIT).with_context(|| format!("it never said: {beginning}"))?;
             if let Some(at) = line.strip_prefix(beginning) {
                 return Ok(Duration::from_nanos(at.trim().parse()?));
             }

@@ -76,10 +76,10 @@ pub fn measure() -> Result<()> {
         trials.len()
     ))
     .print()?;
-    tell(&trials)
+    print_results(&trials)
 }
 
-fn tell(trials: &[Trial]) -> Result<()> {
+fn print_results(trials: &[Trial]) -> Result<()> {
     for kind in KINDS {
         let ms: Vec<f64> =
             trials.iter().filter(|trial| trial.kind == kind).map(|trial| trial.margin_ms).collect();
@@ -162,12 +162,12 @@ impl Group {
         // Spread evenly over the time between two renewals.
         thread::sleep(spread(round, TTL / 5));
         let mut seen = Seen::default();
-        seen.note(&client.get("/leaderz")?)?;
+        seen.record(&client.get("/leaderz")?)?;
         self.break_it(round, leader)?;
         let broken = Instant::now();
         seen.broken = Some(broken);
         loop {
-            seen.note(&client.get("/leaderz")?)?;
+            seen.record(&client.get("/leaderz")?)?;
             let until = seen.until.context("the leader does not lead")?;
             if Instant::now() > until + AFTER_UNTIL {
                 break;
@@ -221,19 +221,19 @@ struct Seen {
 }
 
 impl Seen {
-    fn note(&mut self, response: &Answer) -> Result<()> {
+    fn record(&mut self, response: &Answer) -> Result<()> {
         let validity = response.validity()?;
         if response.code == 200 {
             self.last = Some((response.sent, response.received));
         }
         let may_still_move = self.broken.is_none_or(|broken| response.sent < broken + VOTER_TIMEOUT);
-        let told = (!validity.is_zero()).then(|| response.sent + validity);
-        match (told, self.until) {
-            (Some(told), until) if may_still_move => {
-                self.until = Some(until.map_or(told, |until| until.max(told)));
+        let reported = (!validity.is_zero()).then(|| response.sent + validity);
+        match (reported, self.until) {
+            (Some(reported), until) if may_still_move => {
+                self.until = Some(until.map_or(reported, |until| until.max(reported)));
             }
-            (Some(told), Some(until)) if told > until + TOLD_WITHIN => {
-                self.violations.push(format!("until moved {:?} without a quorum", told - until));
+            (Some(reported), Some(until)) if reported > until + TOLD_WITHIN => {
+                self.violations.push(format!("until moved {:?} without a quorum", reported - until));
             }
             _ => {}
         }

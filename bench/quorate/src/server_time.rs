@@ -147,7 +147,7 @@ fn let_a_day_pass(urls: &[String]) -> Result<()> {
 fn lead_one(urls: &[String], election: &str, program: &str) -> Result<Release> {
     let spec = Spec { election, identity: "leader".to_owned(), ttl: None, urls, work: None };
     let agent = Agent::start_program(program, &spec)?;
-    wait("a leader", || Ok(agent.ask("/leaderz")?.code == 200))?;
+    wait("a leader", || Ok(agent.send_request("/leaderz")?.code == 200))?;
     Ok(Box::new(move || {
         agent.signal(Signal::SIGTERM)?;
         agent.reap()

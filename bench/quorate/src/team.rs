@@ -11,7 +11,7 @@ use crate::agent::{Agent, Spec, Told, Work};
 /// How long anything may take before the run fails: several times the protocol's longest wait with default settings.
 const WAIT_TIMEOUT: Duration = Duration::from_mins(1);
 /// Time between two polls.
-const LOOK: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 pub struct Team {
     election: String,
@@ -21,8 +21,8 @@ pub struct Team {
     work: Option<Work>,
     agents: Vec<Agent>,
     starts: usize,
-    tell: Sender<Told>,
-    told: Receiver<Told>,
+    sender: Sender<Told>,
+    reported: Receiver<Told>,
 }
 
 impl Team {
@@ -38,9 +38,9 @@ impl Team {
         urls: Vec<Vec<String>>,
         work: Option<Work>,
     ) -> Result<Self> {
-        let (tell, told) = channel();
+        let (sender, reported) = channel();
         let election = election.to_owned();
-        let mut team = Self { election, ttl, urls, work, agents: Vec::new(), starts: 0, tell, told };
+        let mut team = Self { election, ttl, urls, work, agents: Vec::new(), starts: 0, sender, reported };
         for member in 0..team.urls.len() {
             let agent = team.fresh(member)?;
             team.agents.push(agent);
@@ -54,7 +54,7 @@ impl Team {
         let (urls, work) = (&self.urls[member], self.work.as_ref());
         let spec = Spec { election: &self.election, identity, ttl: self.ttl, urls, work };
         let agent = Agent::start(&spec)?;
-        agent.watch(member, self.tell.clone())?;
+        agent.watch(member, self.sender.clone())?;
         Ok(agent)
     }
 
@@ -79,7 +79,7 @@ impl Team {
                 let seen: Result<Vec<_>> = self.agents.iter().map(Agent::status).collect();
                 bail!("{}: no settled leader after {WAIT_TIMEOUT:?}: {:?}", self.election, seen?);
             }
-            thread::sleep(LOOK);
+            thread::sleep(POLL_INTERVAL);
         }
     }
 
@@ -100,17 +100,19 @@ impl Team {
     /// Waits for the first member that reports its election after `since`.
     pub fn elected(&self, since: Instant) -> Result<(usize, Instant)> {
         loop {
-            let told = self.told.recv_timeout(WAIT_TIMEOUT).context("nobody is elected")?;
-            if told.event == "elected" && told.at > since {
-                return Ok((told.by, told.at));
+            let reported = self.reported.recv_timeout(WAIT_TIMEOUT).context("nobody is elected")?;
+            if reported.event == "elected" && reported.at > since {
+                return Ok((reported.by, reported.at));
             }
         }
     }
 
     /// The first election of another member than `former` that was reported after `since`.
     pub fn successor(&self, former: usize, since: Instant) -> Option<Instant> {
-        let told =
-            self.told.try_iter().find(|told| told.event == "elected" && told.by != former && told.at > since);
-        told.map(|told| told.at)
+        let reported = self
+            .reported
+            .try_iter()
+            .find(|reported| reported.event == "elected" && reported.by != former && reported.at > since);
+        reported.map(|reported| reported.at)
     }
 }

@@ -27,7 +27,7 @@ const SETTLE: Duration = Duration::from_secs(4);
 const STEP: Duration = Duration::from_millis(700);
 /// How long the next command may take to begin. The longest wait is for Consul: session, lock-delay, and a retry.
 const BEGIN_LIMIT_S: f64 = 120.0;
-const LOOK: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// A command that has not acted for so long has ended.
 const GONE_S: f64 = 2.0;
 
@@ -122,7 +122,7 @@ fn trial(wrapper: Wrapper, servers: &[String], signal: Signal, lock: &str, round
         if next_begins.is_infinite() && next.exists() {
             next_begins = acts(&next)?.0 - cut;
         }
-        thread::sleep(LOOK);
+        thread::sleep(POLL_INTERVAL);
     }
     if next_begins.is_infinite() {
         bail!("the next command does not begin");

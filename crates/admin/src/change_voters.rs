@@ -179,7 +179,7 @@ async fn until_ready(
     while client.stage() == ListStage::Former {
         let waits = [text::obstacles(client), holders.waits(client).await].concat();
         // What was read before the question to the user may be old.
-        if waits.is_empty() && holders.has_looked_twice() {
+        if waits.is_empty() && holders.has_polled_twice() {
             let joined = client.names(client.list().present().without(client.list().former()));
             return progress.notify(ChangeEvent::Ready { joined: &joined, holders: holders.count() });
         }
@@ -203,7 +203,7 @@ async fn carry_out(client: &mut ChangeClient, progress: &mut Progress<'_>) -> Re
                 progress.notify(ChangeEvent::BothListsDecide)?;
                 progress.explain_assumed_ttl(client)?;
                 progress.wait_for_leases(wait).await?;
-                client.spread_requests().await;
+                client.replicate_requests().await;
             }
             step if step == before => progress.wait_for(&text::obstacles(client), client).await?,
             _ => {}

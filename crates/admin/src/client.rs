@@ -16,7 +16,7 @@ use crate::voters::VoterClients;
 /// No lease depends on how soon a voter responds to these requests, so it gets at least this long.
 const MIN_TIMEOUT: Duration = Duration::from_secs(1);
 /// Time between two polls of the voters.
-pub(crate) const LOOK_INTERVAL: Duration = Duration::from_millis(30);
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(30);
 /// How long an operation waits before it reports what it is waiting for.
 pub(crate) const REPORT_WAIT_AFTER: Duration = Duration::from_secs(2);
 /// The longest name of a user or a host in a note, in characters.

@@ -13,7 +13,7 @@ use quorate_runtime::steering::{
 use quorate_runtime::{Leader, Tenure};
 use serde::Serialize;
 
-use crate::client::{AdminClient, LOOK_INTERVAL, QuorumError, REPORT_WAIT_AFTER, leader, may_be_led, myself};
+use crate::client::{AdminClient, POLL_INTERVAL, QuorumError, REPORT_WAIT_AFTER, leader, may_be_led, myself};
 
 /// The longest `timing.drainTimeout` plus a ttl.
 const STOP_LIMIT: Duration = Duration::from_mins(70);
@@ -204,7 +204,7 @@ async fn next_leader(
         if waited >= REPORT_WAIT_AFTER && !std::mem::replace(&mut is_reported, true) {
             progress(SwitchoverEvent::LeaderIsStopping);
         }
-        tokio::time::sleep(LOOK_INTERVAL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -257,6 +257,6 @@ async fn settled_history(client: &AdminClient, next: &Leader, work: WorkOutcome)
         if is_reported || clock::now().at.observer_elapsed(begun) >= GAP_TIMEOUT {
             return history;
         }
-        tokio::time::sleep(LOOK_INTERVAL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }

@@ -107,7 +107,7 @@ impl VoterClients {
     }
 
     /// Each voter's response, in the order of the configuration. Leaves out voters for which `request` returns `None`.
-    pub(crate) async fn ask<T>(
+    pub(crate) async fn send_request<T>(
         &self,
         request: impl AsyncFn(&Voter, &Scope) -> Option<Result<T, VoterError>>,
     ) -> Vec<Response<T>> {
@@ -187,14 +187,14 @@ fn as_a_candidate_sees(response: VoterResponse, ttl: Duration) -> VoterResponse 
 /// The first request also opens the connection. If there is time left it is repeated, to measure a round trip alone.
 async fn poll(voter: &Voter, scope: &Scope, timeout: Duration, is_fresh: bool) -> PollResult {
     let begun = clock::now();
-    let first = ask(voter, scope, timeout).await;
+    let first = send_request(voter, scope, timeout).await;
     let left = timeout.saturating_sub(first.received.leader_elapsed(begun.at));
     if is_fresh
         && matches!(first.response, VoterResponse::Observed(_) | VoterResponse::Amnesia)
         && !left.is_zero()
     {
         let again = clock::now();
-        let second = ask(voter, scope, left).await;
+        let second = send_request(voter, scope, left).await;
         if second.response != VoterResponse::Silent {
             return poll_result(voter, scope, again, second);
         }
@@ -202,9 +202,9 @@ async fn poll(voter: &Voter, scope: &Scope, timeout: Duration, is_fresh: bool) -
     poll_result(voter, scope, begun, first)
 }
 
-async fn ask(voter: &Voter, scope: &Scope, timeout: Duration) -> Reply {
+async fn send_request(voter: &Voter, scope: &Scope, timeout: Duration) -> Reply {
     let request = VoterRequest::from(Operation::observe(None));
-    voter.ask(scope, &request, "", timeout).await
+    voter.send_request(scope, &request, "", timeout).await
 }
 
 fn poll_result(voter: &Voter, scope: &Scope, sent: Now, reply: Reply) -> PollResult {

@@ -50,14 +50,14 @@ impl NameFile {
             };
             let read = reading.await.unwrap_or_else(|error| Err(error.to_string()));
             self.reading = None;
-            if self.take_in(&path.display().to_string(), read) {
+            if self.ingest(&path.display().to_string(), read) {
                 return self.names.clone();
             }
         }
     }
 
     /// Returns whether the names have changed. The same error is logged once, and the former names stay in force.
-    fn take_in(&mut self, file: &str, read: NamesRead) -> bool {
+    fn ingest(&mut self, file: &str, read: NamesRead) -> bool {
         let before = std::mem::replace(&mut self.error, read.as_ref().err().cloned());
         let (names, warnings) = match read {
             Ok(read) => read,

@@ -28,7 +28,7 @@ use self::lapse::{Shown, WatchedGate};
 /// Between two attempts to write the file after a failure.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// Between two looks whether a file that does not change is still there.
-const LOOK_PAUSE: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// After renewals, the file of a large set is written again only after this time per election, …
 const PAUSE_PER_ELECTION: Duration = Duration::from_micros(250);
 /// … but at the latest after this part of the ttl.
@@ -176,7 +176,7 @@ impl Writer {
                     }
                 }
                 rung = alarm.wait(soft.unwrap_or(now), now), if soft.is_some() => drop(rung),
-                () = tokio::time::sleep(if self.is_broken() { RETRY_PAUSE } else { LOOK_PAUSE }) => {}
+                () = tokio::time::sleep(if self.is_broken() { RETRY_PAUSE } else { POLL_INTERVAL }) => {}
             }
             self.update();
             (has_changed, written_at) = (false, clock::now().at);

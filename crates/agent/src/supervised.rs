@@ -72,9 +72,9 @@ impl Election for LocalElection {
             Report::Work(term, state) => handle.set_work_state(term, state),
             Report::RanOut(term) => resigner.ran_out(term),
             Report::Ended { term, how, code, has_failed } => {
-                metrics_sink.note(MetricEvent::WorkEnded(how));
+                metrics_sink.record(MetricEvent::WorkEnded(how));
                 if has_failed {
-                    metrics_sink.note(MetricEvent::WorkFailed { code });
+                    metrics_sink.record(MetricEvent::WorkFailed { code });
                 }
                 if let Some(term) = term.filter(|_| has_failed) {
                     handle.term_failed(term);

@@ -110,9 +110,9 @@ impl AuthSection<'_> {
     }
 
     pub(super) fn auth(&self, problems: &mut Problems) -> Option<Credentials> {
-        let password = problems.note(self.password(["auth.passwordFile", "auth.passwordEnv"]));
+        let password = problems.record(self.password(["auth.passwordFile", "auth.passwordEnv"]));
         let sentinel_password =
-            problems.note(self.password(["auth.sentinelPasswordFile", "auth.sentinelPasswordEnv"]));
+            problems.record(self.password(["auth.sentinelPasswordFile", "auth.sentinelPasswordEnv"]));
         let previous = self.entry("auth.previousPasswordFile");
         // Empty before the first rotation, and after the old password was revoked.
         let may_be_empty = |path: &Path| match files::read_password(path) {
@@ -122,11 +122,11 @@ impl AuthSection<'_> {
         let previous = previous
             .map(|entry| self.password_file("auth.previousPasswordFile", entry, may_be_empty))
             .transpose();
-        let previous = problems.note(previous);
+        let previous = problems.record(previous);
         let [username, sentinel_username] = ["auth.username", "auth.sentinelUsername"].map(|key| {
             let rule = "must not contain blanks or line ends, because no user of Redis has any";
             let is_name = |name: &str| !name.contains(char::is_whitespace);
-            problems.note(self.text(key, is_name, [rule, "write the name alone"]))
+            problems.record(self.text(key, is_name, [rule, "write the name alone"]))
         });
         let auth = Credentials {
             username: username?,
@@ -162,7 +162,7 @@ impl AuthSection<'_> {
                 return None;
             }
         };
-        let server_name = problems.note(self.text(
+        let server_name = problems.record(self.text(
             "tls.serverName",
             |name| rustls::pki_types::ServerName::try_from(name).is_ok(),
             ["must be a DNS name or an IP address", "give the name that stands in the voters' certificates"],
@@ -193,6 +193,6 @@ impl AuthSection<'_> {
         problems: &mut Problems,
     ) -> Result<Option<PathBuf>, ProblemNoted> {
         let Some(entry) = self.entry(key) else { return Ok(None) };
-        problems.note(checked_file(&self.name(key), entry, read)).map(Some).ok_or(ProblemNoted)
+        problems.record(checked_file(&self.name(key), entry, read)).map(Some).ok_or(ProblemNoted)
     }
 }

@@ -43,7 +43,7 @@ pub(super) fn http(validator: &mut Validator<'_>) -> Option<Http> {
         None => Some(None),
         Some(entry) => {
             let file = checked_file("http.resignTokenFile", entry, files::read_password);
-            validator.note(file).map(Some)
+            validator.record(file).map(Some)
         }
     };
     let is_listen_given = validator.text("http.listen").is_some();

@@ -174,7 +174,7 @@ impl Problems {
     }
 
     /// The value. If there is none, the problem is noted.
-    pub(crate) fn note<T>(&mut self, result: Result<T, Problem>) -> Option<T> {
+    pub(crate) fn record<T>(&mut self, result: Result<T, Problem>) -> Option<T> {
         result.map_err(|problem| self.push(problem)).ok()
     }
 

@@ -54,7 +54,7 @@ pub(super) fn validate(validator: &mut Validator<'_>) -> Option<ElectionTiming> 
         drain_timeout: drain_timeout?,
     };
     let checked = check_ladder(&timing, |key| validator.written(key));
-    validator.note(checked).map(|()| timing)
+    validator.record(checked).map(|()| timing)
 }
 
 /// The ttl that was given, or that of the preset. The later source wins; within one source, the ttl wins.

@@ -31,8 +31,8 @@ impl<'a> Validator<'a> {
         self.written(key).filter(|entry| !entry.value.is_empty())
     }
 
-    pub(super) fn note<T>(&mut self, result: Result<T, Problem>) -> Option<T> {
-        self.problems.note(result)
+    pub(super) fn record<T>(&mut self, result: Result<T, Problem>) -> Option<T> {
+        self.problems.record(result)
     }
 
     /// Notes that the value of a key breaks a rule.

@@ -35,7 +35,7 @@ pub(super) fn validate(
         ));
         return None;
     };
-    let counted = problems.note(check_count(written.voters.len(), allow_single, &written.origin));
+    let counted = problems.record(check_count(written.voters.len(), allow_single, &written.origin));
     let common = Common { auth: auth.clone().unwrap_or_default(), tls: tls.clone().unwrap_or_default() };
     let validated = written.voters.iter().take(MAX_VOTERS).enumerate().filter_map(|(index, voter)| {
         let label = format!("{VOTERS}[{index}].");
@@ -81,14 +81,14 @@ fn with_former(
         match voters.iter().find(|voter| Some(&voter.name) == name) {
             // Its credentials need not be repeated.
             Some(same) => {
-                Some(VoterSettings { endpoint: problems.note(url(former, &label))?.0, ..same.clone() })
+                Some(VoterSettings { endpoint: problems.record(url(former, &label))?.0, ..same.clone() })
             }
             None => one(former, &label, common, environment, problems),
         }
     });
     let validated: Vec<Option<VoterSettings>> = validated.collect();
     let all = with_former_voters(voters.to_vec(), validated.into_iter().collect::<Option<_>>()?);
-    problems.note(all.map_err(|InvalidText { rule, remedy }| {
+    problems.record(all.map_err(|InvalidText { rule, remedy }| {
         Problem::new(FORMER_VOTERS, rule, remedy).at(&written.origin)
     }))
 }
@@ -129,19 +129,19 @@ fn one(
     problems: &mut Problems,
 ) -> Option<VoterSettings> {
     let place = AuthSection { label, entries: &written.entries, environment };
-    let name = problems.note(name(written, label));
-    let parsed = problems.note(url(written, label));
+    let name = problems.record(name(written, label));
+    let parsed = problems.record(url(written, label));
     let (auth, tls) = (place.auth(problems), place.tls(problems));
     let (name, (mut endpoint, from_url), own_auth, own_tls) = (name?, parsed?, auth?, tls?);
     let joined = joined(from_url, own_auth, &common.auth, label, &written.origin);
-    let credentials = problems.note(joined)?;
+    let credentials = problems.record(joined)?;
     if place.has("tls.") && endpoint.address.tls().is_none() {
         let rule = "is given for a voter whose URL is not rediss://";
         let remedy = "write rediss:// in its URL, or remove its tls";
         problems.push(Problem::new(format!("{label}tls"), rule, remedy).at(&written.origin));
         return None;
     }
-    problems.note(endpoint.add_tls(&tls_or(own_tls, &common.tls)).map_err(
+    problems.record(endpoint.add_tls(&tls_or(own_tls, &common.tls)).map_err(
         |InvalidText { rule, remedy }| Problem::new(format!("{label}url"), rule, remedy).at(&written.origin),
     ))?;
     Some(VoterSettings { name, endpoint, credentials, trust: TrustServers::None, listed: Listed::Present })

@@ -9,7 +9,7 @@ use quorate_proto::Term;
 use super::times::ASK_LIMIT;
 
 /// The limit of a response. The longest one read here, `/status`, has about 2 KiB.
-const ANSWER_LIMIT: u64 = 64 * 1024;
+const MAX_RESPONSE_BYTES: u64 = 64 * 1024;
 
 /// A candidate's response.
 #[derive(Clone, Copy, Debug, Default)]
@@ -37,7 +37,7 @@ impl HttpConnection {
     ///
     /// There is no HTTP response within [`ASK_LIMIT`]. The next request opens a new connection.
     pub(super) fn get(&mut self, path: &str) -> io::Result<LeaderzResponse> {
-        self.ask(path).map(|(response, _)| response)
+        self.send_request(path).map(|(response, _)| response)
     }
 
     /// The body of the response.
@@ -46,10 +46,10 @@ impl HttpConnection {
     ///
     /// As [`Self::get`].
     pub(super) fn read(&mut self, path: &str) -> io::Result<Vec<u8>> {
-        self.ask(path).map(|(_, body)| body)
+        self.send_request(path).map(|(_, body)| body)
     }
 
-    fn ask(&mut self, path: &str) -> io::Result<(LeaderzResponse, Vec<u8>)> {
+    fn send_request(&mut self, path: &str) -> io::Result<(LeaderzResponse, Vec<u8>)> {
         let mut stream = match self.stream.take() {
             Some(stream) => stream,
             None => connect(self.address)?,
@@ -71,7 +71,7 @@ fn connect(address: SocketAddr) -> io::Result<BufReader<TcpStream>> {
 }
 
 fn read_answer(stream: &mut impl BufRead) -> io::Result<(LeaderzResponse, Vec<u8>)> {
-    let mut stream = stream.take(ANSWER_LIMIT);
+    let mut stream = stream.take(MAX_RESPONSE_BYTES);
     let strange = || io::Error::from(io::ErrorKind::InvalidData);
     let mut line = String::new();
     stream.read_line(&mut line)?;

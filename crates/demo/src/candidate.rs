@@ -12,7 +12,7 @@ use quorate_local::Process;
 
 use super::ask::HttpConnection;
 use super::interrupt::Interrupt;
-use super::times::{LOOK_INTERVAL, START_LIMIT, now};
+use super::times::{POLL_INTERVAL, START_LIMIT, now};
 
 /// A running candidate, killed when this is dropped.
 #[derive(Debug)]
@@ -36,8 +36,8 @@ impl Candidate {
         let program = std::env::current_exe().context("cannot find this program's own file")?;
         // All processes of a candidate write to one log; this one's part begins here.
         let begin = fs::metadata(log).map_or(0, |file| file.len());
-        let told = File::options().create(true).append(true).open(log);
-        let told = told.with_context(|| format!("cannot write {}", log.display()))?;
+        let reported = File::options().create(true).append(true).open(log);
+        let reported = reported.with_context(|| format!("cannot write {}", log.display()))?;
         let child = Command::new(program)
             .args(["run", "--identity", name, "--log-format", "plain", "--log-level", "info", "--config"])
             .arg(config)
@@ -45,7 +45,7 @@ impl Candidate {
             .env_clear()
             .stdin(Stdio::null())
             .stdout(Stdio::null())
-            .stderr(told)
+            .stderr(reported)
             // Ctrl-C must reach only the demo, which then ends all processes.
             .process_group(0)
             .spawn()
@@ -60,7 +60,7 @@ impl Candidate {
             if has_ended || interrupt.has_come() || now() > deadline {
                 bail!("candidate {name} did not start: {}", tail(log, 5).join("\n"));
             }
-            std::thread::sleep(LOOK_INTERVAL);
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
 

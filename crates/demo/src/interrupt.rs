@@ -26,10 +26,10 @@ impl Interrupt {
             [hear(SignalKind::interrupt())?, hear(SignalKind::terminate())?, hear(SignalKind::hangup())?]
         };
         let flag = Arc::new(AtomicBool::new(false));
-        let told = Arc::clone(&flag);
+        let reported = Arc::clone(&flag);
         std::thread::Builder::new()
             .name("demo-signals".to_owned())
-            .spawn(move || runtime.block_on(follow(heard, &told, stop_signal)))
+            .spawn(move || runtime.block_on(follow(heard, &reported, stop_signal)))
             .context("no thread for signals")?;
         Ok(Self(flag))
     }
@@ -39,7 +39,7 @@ impl Interrupt {
     }
 }
 
-async fn follow([mut int, mut term, mut hangup]: [Signal; 3], told: &AtomicBool, stop_signal: fn()) {
+async fn follow([mut int, mut term, mut hangup]: [Signal; 3], reported: &AtomicBool, stop_signal: fn()) {
     loop {
         let number = tokio::select! {
             _ = int.recv() => SignalKind::interrupt().as_raw_value(),
@@ -47,7 +47,7 @@ async fn follow([mut int, mut term, mut hangup]: [Signal; 3], told: &AtomicBool,
             _ = hangup.recv() => SignalKind::hangup().as_raw_value(),
         };
         // A terminal that closes may send two hangups, the shell's and the kernel's: nobody is impatient.
-        if told.swap(true, Ordering::Relaxed) && number != SignalKind::hangup().as_raw_value() {
+        if reported.swap(true, Ordering::Relaxed) && number != SignalKind::hangup().as_raw_value() {
             stop_signal();
             // Servers and candidates are killed by their watchers.
             std::process::exit(128 + number);

@@ -66,7 +66,7 @@ impl LeadershipLog {
         self.latest[candidate] = None;
     }
 
-    pub(super) fn note(&mut self, candidate: usize, sample: Sample) {
+    pub(super) fn record(&mut self, candidate: usize, sample: Sample) {
         let Sample { sent, received, response } = sample;
         self.responses[candidate] += 1;
         self.latest[candidate] = Some(sample);
@@ -159,7 +159,7 @@ mod tests {
     fn lead(leaderships: &mut LeadershipLog, candidate: usize, at_ms: u64, term: Term, code: u16) {
         let sent = Duration::from_millis(at_ms);
         let response = LeaderzResponse { code, term: Some(term), validity: Duration::from_secs(1) };
-        leaderships.note(candidate, Sample { sent, received: sent + Duration::from_millis(2), response });
+        leaderships.record(candidate, Sample { sent, received: sent + Duration::from_millis(2), response });
     }
 
     #[test]

@@ -15,7 +15,7 @@ use super::interrupt::Interrupt;
 use super::leadership_log::{LeadershipLog, ObservedTerm, Sample};
 use super::poller::Poller;
 use super::printer::Printer;
-use super::times::{LOOK_INTERVAL, SAMPLE_INTERVAL, START_LIMIT, TTL, Times, now, shown};
+use super::times::{POLL_INTERVAL, SAMPLE_INTERVAL, START_LIMIT, TTL, Times, now, shown};
 
 /// How many lines of each candidate's log are shown after a failure.
 const TAIL_LINES: usize = 12;
@@ -46,7 +46,7 @@ impl SharedLog {
         Poller::start(SAMPLE_INTERVAL, move || {
             let sent = now();
             match connection.get("/leaderz") {
-                Ok(response) => log.lock().note(candidate, Sample { sent, received: now(), response }),
+                Ok(response) => log.lock().record(candidate, Sample { sent, received: now(), response }),
                 Err(_) => log.lock().close(candidate),
             }
         })
@@ -149,7 +149,7 @@ impl ScriptedDemo {
             return Err(Stop::Broken(violation));
         }
         self.printer.tick(waited)?;
-        std::thread::sleep(LOOK_INTERVAL);
+        std::thread::sleep(POLL_INTERVAL);
         Ok(())
     }
 

@@ -18,7 +18,7 @@ pub(super) const VOTER_TIMEOUT: Duration = Duration::from_millis(300);
 /// time is not mostly the wait for the next request. More requests would disturb what they measure.
 pub(super) const SAMPLE_INTERVAL: Duration = Duration::from_millis(5);
 /// Time between two checks of the responses.
-pub(super) const LOOK_INTERVAL: Duration = Duration::from_millis(5);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// How long a candidate may take from its start to being able to take part; about 30 ms on an idle machine.
 pub(super) const START_LIMIT: Duration = Duration::from_secs(10);
 /// How long one HTTP response may take; a tenth of a millisecond on an idle machine.

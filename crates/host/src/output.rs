@@ -45,7 +45,7 @@ pub fn reader() -> Reader {
     let out = io::stdout();
     let mut asked = [PollFd::new(out.as_fd(), PollFlags::empty())];
     match (poll(&mut asked, PollTimeout::ZERO), asked[0].revents()) {
-        (Ok(1..), Some(told)) if told.contains(PollFlags::POLLERR) => Reader::Gone,
+        (Ok(1..), Some(reported)) if reported.contains(PollFlags::POLLERR) => Reader::Gone,
         _ => Reader::There,
     }
 }

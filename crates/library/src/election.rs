@@ -24,7 +24,7 @@ use super::overload::name_overload;
 const WARN_AFTER: Duration = Duration::from_secs(5);
 
 /// Why a voter is missing that has neither responded nor failed.
-pub(super) const NO_ANSWER_YET: &str = "no answer yet";
+pub(super) const NO_RESPONSE_YET: &str = "no answer yet";
 
 /// What ends a campaign before its limit, besides a list of voters that is wrong.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -302,7 +302,7 @@ impl SharedElection {
             // The limit was too short for any response.
             Error::Undecided { lock, waited }
         } else if !self.handle.has_quorum() {
-            let cause = |voter: VoterStatus| voter.error.unwrap_or_else(|| NO_ANSWER_YET.to_owned());
+            let cause = |voter: VoterStatus| voter.error.unwrap_or_else(|| NO_RESPONSE_YET.to_owned());
             let missing = silent.into_iter().map(|voter| (voter.name.clone(), cause(voter))).collect();
             Error::VotersMissing { lock, missing }
         } else if holder.is_some() || self.handle.is_taken() {

@@ -128,12 +128,12 @@ impl Leadership {
     /// drop what it holds, before this call or on return of `wait`. If the future is dropped, leadership is given up
     /// all the same once the clones are gone.
     pub async fn resign(self) {
-        self.give_back(|progress| progress.settled).await;
+        self.release_lease(|progress| progress.settled).await;
     }
 
     /// The same, but returns as soon as the next leader can be elected.
     pub(crate) async fn hand_over(self) {
-        self.give_back(|progress| progress.released.max(progress.settled)).await;
+        self.release_lease(|progress| progress.released.max(progress.settled)).await;
     }
 
     /// The state of the election, which outlives all clones.
@@ -150,14 +150,14 @@ impl Leadership {
         self.guard.is_resigned.store(has_stopped, Ordering::SeqCst);
     }
 
-    async fn give_back(self, given_back: impl Fn(&ElectionProgress) -> Term) {
+    async fn release_lease(self, released_term: impl Fn(&ElectionProgress) -> Term) {
         let (term, inner) = (self.guard.term, Arc::clone(&self.guard.inner));
         self.has_stopped();
         let mut progress = inner.control.progress();
         inner.give_up(term);
         drop(self);
         // An error means that the election's task is gone, so there is nothing to wait for.
-        let _ = progress.wait_for(|progress| given_back(progress) >= term).await;
+        let _ = progress.wait_for(|progress| released_term(progress) >= term).await;
     }
 }
 

@@ -191,7 +191,7 @@ impl LockBuilder {
         self.check_hold()?;
         let taken = self.warn_if_own(if_held, pin!(self.take_any_slot(if_held))).await;
         if matches!(taken, Err(NotAcquired { error: Error::Overloaded { .. }, .. })) {
-            self.voters.admission.note_refusal();
+            self.voters.admission.record_refusal();
         }
         let lock = taken?;
         lock.leadership.hold_at_most(self.hold_at_most);
@@ -210,7 +210,7 @@ impl LockBuilder {
             Some(limit) => name_overload(&self.voters.node(self.candidate.prefix()), refused, limit),
             None => refused,
         })?;
-        Ok(Lock { _held: self.note_held(&leadership), leadership, slot })
+        Ok(Lock { _held: self.record_held(&leadership), leadership, slot })
     }
 
     async fn campaign_for_slot(

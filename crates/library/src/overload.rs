@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use quorate_runtime::Node;
 
-use super::election::NO_ANSWER_YET;
+use super::election::NO_RESPONSE_YET;
 use super::error::{Error, NotAcquired};
 
 /// Blames this process, and not the voters or the name, if nothing was found out while its requests were queued.
 pub(super) fn name_overload(node: &Node, refused: NotAcquired, waited: Duration) -> NotAcquired {
     match &refused.error {
         _ if node.admission().load().queued == 0 => refused,
-        Error::VotersMissing { missing, .. } if missing.values().all(|cause| cause != NO_ANSWER_YET) => {
+        Error::VotersMissing { missing, .. } if missing.values().all(|cause| cause != NO_RESPONSE_YET) => {
             refused
         }
         Error::VotersMissing { lock, .. } | Error::Undecided { lock, .. } => {

@@ -34,7 +34,7 @@ impl Control {
     /// # Errors
     ///
     /// The server's error reply, or none within the limit: then the connection is of no more use.
-    pub fn ask(&mut self, words: &[&str]) -> Result<String, LocalError> {
+    pub fn send_request(&mut self, words: &[&str]) -> Result<String, LocalError> {
         self.socket.write_all(&redis::Cmd::new().arg(words).get_packed_command()).map_err(system)?;
         let reply = self.parser.parse_value(Uninterrupted(&self.socket));
         match reply.map_err(|error| system(io::Error::other(error)))? {

@@ -233,7 +233,7 @@ impl LocalServer {
         let mut control = Control::open(&self.socket(), CONTROL_LIMIT)?;
         let mut last = String::new();
         for words in commands {
-            last = control.ask(words)?;
+            last = control.send_request(words)?;
         }
         Ok(last)
     }

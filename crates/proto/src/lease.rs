@@ -69,7 +69,7 @@ struct Stopping {
     reason: StopReason,
     /// No later end is promised from now on.
     drained_by: Moment,
-    is_told: bool,
+    is_notified: bool,
 }
 
 /// A client's record of its lease, on the client's clocks.
@@ -135,7 +135,7 @@ impl Lease {
         }
         self.promised = self.extended(claim);
         let reason = self.stopping.as_mut().map(|stopping| {
-            stopping.is_told = true;
+            stopping.is_notified = true;
             stopping.reason
         });
         let stop_in =
@@ -147,7 +147,7 @@ impl Lease {
     #[must_use]
     pub fn has_update(&self, now: Moment, claim: Option<Deadlines>) -> bool {
         self.is_over(now)
-            || self.stopping.is_some_and(|stopping| !stopping.is_told)
+            || self.stopping.is_some_and(|stopping| !stopping.is_notified)
             || self.extended(claim) != self.promised
     }
 
@@ -165,7 +165,7 @@ impl Lease {
         self.stopping.get_or_insert(Stopping {
             reason,
             drained_by: now.plus(self.drain_timeout),
-            is_told: false,
+            is_notified: false,
         });
     }
 

@@ -78,14 +78,14 @@ impl Witnesses {
         now: Moment,
         answers: &'a [WitnessReport<Id>],
     ) -> Option<&'a Primary<Id>> {
-        let newest = &answers.iter().max_by_key(|answer| answer.primary.epoch)?.primary;
+        let newest = &answers.iter().max_by_key(|response| response.primary.epoch)?.primary;
         let have_begun_anew = support(answers, newest) == self.count
             || now.observer_elapsed(self.named) >= EPOCH_REMEMBERED
             || self.planted.has(Bug::ForgetsWitnessEpoch);
         if have_begun_anew || newest.epoch >= self.highest_epoch {
             (self.highest_epoch, self.named) = (newest.epoch, now);
         }
-        let named = answers.iter().map(|answer| &answer.primary);
+        let named = answers.iter().map(|response| &response.primary);
         named
             .filter(|primary| primary.epoch == self.highest_epoch)
             .find(|primary| support(answers, primary) >= self.needed())
@@ -94,8 +94,8 @@ impl Witnesses {
 
 /// How many different witnesses name this primary.
 fn support<Id: Eq>(answers: &[WitnessReport<Id>], primary: &Primary<Id>) -> usize {
-    let is_first = |&(index, answer): &(usize, &WitnessReport<Id>)| {
-        answers[..index].iter().all(|earlier| earlier.witness != answer.witness)
+    let is_first = |&(index, response): &(usize, &WitnessReport<Id>)| {
+        answers[..index].iter().all(|earlier| earlier.witness != response.witness)
     };
-    answers.iter().enumerate().filter(is_first).filter(|(_, answer)| answer.primary == *primary).count()
+    answers.iter().enumerate().filter(is_first).filter(|(_, response)| response.primary == *primary).count()
 }

@@ -88,7 +88,7 @@ impl Future for PendingReply {
 }
 
 impl VoterConnection {
-    pub(super) fn ask(self: &Arc<Self>, asked: ScopedRequest, timeout: Duration) -> PendingReply {
+    pub(super) fn send_request(self: &Arc<Self>, asked: ScopedRequest, timeout: Duration) -> PendingReply {
         let queue = QueueHandle { connection: Arc::clone(self), lane: Lane::of(timeout) };
         let (reply, gathers) = {
             let mut state = queue.lock();
@@ -112,7 +112,7 @@ impl VoterConnection {
                 ));
             }
             let (reply_to, reply) = oneshot::channel();
-            state.push(QueuedRequest { asked, timeout, reply_to, goes_alone: false, late_ballot: None });
+            state.push(QueuedRequest { asked, timeout, reply_to, is_unbatched: false, late_ballot: None });
             (reply, may_go)
         };
         if gathers {
@@ -134,7 +134,7 @@ impl VoterConnection {
 }
 
 /// The first poll of `request` gives the command to the connection. Then the next one may be sent.
-async fn hand_over<T>(request: impl Future<Output = T>, unsent: Unsent) -> T {
+async fn submit<T>(request: impl Future<Output = T>, unsent: Unsent) -> T {
     let mut request = pin!(request);
     let first = poll_fn(|context| Poll::Ready(request.as_mut().poll(context))).await;
     drop(unsent);
@@ -145,7 +145,7 @@ async fn hand_over<T>(request: impl Future<Output = T>, unsent: Unsent) -> T {
 }
 
 /// Sends requests that wait, if another command may be sent now.
-fn go_on(queue: &QueueHandle, mut state: MutexGuard<'_, Queue>) {
+fn flush(queue: &QueueHandle, mut state: MutexGuard<'_, Queue>) {
     // Without a runtime no caller waits.
     let Ok(runtime) = Handle::try_current() else { return };
     if !state.has_room() {
@@ -176,7 +176,7 @@ impl Drop for Unsent {
     fn drop(&mut self) {
         let mut state = self.0.lock();
         state.is_sending = false;
-        go_on(&self.0, state);
+        flush(&self.0, state);
     }
 }
 
@@ -186,9 +186,9 @@ impl InFlightPermit {
     }
 
     async fn take_one(self, asked: ScopedRequest, unsent: Unsent) -> ScriptReply {
-        let responses = hand_over(self.queue.connection.request(slice::from_ref(&asked)), unsent).await?;
+        let responses = submit(self.queue.connection.request(slice::from_ref(&asked)), unsent).await?;
         let received = clock::now().at;
-        self.queue.lock().answered = Some(received);
+        self.queue.lock().responded = Some(received);
         Ok((responses.into_iter().next().unwrap_or_default(), received))
     }
 
@@ -205,7 +205,7 @@ impl InFlightPermit {
     async fn take(mut self, batch: Vec<QueuedRequest>, unsent: Unsent) {
         // No caller waits for longer, and a server that does not answer must not keep the connection.
         let limit = batch.iter().map(|waiting| waiting.timeout).max().unwrap_or_default();
-        let go_alone = batch.first().is_some_and(|waiting| waiting.goes_alone);
+        let go_alone = batch.first().is_some_and(|waiting| waiting.is_unbatched);
         let (asked, askers): (Vec<_>, Vec<_>) =
             batch.into_iter().map(|waiting| (waiting.asked, (waiting.timeout, waiting.reply_to))).unzip();
         let responses = {
@@ -217,7 +217,7 @@ impl InFlightPermit {
                 // Unconstrained, so that the first poll gives all of them to the connection.
                 unconstrained(join_all(each)).await.into_iter().flatten().collect()
             };
-            hand_over(request, unsent).await
+            submit(request, unsent).await
         };
         let lacks_right =
             |reply: &ScriptReply| reply.as_ref().is_err_and(|error| error.kind == VoterErrorKind::NoPerm);
@@ -226,7 +226,7 @@ impl InFlightPermit {
         for ((asked, (timeout, reply_to)), reply) in asked.into_iter().zip(askers).zip(responses) {
             if is_refused {
                 self.refused.push((
-                    QueuedRequest { asked, timeout, reply_to, goes_alone: true, late_ballot: None },
+                    QueuedRequest { asked, timeout, reply_to, is_unbatched: true, late_ballot: None },
                     reply,
                 ));
             } else {
@@ -249,7 +249,7 @@ impl InFlightPermit {
             Ok(responses) => {
                 let round_trip = connection.liveness.round_trip();
                 let mut state = self.queue.lock();
-                state.answered = Some(received);
+                state.responded = Some(received);
                 state.is_slow = received.leader_elapsed(sent) > round_trip + limit / SLOW_OF_TIMEOUT;
                 state.is_busy_and_near = asked.len() > 1 && round_trip < NEAR && !state.is_slow;
                 drop(state);
@@ -274,7 +274,7 @@ impl Drop for InFlightPermit {
             }
         }
         state.in_flight -= 1;
-        go_on(&self.queue, state);
+        flush(&self.queue, state);
         for (waiting, reply) in taken_back {
             let _ = waiting.reply_to.send(reply);
         }

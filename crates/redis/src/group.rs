@@ -6,7 +6,7 @@
 mod cluster_nodes;
 mod discovered;
 mod member;
-mod question;
+mod query;
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -18,9 +18,9 @@ use quorate_proto::{Mutation, Witnesses};
 use tokio::sync::watch;
 
 use self::discovered::Discovered;
-pub use self::member::MemberAnswer;
+pub use self::member::MemberInfo;
 pub(super) use self::member::own_id;
-use self::question::Question;
+use self::query::WitnessQuery;
 use super::error::{VoterError, VoterErrorKind};
 use super::kind::no_node;
 use super::settings::{Address, Credentials, Endpoint, Group, VoterSettings};
@@ -40,16 +40,16 @@ pub struct GroupSurvey {
     /// The members. For an ordinary URL that leads to a cluster, that node.
     pub group: Group,
     /// The answer of each, and then of each other Sentinel that was discovered.
-    pub answers: Vec<(Address, Result<MemberAnswer, VoterError>)>,
+    pub answers: Vec<(Address, Result<MemberInfo, VoterError>)>,
     /// The answer that counts.
-    pub verdict: Result<MemberAnswer, VoterError>,
+    pub verdict: Result<MemberInfo, VoterError>,
     /// The number of witnesses, of which a majority is needed.
     pub witnesses: usize,
     /// Why the other Sentinels cannot be asked, if one Sentinel's word has to do.
     pub hidden: Option<VoterError>,
 }
 
-type Verdict = Result<Arc<MemberAnswer>, VoterError>;
+type Verdict = Result<Arc<MemberInfo>, VoterError>;
 
 /// The Sentinels or nodes of one voter, with their connections.
 pub(super) struct Members {
@@ -65,7 +65,7 @@ pub(super) struct Members {
     /// Held from the sending of a question to its verdict.
     turn: tokio::sync::Mutex<()>,
     /// What a cluster without witnesses has said last, for its other nodes.
-    last: Mutex<Option<Arc<MemberAnswer>>>,
+    last: Mutex<Option<Arc<MemberInfo>>>,
 }
 
 /// Who the witnesses are.
@@ -79,7 +79,7 @@ struct Answer {
     address: Address,
     /// The id under which it was listed, unless it is configured.
     peer: Option<String>,
-    result: Result<MemberAnswer, VoterError>,
+    result: Result<MemberInfo, VoterError>,
 }
 
 impl Rule {
@@ -139,7 +139,7 @@ impl Members {
 
     /// Where the primary is.
     pub(super) async fn find(self: &Arc<Self>, timeout: Duration) -> Verdict {
-        if self.group.has_witnesses() { self.question(timeout).await } else { self.ask_any(timeout).await }
+        if self.group.has_witnesses() { self.query(timeout).await } else { self.query_any(timeout).await }
     }
 
     /// Why the other Sentinels cannot be asked, while one Sentinel's word has to do.
@@ -148,14 +148,14 @@ impl Members {
     }
 
     /// The verdict on a question that is sent after this call has begun.
-    async fn question(self: &Arc<Self>, timeout: Duration) -> Verdict {
+    async fn query(self: &Arc<Self>, timeout: Duration) -> Verdict {
         let mut verdict = {
             let mut next = lock(&self.next);
             // A question whose sender is gone has ended with its runtime.
             next.take_if(|(verdict, _)| verdict.has_changed().is_err());
             let (verdict, longest) = next.get_or_insert_with(|| {
                 let (sender, verdict) = watch::channel(None);
-                tokio::spawn(Arc::clone(self).ask_all(sender));
+                tokio::spawn(Arc::clone(self).query_all(sender));
                 (verdict, timeout)
             });
             *longest = timeout.max(*longest);
@@ -166,20 +166,20 @@ impl Members {
     }
 
     /// Sends the verdict as soon as there is one. Later answers may still raise the epoch.
-    async fn ask_all(self: Arc<Self>, verdict: watch::Sender<Option<Verdict>>) {
+    async fn query_all(self: Arc<Self>, verdict: watch::Sender<Option<Verdict>>) {
         tokio::task::yield_now().await;
         let mut turn = tokio::time::timeout(MAX_QUEUE_TIME, self.turn.lock()).await.ok();
         let Some((_, timeout)) = lock(&self.next).take() else { return };
         // Ends before the requests do, so that their error names the witnesses.
-        let mut question = Question::send(&self, timeout * 4 / 5);
-        while question.advance().await {
-            if let Some(named) = question.named().filter(|_| verdict.borrow().is_none()) {
+        let mut query = WitnessQuery::send(&self, timeout * 4 / 5);
+        while query.advance().await {
+            if let Some(named) = query.named().filter(|_| verdict.borrow().is_none()) {
                 verdict.send_replace(Some(Ok(Arc::new(named.clone()))));
                 drop(turn.take());
             }
         }
         if verdict.borrow().is_none() {
-            verdict.send_replace(Some(Err(self.failure(&question.answers))));
+            verdict.send_replace(Some(Err(self.failure(&query.answers))));
             self.reconnect_to_short_list(timeout);
         }
     }
@@ -194,27 +194,28 @@ impl Members {
     }
 
     /// The newest that any node of a cluster without witnesses knows. If it is wrong, the named node says `MOVED`.
-    async fn ask_any(&self, timeout: Duration) -> Verdict {
+    async fn query_any(&self, timeout: Duration) -> Verdict {
         let last = lock(&self.last).clone();
         let others = last.iter().flat_map(|last| &last.nodes).take(MAX_OTHER_NODES);
         let others = others.map(|address| self.member(address.clone()));
         let (limit, mut answers) = (timeout * 4 / 5, Vec::new());
         let members = self.configured.iter().cloned().chain(others);
-        let mut asking: FuturesUnordered<_> = members.map(|member| self.ask(member, None, limit)).collect();
+        let mut asking: FuturesUnordered<_> =
+            members.map(|member| self.send_request(member, None, limit)).collect();
         while self.newest_of_cluster(&answers, last.as_deref()).is_none()
-            && let Some(answer) = asking.next().await
+            && let Some(response) = asking.next().await
         {
-            answers.push(answer);
+            answers.push(response);
         }
-        let rest = asking.for_each(|answer| {
-            answers.push(answer);
+        let rest = asking.for_each(|response| {
+            answers.push(response);
             std::future::ready(())
         });
         let _ = tokio::time::timeout(GRACE.min(timeout / 5), rest).await;
         let is_standalone = |Answer { address, result, .. }: &Answer| {
             self.is_configured(address) && result.as_ref().is_err_and(|error| *error == no_node())
         };
-        if answers.iter().filter(|answer| is_standalone(answer)).count() >= self.configured.len() {
+        if answers.iter().filter(|response| is_standalone(response)).count() >= self.configured.len() {
             return Err(no_node());
         }
         let named =
@@ -227,12 +228,14 @@ impl Members {
     fn newest_of_cluster<'a>(
         &self,
         answers: &'a [Answer],
-        last: Option<&MemberAnswer>,
-    ) -> Option<&'a MemberAnswer> {
-        let ours = newest(answers.iter().filter(|answer| self.is_configured(&answer.address))).or(last)?;
+        last: Option<&MemberInfo>,
+    ) -> Option<&'a MemberInfo> {
+        let ours =
+            newest(answers.iter().filter(|response| self.is_configured(&response.address))).or(last)?;
         let is_ours = |id: &String| *id == ours.witness_report.witness || ours.ids.contains(id);
         newest(answers.iter().filter(|Answer { address, result, .. }| {
-            self.is_configured(address) || result.as_ref().is_ok_and(|answer| answer.ids.iter().any(is_ours))
+            self.is_configured(address)
+                || result.as_ref().is_ok_and(|response| response.ids.iter().any(is_ours))
         }))
     }
 
@@ -241,9 +244,9 @@ impl Members {
     }
 
     /// Boxed, because connecting asks members, and asking them connects.
-    fn ask(&self, member: Voter, peer: Option<String>, timeout: Duration) -> BoxFuture<'_, Answer> {
+    fn send_request(&self, member: Voter, peer: Option<String>, timeout: Duration) -> BoxFuture<'_, Answer> {
         Box::pin(async move {
-            let mut result = member::ask(&member, &self.group, self.slot, timeout).await;
+            let mut result = member::send_request(&member, &self.group, self.slot, timeout).await;
             // The address of a dead Sentinel may now be that of another deployment, whose epochs say nothing.
             if result
                 .as_ref()
@@ -260,11 +263,11 @@ impl Members {
     /// Why these answers name no primary.
     fn failure(&self, answers: &[Answer]) -> VoterError {
         let mut answers: Vec<(String, _)> =
-            answers.iter().map(|answer| (answer.address.server(), &answer.result)).collect();
+            answers.iter().map(|response| (response.address.server(), &response.result)).collect();
         answers.sort_by(|(one, _), (other, _)| one.cmp(other));
         answers.dedup_by(|(one, _), (other, _)| one == other);
         let errors: Vec<&VoterError> =
-            answers.iter().filter_map(|(_, answer)| answer.as_ref().err()).collect();
+            answers.iter().filter_map(|(_, response)| response.as_ref().err()).collect();
         if let Some(first) = errors.first()
             && errors.len() == answers.len()
             && errors.iter().all(|error| error.kind == first.kind)
@@ -273,15 +276,15 @@ impl Members {
             return (*first).clone().and(&format!("at all {members}"));
         }
         let highest = lock(&self.rule).witnesses().highest_epoch();
-        let said = answers.iter().map(|(member, answer)| match answer {
-            Ok(MemberAnswer { witness_report, address, .. }) if witness_report.primary.epoch < highest => {
+        let said = answers.iter().map(|(member, response)| match response {
+            Ok(MemberInfo { witness_report, address, .. }) if witness_report.primary.epoch < highest => {
                 format!(
                     "{member} names {} of epoch {}, but epoch {highest} was seen",
                     address.server(),
                     witness_report.primary.epoch
                 )
             }
-            Ok(answer) => format!("{member} names {}", answer.address.server()),
+            Ok(response) => format!("{member} names {}", response.address.server()),
             Err(error) => format!("{member}: {}", error.advice().0),
         });
         let failure = VoterError::with(VoterErrorKind::Witnesses, said.collect::<Vec<_>>().join("; "));
@@ -302,12 +305,13 @@ impl Members {
     /// Waits for the answer of each member.
     pub(super) async fn survey(&self, timeout: Duration) -> GroupSurvey {
         let (answers, named) = if self.group.has_witnesses() {
-            let mut question = Question::send(self, timeout);
-            while question.advance().await {}
-            let named = question.named().cloned();
-            (question.into_distinct_answers(), named)
+            let mut query = WitnessQuery::send(self, timeout);
+            while query.advance().await {}
+            let named = query.named().cloned();
+            (query.into_distinct_responses(), named)
         } else {
-            let asking = self.configured.iter().map(|member| self.ask(member.clone(), None, timeout));
+            let asking =
+                self.configured.iter().map(|member| self.send_request(member.clone(), None, timeout));
             let answers = join_all(asking).await;
             let named = newest(&answers).cloned();
             (answers, named)
@@ -316,16 +320,16 @@ impl Members {
         GroupSurvey {
             group: self.group.clone(),
             verdict: named.ok_or_else(|| self.failure(&answers)),
-            answers: answers.into_iter().map(|answer| (answer.address, answer.result)).collect(),
+            answers: answers.into_iter().map(|response| (response.address, response.result)).collect(),
             witnesses,
             hidden: self.hidden(),
         }
     }
 }
 
-fn newest<'a>(answers: impl IntoIterator<Item = &'a Answer>) -> Option<&'a MemberAnswer> {
+fn newest<'a>(answers: impl IntoIterator<Item = &'a Answer>) -> Option<&'a MemberInfo> {
     answers
         .into_iter()
-        .filter_map(|answer| answer.result.as_ref().ok())
-        .max_by_key(|answer| answer.witness_report.primary.epoch)
+        .filter_map(|response| response.result.as_ref().ok())
+        .max_by_key(|response| response.witness_report.primary.epoch)
 }

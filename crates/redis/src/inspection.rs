@@ -156,9 +156,9 @@ fn fields(info: &str) -> BTreeMap<String, String> {
     pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 
-fn offset_us(facts: &BTreeMap<String, String>, asked: Now, answered: Moment) -> Option<i64> {
+fn offset_us(facts: &BTreeMap<String, String>, asked: Now, responded: Moment) -> Option<i64> {
     let theirs_us: i64 = facts.get("server_time_usec")?.parse().ok()?;
-    let half_us = i64::try_from(answered.leader_elapsed(asked.at).as_micros() / 2).ok()?;
+    let half_us = i64::try_from(responded.leader_elapsed(asked.at).as_micros() / 2).ok()?;
     theirs_us.checked_sub(i64::try_from(asked.wall_us).ok()?.checked_add(half_us)?)
 }
 

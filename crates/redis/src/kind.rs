@@ -120,7 +120,7 @@ impl ConnectedVoter {
         command_timeout: Duration,
     ) -> Result<Arc<VoterConnection>, VoterError> {
         let (mut connection, password) = self.log_in(address, command_timeout).await?;
-        let mode = connection.greet().await?;
+        let mode = connection.hello().await?;
         if mode != self.kind.mode() {
             if matches!(self.kind, Kind::Standalone) && mode == "cluster" {
                 self.is_cluster.store(true, Ordering::Relaxed);

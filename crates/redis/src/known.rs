@@ -13,7 +13,7 @@ pub(super) struct VoterCache {
     voter: Option<(Scope, KnownVoter)>,
     /// Why its last request has failed.
     pub(super) failure: Option<VoterError>,
-    answered: Option<Moment>,
+    responded: Option<Moment>,
     polls: SharedPolls,
     /// This process has seen a floor here, so a server without one is no newcomer's: it replaces another.
     pub(super) has_seen_floor: bool,
@@ -21,7 +21,7 @@ pub(super) struct VoterCache {
 
 impl VoterCache {
     /// Notes what a response shows.
-    pub(super) fn answered(
+    pub(super) fn responded(
         &mut self,
         scope: &Scope,
         operation: &Operation,
@@ -29,21 +29,21 @@ impl VoterCache {
         received: Moment,
         took: Duration,
     ) {
-        (self.failure, self.answered) = (None, Some(received));
+        (self.failure, self.responded) = (None, Some(received));
         if let VoterResponse::Observed(observation) = response {
-            let before = self.voter.take().filter(|(of, _)| of.goes_with(scope)).map(|(_, known)| known);
+            let before = self.voter.take().filter(|(of, _)| of.can_batch_with(scope)).map(|(_, known)| known);
             self.voter = Some((scope.clone(), KnownVoter::after(before, observation, received, took)));
             self.has_seen_floor |= observation.memory.has_floor;
         } else if let Some((_, known)) = &mut self.voter {
             known.round_trip = (known.round_trip * 7 + took) / 8;
-            known.note_response(operation, response, received);
+            known.record_response(operation, response, received);
         }
     }
 
     /// Notes the failure of a request that `began` then. A timeout says nothing if others were answered meanwhile.
     pub(super) fn failed(&mut self, failure: &VoterError, began: Moment) {
-        let has_answered = self.answered.is_some_and(|answered| began.is_before(answered));
-        if failure.kind != VoterErrorKind::Timeout || !has_answered {
+        let has_responded = self.responded.is_some_and(|responded| began.is_before(responded));
+        if failure.kind != VoterErrorKind::Timeout || !has_responded {
             self.failure = Some(failure.clone());
         }
     }
@@ -56,12 +56,12 @@ impl VoterCache {
         interval: Duration,
     ) -> Option<ClockReading> {
         let known = self.info(scope).filter(|known| known.memory.instance == instance);
-        self.polls.share(clock::now().at, interval, known.map(|known| known.reading), self.answered)
+        self.polls.share(clock::now().at, interval, known.map(|known| known.reading), self.responded)
     }
 
     /// What a new election may rely on.
     pub(super) fn info(&self, scope: &Scope) -> Option<KnownVoter> {
-        let voter = self.voter.as_ref().filter(|(of, _)| self.failure.is_none() && of.goes_with(scope));
+        let voter = self.voter.as_ref().filter(|(of, _)| self.failure.is_none() && of.can_batch_with(scope));
         voter.map(|&(_, known)| known)
     }
 }

@@ -1,6 +1,6 @@
 //! One configured Redis server as a voter: one request, one response, within a time limit.
 //!
-//! [`Voter::ask`] ends when the server has been silent for its timeout, and the server executes a request at most once.
+//! [`Voter::send_request`] ends when the server has been silent for its timeout, and the server executes a request at most once.
 //! Without a well-formed response the result is [`VoterResponse::Silent`], or [`VoterResponse::Replica`], with a
 //! [`VoterError`] that says why. This module decides nothing. All elections of a process share a [`Voter`].
 
@@ -54,7 +54,7 @@ use self::transport::Route;
 
 pub use self::admin::{Fingerprint, Listeners, Removal, Survey, SurveyedKey, SurveyedRecord};
 pub use self::error::{VoterError, VoterErrorKind};
-pub use self::group::{GroupSurvey, MemberAnswer};
+pub use self::group::{GroupSurvey, MemberInfo};
 pub use self::inspection::{Backend, Inspection};
 pub use self::lanes::Lane;
 pub use self::naming::{

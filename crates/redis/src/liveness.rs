@@ -26,7 +26,7 @@ pub(super) struct Liveness {
 struct Times {
     /// The last one that was measured on purpose, or a shorter one since. A stall of the server must not count.
     round_trip: Option<Duration>,
-    answered: Moment,
+    responded: Moment,
     /// When the first request was sent that has timed out since the last response.
     silent_since: Option<Moment>,
     is_probing: bool,
@@ -34,10 +34,10 @@ struct Times {
 
 impl Liveness {
     /// Notes the response to a command that was sent at `sent`.
-    pub(super) fn note_response(&self, sent: Moment) {
+    pub(super) fn record_response(&self, sent: Moment) {
         let now = clock::now().at;
         let (mut times, took) = (lock(&self.times), now.leader_elapsed(sent));
-        times.answered = now;
+        times.responded = now;
         times.round_trip = Some(times.round_trip.map_or(took, |before| before.min(took)));
         if times.silent_since.take().is_some() {
             self.silence_ended.notify_waiters();
@@ -45,10 +45,10 @@ impl Liveness {
     }
 
     /// Notes the timeout of a request that was sent at `sent`. Returns whether the caller must start [`Self::probe`].
-    pub(super) fn note_timeout(&self, sent: Moment) -> bool {
+    pub(super) fn record_timeout(&self, sent: Moment) -> bool {
         let mut times = lock(&self.times);
         // If other requests were answered meanwhile, the server is only slow.
-        if sent.is_before(times.answered) {
+        if sent.is_before(times.responded) {
             return false;
         }
         times.silent_since.get_or_insert(sent);
@@ -66,7 +66,7 @@ impl Liveness {
                 let mut times = lock(&self.times);
                 (times.round_trip, times.is_probing) = (None, false);
             }
-            self.note_response(sent);
+            self.record_response(sent);
         }
     }
 

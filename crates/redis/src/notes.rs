@@ -90,7 +90,7 @@ struct WriteRequest<'a> {
 
 impl Voter {
     /// Writes notes of the first of these kinds if any are given, and returns all notes of each kind, newest first, in
-    /// one request. Listeners of the scope `tell` are notified.
+    /// one request. Listeners of the scope `notify` are notified.
     ///
     /// # Errors
     ///
@@ -99,12 +99,12 @@ impl Voter {
         &self,
         kinds: &[NotesKey],
         notes: &[Note],
-        tell: Option<&Scope>,
+        notify: Option<&Scope>,
         timeout: Duration,
     ) -> Result<Vec<Vec<Note>>, VoterError> {
         let written = std::iter::once(notes).chain(std::iter::repeat(&[][..]));
         let writes: Vec<_> = kinds.iter().zip(written).collect();
-        self.exchange_notes(&writes, tell, timeout).await
+        self.exchange_notes(&writes, notify, timeout).await
     }
 
     /// As [`notes`](Self::notes), with notes to write for each key. The keys are handled in their order.
@@ -115,10 +115,10 @@ impl Voter {
     pub async fn exchange_notes(
         &self,
         writes: &[(&NotesKey, &[Note])],
-        tell: Option<&Scope>,
+        notify: Option<&Scope>,
         timeout: Duration,
     ) -> Result<Vec<Vec<Note>>, VoterError> {
-        let channel = tell.map_or("", Scope::notification_channel);
+        let channel = notify.map_or("", Scope::notification_channel);
         self.write(writes, WriteRequest { max: MAX_NOTES, longest: MAX_NOTE_BYTES, channel }, timeout).await
     }
 

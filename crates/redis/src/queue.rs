@@ -15,7 +15,7 @@ use super::{ConnectedVoter, Scope, Voter, lock};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum QueueVisit {
     /// As [`Self::Wait`], but only if others wait or the lease is held.
-    Look,
+    Peek,
     /// Enters unless it has, and passes over a first waiter that does not take the free lease.
     Wait,
     /// Keeps the queue from expiring.
@@ -60,7 +60,7 @@ impl Voter {
 }
 
 impl Ticket {
-    /// Returns `None` if a [`QueueVisit::Look`] finds nothing to wait for.
+    /// Returns `None` if a [`QueueVisit::Peek`] finds nothing to wait for.
     ///
     /// # Errors
     ///
@@ -71,7 +71,7 @@ impl Ticket {
         timeout: Duration,
     ) -> Result<Option<QueuePlace>, VoterError> {
         let action = match visit {
-            QueueVisit::Look => "look",
+            QueueVisit::Peek => "look",
             QueueVisit::Wait => "wait",
             QueueVisit::Stay => "stay",
             QueueVisit::Leave => "leave",

@@ -38,7 +38,7 @@ use super::transport::Stream;
 use super::{ScopedRequest, products, wire};
 
 /// Commands that may be queued for the connection; more wait for their turn within their own timeouts.
-pub(super) const QUESTIONS_IN_FLIGHT: usize = 256;
+pub(super) const MAX_REQUESTS_IN_FLIGHT: usize = 256;
 
 /// The first major version that supports `#!lua` headers.
 const FIRST_WITH_FLAGS: u32 = 7;
@@ -89,7 +89,7 @@ impl VoterConnection {
         let config = AsyncConnectionConfig::new()
             .set_connection_timeout(None)
             .set_response_timeout(None)
-            .set_pipeline_buffer_size(QUESTIONS_IN_FLIGHT)
+            .set_pipeline_buffer_size(MAX_REQUESTS_IN_FLIGHT)
             .set_push_sender(move |push: PushInfo| {
                 match (push.kind, push.data.as_slice()) {
                     (PushKind::Disconnection, _) => has_ended.store(true, Ordering::Relaxed),
@@ -131,7 +131,7 @@ impl VoterConnection {
     }
 
     /// Refuses products that cannot vote. Returns the server's mode.
-    pub(super) async fn greet(&mut self) -> Result<String, VoterError> {
+    pub(super) async fn hello(&mut self) -> Result<String, VoterError> {
         // The crate has sent a `HELLO` to log in, but does not show the reply.
         let hello = self.call(cmd("HELLO").arg(3)).await?;
         let fact = |name| fact(&hello, name).unwrap_or_default();
@@ -231,8 +231,8 @@ impl VoterConnection {
     }
 
     /// Notes the timeout of a request that was sent at `sent`, and finds out whether the connection lives.
-    pub(super) fn note_timeout(&self, sent: Moment) {
-        if !self.liveness.note_timeout(sent) {
+    pub(super) fn record_timeout(&self, sent: Moment) {
+        if !self.liveness.record_timeout(sent) {
             return;
         }
         // The task does not keep the connection open, and ends with it.
@@ -278,7 +278,7 @@ impl VoterConnection {
         let sent = clock::now().at;
         let reply = self.connection.clone().send_packed_command(command).await;
         reply
-            .inspect(|_| self.liveness.note_response(sent))
+            .inspect(|_| self.liveness.record_response(sent))
             .map_err(|error| self.noted(classify_error(&error), &error))
     }
 

@@ -50,7 +50,13 @@ impl Voter {
     /// A request without a version of the lists is repeated if the voter has a later one.
     ///
     /// Must be called inside a tokio runtime.
-    pub async fn ask(&self, scope: &Scope, request: &VoterRequest, who: &str, timeout: Duration) -> Reply {
+    pub async fn send_request(
+        &self,
+        scope: &Scope,
+        request: &VoterRequest,
+        who: &str,
+        timeout: Duration,
+    ) -> Reply {
         loop {
             let mut call = Call {
                 scope,
@@ -85,7 +91,7 @@ impl Call<'_> {
                 Err(error) => return Ok(Err(error)),
             },
         };
-        let pending = connection.ask(self.scoped_request(who), timeout);
+        let pending = connection.send_request(self.scoped_request(who), timeout);
         let is_queued = matches!(pending, PendingReply::Waiting(_));
         let wait_in_queue = || is_queued.then(|| connection.wait_in_queue(began, timeout))?;
         let shared = voter.shared();
@@ -127,12 +133,12 @@ impl Call<'_> {
         let parsed = response.and_then(|(text, received)| Ok((self.parse(&text)?, received)));
         if let Some((connection, sent)) = &self.connection {
             match parsed.as_ref().map_or_else(Some, |(parsed, _)| parsed.error.as_ref()) {
-                Some(error) => shared.note_error(connection, error, *sent, self.timeout),
+                Some(error) => shared.record_error(connection, error, *sent, self.timeout),
                 None => shared.retry_subscriptions(connection, self.timeout),
             }
         }
         match parsed {
-            Ok((parsed, received)) => self.answered(&shared, parsed, received),
+            Ok((parsed, received)) => self.responded(&shared, parsed, received),
             Err(error) => self.failed(&shared, error.of_user(voter.username())),
         }
     }
@@ -152,10 +158,10 @@ impl Call<'_> {
         parsed
     }
 
-    fn answered(self, shared: &ConnectedVoter, parsed: ParsedResponse, received: Moment) -> Reply {
+    fn responded(self, shared: &ConnectedVoter, parsed: ParsedResponse, received: Moment) -> Reply {
         let ParsedResponse { response, details, error } = parsed;
         let took = received.leader_elapsed(self.began);
-        lock(&shared.known).answered(self.scope, &self.request.operation, &response, received, took);
+        lock(&shared.known).responded(self.scope, &self.request.operation, &response, received, took);
         let version = || self.connection.map(|(connection, _)| connection.version().to_owned());
         let details =
             details.map(|details| Details { server_version: version().unwrap_or_default(), ..details });

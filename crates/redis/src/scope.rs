@@ -75,7 +75,7 @@ impl Scope {
     }
 
     /// Whether one request may have both: they use the same memory with the same list of voters and voter name.
-    pub(super) fn goes_with(&self, other: &Self) -> bool {
+    pub(super) fn can_batch_with(&self, other: &Self) -> bool {
         let (ours, theirs) = (&self.keys, &other.keys);
         (&ours.memory, &ours.lists, &self.voter) == (&theirs.memory, &theirs.lists, &other.voter)
     }

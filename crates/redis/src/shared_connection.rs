@@ -26,7 +26,7 @@ use super::{ConnectedVoter, Voter, lock};
 /// An attempt to connect may last twice as long as the requests of its lane. So a handshake of several round trips
 /// that is too slow for one request is finished for the next one, and an attempt that began during an outage soon makes
 /// room for a new one.
-const ATTEMPT_PER_QUESTION: u32 = 2;
+const CONNECT_TIMEOUT_FACTOR: u32 = 2;
 /// The least time for a subscription to be confirmed, whichever user has opened the connection: that of the default ttl.
 const MIN_COMMAND_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -104,7 +104,7 @@ impl Voter {
             Err(self.shared().route.refine_error(VoterError::new(VoterErrorKind::Timeout)))
         });
         if let (Some((connection, sent)), Err(error)) = (&used, &acted) {
-            self.shared().note_error(connection, error, *sent, timeout);
+            self.shared().record_error(connection, error, *sent, timeout);
         }
         acted.map_err(|error| error.of_user(self.username()))
     }
@@ -128,7 +128,7 @@ impl ConnectedVoter {
     }
 
     /// Notes that a request with this timeout, which was sent at `sent`, has failed.
-    pub(super) fn note_error(
+    pub(super) fn record_error(
         self: &Arc<Self>,
         connection: &Arc<VoterConnection>,
         error: &VoterError,
@@ -137,7 +137,7 @@ impl ConnectedVoter {
     ) {
         // A timeout is shown as one of the name service while a look-up hangs.
         if matches!(error.kind, VoterErrorKind::Timeout | VoterErrorKind::Dns) {
-            connection.note_timeout(sent);
+            connection.record_timeout(sent);
         } else {
             self.replace(connection, error, timeout);
         }
@@ -163,7 +163,7 @@ impl ConnectedVoter {
     fn attempt(self: &Arc<Self>, state: &mut ConnectionState, timeout: Duration) -> Attempt {
         let lane = Lane::of(timeout);
         let own = state.lanes.get_mut(lane);
-        own.limit = own.limit.max(timeout * ATTEMPT_PER_QUESTION);
+        own.limit = own.limit.max(timeout * CONNECT_TIMEOUT_FACTOR);
         // An attempt whose sender is gone has ended with its runtime.
         if let Some(attempt) = own.attempt.as_ref().filter(|attempt| attempt.has_changed().is_ok()) {
             return attempt.clone();
@@ -175,7 +175,7 @@ impl ConnectedVoter {
         let (shared, mut opened) = (Arc::clone(self), state.opened.subscribe());
         tokio::spawn(async move {
             let outcome = tokio::select! {
-                outcome = tokio::time::timeout(limit, shared.connect(limit / ATTEMPT_PER_QUESTION, command_timeout)) => outcome.ok(),
+                outcome = tokio::time::timeout(limit, shared.connect(limit / CONNECT_TIMEOUT_FACTOR, command_timeout)) => outcome.ok(),
                 _ = opened.changed() => None,
             };
             let outcome = outcome.map(|outcome| outcome.inspect(|_| shared.route.mark_known()));

@@ -71,7 +71,7 @@ impl Voter {
             of_this_scope.retain(|(_, listener)| !listener.is_closed());
             of_this_scope.push((notification, listener));
         }
-        let mut task = self.shared().note_changed(&scope.keys.notification)?;
+        let mut task = self.shared().record_changed(&scope.keys.notification)?;
         Some(async move { while task.changed().await.is_ok() {} })
     }
 
@@ -87,7 +87,7 @@ impl Voter {
             listeners.remove(&scope.keys.notification);
             lock(&self.shared().failed_subscriptions).remove(&scope.keys.notification);
         }
-        self.shared().note_changed(&scope.keys.notification);
+        self.shared().record_changed(&scope.keys.notification);
     }
 }
 
@@ -180,7 +180,7 @@ impl ConnectedVoter {
 
     /// Lets the subscription of a channel follow its listeners, and returns the task that does so. `None` without a
     /// connection: the next one subscribes to all channels.
-    fn note_changed(self: &Arc<Self>, channel: &str) -> Option<watch::Receiver<()>> {
+    fn record_changed(self: &Arc<Self>, channel: &str) -> Option<watch::Receiver<()>> {
         let runtime = self.connected().and(Handle::try_current().ok())?;
         let mut of_runtimes = lock(&self.changed_channels);
         let changed = of_runtimes.entry(runtime.id()).or_default();

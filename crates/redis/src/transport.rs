@@ -20,9 +20,9 @@ use super::tls;
 
 /// The bytes that each write allows to be read. At most 1,600 observations of a lane are outstanding (`super::batches`),
 /// usually of less than 1 KiB each, and notifications have about 100 bytes.
-const ANSWER_LIMIT: usize = 1 << 20;
+const MAX_RESPONSE_BYTES: usize = 1 << 20;
 /// The most bytes that are read between two writes: enough for five lanes that are all full.
-const BUDGET_LIMIT: usize = 8 * ANSWER_LIMIT;
+const BUDGET_LIMIT: usize = 8 * MAX_RESPONSE_BYTES;
 /// A server that expects TLS hangs up at a plain request.
 const HUNG_UP: &str =
     "closed before any session came about: does the url's scheme fit (rediss:// for TLS), or is it a proxy?";
@@ -175,7 +175,7 @@ pub(super) async fn dial(address: &Address, route: &Route) -> Result<Stream, Vot
             Box::new(session.map_err(|error| tls::no_session(&error))?)
         }
     };
-    Ok(Bounded { stream, budget: ANSWER_LIMIT })
+    Ok(Bounded { stream, budget: MAX_RESPONSE_BYTES })
 }
 
 /// Tries all addresses at once, so that an unreachable one does not use up the time; the first connection wins.
@@ -221,7 +221,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Bounded<S> {
 
 impl<S: AsyncWrite + Unpin> AsyncWrite for Bounded<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
-        self.budget = (self.budget + ANSWER_LIMIT).min(BUDGET_LIMIT);
+        self.budget = (self.budget + MAX_RESPONSE_BYTES).min(BUDGET_LIMIT);
         Pin::new(&mut self.stream).poll_write(cx, buf)
     }
 
@@ -242,10 +242,10 @@ mod tests {
 
     #[tokio::test]
     async fn a_name_service_that_has_not_answered_is_named_and_its_answer_is_not_lost() {
-        let (response, answered) = tokio::sync::oneshot::channel::<()>();
+        let (response, responded) = tokio::sync::oneshot::channel::<()>();
         let address = SocketAddr::from(([127, 0, 0, 1], 6379));
         let task = tokio::spawn(async move {
-            let _ = answered.await;
+            let _ = responded.await;
             Ok(vec![address])
         });
         let route = Route::default();

@@ -304,7 +304,7 @@ mod tests {
 
     #[test]
     fn what_is_no_voters_url_is_refused_with_what_to_write_instead() {
-        for (text, told) in [
+        for (text, expected) in [
             ("http://host", "use redis:// for plain TCP"),
             ("host:6379", "which is redis://host:6379"),
             ("", "redis://host:port"),
@@ -319,7 +319,7 @@ mod tests {
             ("redis://a%zz@host", "write a `%` as %25"),
         ] {
             let message = Endpoint::parse(text).unwrap_err().to_string();
-            assert!(message.contains(told), "{text}: {message}");
+            assert!(message.contains(expected), "{text}: {message}");
         }
     }
 

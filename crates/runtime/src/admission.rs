@@ -128,7 +128,7 @@ impl Admission {
     }
 
     /// Counts a request that was refused because of the load.
-    pub fn note_refusal(&self) {
+    pub fn record_refusal(&self) {
         self.0.refused.fetch_add(1, Ordering::Relaxed);
     }
 

@@ -257,7 +257,7 @@ impl Directory {
 
     pub(super) fn set_revision(&self, revision: Option<RevisionStatus>) {
         let has_failed = revision.as_ref().is_some_and(RevisionStatus::has_failed);
-        self.shared.metrics_sink.note(MetricEvent::Revision { has_failed });
+        self.shared.metrics_sink.record(MetricEvent::Revision { has_failed });
         self.shared.revision.send_replace(revision);
     }
 

@@ -209,7 +209,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             && !asked_to_confirm.is_empty()
             && self.core.list().for_leases().is_quorum(asked_to_confirm)
         {
-            self.leadership.note_renewal_sent(now.at, &self.reporter);
+            self.leadership.record_renewal_sent(now.at, &self.reporter);
         }
     }
 }

@@ -31,8 +31,8 @@ pub async fn poll_voters(
             let state = {
                 let mut health = health.lock().unwrap_or_else(PoisonError::into_inner);
                 if !health.may_be_retired(&completed, node.lists().list()) {
-                    health.note(now, &completed, &*metrics_sink);
-                    health.note_warnings(now, index, voter.warnings(), &*metrics_sink);
+                    health.record(now, &completed, &*metrics_sink);
+                    health.record_warnings(now, index, voter.warnings(), &*metrics_sink);
                 }
                 health.state(now, index, &view)
             };
@@ -49,6 +49,7 @@ async fn poll(index: VoterIndex, voter: &ScopedVoter, timing: Timing) -> Complet
     let id = RequestId(0);
     let sent =
         SentRequest { id, voter: index, operation: OperationKind::Observe, at: clock::now().at, over: None };
-    let reply = voter.ask(Operation::observe(None).into(), Arc::default(), timing.voter_timeout).await;
+    let reply =
+        voter.send_request(Operation::observe(None).into(), Arc::default(), timing.voter_timeout).await;
     CompletedRequest { sent, reply }
 }

@@ -65,12 +65,12 @@ impl<V: VoterPort + ?Sized> InFlight<V> {
         let timeout = self.timeout;
         let voter = self.voters.get(sent.voter).filter(|_| in_flight < IN_FLIGHT_PER_VOTER);
         let asking: BoxFuture<Reply> = match (voter, after) {
-            (Some(voter), None) => voter.ask(request, who, timeout),
+            (Some(voter), None) => voter.send_request(request, who, timeout),
             (Some(voter), Some(after)) => {
                 let voter = Arc::clone(voter);
                 Box::pin(async move {
                     tokio::time::sleep(after).await;
-                    voter.ask(request, who, timeout).await
+                    voter.send_request(request, who, timeout).await
                 })
             }
             (None, _) => Box::pin(async { Reply::unsent() }),
@@ -88,12 +88,12 @@ impl<V: VoterPort + ?Sized> InFlight<V> {
         let waited_for = self.sent_count;
         while self.sent_count < self.open.len() {
             self.sent_count += 1;
-            if let Some(answered) = self.poll_one(self.sent_count - 1, context) {
-                return Poll::Ready(answered);
+            if let Some(completed) = self.poll_one(self.sent_count - 1, context) {
+                return Poll::Ready(completed);
             }
         }
-        let answered = (0..waited_for).find_map(|place| self.poll_one(place, context));
-        answered.map_or(Poll::Pending, Poll::Ready)
+        let completed = (0..waited_for).find_map(|place| self.poll_one(place, context));
+        completed.map_or(Poll::Pending, Poll::Ready)
     }
 
     fn poll_one(&mut self, place: usize, context: &mut Context<'_>) -> Option<Box<CompletedRequest>> {

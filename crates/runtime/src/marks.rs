@@ -46,7 +46,7 @@ impl ScopedVoter {
     }
 
     async fn poll(&self, request: VoterRequest, timeout: Duration) -> Option<Observation> {
-        match self.voter.ask(&self.scope, &request, "", timeout).await.response {
+        match self.voter.send_request(&self.scope, &request, "", timeout).await.response {
             VoterResponse::Observed(observation) => Some(observation),
             _ => None,
         }

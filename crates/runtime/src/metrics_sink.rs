@@ -170,10 +170,10 @@ pub enum MetricEvent {
 /// Receives events for metrics.
 pub trait MetricsSink: Send + Sync {
     /// Counts an event. Must not block.
-    fn note(&self, event: MetricEvent);
+    fn record(&self, event: MetricEvent);
 }
 
 /// Ignores all events.
 impl MetricsSink for () {
-    fn note(&self, _: MetricEvent) {}
+    fn record(&self, _: MetricEvent) {}
 }

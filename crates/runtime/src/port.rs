@@ -15,7 +15,7 @@ pub type BoxFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 pub trait VoterPort: Send + Sync + 'static {
     /// Sends one request. `timeout` includes connecting. `who` is written to the record if the operation takes the
     /// voter. Dropping the future abandons the request.
-    fn ask(&self, request: VoterRequest, who: Arc<str>, timeout: Duration) -> BoxFuture<Reply>;
+    fn send_request(&self, request: VoterRequest, who: Arc<str>, timeout: Duration) -> BoxFuture<Reply>;
 
     /// What is assumed of its server.
     fn trust(&self) -> TrustServers {
@@ -87,9 +87,9 @@ impl ScopedVoter {
 }
 
 impl VoterPort for ScopedVoter {
-    fn ask(&self, request: VoterRequest, who: Arc<str>, timeout: Duration) -> BoxFuture<Reply> {
+    fn send_request(&self, request: VoterRequest, who: Arc<str>, timeout: Duration) -> BoxFuture<Reply> {
         let Self { voter, scope } = self.clone();
-        Box::pin(async move { voter.ask(&scope, &request, &who, timeout).await })
+        Box::pin(async move { voter.send_request(&scope, &request, &who, timeout).await })
     }
 
     fn trust(&self) -> TrustServers {

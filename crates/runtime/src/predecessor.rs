@@ -197,7 +197,7 @@ impl Predecessor {
     }
 
     /// Whether the leader with this ballot has not renewed for so long that it may have crashed. True only once.
-    pub(super) fn falls_silent(&mut self, ballot: Ballot, now: Moment) -> bool {
+    pub(super) fn becomes_silent(&mut self, ballot: Ballot, now: Moment) -> bool {
         let seen = self.seen.as_mut().filter(|seen| seen.ballot == ballot && !seen.is_silence_logged);
         let Some(seen) = seen else { return false };
         seen.is_silence_logged = now.leader_elapsed(seen.last_seen_alive) >= seen.ttl / SOON_OF_TTL;
@@ -364,13 +364,13 @@ mod tests {
     fn a_leader_that_does_not_renew_for_half_a_ttl_is_told_of_once() {
         let mut predecessor = predecessor();
         show(&mut predecessor, 0, 1, false, false);
-        let told = |predecessor: &mut Predecessor| {
-            (1..12).filter(|&s| predecessor.falls_silent(OTHER, at(s))).collect::<Vec<_>>()
+        let reported = |predecessor: &mut Predecessor| {
+            (1..12).filter(|&s| predecessor.becomes_silent(OTHER, at(s))).collect::<Vec<_>>()
         };
-        assert_eq!(told(&mut predecessor), [6]);
+        assert_eq!(reported(&mut predecessor), [6]);
         show(&mut predecessor, 0, 7, false, true);
-        assert!(!predecessor.falls_silent(OTHER, at(11)) && predecessor.falls_silent(OTHER, at(12)));
-        assert!(!predecessor.falls_silent(Ballot(2), at(30)), "another one");
+        assert!(!predecessor.becomes_silent(OTHER, at(11)) && predecessor.becomes_silent(OTHER, at(12)));
+        assert!(!predecessor.becomes_silent(Ballot(2), at(30)), "another one");
     }
 
     #[test]

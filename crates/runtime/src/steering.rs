@@ -97,7 +97,7 @@ pub(super) struct SteeringSettings {
 }
 
 /// A value as the text of a note, after as many steps of `shorten` as it takes to fit.
-fn fitted<T: Clone + serde::Serialize>(value: &T, shorten: &[fn(&mut T)]) -> String {
+fn shorten_to_fit<T: Clone + serde::Serialize>(value: &T, shorten: &[fn(&mut T)]) -> String {
     let mut value = value.clone();
     let mut steps = shorten.iter();
     loop {

@@ -41,7 +41,7 @@ fn info(identity: &str, ttl: Duration) -> CandidateInfo {
 struct Facts(Mutex<Vec<MetricEvent>>);
 
 impl MetricsSink for Facts {
-    fn note(&self, event: MetricEvent) {
+    fn record(&self, event: MetricEvent) {
         self.0.lock().unwrap().push(event);
     }
 }

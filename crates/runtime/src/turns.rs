@@ -72,7 +72,7 @@ impl Queues {
         if sound.is_empty() { avoided.into_iter().take(1).collect() } else { sound }
     }
 
-    fn note_failure(&self, voter: usize) {
+    fn record_failure(&self, voter: usize) {
         self.failed.lock().unwrap_or_else(PoisonError::into_inner)[voter] = Some(clock::now().at);
     }
 }
@@ -119,7 +119,7 @@ impl Turns {
     }
 
     /// Notes that this process holds the name, or has until now.
-    pub(crate) fn note_held(&self, name: &str) {
+    pub(crate) fn record_held(&self, name: &str) {
         let (slot, hash) = self.queues.slot(name);
         slot.store(hash, Ordering::Relaxed);
     }
@@ -131,7 +131,7 @@ impl Turns {
             return None;
         }
         let (slot, hash) = self.queues.slot(name);
-        (slot.load(Ordering::Relaxed) == hash).then(|| self.enter(QueueVisit::Look))
+        (slot.load(Ordering::Relaxed) == hash).then(|| self.enter(QueueVisit::Peek))
     }
 
     /// Enters the queue unless it has. Returns the event for the core.
@@ -141,7 +141,7 @@ impl Turns {
 
     /// Notes the latest term if the polls show the lease free. A waiter takes the turn once that has stayed the same
     /// for `limit`: the queue's voter cannot see that, if it has a lease key that the others have not.
-    pub(crate) fn note_free(&mut self, term: Option<Term>, limit: Duration) {
+    pub(crate) fn record_free(&mut self, term: Option<Term>, limit: Duration) {
         let now = clock::now().at;
         let unchanged = self.idle.filter(|&(_, before)| Some(before) == term);
         self.idle = unchanged.or(term.map(|term| (now, term)));
@@ -210,7 +210,7 @@ impl Waiter {
                 voter.ticket(scope, self.queues.process, self.queues.tickets.fetch_add(1, Ordering::Relaxed));
             let Err(error) = self.queue(&ticket, first_visit, timeout).await else { return };
             tracing::debug!(parent: &self.span(), voter = voter.name(), %error, "cannot use the queue of a voter");
-            self.queues.note_failure(index);
+            self.queues.record_failure(index);
             // A voter that was merely slow has the ticket. If this fails, too, the next waiter passes over it.
             tokio::spawn(async move { ticket.visit(QueueVisit::Leave, timeout).await });
             if self.left.is_cancelled() {

@@ -43,8 +43,8 @@ impl Verifier {
 
     /// Verifies `term`, and delays its release for `at_most`, or for all of its validity if that is less.
     pub async fn verify(&self, term: Term, at_most: Duration) -> Verification {
-        let (answer, response) = oneshot::channel();
-        self.inbox.add_caller(Caller { term, at_most, answer });
+        let (reply_to, response) = oneshot::channel();
+        self.inbox.add_caller(Caller { term, at_most, reply_to });
         let response = tokio::time::timeout(self.timeout, response).await;
         response.ok().and_then(Result::ok).unwrap_or(Verification::Unknown)
     }
@@ -55,7 +55,7 @@ impl Verifier {
 pub(crate) struct Caller {
     term: Term,
     at_most: Duration,
-    answer: oneshot::Sender<Verification>,
+    reply_to: oneshot::Sender<Verification>,
 }
 
 /// The rounds of one election's task.
@@ -88,7 +88,7 @@ impl Rounds {
             return None;
         }
         let mut callers = self.inbox.take_callers();
-        callers.retain(|caller| !caller.answer.is_closed());
+        callers.retain(|caller| !caller.reply_to.is_closed());
         if callers.is_empty() {
             return None;
         }
@@ -99,7 +99,7 @@ impl Rounds {
 
     /// Ends a round in which q voters have `confirmed` a term, or not. `promise` is called for each caller that wants
     /// time in that term. [`begin`](Self::begin) may begin the next round then.
-    pub(super) fn answered(
+    pub(super) fn on_response(
         &mut self,
         request: u64,
         confirmed: Option<Term>,
@@ -107,7 +107,7 @@ impl Rounds {
     ) {
         let ended = self.in_flight.take_if(|round| round.request == request);
         let callers = ended.into_iter().flat_map(|round| round.callers);
-        for Caller { term, at_most, answer } in callers.filter(|caller| !caller.answer.is_closed()) {
+        for Caller { term, at_most, reply_to } in callers.filter(|caller| !caller.reply_to.is_closed()) {
             let verification = match confirmed {
                 None => Verification::Unknown,
                 Some(other) if other != term => Verification::OtherTerm(other),
@@ -115,7 +115,7 @@ impl Rounds {
                 Some(_) => promise(term, at_most).map_or(Verification::Stopping, Verification::Promised),
             };
             // An error means that the caller gave up waiting just now.
-            let _ = answer.send(verification);
+            let _ = reply_to.send(verification);
         }
     }
 }
@@ -127,8 +127,8 @@ mod tests {
     const MAX_DURATION: Duration = Duration::from_secs(1);
 
     fn call_for(rounds: &Rounds, term: Term, at_most: Duration) -> oneshot::Receiver<Verification> {
-        let (answer, response) = oneshot::channel();
-        rounds.inbox.add_caller(Caller { term, at_most, answer });
+        let (reply_to, response) = oneshot::channel();
+        rounds.inbox.add_caller(Caller { term, at_most, reply_to });
         response
     }
 
@@ -150,7 +150,7 @@ mod tests {
         assert_eq!(rounds.begin(Moment::default(), MAX_DURATION), Some(1));
         drop(short_wait);
         let mut promised = Vec::new();
-        rounds.answered(1, Some(7), |_, at_most| {
+        rounds.on_response(1, Some(7), |_, at_most| {
             promised.push(at_most);
             Some(at_most)
         });
@@ -172,12 +172,12 @@ mod tests {
         assert_eq!(rounds.begin(now, MAX_DURATION), Some(1));
         let (mut second, mut third) = (call(&rounds), call(&rounds));
         assert_eq!(rounds.begin(now, MAX_DURATION), None);
-        rounds.answered(1, Some(7), promise_all);
+        rounds.on_response(1, Some(7), promise_all);
         assert_eq!(first.try_recv(), Ok(Verification::Promised(MAX_DURATION)));
         assert_eq!(rounds.begin(now, MAX_DURATION), Some(2));
-        rounds.answered(1, Some(7), promise_all);
+        rounds.on_response(1, Some(7), promise_all);
         assert!(second.try_recv().is_err(), "its round has not ended");
-        rounds.answered(2, None, promise_all);
+        rounds.on_response(2, None, promise_all);
         assert_eq!(
             (second.try_recv(), third.try_recv()),
             (Ok(Verification::Unknown), Ok(Verification::Unknown))

@@ -68,7 +68,7 @@ struct OngoingError {
     since: Moment,
     last: Moment,
     /// The kind that was last logged since this error began.
-    told: Option<VoterErrorKind>,
+    logged_kind: Option<VoterErrorKind>,
 }
 
 impl OngoingError {
@@ -162,8 +162,13 @@ impl VoterHealth {
     }
 
     /// Notes how a request ended. Returns whether an observation showed that the holder had changed the record.
-    pub(super) fn note(&mut self, now: Now, answered: &CompletedRequest, report: &dyn MetricsSink) -> bool {
-        let CompletedRequest { sent, reply } = answered;
+    pub(super) fn record(
+        &mut self,
+        now: Now,
+        completed: &CompletedRequest,
+        report: &dyn MetricsSink,
+    ) -> bool {
+        let CompletedRequest { sent, reply } = completed;
         let texts = reply.details.as_ref().map(|details| {
             let version = self.stored(&details.server_version, |entry| entry.version.as_ref());
             let who = self.stored(&details.who, |entry| entry.who.as_ref());
@@ -178,12 +183,12 @@ impl VoterHealth {
         }
         if reply.response != VoterResponse::Silent {
             let took = reply.received.leader_elapsed(sent.at);
-            report.note(MetricEvent::VoterResponse { voter: sent.voter, operation: sent.operation, took });
+            report.record(MetricEvent::VoterResponse { voter: sent.voter, operation: sent.operation, took });
         }
         match &reply.error {
             Some(error) => {
-                report.note(MetricEvent::VoterError { voter: sent.voter, kind: error.kind });
-                entry.note_error(&self.log_source, error, sent.operation, reply.received);
+                report.record(MetricEvent::VoterError { voter: sent.voter, kind: error.kind });
+                entry.record_error(&self.log_source, error, sent.operation, reply.received);
             }
             None if reply.response != VoterResponse::Silent => {
                 entry.recover(&self.log_source, sent.operation, reply.received);
@@ -192,12 +197,12 @@ impl VoterHealth {
         }
         // A candidate's poll would have begun a new memory. This one has written nothing.
         if sent.operation == OperationKind::Observe && reply.response == VoterResponse::Amnesia {
-            entry.note_empty(&self.log_source, (sent.voter, reply.received), report);
+            entry.record_empty(&self.log_source, (sent.voter, reply.received), report);
         }
         let VoterResponse::Observed(observation) = &reply.response else { return false };
         let took = reply.received.leader_elapsed(sent.at);
         entry.clock_offset = Some(offset(now, reply.received, took, observation));
-        entry.note_key(&self.log_source.election, observation.key);
+        entry.record_key_state(&self.log_source.election, observation.key);
         entry.remember(&self.log_source, observation, (sent.voter, reply.received), report)
     }
 
@@ -208,7 +213,7 @@ impl VoterHealth {
     }
 
     /// Notes the warnings about a voter, and logs changes.
-    pub(super) fn note_warnings(
+    pub(super) fn record_warnings(
         &mut self,
         now: Now,
         voter: VoterIndex,
@@ -220,7 +225,7 @@ impl VoterHealth {
         let before = std::mem::replace(&mut entry.warnings, warnings);
         let are_hidden = entry.warnings.hidden_sentinels.is_some();
         if are_hidden != before.hidden_sentinels.is_some() {
-            report.note(MetricEvent::HiddenSentinels { voter, are_hidden });
+            report.record(MetricEvent::HiddenSentinels { voter, are_hidden });
         }
         for (topic, before, flaw, begins, ends) in [
             (
@@ -249,7 +254,7 @@ impl VoterHealth {
             match flaw {
                 _ if kind(&before) == kind(flaw) => {}
                 Some(error) => {
-                    report.note(MetricEvent::VoterError { voter, kind: error.kind });
+                    report.record(MetricEvent::VoterError { voter, kind: error.kind });
                     if self.log_source.is_first(&entry.log, (topic, begins), now.at) {
                         let kind = error.kind.word();
                         tracing::warn!(%election, voter = %entry.name, kind, "{begins}: {error}");
@@ -292,18 +297,18 @@ impl VoterHealth {
 }
 
 impl VoterEntry {
-    fn note_error(&mut self, source: &LogSource, error: &VoterError, operation: OperationKind, at: Moment) {
+    fn record_error(&mut self, source: &LogSource, error: &VoterError, operation: OperationKind, at: Moment) {
         let errors = self.errors.get_or_insert_default();
         let before = errors.ongoing;
         let since = before.map_or(at, |known| known.since);
-        let told = before.and_then(|known| known.told);
+        let logged_kind = before.and_then(|known| known.logged_kind);
         if before.is_none_or(|known| known.kind != error.kind) {
             errors.text = Some(Arc::from(error.to_string()));
         }
         let is_quiet = errors.logged.is_some_and(|logged| at.leader_elapsed(logged) < MIN_LOG_INTERVAL);
-        let is_due = told != Some(error.kind) && !is_quiet;
-        let told = if is_due { Some(error.kind) } else { told };
-        errors.ongoing = Some(OngoingError { kind: error.kind, operation, since, last: at, told });
+        let is_due = logged_kind != Some(error.kind) && !is_quiet;
+        let logged_kind = if is_due { Some(error.kind) } else { logged_kind };
+        errors.ongoing = Some(OngoingError { kind: error.kind, operation, since, last: at, logged_kind });
         if is_due {
             errors.logged = Some(at);
             let (election, kind) = (&source.election, error.kind.word());
@@ -319,13 +324,13 @@ impl VoterEntry {
         let Some(errors) = &mut self.errors else { return };
         let Some(known) = errors.ongoing.take_if(|known| known.is_over(operation, at)) else { return };
         errors.text = None;
-        if known.told.is_some() && source.is_first(&self.log, ("error", ""), at) {
+        if known.logged_kind.is_some() && source.is_first(&self.log, ("error", ""), at) {
             let after_ms = whole_ms(at.leader_elapsed(known.since));
             tracing::info!(election = %source.election, voter = %self.name, after_ms, "voter answers again");
         }
     }
 
-    fn note_key(&mut self, election: &str, key: LeaseKey) {
+    fn record_key_state(&mut self, election: &str, key: LeaseKey) {
         let is_blocked = ForeignKey::of(key).is_some_and(ForeignKey::is_endless);
         match (std::mem::replace(&mut self.is_blocked, is_blocked), is_blocked) {
             (false, true) => tracing::warn!(%election, voter = %self.name,
@@ -339,7 +344,7 @@ impl VoterEntry {
     }
 
     /// A voter that was never seen with a memory is new, and has lost nothing.
-    fn note_empty(
+    fn record_empty(
         &mut self,
         source: &LogSource,
         (voter, at): (VoterIndex, Moment),
@@ -361,7 +366,7 @@ impl VoterEntry {
             tracing::warn!(election = %source.election, voter = %self.name,
                 "voter lost its data; it cannot vote until it has rejoined");
         }
-        report.note(MetricEvent::Amnesia { voter });
+        report.record(MetricEvent::Amnesia { voter });
     }
 
     fn remember(

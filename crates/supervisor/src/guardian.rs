@@ -37,7 +37,7 @@ use crate::processes::{self, ProcessExit};
 pub use deadline::DeadlineSender;
 pub(crate) use launcher::CANNOT_RUN;
 pub(crate) use launcher::can_thread_make_namespaces;
-pub use role::{Guarded, Isolation, ProcessRole, Task, this_program, work_command};
+pub use role::{Guarded, Isolation, ProcessRole, Task, current_exe_command, work_command};
 pub(crate) use stops::container_stop_signal;
 pub use stops::{StopListener, StopSignals, Stops};
 
@@ -68,11 +68,11 @@ pub enum Input {
 ///
 /// The system refuses a process or a descriptor.
 pub fn guard(stops: StopSignals<'_>, input: Input) -> io::Result<ProcessExit> {
-    name_this(c"quorate-guard");
-    if pid_offset::have_just_begun() {
-        pid_offset::begin_anywhere();
+    set_process_name(c"quorate-guard");
+    if pid_offset::is_new_pid_namespace() {
+        pid_offset::randomize_next_pid();
     }
-    processes::adopt_orphans()?;
+    processes::become_subreaper()?;
     // An ignored SIGCHLD would hide how children end. An ignored SIGTERM would end neither this nor the command.
     processes::unignore(Signal::SIGCHLD)?;
     processes::unignore(Signal::SIGTERM)?;
@@ -115,12 +115,12 @@ pub fn begin_elector(
     stops: &[Signal],
     held: &[Signal],
 ) -> io::Result<(DeadlineSender, Stops)> {
-    name_this(c"quorate");
+    set_process_name(c"quorate");
     prctl::set_pdeathsig(Signal::SIGTERM)?;
     if getppid() != guarded.by {
         return Err(io::Error::other("the guardian is gone"));
     }
-    processes::adopt_orphans()?;
+    processes::become_subreaper()?;
     // The guardian had blocked all signals. Stops stay blocked: unread, they would end the elector at once. SIGTTOU
     // stays blocked, too: no terminal (`stty tostop`) may stop an elector that logs to it from the background.
     stops.iter().chain(held).copied().chain([Signal::SIGTTOU]).collect::<SigSet>().thread_set_mask()?;
@@ -149,7 +149,7 @@ fn inherit_writer(descriptor: RawFd) -> io::Result<File> {
 }
 
 /// Sets the name that `ps` shows.
-fn name_this(name: &std::ffi::CStr) {
+fn set_process_name(name: &std::ffi::CStr) {
     // The name is only for people, so a failure does not matter.
     let _ = prctl::set_name(name);
 }

@@ -70,7 +70,7 @@ pub enum Reaped {
 /// # Errors
 ///
 /// None on Linux since 3.4.
-pub fn adopt_orphans() -> io::Result<()> {
+pub fn become_subreaper() -> io::Result<()> {
     Ok(prctl::set_child_subreaper(true)?)
 }
 

@@ -9,7 +9,7 @@ mod voters;
 mod waiting;
 
 pub use self::agent::{Agent, children};
-pub use self::http::{ask, body, response, send};
+pub use self::http::{body, response, send, send_request};
 pub use self::launch::{Launch, leader_and_standby, voter_timeout};
 pub use self::log::{count, lines, logged_us};
 pub use self::voters::{FORMER_TERM, LETTERS, NOWHERE, Voters, field, has_lease, is_held, record};

@@ -12,7 +12,7 @@ use socket2::SockRef;
 use super::candidate::boot;
 
 /// Time between two checks of a waiting connection whether the network is back.
-const LOOK: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// How many packets may be on their way in one direction before the sender has to wait.
 const MAX_IN_FLIGHT: usize = 64;
 
@@ -186,7 +186,7 @@ impl Shared {
 
     fn wait_for_the_network(&self) {
         while self.is_cut.load(Ordering::SeqCst) && !self.is_over.load(Ordering::SeqCst) {
-            std::thread::sleep(LOOK);
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
 

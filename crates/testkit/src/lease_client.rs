@@ -81,7 +81,7 @@ impl Client {
         Ok(Pending { stream, sent })
     }
 
-    pub fn ask(&self, method: &str, path: &str, headers: &[&str], body: &[u8]) -> Response {
+    pub fn send_request(&self, method: &str, path: &str, headers: &[&str], body: &[u8]) -> Response {
         self.send(method, path, headers, body).and_then(Pending::response).unwrap()
     }
 
@@ -111,10 +111,10 @@ impl Client {
             (granted.body["id"].as_str().unwrap().to_owned(), granted.body["term"].as_u64().unwrap());
         let begin =
             |by: &Response| ClientLease::begin(by.sent, clock::now().at, by.promise()?, Mutation::none());
-        let times =
-            begin(&granted).or_else(|| begin(&self.ask("POST", &format!("/leases/{id}/keep"), &[], b"")));
+        let times = begin(&granted)
+            .or_else(|| begin(&self.send_request("POST", &format!("/leases/{id}/keep"), &[], b"")));
         let Some(times) = times else {
-            self.ask("DELETE", &format!("/leases/{id}"), &[], b"");
+            self.send_request("DELETE", &format!("/leases/{id}"), &[], b"");
             return None;
         };
         Some(Lease { client: self.clone(), id, term, granted, times, reason: None })
@@ -185,7 +185,7 @@ impl Lease {
 
     /// Returns the time before the `DELETE` was sent, at which the work has ended.
     pub fn delete(self) -> Moment {
-        let response = self.client.ask("DELETE", &format!("/leases/{}", self.id), &[], b"");
+        let response = self.client.send_request("DELETE", &format!("/leases/{}", self.id), &[], b"");
         assert_eq!(response.code, 204, "{}", response.text);
         response.sent
     }

@@ -201,39 +201,39 @@ impl Rig {
 
     pub async fn join(&self, term: u64) -> Observation {
         let instance = self.propose(1).await.memory.instance;
-        assert_eq!(self.ask(ripen(instance, term, TTL)).await, VoterResponse::Joined);
+        assert_eq!(self.send_request(ripen(instance, term, TTL)).await, VoterResponse::Joined);
         self.observe().await
     }
 
     pub async fn put(&self, operation: Operation, high_water: Option<HighWater>) -> Reply {
         let request = VoterRequest { high_water, ..operation.into() };
-        self.voter.ask(&self.scope, &request, WHO, TEST_TIMEOUT).await
+        self.voter.send_request(&self.scope, &request, WHO, TEST_TIMEOUT).await
     }
 
-    pub async fn ask(&self, operation: Operation) -> VoterResponse {
+    pub async fn send_request(&self, operation: Operation) -> VoterResponse {
         let reply = self.put(operation, None).await;
         assert_ne!(reply.response, VoterResponse::Silent, "{operation:?}: {:?}", reply.error);
         reply.response
     }
 
     pub async fn observe(&self) -> Observation {
-        observation(self.ask(Operation::observe(None)).await)
+        observation(self.send_request(Operation::observe(None)).await)
     }
 
     pub async fn propose(&self, bits: u128) -> Observation {
-        observation(self.ask(Operation::observe(Some(bits))).await)
+        observation(self.send_request(Operation::observe(Some(bits))).await)
     }
 
     pub async fn grant(&self, ballot: u128, proposed_term: u64, seen: RecordVersion) -> VoterResponse {
-        self.ask(grant(ballot, GrantTerm::Proposed(proposed_term), seen)).await
+        self.send_request(grant(ballot, GrantTerm::Proposed(proposed_term), seen)).await
     }
 
     pub async fn confirm(&self, ballot: u128, term: u64) -> VoterResponse {
-        self.ask(Operation::Confirm { ballot: Ballot(ballot), term, ttl: TTL }).await
+        self.send_request(Operation::Confirm { ballot: Ballot(ballot), term, ttl: TTL }).await
     }
 
     pub async fn release(&self, ballot: u128) -> VoterResponse {
-        self.ask(Operation::Release { ballot: Ballot(ballot) }).await
+        self.send_request(Operation::Release { ballot: Ballot(ballot) }).await
     }
 
     pub async fn taken_by(&self, ballot: u128) -> Observation {

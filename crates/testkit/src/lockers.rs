@@ -80,7 +80,7 @@ fn hold(client: &Client) -> Option<Hold> {
     std::thread::sleep(WORK);
     let hold = Some(Hold { term: lease.term, from, until: boot() }).filter(|_| lease.may_work());
     // On a busy machine it may have lapsed.
-    client.ask("DELETE", &format!("/leases/{}", lease.id), &[], b"");
+    client.send_request("DELETE", &format!("/leases/{}", lease.id), &[], b"");
     hold
 }
 

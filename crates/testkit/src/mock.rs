@@ -89,8 +89,8 @@ pub fn like_redis(words: &[String], hello: &[(&str, &str)], memory: &str) -> Opt
             let fields =
                 [("server", "redis"), ("version", "7.0.15"), ("mode", "standalone"), ("role", "master")];
             let fields = fields.iter().chain(hello);
-            let told: String = fields.clone().map(|(name, value)| bulk(name) + &bulk(value)).collect();
-            format!("%{}\r\n{told}{}:3\r\n", fields.count() + 1, bulk("proto"))
+            let reported: String = fields.clone().map(|(name, value)| bulk(name) + &bulk(value)).collect();
+            format!("%{}\r\n{reported}{}:3\r\n", fields.count() + 1, bulk("proto"))
         }
         ["SCRIPT", "LOAD", script] => bulk(redis::Script::new(script).get_hash()),
         ["INFO", "memory"] => bulk(memory),

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use super::candidate::{Agent, ask, body, boot};
+use super::candidate::{Agent, body, boot, send_request};
 
 /// Time between two rounds of requests to one candidate. A round takes some milliseconds of processor time.
 const PAUSE: Duration = Duration::from_millis(20);
@@ -105,7 +105,7 @@ impl Onlookers {
                     for asked in Asked::ALL {
                         let sent = boot();
                         // A candidate that has ended or is stopped does not respond, which is no yes.
-                        let Ok((code, response)) = ask(address, asked.path()) else { continue };
+                        let Ok((code, response)) = send_request(address, asked.path()) else { continue };
                         let received = boot();
                         if asked.is_yes(code, &response) {
                             let (term, validity) = (asked.term(&response), asked.validity(&response));

@@ -32,7 +32,7 @@ pub fn outcome(output: Output) -> Result<String, String> {
 
 /// What a command prints, which has to succeed.
 pub fn said(command: &mut Command) -> String {
-    outcome(command.output().unwrap()).unwrap_or_else(|told| panic!("{command:?}: {told}"))
+    outcome(command.output().unwrap()).unwrap_or_else(|reported| panic!("{command:?}: {reported}"))
 }
 
 /// A process that is killed and reaped with its value.

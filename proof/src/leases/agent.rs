@@ -148,7 +148,7 @@ impl World {
         if self.rng.happens(500) {
             self.serve_lease(agent);
         }
-        self.tell(agent, Event::Wake);
+        self.send_event(agent, Event::Wake);
         self.settle(agent);
     }
 
@@ -188,7 +188,7 @@ impl World {
     }
 
     /// Lets the candidate handle an event, and carries out its actions. Call [`settle`](Self::settle) afterwards.
-    pub(super) fn tell(&mut self, agent: usize, event: Event) {
+    pub(super) fn send_event(&mut self, agent: usize, event: Event) {
         let now = self.agents[agent].host.now(self.now_ns);
         self.agents[agent].host.client.iter_mut().for_each(|candidate| candidate.handle(now, event));
         while let Some(action) = self.agents[agent].host.client.as_mut().and_then(Client::poll_action) {
@@ -230,12 +230,12 @@ impl World {
         self.serve_lease(agent);
         let settled = &mut self.agents[agent];
         if settled.is_ending && settled.held.is_none() {
-            self.tell(agent, Event::Resign { cooldown: Cooldown::ForGood });
+            self.send_event(agent, Event::Resign { cooldown: Cooldown::ForGood });
             return self.restart_agent(agent);
         }
         let is_wanted = settled.held.is_some() || !settled.waiting.is_empty();
         if std::mem::replace(&mut settled.campaigns, is_wanted) != is_wanted {
-            self.tell(
+            self.send_event(
                 agent,
                 if is_wanted { Event::Campaign } else { Event::Resign { cooldown: Cooldown::ForGood } },
             );
@@ -262,7 +262,7 @@ impl World {
             self.promise(agent, open);
         }
         if resigns {
-            self.tell(agent, Event::Resign { cooldown: Cooldown::For(Duration::ZERO) });
+            self.send_event(agent, Event::Resign { cooldown: Cooldown::For(Duration::ZERO) });
         }
         if self.agents[agent].held.take_if(|held| held.lease.may_release(now)).is_some() {
             let how = if lease.is_deleted() { "after a DELETE" } else { "without a DELETE" };
@@ -270,7 +270,7 @@ impl World {
             if !lease.is_deleted() {
                 self.meet(Met::Expired);
             }
-            self.tell(agent, Event::WorkStopped);
+            self.send_event(agent, Event::WorkStopped);
         }
     }
 }

@@ -125,7 +125,7 @@ impl World {
 
     fn command(&mut self, agent: usize, event: Event) {
         if self.runs(agent) {
-            self.tell(agent, event);
+            self.send_event(agent, event);
             self.settle(agent);
         }
     }

@@ -49,7 +49,7 @@ impl World {
             Content::Notification(released) => Event::ReleaseNotification { voter, released: Some(released) },
         };
         if self.is_awake(agent, life, &Happening::Voter(*message)) {
-            self.tell(agent, event);
+            self.send_event(agent, event);
             self.settle(agent);
         }
     }

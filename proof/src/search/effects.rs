@@ -11,17 +11,17 @@ impl Rules {
     pub(super) fn take(&mut self, state: &mut State, step: Step) -> Option<Invariant> {
         match step {
             Step::Begins(attempt, asked, proposed_term) => self.begin(state, attempt, asked, proposed_term),
-            Step::AsksMore(attempt, voter) => self.ask_for_grant(state, attempt, voter),
+            Step::AsksMore(attempt, voter) => self.request_grant(state, attempt, voter),
             Step::GrantArrives(attempt, voter) => {
                 let granted =
                     self.ask(state, voter, Ask::Grant(attempt, state.attempts[attempt].proposed_term));
-                state.attempts[attempt].note_grant(voter, granted);
+                state.attempts[attempt].record_grant(voter, granted);
             }
             Step::NotifiedGrantArrives(attempt, voter) => {
                 let ask = Ask::NotifiedGrant(attempt, state.attempts[attempt].proposed_term);
                 // A voter that refuses may be asked again.
                 if let Some(term) = self.ask(state, voter, ask) {
-                    state.attempts[attempt].note_grant(voter, Some(term));
+                    state.attempts[attempt].record_grant(voter, Some(term));
                 }
             }
             Step::RefusesGrant(attempt, voter) => {
@@ -83,7 +83,7 @@ impl Rules {
             state.attempts.iter_mut().for_each(|attempt| attempt.outdate(voter));
         }
         if std::mem::replace(&mut state.voters[voter], outcome.voter) != outcome.voter || outcome.changed {
-            self.note_told(state);
+            self.record_told(state);
         }
         outcome.yes
     }
@@ -94,10 +94,10 @@ impl Rules {
         let now = &mut state.attempts[attempt];
         now.phase = Phase::Granting;
         (now.proposed_term, now.after) = (proposed_term, after);
-        members(asked).for_each(|voter| self.ask_for_grant(state, attempt, voter));
+        members(asked).for_each(|voter| self.request_grant(state, attempt, voter));
     }
 
-    fn ask_for_grant(&mut self, state: &mut State, attempt: AttemptIndex, voter: usize) {
+    fn request_grant(&mut self, state: &mut State, attempt: AttemptIndex, voter: usize) {
         self.wait_for(state, voter, attempt);
         state.attempts[attempt].grants[voter] = Grant::UnderWay;
     }
@@ -191,7 +191,7 @@ impl Rules {
     }
 
     /// Notes the terms and ttls that voters show now.
-    fn note_told(&self, state: &mut State) {
+    fn record_told(&self, state: &mut State) {
         let tells = [0, 1, 2].map(|voter| self.view(state, voter).tells);
         for (voter, told) in state.told.iter_mut().enumerate() {
             if tells[voter].is_some() {
@@ -253,7 +253,7 @@ impl Rules {
 
 impl AttemptState {
     /// A voter has granted with this term, or refused.
-    fn note_grant(&mut self, voter: usize, granted: Option<Term>) {
+    fn record_grant(&mut self, voter: usize, granted: Option<Term>) {
         self.grants[voter] = match granted {
             Some(term) if self.phase == Phase::Granting => Grant::Granted(term),
             _ => Grant::Refused,

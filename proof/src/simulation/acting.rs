@@ -17,7 +17,7 @@ impl Simulation {
     pub(super) fn act(&mut self, host: usize, action: &Action, shown_holder: Option<Ballot>) {
         match *action {
             Action::Ask { id, voter, ref request } => {
-                self.watch_question(host, request, shown_holder);
+                self.watch_request(host, request, shown_holder);
                 self.send(host, voter, id, request);
             }
             Action::Elected { term, until, .. } => self.on_elected(host, term, until),
@@ -55,7 +55,7 @@ impl Simulation {
     }
 
     /// Follows attempts by their requests, and checks the promise about releases.
-    fn watch_question(&mut self, host: usize, request: &VoterRequest, shown_holder: Option<Ballot>) {
+    fn watch_request(&mut self, host: usize, request: &VoterRequest, shown_holder: Option<Ballot>) {
         if let Operation::Join { floor: Some(term), .. }
         | Operation::Grant { term: GrantTerm::Adopt(term), .. } = request.operation
         {

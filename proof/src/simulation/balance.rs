@@ -90,7 +90,7 @@ impl Simulation {
     /// Ends the group: every candidate campaigns in its election.
     pub(super) fn dissolve(&mut self) {
         if self.scenario.is_balanced {
-            (0..self.hosts.len()).for_each(|host| self.tell(host, Event::Campaign));
+            (0..self.hosts.len()).for_each(|host| self.send_event(host, Event::Campaign));
         }
     }
 }

@@ -180,7 +180,7 @@ impl Simulation {
         if self.change.as_ref().is_some_and(|change| change.is_calm) {
             // At once, so that the command does not begin next to a leader with one list.
             self.hosts[host].work_running = false;
-            self.tell(host, Event::WorkStopped);
+            self.send_event(host, Event::WorkStopped);
             self.crash(host, 0);
         } else {
             self.event_queue.add(ends_ns, SimulationEvent::Ends { host, life: self.hosts[host].life });

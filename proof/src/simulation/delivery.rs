@@ -24,7 +24,7 @@ impl Simulation {
         let request = VoterRequest { sent, ..*request };
         let mut asked =
             RequestInTransit { host, life, voter, id, sent_ns, request, electorate, naming: None };
-        let Some(leaves_ns) = self.ask_witnesses(&mut asked) else { return self.time_out(&asked) };
+        let Some(leaves_ns) = self.query_witnesses(&mut asked) else { return self.time_out(&asked) };
         for _ in 0..self.copies() {
             match self.arrival(host, voter, THERE) {
                 Some(at_ns) => {
@@ -186,9 +186,9 @@ impl Simulation {
             let known = &mut asking.known[answered.voter];
             *known = Some(KnownVoter::after(*known, observation, received, round_trip));
         } else if let Some(known) = &mut self.hosts[host].known[answered.voter] {
-            known.note_response(&answered.operation, &answered.response, received);
+            known.record_response(&answered.operation, &answered.response, received);
         }
-        self.tell(host, Event::Response { id: answered.id, received, response: answered.response });
+        self.send_event(host, Event::Response { id: answered.id, received, response: answered.response });
         self.count_late(answered, belief_before);
     }
 

@@ -95,7 +95,7 @@ impl Simulation {
 
     pub(super) fn tell_if_awake(&mut self, host: usize, event: Event) {
         if self.now_ns >= self.hosts[host].paused_until_ns {
-            self.tell(host, event);
+            self.send_event(host, event);
         }
     }
 

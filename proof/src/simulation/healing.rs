@@ -96,7 +96,7 @@ impl Simulation {
             self.begin_last_tries(host);
         } else {
             self.start(host);
-            self.tell(host, Event::Campaign);
+            self.send_event(host, Event::Campaign);
         }
     }
 }

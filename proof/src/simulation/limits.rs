@@ -224,7 +224,7 @@ impl Simulation {
     pub(super) fn hand_over(&mut self, leader: usize) {
         self.keeps_released = true;
         let cooldown = quorate_proto::Cooldown::For(self.longest_ttl());
-        self.tell(leader, quorate_proto::Event::Resign { cooldown });
+        self.send_event(leader, quorate_proto::Event::Resign { cooldown });
     }
 
     /// Rolls a quorum of voters back to when they were released. No candidate that has seen more polls them.

@@ -48,7 +48,7 @@ impl Simulation {
         }
         self.coverage.note(Reached::Queued);
         self.note(Trace::Changes, || format!("c{host} is queued"));
-        self.tell(host, Event::Queued);
+        self.send_event(host, Event::Queued);
     }
 
     pub(super) fn give_turn(&mut self, host: usize, has_waited: bool) {
@@ -59,7 +59,7 @@ impl Simulation {
         if self.hosts[host].client.is_some() {
             self.coverage.note(Reached::TurnGiven);
             self.note(Trace::Changes, || format!("c{host} is given a turn"));
-            self.tell(host, Event::Turn { has_waited });
+            self.send_event(host, Event::Turn { has_waited });
         }
     }
 }

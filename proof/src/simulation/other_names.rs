@@ -24,10 +24,10 @@ impl Simulation {
         let server = &mut self.servers[server];
         let caller = Caller { lists: &self.electorates[electorate].text, voter: &server.name, election };
         let at = server.at(self.now_ns);
-        let mut ask =
+        let mut send_request =
             |list| server.memory.apply(&at, &caller, &VoterRequest { list, ..operation.into() }).response;
-        match ask(None) {
-            VoterResponse::LaterList(version) => ask(Some(version)),
+        match send_request(None) {
+            VoterResponse::LaterList(version) => send_request(Some(version)),
             response => response,
         }
     }
@@ -57,7 +57,7 @@ impl Simulation {
             let (instance, version) = (shown.memory.instance, shown.memory.removals);
             let seen = RecordVersion { instance, version, holder: None, released: true };
             let grant = Operation::Grant { ballot, ttl, seen, key_did_not_expire: false, term };
-            known.note_response(&grant, &self.ask_at_once(server, electorate, EARLIER, grant), now.at);
+            known.record_response(&grant, &self.ask_at_once(server, electorate, EARLIER, grant), now.at);
             self.ask_at_once(server, electorate, EARLIER, Operation::Release { ballot });
             self.hosts[host].known[voter] = Some(known);
         }

@@ -23,7 +23,7 @@ impl Simulation {
     }
 
     /// Lets a candidate handle an event, and carries out its actions.
-    pub(super) fn tell(&mut self, host: usize, event: Event) {
+    pub(super) fn send_event(&mut self, host: usize, event: Event) {
         let Some(mut client) = self.hosts[host].client.take() else { return };
         self.coverage.event(self.now_ns, host as u64);
         let shown_holder = match &event {
@@ -79,7 +79,7 @@ impl Simulation {
         if let Some(command) = self.configure(host) {
             self.hosts[host].client = Some(command);
             self.note(Trace::Changes, || format!("c{host} runs the command"));
-            return self.tell(host, Event::Wake);
+            return self.send_event(host, Event::Wake);
         }
         let Host { ttl, electorate, .. } = self.hosts[host];
         let lists = self.electorates[electorate].lists;
@@ -109,6 +109,6 @@ impl Simulation {
             self.begin_try(host, kind);
         }
         self.queue_at_start(host);
-        self.tell(host, Event::Wake);
+        self.send_event(host, Event::Wake);
     }
 }

@@ -56,7 +56,7 @@ impl Simulation {
             return self.crash(host, 0);
         }
         self.hosts[host].is_leaving = true;
-        self.tell(host, Event::Resign { cooldown: Cooldown::ForGood });
+        self.send_event(host, Event::Resign { cooldown: Cooldown::ForGood });
         // Enough to leave its marks.
         let ends_ns = self.now_ns + 6 * self.fault_rates.usual_ns;
         self.event_queue.add(ends_ns, SimulationEvent::Ends { host, life });
@@ -69,7 +69,7 @@ impl Simulation {
         }
         if self.hosts[host].work_running && !self.is_killed() {
             self.hosts[host].is_leaving = true;
-            self.tell(host, Event::Resign { cooldown: Cooldown::ForGood });
+            self.send_event(host, Event::Resign { cooldown: Cooldown::ForGood });
         } else {
             self.crash(host, 0);
         }

@@ -59,7 +59,7 @@ impl Simulation {
         if !by.is_zero() && self.hosts[host].client.is_some() {
             self.coverage.note(Reached::Deferred);
         }
-        self.tell(host, Event::Defer { by });
+        self.send_event(host, Event::Defer { by });
     }
 
     fn wish_hand_over(&mut self, host: usize) {
@@ -69,6 +69,6 @@ impl Simulation {
         if self.hosts[host].believes(self.now_ns).is_some() {
             self.coverage.note(Reached::HandOverWished);
         }
-        self.tell(host, Event::Resign { cooldown: Cooldown::For(Duration::ZERO) });
+        self.send_event(host, Event::Resign { cooldown: Cooldown::For(Duration::ZERO) });
     }
 }

@@ -114,7 +114,7 @@ impl Process {
         for id in 0..WITNESSES {
             match all.iter().position(|other| other.witness == id).filter(|_| !is_hidden) {
                 Some(place) if place >= answered => {}
-                place => self.discovery.note_contact(&id, place.is_some()),
+                place => self.discovery.record_contact(&id, place.is_some()),
             }
         }
         self.discovery.verdict(now, &reports).map(|primary| primary.server)
@@ -161,7 +161,7 @@ impl Simulation {
     }
 
     /// Asks the witnesses for a request. Returns when it leaves; `None` if no connection can be opened.
-    pub(super) fn ask_witnesses(&mut self, asked: &mut RequestInTransit) -> Option<u64> {
+    pub(super) fn query_witnesses(&mut self, asked: &mut RequestInTransit) -> Option<u64> {
         let (Some(pair), 0) = (&mut self.pair, asked.voter) else { return Some(self.now_ns) };
         let (rules, process) = (pair.rules, &mut pair.processes[asked.host]);
         if process.life != asked.life {

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use quorate_testkit::candidate::{ask, boot, eventually, send, since};
+use quorate_testkit::candidate::{boot, eventually, send, send_request, since};
 use quorate_testkit::onlookers::{Asked, Onlookers, Yes, never_two_leaders};
 
 use crate::chaos::readiness::{self, Loss};
@@ -18,7 +18,7 @@ use crate::chaos::world::TTL;
 /// A watch is begun anew after so long: its first event is computed between question and answer.
 const WATCH: Duration = Duration::from_millis(500);
 /// How long a watch waits for a line before it looks whether it is over.
-const LOOK: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Between two acts of one worker, and between two tries to watch.
 const PAUSE: Duration = Duration::from_millis(10);
 /// Of so many acts one is late …
@@ -77,19 +77,20 @@ impl Observer {
     pub fn finish(self) -> (Vec<Yes>, Vec<Loss>) {
         self.is_over.store(true, Ordering::SeqCst);
         self.workers.into_iter().for_each(|worker| worker.join().unwrap());
-        let told: Vec<_> = self.watchers.into_iter().flat_map(|watcher| watcher.join().unwrap()).collect();
-        let seen = [self.onlookers.finish(), told].concat();
+        let reported: Vec<_> =
+            self.watchers.into_iter().flat_map(|watcher| watcher.join().unwrap()).collect();
+        let seen = [self.onlookers.finish(), reported].concat();
         never_two_leaders(&seen);
         (seen, self.probes.into_iter().flat_map(|probe| probe.join().unwrap()).collect())
     }
 }
 
 fn watch(identity: &str, address: SocketAddr, events: &AtomicUsize, is_over: &AtomicBool) -> Vec<Yes> {
-    let mut told = Vec::new();
+    let mut reported = Vec::new();
     while !is_over.load(Ordering::SeqCst) {
         let begun = boot();
         if let Ok(stream) = send(address, "/watch") {
-            stream.set_read_timeout(Some(LOOK)).unwrap();
+            stream.set_read_timeout(Some(POLL_INTERVAL)).unwrap();
             let mut lines = BufReader::new(stream);
             let mut line = Vec::new();
             while !is_over.load(Ordering::SeqCst) && since(begun) < WATCH {
@@ -98,7 +99,7 @@ fn watch(identity: &str, address: SocketAddr, events: &AtomicUsize, is_over: &At
                     Err(error) if error.kind() == std::io::ErrorKind::WouldBlock => continue,
                     Ok(1..) => {
                         if let Some(yes) = leads(&line, identity, begun) {
-                            told.push(yes);
+                            reported.push(yes);
                             events.fetch_add(1, Ordering::SeqCst);
                         }
                     }
@@ -109,7 +110,7 @@ fn watch(identity: &str, address: SocketAddr, events: &AtomicUsize, is_over: &At
         }
         std::thread::sleep(PAUSE);
     }
-    told
+    reported
 }
 
 /// An event that tells that this candidate leads. It was told after the watch had begun.
@@ -129,7 +130,7 @@ fn work(identity: &str, address: SocketAddr, resource: &Resource, is_over: &Atom
             break;
         }
         let asked = boot();
-        if let Ok((200, response)) = ask(address, "/leaderz")
+        if let Ok((200, response)) = send_request(address, "/leaderz")
             && let Some(term) = Asked::Leaderz.term(&response)
         {
             let act = Act { identity: identity.to_owned(), term, asked };

@@ -8,7 +8,7 @@ use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use quorate_testkit::candidate::{Agent, ask, boot};
+use quorate_testkit::candidate::{Agent, boot, send_request};
 
 use crate::chaos::stalls::Stalls;
 use crate::chaos::world::{TTL, World};
@@ -67,7 +67,7 @@ pub fn probe(candidate: usize, address: SocketAddr, is_over: &AtomicBool) -> Vec
         for &mut (path, ref mut ready_at) in &mut probes {
             let sent = boot();
             // A killed or stopped candidate does not respond.
-            let Ok((code, response)) = ask(address, path) else { continue };
+            let Ok((code, response)) = send_request(address, path) else { continue };
             if code == 200 {
                 *ready_at = Some(sent);
             } else if let Some(from) = ready_at.take() {

@@ -37,12 +37,12 @@ pub trait Resource {
     }
 
     /// Whether it did what it was asked for, and what it said.
-    fn ask(&self, term: u64, arguments: &[&str]) -> (bool, String) {
+    fn send_request(&self, term: u64, arguments: &[&str]) -> (bool, String) {
         said(self.command(term, arguments).output().unwrap())
     }
 
     fn read(&self) -> u64 {
-        let (is_well, said) = self.ask(0, &["read"]);
+        let (is_well, said) = self.send_request(0, &["read"]);
         // Nothing is there before the first write.
         if is_well { said.parse().unwrap_or(0) } else { 0 }
     }

@@ -68,9 +68,9 @@ fn a_token_that_takes_for_ever_to_read_keeps_nobody_from_leading_or_ending() {
         assert_eq!((candidate.leads(), candidate.term()), (true, term), "longer than a ttl");
         let (code, log) = candidate.end();
         assert_eq!((code, count(&log, "released")), (Some(expected), 1), "{log}");
-        let told = lines(&log, "cannot update the Kubernetes object");
-        assert_eq!(told.len(), 1, "{log}");
-        assert!(told[0]["error"].as_str().unwrap().contains("token"), "{told:?}");
+        let reported = lines(&log, "cannot update the Kubernetes object");
+        assert_eq!(reported.len(), 1, "{log}");
+        assert!(reported[0]["error"].as_str().unwrap().contains("token"), "{reported:?}");
         let [asked, ended] = ["shutting down", "ended"].map(|message| logged_us(&lines(&log, message)[0]));
         assert!(ended - asked < 5_000_000, "the end took {} µs", ended - asked);
     }
@@ -88,9 +88,9 @@ fn one_that_comes_back_is_told_and_so_are_people() {
     eventually("the label is there", || is_shown(&stand_in));
     eventually("all is well", || candidate.metric(FAILING) == 0.0);
     let (_, log) = candidate.end();
-    let told = lines(&log, "cannot update the Kubernetes object");
-    assert_eq!((told.len(), count(&log, "the Kubernetes object is up to date again")), (1, 1), "{log}");
-    assert_eq!((&told[0]["gate"], &told[0]["kind"]), (&json!("pod_label"), &json!("server")));
+    let reported = lines(&log, "cannot update the Kubernetes object");
+    assert_eq!((reported.len(), count(&log, "the Kubernetes object is up to date again")), (1, 1), "{log}");
+    assert_eq!((&reported[0]["gate"], &reported[0]["kind"]), (&json!("pod_label"), &json!("server")));
 }
 
 #[test]

@@ -39,10 +39,10 @@ fn is_validated(directory: &Path, text: &[u8]) {
     let environment = Environment::new(Vec::<(&str, &str)>::new(), Some("host"));
     let begun = boot();
     if let Err(refused) = load(&flags, &environment) {
-        let told = refused.to_string();
-        assert!(!told.is_empty() && told.len() < MAX_REFUSAL_BYTES, "{} bytes", told.len());
+        let reported = refused.to_string();
+        assert!(!reported.is_empty() && reported.len() < MAX_REFUSAL_BYTES, "{} bytes", reported.len());
         let is_unprintable = |c: char| c.is_control() && c != '\n';
-        assert!(!told.contains(is_unprintable), "{told:?}");
+        assert!(!reported.contains(is_unprintable), "{reported:?}");
     }
     assert!(since(begun) < SOON, "it took {:?}", since(begun));
 }

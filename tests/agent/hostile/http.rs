@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use quorate_testkit::TEST_TIMEOUT;
-use quorate_testkit::candidate::{Agent, Launch, Voters, ask, boot, eventually, since};
+use quorate_testkit::candidate::{Agent, Launch, Voters, boot, eventually, send_request, since};
 
 use crate::hostile::is_unharmed;
 
@@ -101,7 +101,9 @@ fn two_thousand_clients_that_do_not_go_on_cost_the_election_nothing() {
         thread::sleep(Duration::from_millis(200));
     }
     drop(clients);
-    eventually("it answers again", || ask(leader.address, "/leaderz").is_ok_and(|(code, _)| code == 200));
+    eventually("it answers again", || {
+        send_request(leader.address, "/leaderz").is_ok_and(|(code, _)| code == 200)
+    });
     is_unharmed(&leader, term);
 }
 
@@ -124,6 +126,8 @@ fn clients_that_ask_without_reading_cost_the_election_nothing() {
         thread::sleep(Duration::from_millis(20));
     }
     drop(clients);
-    eventually("it answers again", || ask(leader.address, "/leaderz").is_ok_and(|(code, _)| code == 200));
+    eventually("it answers again", || {
+        send_request(leader.address, "/leaderz").is_ok_and(|(code, _)| code == 200)
+    });
     is_unharmed(&leader, term);
 }

@@ -120,7 +120,7 @@ async fn is_silent_in_time(voter: &Voter, what: &[u8]) {
     {
         let request = VoterRequest::from(operation);
         let begun = boot();
-        let reply = voter.ask(&scope(), &request, WHO, LIMIT).await;
+        let reply = voter.send_request(&scope(), &request, WHO, LIMIT).await;
         let shown = String::from_utf8_lossy(&what[..what.len().min(200)]);
         assert_eq!(reply.response, VoterResponse::Silent, "{shown:?}");
         assert!(since(begun) < LIMIT + TEST_TIMEOUT, "it waited for {:?}", since(begun));

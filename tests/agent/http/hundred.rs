@@ -46,19 +46,19 @@ fn hand_over(agents: &[Agent], led: &mut Vec<Led>) {
 fn flaw(history: &Value, led: &[Led]) -> Option<String> {
     let history = history.as_array().unwrap();
     let of = |one: &Value| (one["identity"].as_str().unwrap().to_owned(), one["term"].as_u64().unwrap());
-    let told: Vec<Led> = history.iter().map(of).collect();
+    let reported: Vec<Led> = history.iter().map(of).collect();
     let Some((last, ended)) = history.split_last() else { return Some("it is empty".to_owned()) };
-    let unseen: Vec<_> = told.iter().filter(|one| !led.contains(one)).collect();
+    let unseen: Vec<_> = reported.iter().filter(|one| !led.contains(one)).collect();
     let latest = &led[led.len() - MAX_TENURES + CANDIDATES + UNSEEN..];
-    let missing: Vec<_> = latest.iter().filter(|one| !told.contains(one)).collect();
+    let missing: Vec<_> = latest.iter().filter(|one| !reported.contains(one)).collect();
     let is_open = |one: &&Value| one["ended"] != "resigned" || one["from"].as_str() >= one["to"].as_str();
     let open: Vec<_> = ended.iter().filter(is_open).collect();
     let checks = [
         (
-            (MAX_TENURES..=MAX_TENURES + UNSEEN).contains(&told.len()),
-            format!("it has {} entries", told.len()),
+            (MAX_TENURES..=MAX_TENURES + UNSEEN).contains(&reported.len()),
+            format!("it has {} entries", reported.len()),
         ),
-        (told.is_sorted_by_key(|(_, term)| *term), format!("it is out of order: {told:?}")),
+        (reported.is_sorted_by_key(|(_, term)| *term), format!("it is out of order: {reported:?}")),
         (unseen.len() <= UNSEEN, format!("these were not seen to lead: {unseen:?}")),
         (missing.is_empty(), format!("it lacks {missing:?}")),
         (open.len() <= UNSEEN, format!("these did not resign: {open:?}")),

@@ -233,10 +233,10 @@ fn many_elections_are_a_table_to_filter() {
     let elections: Vec<_> = (0..500).map(election).collect();
     page.value(&format!("show({})", json!({"identity": "orders-1", "elections": elections})));
     let text = page.text();
-    for told in
+    for expected in
         ["Without a leader: 1 of 500", "which leads 167 of 500", "200 of 500 are shown", "orders-2 in west"]
     {
-        assert!(text.contains(told), "{told}: {text}");
+        assert!(text.contains(expected), "{expected}: {text}");
     }
     fits(&mut page, "many");
     page.value("find('filter').value = 'SHARD-49'; find('filter').dispatchEvent(new Event('input'))");
@@ -287,7 +287,7 @@ fn page_status_and_metric_follow_a_change_of_voters_and_retired_ones_are_not_mis
 
     // They keep their ports, which the servers of another test could get otherwise.
     former.servers.iter_mut().for_each(quorate_local::LocalServer::kill);
-    let metrics = agent.ask("/metrics").1;
+    let metrics = agent.send_request("/metrics").1;
     assert_eq!(metrics.lines().filter(|line| line.starts_with("quorate_voter_up{")).count(), 3, "{metrics}");
     // A new process begins with the former list.
     said(

@@ -81,7 +81,8 @@ fn a_client_that_leaves_while_it_waits_leaves_nothing_behind() {
     let voters = Voters::experienced(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
     let lease = a.take(&campaign());
-    let candidates = || a.ask("GET", "/status?election=orders", &[], b"").body["candidates"].to_string();
+    let candidates =
+        || a.send_request("GET", "/status?election=orders", &[], b"").body["candidates"].to_string();
     let requests = [lock(), campaign()].map(|wanted| b.request(&wanted));
     eventually("both wait", || b.waiting() == 2 && b.agent.code("/status?election=orders") == 200);
     eventually("the status has its candidates", || candidates().contains(r#""identity":"a""#));
@@ -109,9 +110,10 @@ fn the_id_of_a_lease_is_shown_to_its_client_alone() {
     let id = lease.id.clone();
     assert!(id.len() == 32 && id != a.take(&json!({ "name": "other" })).id);
     lease.keep(Duration::ZERO);
-    let refused = a.ask("DELETE", &format!("/leases/{id}"), &["Origin: null"], b"").text;
-    let shown =
-        ["/status", "/status?election=orders", "/metrics", "/"].map(|path| a.agent.ask(path).1).concat();
+    let refused = a.send_request("DELETE", &format!("/leases/{id}"), &["Origin: null"], b"").text;
+    let shown = ["/status", "/status?election=orders", "/metrics", "/"]
+        .map(|path| a.agent.send_request(path).1)
+        .concat();
     lease.delete();
     assert!(shown.contains("orders") && ![shown, refused, a.agent.log()].concat().contains(&id));
 }

@@ -35,18 +35,21 @@ fn a_wrong_request_is_told_what_is_wrong() {
         (br#"{"name": "a", "onlyIfFree": 1}"#, "true or false"),
     ];
     for (body, words) in bodies {
-        let refused = a.ask("POST", "/leases", &[JSON], body);
+        let refused = a.send_request("POST", "/leases", &[JSON], body);
         assert_eq!(refused.refusal(), (400, "bad-request"), "{words}");
         assert!(refused.body["error"].as_str().unwrap().contains(words), "{}", refused.text);
     }
     let one_try = "\u{feff}{\"name\": \"a\", \"waitMs\": 0}\r\n".as_bytes();
-    let typed = |kind| a.ask("POST", "/leases", &[kind], one_try);
+    let typed = |kind| a.send_request("POST", "/leases", &[kind], one_try);
     assert_eq!(typed("content-type: Application/JSON; charset=utf-8").refusal(), (409, "voters-missing"));
     assert_eq!(typed("Content-Type: text/plain").refusal(), (415, "unsupported-media-type"));
-    assert_eq!(a.ask("POST", "/leases", &[JSON], &[b' '; 4097]).refusal(), (413, "too-large"));
-    assert_eq!(a.ask("GET", "/leases", &[], b"").refusal(), (405, "method-not-allowed"));
-    assert_eq!(a.ask("POST", "/leases/%ff/keep", &[], b"").refusal(), (410, "over"));
-    assert_eq!(a.ask("POST", "/leases/0/keep", &[JSON], br#"{"ttlMs": 1}"#).refusal(), (400, "bad-request"));
+    assert_eq!(a.send_request("POST", "/leases", &[JSON], &[b' '; 4097]).refusal(), (413, "too-large"));
+    assert_eq!(a.send_request("GET", "/leases", &[], b"").refusal(), (405, "method-not-allowed"));
+    assert_eq!(a.send_request("POST", "/leases/%ff/keep", &[], b"").refusal(), (410, "over"));
+    assert_eq!(
+        a.send_request("POST", "/leases/0/keep", &[JSON], br#"{"ttlMs": 1}"#).refusal(),
+        (400, "bad-request")
+    );
     assert_eq!((a.agent.code("/healthz"), a.agent.code("/readyz")), (200, 503));
 }
 
@@ -88,8 +91,8 @@ fn a_limit_of_one_is_a_lock_and_a_resignation_holds_for_names_that_come_later() 
     eventually("it says so", || a.agent.log().contains("election is ignored"));
     let _lock = a.take(&json!({ "name": "invoice", "limit": 1 }));
     assert_eq!(a.agent.code("/leaderz?election=invoice"), 404);
-    assert!(a.agent.ask("/leaderz").1.contains("the elections that its clients name"));
-    let resigned = a.ask("POST", "/resign?forMs=1000", &[], b"");
+    assert!(a.agent.send_request("/leaderz").1.contains("the elections that its clients name"));
+    let resigned = a.send_request("POST", "/resign?forMs=1000", &[], b"");
     assert!(resigned.text.contains("does not campaign for 1 s"), "{}", resigned.text);
     let granted = a.try_take(&campaign());
     assert_eq!(granted.code, 200);
@@ -130,18 +133,20 @@ fn only_programs_of_this_host_and_those_with_the_token_may_ask() {
         for (method, path, code) in
             [("POST", "/leases", 400), ("POST", "/leases/0/keep", 410), ("DELETE", "/leases/0", 204)]
         {
-            let response = client.ask(method, path, headers, b"");
+            let response = client.send_request(method, path, headers, b"");
             assert_eq!(response.code, if may { code } else { 403 }, "{path} {headers:?}: {}", response.text);
         }
     }
-    let preflight = port.ask("OPTIONS", "/leases", &["Origin: http://page.example"], b"");
+    let preflight = port.send_request("OPTIONS", "/leases", &["Origin: http://page.example"], b"");
     assert!(preflight.refusal() == (403, "forbidden") && !preflight.head.contains("access-control"));
 }
 
 #[test]
 fn the_documented_series_of_leases_are_those_that_an_agent_exports() {
-    let (page, metrics) =
-        (include_str!("../../../docs/metrics.md"), Host::of(without_voters()).agent.ask("/metrics").1);
+    let (page, metrics) = (
+        include_str!("../../../docs/metrics.md"),
+        Host::of(without_voters()).agent.send_request("/metrics").1,
+    );
     let families = metrics.lines().filter_map(|line| line.strip_prefix("# HELP ")?.split_once(' '));
     let families: Vec<_> = families.filter(|(name, _)| name.starts_with("quorate_lease")).collect();
     let rows: Vec<_> = page.lines().filter(|line| line.starts_with("| `quorate_lease")).collect();

@@ -29,7 +29,7 @@ fn neither_the_socket_of_a_hung_agent_nor_another_file_is_replaced() {
     a.agent.signal(Signal::SIGSTOP);
     assert!(on_socket(launch(), &socket).refused(1).contains("another process listens"));
     a.agent.signal(Signal::SIGCONT);
-    assert_eq!(a.ask("GET", "/healthz", &[], b"").code, 200);
+    assert_eq!(a.send_request("GET", "/healthz", &[], b"").code, 200);
     fs::write(&file, "kept").unwrap();
     assert!(on_socket(launch(), &file).refused(1).contains("is not a socket"));
     assert_eq!(fs::read_to_string(&file).unwrap(), "kept");
@@ -43,5 +43,5 @@ fn an_agent_that_ends_leaves_the_socket_of_its_successor() {
     fs::remove_file(socket_in(&directory)).unwrap();
     let next = Host::at(launch(), directory);
     assert_eq!(agent.end().0, Some(0));
-    assert_eq!(next.ask("GET", "/healthz", &[], b"").code, 200);
+    assert_eq!(next.send_request("GET", "/healthz", &[], b"").code, 200);
 }

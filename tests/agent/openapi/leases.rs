@@ -36,12 +36,12 @@ pub fn taken_and_refused(recorder: &Recorder, voters: &Voters, routes: &[String]
     read_all(recorder, &agent);
 
     let lease = take(recorder, &agent, &json!({"name": "campaign"}));
-    recorder.ask(&agent, &format!("POST {lease}/keep"));
+    recorder.send_request(&agent, &format!("POST {lease}/keep"));
     post(recorder, &agent, &format!("{lease}/keep"), &json!({"waitMs": 1}));
     read_all(recorder, &agent);
-    recorder.ask(&agent, "GET /status?election=campaign");
+    recorder.send_request(&agent, "GET /status?election=campaign");
     post(recorder, &agent, "/leases", &json!({"name": "campaign", "onlyIfFree": true}));
-    recorder.ask(&agent, &format!("DELETE {lease}"));
+    recorder.send_request(&agent, &format!("DELETE {lease}"));
 
     let slot = |wait_ms| json!({"name": "exports", "limit": 2, "ttlMs": 10_000, "waitMs": wait_ms, "onlyIfFree": null});
     take(recorder, &agent, &slot(20_000));
@@ -54,7 +54,7 @@ pub fn taken_and_refused(recorder: &Recorder, voters: &Voters, routes: &[String]
         for request in
             methods.map(|method| format!("{method} {path}")).iter().filter(|one| *one != "GET /watch")
         {
-            recorder.ask(&agent, request);
+            recorder.send_request(&agent, request);
         }
     }
     for request in unfinished {
@@ -68,10 +68,10 @@ pub fn at_the_limit_and_ending(recorder: &Recorder, voters: &Voters) {
     let second = take(recorder, &agent, &json!({"name": "second", "waitMs": 20_000}));
     let another = || post(recorder, &agent, "/leases", &json!({"name": "third"})).0;
     another();
-    recorder.ask(&agent, &format!("DELETE {second}"));
+    recorder.send_request(&agent, &format!("DELETE {second}"));
     agent.signal(Signal::SIGTERM);
     eventually("it says stop", || {
-        recorder.ask(&agent, &format!("POST {lease}/keep")).1["reason"].is_string()
+        recorder.send_request(&agent, &format!("POST {lease}/keep")).1["reason"].is_string()
     });
     another();
 }

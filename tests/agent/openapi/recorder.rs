@@ -23,7 +23,7 @@ pub struct Pending<'a> {
 
 impl Recorder {
     /// The status code and JSON of the response to `METHOD /path`.
-    pub fn ask(&self, agent: &Agent, request: &str) -> (u16, Value) {
+    pub fn send_request(&self, agent: &Agent, request: &str) -> (u16, Value) {
         self.send(agent, request, "", "").finish()
     }
 

@@ -40,7 +40,7 @@ fn each_leadership_is_told_with_its_end_and_why_it_ended() {
     assert_eq!(quorate("resume", &voters, &[]).code, Some(0));
     leads_and(&voters, &c);
 
-    let told = |history: &serde_json::Value| -> Vec<(String, Option<String>)> {
+    let reported = |history: &serde_json::Value| -> Vec<(String, Option<String>)> {
         let text = |value: &serde_json::Value| value.as_str().map(str::to_owned);
         let all = history.as_array().unwrap().iter();
         all.map(|one| (text(&one["identity"]).unwrap(), text(&one["ended"]))).collect()
@@ -48,7 +48,7 @@ fn each_leadership_is_told_with_its_end_and_why_it_ended() {
     let expected = [("a", Some("shutdown")), ("b", Some("expired")), ("c", Some("pause")), ("c", None)]
         .map(|(identity, ended)| (identity.to_owned(), ended.map(str::to_owned)));
     eventually("all ends are known", || {
-        told(&quorate("history", &voters, &["--output=json"]).json()) == expected
+        reported(&quorate("history", &voters, &["--output=json"]).json()) == expected
     });
     let history = quorate("history", &voters, &["--output=json"]).json();
     let history = history.as_array().unwrap();
@@ -62,7 +62,7 @@ fn each_leadership_is_told_with_its_end_and_why_it_ended() {
     // Nobody else ran when it crashed.
     assert_eq!((&history[1]["to"], &history[1]["endedBefore"]), (&().into(), &history[2]["from"]));
     assert!(history[2]["nobodyLedMs"].is_null(), "{history:?}");
-    eventually("the candidate shows the same", || told(&c.status()["history"]) == expected);
+    eventually("the candidate shows the same", || reported(&c.status()["history"]) == expected);
     let table = quorate("history", &voters, &["--all"]);
     assert!(table.out.starts_with("ELECTION  TERM") && table.out.lines().count() == 5, "{}", table.out);
 

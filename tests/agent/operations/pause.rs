@@ -45,8 +45,8 @@ fn in_a_pause_the_work_stops_in_all_clusters_and_everybody_sees_why_until_it_end
         "{status}"
     );
     let details = format!("by {} until {}: {REASON}", text("by"), text("until"));
-    for told in [&details, &format!("; worker, term {term} has to stop"), "nobody leads"] {
-        assert!(paused.out.contains(told), "{told}: {paused:?}");
+    for reported in [&details, &format!("; worker, term {term} has to stop"), "nobody leads"] {
+        assert!(paused.out.contains(reported), "{reported}: {paused:?}");
     }
     assert!(quorate("status", &voters, &[]).out.contains(&format!("\npaused     {details}\n")));
     let until = text("until").parse::<jiff::Timestamp>().unwrap().as_duration().as_secs_f64();
@@ -56,10 +56,13 @@ fn in_a_pause_the_work_stops_in_all_clusters_and_everybody_sees_why_until_it_end
         assert!((agent.metric("quorate_paused") - 1.0).abs() < 0.1);
         assert!((agent.metric("quorate_paused_until_timestamp_seconds") - until).abs() < 0.1);
         assert_eq!(agent.code("/readyz"), 200, "it is able to take part, and will");
-        assert!(agent.ask("/leaderz").1.contains(&format!("not leading; paused {details}")));
-        let told = agent.logged("paused: nobody leads");
-        assert_eq!(told.len(), 1);
-        assert!(["by", "reason", "until"].iter().all(|field| told[0][field] == pause[field]), "{told:?}");
+        assert!(agent.send_request("/leaderz").1.contains(&format!("not leading; paused {details}")));
+        let reported = agent.logged("paused: nobody leads");
+        assert_eq!(reported.len(), 1);
+        assert!(
+            ["by", "reason", "until"].iter().all(|field| reported[0][field] == pause[field]),
+            "{reported:?}"
+        );
     }
 
     // Whoever starts a job now is told why it does not run.
@@ -254,21 +257,21 @@ fn what_cannot_be_done_changes_nothing_and_is_told() {
     eventually("a leader", || agent.leads());
     let term = agent.term();
     let rehearsed = quorate("pause", &voters, &["--for=1h", "--dry-run"]);
-    let told = format!("; agent, term {} would have to stop\n", term.unwrap());
-    assert!(rehearsed.code == Some(0) && rehearsed.out.ends_with(&told), "{rehearsed:?}");
+    let reported = format!("; agent, term {} would have to stop\n", term.unwrap());
+    assert!(rehearsed.code == Some(0) && rehearsed.out.ends_with(&reported), "{rehearsed:?}");
     let mut mistyped =
         process::quorate(&["pause", "--election=ordes", "--for=1h", "--dry-run"], voters.urls());
-    let told = String::from_utf8(mistyped.output().unwrap().stderr).unwrap();
-    assert!(told.contains("nobody leads this election now; `quorate history --all`"), "{told}");
+    let reported = String::from_utf8(mistyped.output().unwrap().stderr).unwrap();
+    assert!(reported.contains("nobody leads this election now; `quorate history --all`"), "{reported}");
     assert!(!voters.servers.iter().any(has_wishes));
 
-    for (more, told) in [
+    for (more, reported) in [
         (&[][..], "--for <DURATION>"),
         (&["--for=2"], "give a duration from 1s to 720h"),
         (&["--for=1h", "--reason="], "give 1 to 200 characters"),
     ] {
         let refused = quorate("pause", &voters, more);
-        assert!(refused.code == Some(2) && refused.err.contains(told), "{refused:?}");
+        assert!(refused.code == Some(2) && refused.err.contains(reported), "{refused:?}");
     }
     voters.stop(0..2);
     let refused = quorate("pause", &voters, &["--for=1h"]);

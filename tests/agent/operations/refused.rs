@@ -88,8 +88,8 @@ fn a_user_who_may_not_write_to_the_voters_is_refused_and_told_which_right_is_mis
     for rights in [&["+@read", "+@connection"][..], &["+@all", "-@write"], &["+@all", "-set"]] {
         for (command, more) in [("pause", "--for=1h"), ("switchover", "--to=standby")] {
             let refused = quorate_with(rights, 3, command, &voters, &[more]);
-            let told = "a: the user lacks a right (NOPERM)";
-            assert!(refused.code == Some(69) && refused.err.contains(told), "{rights:?}: {refused:?}");
+            let reported = "a: the user lacks a right (NOPERM)";
+            assert!(refused.code == Some(69) && refused.err.contains(reported), "{rights:?}: {refused:?}");
         }
     }
     assert!(!voters.servers.iter().any(has_wishes));
@@ -102,9 +102,9 @@ fn a_candidate_that_could_not_lead_is_refused_and_nothing_changes() {
     let [a, b] = led_by(&voters, LONG_TTL, ["a", "b"]);
     let term = a.term();
     knows(&voters, "b");
-    let refused = |to: &str, told: &str| {
+    let refused = |to: &str, reported: &str| {
         let done = quorate("switchover", &voters, &["--to", to]);
-        assert!(done.code == Some(1) && done.err.contains(told), "{told}: {done:?}");
+        assert!(done.code == Some(1) && done.err.contains(reported), "{reported}: {done:?}");
     };
     refused("x", "no candidate is called x; there are a, b");
     b.resign(&["--for=1m"]);

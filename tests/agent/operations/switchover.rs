@@ -26,8 +26,8 @@ fn the_chosen_standby_leads_next_and_people_are_told_how_long_nobody_did() {
         let leader = agents.iter().find(|agent| agent.identity == next).unwrap();
         let term = leader.term().unwrap();
         terms.push(term);
-        let told = format!("election orders: {next} leads term {term}, after {before} with term ");
-        assert!(done.out.starts_with(&told) && done.out.contains("; nobody led for "), "{done:?}");
+        let reported = format!("election orders: {next} leads term {term}, after {before} with term ");
+        assert!(done.out.starts_with(&reported) && done.out.contains("; nobody led for "), "{done:?}");
         next.clone_into(&mut before);
     }
     let seen = onlookers.finish();
@@ -146,13 +146,13 @@ fn any_candidate_takes_a_switchover_over_http() {
     assert!(a.leads());
     let (code, response) = post(&c, "/switchover?to=b");
     assert!(code == 200 && response.contains("\r\n\r\nb leads term ") && b.leads(), "{response}");
-    for (path, expected, told) in [
+    for (path, expected, fragment) in [
         ("/switchover", 400, "name the next leader"),
         ("/switchover?to=x", 409, "no candidate is called x"),
         ("/switchover?to=b", 200, "b leads already"),
     ] {
         let (code, response) = post(&c, path);
-        assert!(code == expected && response.contains(told), "{path}: {response}");
+        assert!(code == expected && response.contains(fragment), "{path}: {response}");
     }
     assert_eq!(c.code("/switchover?to=c"), 405);
     let several = Launch::new("d", voters.urls(), LONG_TTL).election("shard-{0..1}").start();

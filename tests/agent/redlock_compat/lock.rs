@@ -73,7 +73,7 @@ impl Lock {
         self.order(&format!("lock {ttl}"))
     }
 
-    pub fn give_back(&mut self) -> bool {
+    pub fn release(&mut self) -> bool {
         self.order("unlock")
     }
 

@@ -47,38 +47,39 @@ fn when_the_voters_stop_the_last_yes_comes_before_until_and_watchers_are_told_in
     let voters = Voters::experienced(5, TTL);
     let [leader, standby] = leader_and_standby(|name| Launch::new(name, voters.urls(), TTL));
     let stream = send(leader.address, "/watch").unwrap();
-    let told = std::thread::spawn(move || {
+    let reported = std::thread::spawn(move || {
         let lines = BufReader::new(stream).lines().map_while(Result::ok);
         let events = lines.filter_map(|line| Some((boot(), line.strip_prefix("event: ")?.to_owned())));
-        let mut told = Vec::new();
+        let mut reported = Vec::new();
         for (at, event) in events {
             let is_last = event == "lost";
-            told.push((event, at));
+            reported.push((event, at));
             if is_last {
                 break;
             }
         }
-        told
+        reported
     });
     let onlookers = Onlookers::watch(&[&leader, &standby]);
     eventually("all look on", || leader.holds(5));
     voters.stop(0..3);
     let cut = boot();
     eventually("leadership is over", || leader.status()["role"] == "standby");
-    let told = told.join().unwrap();
+    let reported = reported.join().unwrap();
     // Some more time, in which nobody may lead either.
     std::thread::sleep(TTL / 4);
     let seen = onlookers.finish();
     said_no_in_time(&seen, "leader", cut, TTL);
     assert!(seen.iter().all(|yes| yes.identity == "leader"), "nobody can be elected without a quorum");
-    let at =
-        |event: &str| told.iter().find(|(name, _)| name == event).unwrap_or_else(|| panic!("{told:?}")).1;
+    let at = |event: &str| {
+        reported.iter().find(|(name, _)| name == event).unwrap_or_else(|| panic!("{reported:?}")).1
+    };
     assert!(
         at("jeopardy") < latest_until(cut, TTL).saturating_sub(TTL / 20),
-        "the work has no time left to stop: {told:?}"
+        "the work has no time left to stop: {reported:?}"
     );
     // By the time alone, and not by what a renewal or the next poll of the voters finds.
-    assert!(at("lost") < latest_until(cut, TTL) + TTL / 2, "told late: {told:?}");
+    assert!(at("lost") < latest_until(cut, TTL) + TTL / 2, "told late: {reported:?}");
     voters.resume(0..3);
     eventually("a leader again", || leader.leads() || standby.leads());
 }

@@ -25,9 +25,9 @@ fn the_same_server_under_two_names_counts_as_none_and_is_told_once() {
     let onlookers = Onlookers::watch(&[&only]);
     std::thread::sleep(TTL * 2);
     assert_eq!(onlookers.finish().len(), 0, "one server and its twin are no quorum of three");
-    let told = lines(&only.log(), "two configured voters are the same server");
-    assert_eq!(told.len(), 1, "{told:?}");
-    let mut names = [told[0]["voter"].as_str().unwrap(), told[0]["other"].as_str().unwrap()];
+    let reported = lines(&only.log(), "two configured voters are the same server");
+    assert_eq!(reported.len(), 1, "{reported:?}");
+    let mut names = [reported[0]["voter"].as_str().unwrap(), reported[0]["other"].as_str().unwrap()];
     names.sort_unstable();
     assert_eq!(names, ["a", "c"]);
     // A timeout is shown instead, until the next response.
@@ -43,8 +43,8 @@ fn the_same_server_under_two_names_counts_as_none_and_is_told_once() {
         );
     }
     let status = only.status();
-    let told = status["lastTransitions"].as_array().unwrap();
-    assert_eq!(told.last().unwrap()["event"], "no-quorum", "{told:?}");
+    let reported = status["lastTransitions"].as_array().unwrap();
+    assert_eq!(reported.last().unwrap()["event"], "no-quorum", "{reported:?}");
 }
 
 /// Two sets of voters are two worlds: whoever reads a record of the other keeps still.
@@ -64,10 +64,13 @@ fn a_candidate_with_other_voters_is_inert_and_says_both_electorates_once() {
     assert!(!misfit.leads());
     assert_eq!(leader.end().0, Some(0));
     std::thread::sleep(TTL);
-    let told = lines(&misfit.log(), "inert");
-    assert_eq!(told.len(), 1, "{told:?}");
-    assert_eq!((told[0]["theirs"].as_str(), told[0]["ours"].as_str()), (Some("1 a,b,c"), Some("1 a,b,d")));
-    let said = told[0]["message"].as_str().unwrap();
+    let reported = lines(&misfit.log(), "inert");
+    assert_eq!(reported.len(), 1, "{reported:?}");
+    assert_eq!(
+        (reported[0]["theirs"].as_str(), reported[0]["ours"].as_str()),
+        (Some("1 a,b,c"), Some("1 a,b,d"))
+    );
+    let said = reported[0]["message"].as_str().unwrap();
     assert!(
         said.contains("another list of voters") && said.contains("run `quorate reset`"),
         "the way out: {said}"
@@ -85,10 +88,13 @@ fn a_candidate_of_another_format_is_inert_and_says_so() {
     }
     let misfit = candidate("misfit", &voters.urls());
     eventually("it says that it is inert", || count(&misfit.log(), "inert") > 0);
-    let told = lines(&misfit.log(), "inert");
+    let reported = lines(&misfit.log(), "inert");
     // Whichever of the two responds first.
-    assert!(matches!(told[0]["voter"].as_str(), Some("b" | "c")) && told[0]["theirs"] == "3", "{told:?}");
-    let said = told[0]["message"].as_str().unwrap();
+    assert!(
+        matches!(reported[0]["voter"].as_str(), Some("b" | "c")) && reported[0]["theirs"] == "3",
+        "{reported:?}"
+    );
+    let said = reported[0]["message"].as_str().unwrap();
     assert!(said.contains("format") && !said.contains("another list of voters"), "{said}");
     let error = || lines(&misfit.log(), "voter error").into_iter().find(|line| line["kind"] != "timeout");
     eventually("the voter's error is logged", || error().is_some());
@@ -97,8 +103,12 @@ fn a_candidate_of_another_format_is_inert_and_says_so() {
     assert!(said.contains("format there: 3, here: 2") && !said.contains("electorate"), "{said}");
     eventually("the status tells", || {
         let status = misfit.status();
-        let told = status["lastTransitions"].as_array().unwrap().iter().find(|told| told["event"] == "inert");
-        told.is_some_and(|told| told["reason"] == "format")
+        let reported = status["lastTransitions"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|reported| reported["event"] == "inert");
+        reported.is_some_and(|reported| reported["reason"] == "format")
     });
 }
 
@@ -120,8 +130,8 @@ fn a_foreign_key_without_ttl_is_logged_once_per_change_and_counted_and_a_leader_
     eventually("all three held", || agent.holds(3));
     agent.logged("the lease key without ttl is gone");
     let log = agent.log();
-    let told = lines(&log, "the lease key at this voter");
-    assert_eq!((told.len(), told[0]["voter"].as_str()), (1, Some("b")), "{log}");
+    let reported = lines(&log, "the lease key at this voter");
+    assert_eq!((reported.len(), reported[0]["voter"].as_str()), (1, Some("b")), "{log}");
     assert_eq!(count(&log, "the lease key without ttl is gone"), 1, "{log}");
 }
 
@@ -136,10 +146,13 @@ fn a_candidate_whose_ttl_differs_by_more_than_two_is_inert_while_the_leader_live
     eventually("it says that it is inert", || count(&misfit.log(), "inert") > 0);
     let onlookers = Onlookers::watch(&[&leader, &misfit]);
     std::thread::sleep(TTL);
-    let told = lines(&misfit.log(), "inert");
-    assert_eq!(told.len(), 1, "{told:?}");
-    assert_eq!((told[0]["theirs_ms"].as_u64(), told[0]["ours_ms"].as_u64()), (Some(3_000), Some(7_000)));
-    let (code, ready) = misfit.ask("/readyz");
+    let reported = lines(&misfit.log(), "inert");
+    assert_eq!(reported.len(), 1, "{reported:?}");
+    assert_eq!(
+        (reported[0]["theirs_ms"].as_u64(), reported[0]["ours_ms"].as_u64()),
+        (Some(3_000), Some(7_000))
+    );
+    let (code, ready) = misfit.send_request("/readyz");
     assert!(code == 200 && ready.contains("inert") && !ready.contains("able to take part"), "{ready}");
     let inert = || misfit.metric("quorate_inert{reason=\"ttl\"}");
     assert!(inert() > 0.0);

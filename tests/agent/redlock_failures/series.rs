@@ -7,7 +7,7 @@ use quorate_testkit::candidate::{Agent, Launch, Voters, leader_and_standby};
 use super::LONG_TTL;
 
 fn series(agent: &Agent) -> BTreeSet<String> {
-    let text = agent.ask("/metrics").1;
+    let text = agent.send_request("/metrics").1;
     let samples = text.lines().filter(|line| line.starts_with("quorate_"));
     samples.map(|line| line.rsplit_once(' ').unwrap().0.to_owned()).collect()
 }

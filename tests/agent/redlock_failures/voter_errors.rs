@@ -28,7 +28,7 @@ fn leader_over(well: &Voters, others: [String; 4]) -> (Agent, Duration) {
 }
 
 /// Each voter from `f` on is in this trouble: counted, told once, and nobody else cares.
-fn told_once_and_counted(leader: &Agent, started: Duration, term: Option<u64>, errors: [&str; 4]) {
+fn logged_once_and_counted(leader: &Agent, started: Duration, term: Option<u64>, errors: [&str; 4]) {
     for (voter, kind) in LETTERS[WELL..].iter().zip(errors) {
         let series = format!("quorate_voter_errors_total{{voter=\"{voter}\",kind=\"{kind}\"}}");
         eventually(&series, || leader.metric(&series) >= 1.0);
@@ -36,13 +36,13 @@ fn told_once_and_counted(leader: &Agent, started: Duration, term: Option<u64>, e
     std::thread::sleep(WATCHED);
     leader.still_leads(term);
     let log = leader.log();
-    let told = lines(&log, "voter error");
+    let reported = lines(&log, "voter error");
     // One, unless this took so long that another one may follow.
     let max = 1 + since(started).as_secs() / MIN_LOG_INTERVAL.as_secs();
     for voter in LETTERS {
         let is_well = LETTERS[..WELL].contains(&voter);
         // On a busy machine a voter that is well can be late, too.
-        let of_it = told
+        let of_it = reported
             .iter()
             .filter(|line| line["voter"] == voter && !(is_well && line["kind"] == "timeout"))
             .count();
@@ -81,7 +81,7 @@ fn a_voter_without_rights_time_memory_or_data_is_told_once_and_counted() {
     let mut somebody = UnixStream::connect(time.socket()).unwrap();
     somebody.write_all(b"EVAL \"while true do end\" 0\r\n").unwrap();
     data.restart(RestartData::Saved).unwrap();
-    told_once_and_counted(&leader, started, term, ["noperm", "busy", "oom", "loading"]);
+    logged_once_and_counted(&leader, started, term, ["noperm", "busy", "oom", "loading"]);
     rights.command(&["ACL", "SETUSER", "default", "+evalsha"]).unwrap();
     memory.command(&["CONFIG", "SET", "maxmemory", "0"]).unwrap();
     time.command(&["SCRIPT", "KILL"]).unwrap();
@@ -111,7 +111,7 @@ fn a_voter_with_another_protocol_scheme_name_or_password_is_told_once_and_counte
         locked.commands(&[&["AUTH", "x"], &["CLIENT", "KILL", "TYPE", kind]]).unwrap();
     }
     let scheme = leader.metric("quorate_voter_errors_total{voter=\"g\",kind=\"tls\"}") > 0.0;
-    told_once_and_counted(
+    logged_once_and_counted(
         &leader,
         started,
         term,
@@ -139,7 +139,7 @@ fn a_voter_that_refuses_writes_or_is_none_is_told_once_and_counted() {
     directory.close().unwrap();
     unsaved.command(&["BGSAVE"]).unwrap();
     demoted.replicate(Some(&primary)).unwrap();
-    told_once_and_counted(&leader, started, term, ["misconf", "readonly", "cluster", "wrongpass"]);
+    logged_once_and_counted(&leader, started, term, ["misconf", "readonly", "cluster", "wrongpass"]);
     unsaved.command(&["CONFIG", "SET", "stop-writes-on-bgsave-error", "no"]).unwrap();
     demoted.replicate(None).unwrap();
     eventually("what is well again is held again", || leader.holds(7));

@@ -21,7 +21,7 @@ fn without_a_majority_of_the_new_list_a_candidate_does_not_lead_and_says_why_it_
     let (candidate, agent) = (lists.candidate("candidate").start(), lists.agent("agent").start());
     let cause = "needs 2 of the new list d,e,f: no answer from d,e;";
     for process in [&candidate, &agent] {
-        eventually("it says why", || process.ask("/readyz").1.contains(cause));
+        eventually("it says why", || process.send_request("/readyz").1.contains(cause));
     }
     throughout(2 * TTL, || assert_eq!((candidate.code("/readyz"), candidate.leads()), (503, false)));
     says(&candidate.log(), &["needs 2 of the new list d,e,f"]);
@@ -48,7 +48,7 @@ fn empty_new_voters_delay_no_leader_if_all_answer_and_else_keep_a_candidate_from
     servers.restart_empty("de");
     servers.turn_off("f");
     let second = servers.lists("abc", "def").candidate("second").start();
-    eventually("it waits", || second.ask("/readyz").1.contains("waiting for d,e to join"));
+    eventually("it waits", || second.send_request("/readyz").1.contains("waiting for d,e to join"));
     assert_eq!((second.code("/readyz"), second.leads()), (503, false));
 }
 

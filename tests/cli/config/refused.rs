@@ -259,7 +259,7 @@ fn an_unreadable_configuration_file_is_refused_with_who_named_it() {
 
 #[test]
 fn names_that_the_voters_could_not_keep_are_refused() {
-    for (bad, told) in [
+    for (bad, expected) in [
         (" orders", "election = \" orders\""),
         (r"orders\n", r#"election = "orders\n""#),
         (r"or\u200bders", "invisible character U+200B"),
@@ -268,7 +268,7 @@ fn names_that_the_voters_could_not_keep_are_refused() {
     ] {
         Setting::file(&format!("election: \"{bad}\"\n{VOTERS}")).refused_with(&[
             "election = ",
-            told,
+            expected,
             ":1:11",
         ]);
     }

@@ -171,10 +171,10 @@ fn without_a_place_for_its_files_the_demo_says_so_once() {
         .env("TMPDIR", "/nonexistent")
         .output()
         .unwrap();
-    let told = String::from_utf8(output.stderr).unwrap();
+    let reported = String::from_utf8(output.stderr).unwrap();
     assert!(
-        output.status.code() == Some(1) && told.contains("cannot make a directory: /nonexistent/"),
-        "{told}"
+        output.status.code() == Some(1) && reported.contains("cannot make a directory: /nonexistent/"),
+        "{reported}"
     );
-    assert_eq!(told.matches("No such file").count(), 1, "{told}");
+    assert_eq!(reported.matches("No such file").count(), 1, "{reported}");
 }

@@ -10,7 +10,7 @@ use portable_pty::{Child, CommandBuilder, ExitStatus, MasterPty, PtySize, native
 
 /// An election takes three seconds, a start less than one; on a busy machine all of it takes longer.
 pub const LIMIT: Duration = Duration::from_mins(1);
-const LOOK_INTERVAL: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 pub struct Terminal {
     master: Box<dyn MasterPty + Send>,
@@ -64,7 +64,7 @@ impl Terminal {
             let ended = self.child.try_wait().unwrap();
             assert!(ended.is_none(), "it ended ({ended:?}) before {what}:\n{seen}");
             assert!(Instant::now() < deadline, "no {what} within {LIMIT:?}:\n{seen}");
-            std::thread::sleep(LOOK_INTERVAL);
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
 
@@ -77,7 +77,7 @@ impl Terminal {
         let deadline = Instant::now() + LIMIT;
         while !self.seen().contains(what) {
             assert!(Instant::now() < deadline, "no {what:?} in:\n{}", self.seen());
-            std::thread::sleep(LOOK_INTERVAL);
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
 
@@ -89,11 +89,11 @@ impl Terminal {
                 break status;
             }
             assert!(Instant::now() < deadline, "it does not end:\n{}", self.seen());
-            std::thread::sleep(LOOK_INTERVAL);
+            std::thread::sleep(POLL_INTERVAL);
         };
         while self.screen.lock().unwrap().screen().alternate_screen() {
             assert!(Instant::now() < deadline, "the alternate screen is left behind");
-            std::thread::sleep(LOOK_INTERVAL);
+            std::thread::sleep(POLL_INTERVAL);
         }
         status
     }
@@ -103,7 +103,7 @@ impl Terminal {
         let (deadline, is_hidden) =
             (Instant::now() + LIMIT, || self.screen.lock().unwrap().screen().hide_cursor());
         while is_hidden() && Instant::now() < deadline {
-            std::thread::sleep(LOOK_INTERVAL);
+            std::thread::sleep(POLL_INTERVAL);
         }
         !is_hidden() && modes(self.master.as_ref()) == self.modes
     }

@@ -132,8 +132,8 @@ impl<'a> Workload<'a> {
     /// Waits until the work of this release has been started, and checks that the rollout does not end.
     pub fn stalls_at(&self, release: u32) {
         self.until_started(release);
-        let told = self.try_kubectl(&["rollout", "status", &self.object, STALL]);
-        assert!(told.contains("timed out"), "{told}");
+        let reported = self.try_kubectl(&["rollout", "status", &self.object, STALL]);
+        assert!(reported.contains("timed out"), "{reported}");
     }
 
     pub fn until_started(&self, release: u32) {

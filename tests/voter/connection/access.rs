@@ -21,7 +21,7 @@ fn password(source: PasswordSource) -> Credentials {
 
 async fn look_at(voter: &Voter, election: &str) -> Reply {
     let request = VoterRequest::from(Operation::observe(Some(1)));
-    voter.ask(&Scope::new("quorate", election, ["a"], "a"), &request, WHO, TEST_TIMEOUT).await
+    voter.send_request(&Scope::new("quorate", election, ["a"], "a"), &request, WHO, TEST_TIMEOUT).await
 }
 
 on_every_server! {
@@ -29,8 +29,8 @@ on_every_server! {
         let options = version.options().line(format!("user quorate on >secret {RIGHTS}"));
         let mut rig = Rig::with(options);
         rig.voter = Voter::new(settings(&rig.server.url().replace("://", "://quorate:secret@")));
-        let (tell, mut notifications) = mpsc::channel(1);
-        rig.voter.listen(&rig.scope, tell);
+        let (sender, mut notifications) = mpsc::channel(1);
+        rig.voter.listen(&rig.scope, sender);
         rig.join(100).await;
         rig.taken_by(1).await;
         assert_eq!(rig.confirm(1, 101).await, VoterResponse::Confirmed { term: 101 });
@@ -86,8 +86,8 @@ on_every_server! {
         let rights = RIGHTS.replace("&quorate:*", "");
         let server = start(version.options().line(format!("user quorate on >secret {rights}")));
         let voter = Voter::new(settings(&server.url().replace("://", "://quorate:secret@")));
-        let (tell, _notifications) = mpsc::channel(1);
-        voter.listen(&scope(), tell);
+        let (sender, _notifications) = mpsc::channel(1);
+        voter.listen(&scope(), sender);
         assert!(answered(&look(&voter, TEST_TIMEOUT).await), "hints are not needed to vote");
         for _ in 0..100 {
             if voter.warnings(&scope()).subscription.is_some() {
@@ -104,10 +104,10 @@ on_every_server! {
         let rights = RIGHTS.replace("&quorate:*", "&quorate:{app-*");
         let server = start(version.options().line(format!("user quorate on >secret {rights}")));
         let voter = Voter::new(settings(&server.url().replace("://", "://quorate:secret@")));
-        let (tell, mut notifications) = mpsc::channel(8);
+        let (sender, mut notifications) = mpsc::channel(8);
         let scopes = ["app-0", "other", "app-1"].map(|name| Scope::new("quorate", name, ["a"], "a"));
         for scope in &scopes {
-            voter.listen(scope, tell.clone());
+            voter.listen(scope, sender.clone());
         }
         assert!(answered(&look_at(&voter, "app-0").await));
         eventually("what is denied is noticed", || voter.warnings(&scopes[1]).subscription.is_some()).await;

@@ -21,14 +21,14 @@ async fn requests_that_wait_do_not_time_out_and_a_renewal_passes_them_but_no_rel
     let voter = Voter::new(settings(&forwarder.url()));
     assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     let free = quorate_proto::RecordVersion { version: 0, holder: None, released: true, ..seen };
-    let ask = async |election: String, operation: Operation| {
-        voter.ask(&rig.scope.of_election(&election), &operation.into(), WHO, TIMEOUT).await
+    let send_request = async |election: String, operation: Operation| {
+        voter.send_request(&rig.scope.of_election(&election), &operation.into(), WHO, TIMEOUT).await
     };
     let last = BACKLOG + 1;
     let grants = (2..=last).map(|ballot| (format!("n{ballot}"), grant(ballot, GrantTerm::Free(term), free)));
     let release = (format!("n{last}"), Operation::Release { ballot: Ballot(last) });
     let renewal = ("orders".to_owned(), Operation::Confirm { ballot: Ballot(1), term, ttl: TTL });
-    let all = grants.chain([release, renewal]).map(|(election, operation)| ask(election, operation));
+    let all = grants.chain([release, renewal]).map(|(election, operation)| send_request(election, operation));
 
     let replies = join_all(all).await;
     let failed = replies.iter().find(|reply| reply.response == VoterResponse::Silent);

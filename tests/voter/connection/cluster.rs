@@ -19,7 +19,7 @@ on_every_server! {
         }
         let voter = Voter::new(settings(&cluster.nodes[0].url().replace("://", "://quorate:secret@")));
         let (other, request) = (Scope::new("other", "orders", NAMES, "a"), VoterRequest::from(Operation::observe(Some(1))));
-        let refused = voter.for_prefix("other").ask(&other, &request, WHO, TEST_TIMEOUT).await.error.unwrap();
+        let refused = voter.for_prefix("other").send_request(&other, &request, WHO, TEST_TIMEOUT).await.error.unwrap();
         assert!(refused.to_string().contains("~{other}:*"), "{refused}");
         let witnessed = Voter::new(settings(&cluster.url()));
         for voter in [&voter, &witnessed] {
@@ -32,7 +32,7 @@ on_every_server! {
         let of_replica = Voter::new(settings(&cluster.nodes[3].url()));
         for prefix in ["a", "b", "c", "quorate:a/b"] {
             let (scope, request) = (Scope::new(prefix, "orders", NAMES, "a"), VoterRequest::from(Operation::observe(Some(1))));
-            let reply = of_replica.for_prefix(prefix).ask(&scope, &request, WHO, TEST_TIMEOUT).await;
+            let reply = of_replica.for_prefix(prefix).send_request(&scope, &request, WHO, TEST_TIMEOUT).await;
             assert!(answered(&reply), "{prefix}: {:?}", reply.error);
             assert!((0..3).any(|node| has(node, &format!("{{{prefix}}}:memory"))));
         }
@@ -62,7 +62,7 @@ async fn a_node_to_which_the_slot_has_moved_never_counts_as_unused() {
     let options = PollOptions { asks_if_unused: true, ..PollOptions::default() };
     let request = VoterRequest::from(Operation::Observe { proposal: Some(1), options });
     let voter = Voter::new(settings(&cluster.nodes[1].url()));
-    let response = voter.ask(&scope(), &request, WHO, TEST_TIMEOUT).await.response;
+    let response = voter.send_request(&scope(), &request, WHO, TEST_TIMEOUT).await.response;
     let VoterResponse::Observed(shown) = response else { panic!("{response:?}") };
     assert_eq!(shown.server_use, Some(ServerUse::Used));
 }

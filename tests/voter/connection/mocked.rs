@@ -63,8 +63,8 @@ async fn a_subscription_that_nobody_confirms_ends_and_tells_nothing_of_the_next_
         _ => like_redis(words, &[], ""),
     });
     let voter = Voter::new(settings(&mock.url()));
-    let (tell, _notifications) = mpsc::channel(1);
-    voter.listen(&scope(), tell);
+    let (sender, _notifications) = mpsc::channel(1);
+    voter.listen(&scope(), sender);
     assert_eq!(look(&voter, SHORT).await.error.unwrap().kind, VoterErrorKind::Timeout);
     reach_within(&voter, SHORT).await;
     eventually("the first connection is closed", || mock.open() == 1).await;
@@ -90,15 +90,15 @@ async fn an_election_that_ends_while_the_connection_hangs_stops_and_silences_no_
     });
     let voter = Voter::new(settings(&mock.url()));
     let (stays, ends) = (scope(), Scope::new("quorate", "ends", ["a"], "a"));
-    let (tell, _notifications) = mpsc::channel(1);
-    voter.listen(&stays, tell.clone());
-    voter.listen(&ends, tell.clone());
+    let (sender, _notifications) = mpsc::channel(1);
+    voter.listen(&stays, sender.clone());
+    voter.listen(&ends, sender.clone());
     // Opening a connection, and confirming a subscription on it, may take twice as long.
     reach_within(&voter, SHORT * 5).await;
     let is_subscribed =
         |scope: &Scope| subscribed.lock().unwrap().contains(&scope.notification_channel().to_owned());
     eventually("both are subscribed", || is_subscribed(&stays) && is_subscribed(&ends)).await;
-    voter.stop_listening(&ends, &tell);
+    voter.stop_listening(&ends, &sender);
     eventually("it hangs", || hanging.get().is_some()).await;
     subscribed.lock().unwrap().clear();
     assert_eq!(look(&voter, SHORT).await.error.unwrap().kind, VoterErrorKind::Timeout);
@@ -124,14 +124,14 @@ async fn a_server_that_loads_other_scripts_than_it_was_given_is_told_as_such() {
 #[tokio::test]
 async fn what_was_refused_together_is_asked_again_unless_that_is_over() {
     let asked = Arc::new(Mutex::new(Vec::new()));
-    let told = Arc::clone(&asked);
+    let reported = Arc::clone(&asked);
     let mock = Mock::new(move |_, words| {
         if words[0] != "EVALSHA" {
             return like_redis(words, &[], "");
         }
-        let is_question = |word: &&String| ["observe", "grant", "release"].contains(&word.as_str());
-        let kinds: Vec<String> = words.iter().filter(is_question).cloned().collect();
-        let mut asked = told.lock().unwrap();
+        let is_request = |word: &&String| ["observe", "grant", "release"].contains(&word.as_str());
+        let kinds: Vec<String> = words.iter().filter(is_request).cloned().collect();
+        let mut asked = reported.lock().unwrap();
         asked.push(kinds.join(" "));
         match asked.len() {
             2 => None,
@@ -147,7 +147,7 @@ async fn what_was_refused_together_is_asked_again_unless_that_is_over() {
             _ = look(&voter, TEST_TIMEOUT) => {}
             () = eventually("they are sent", || asked.lock().unwrap().len() == 2) => {}
         }
-        ask(&voter, Operation::Release { ballot: Ballot(1) }).await
+        send_request(&voter, Operation::Release { ballot: Ballot(1) }).await
     };
     let grant = voter_says(&voter, grant(1, GrantTerm::Proposed(1), seen));
     // In this order.
@@ -162,23 +162,23 @@ const INSTANCE: Instance =
     Instance { proposal: 1, time_us: 1, run: ServerLife { process: [0; 20], history: [0; 20] } };
 
 async fn voter_says(voter: &Voter, operation: Operation) -> Reply {
-    voter.ask(&scope(), &VoterRequest::from(operation), WHO, TEST_TIMEOUT).await
+    voter.send_request(&scope(), &VoterRequest::from(operation), WHO, TEST_TIMEOUT).await
 }
 
-async fn ask(voter: &Voter, operation: Operation) -> VoterResponse {
+async fn send_request(voter: &Voter, operation: Operation) -> VoterResponse {
     voter_says(voter, operation).await.response
 }
 
 /// Four requests are under way, the grant waits for one of them to end, and the release comes as soon as one has.
 async fn a_grant_and_its_release_in_their_order() {
     let asked = Arc::new(Mutex::new(Vec::new()));
-    let told = Arc::clone(&asked);
+    let reported = Arc::clone(&asked);
     let mock = Mock::new(move |_, words| {
         if words[0] != "EVALSHA" {
             return like_redis(words, &[], "");
         }
         let kinds = words.iter().filter(|word| ["observe", "grant", "release"].contains(&word.as_str()));
-        let mut asked = told.lock().unwrap();
+        let mut asked = reported.lock().unwrap();
         asked.extend(kinds.cloned());
         match asked.len() {
             2..5 => None,
@@ -191,10 +191,10 @@ async fn a_grant_and_its_release_in_their_order() {
     let seen = RecordVersion { instance: INSTANCE, holder: None, version: 0, released: true };
     let look_and_release = async {
         look(&voter, TEST_TIMEOUT).await;
-        ask(&voter, Operation::Release { ballot: Ballot(1) }).await
+        send_request(&voter, Operation::Release { ballot: Ballot(1) }).await
     };
     let look = || look(&voter, TEST_TIMEOUT);
-    let late_grant = ask(&voter, grant(1, GrantTerm::Proposed(1), seen));
+    let late_grant = send_request(&voter, grant(1, GrantTerm::Proposed(1), seen));
     // In this order.
     let (_, released, _, _, granted) =
         tokio::join!(biased; look(), look_and_release, look(), look(), late_grant);

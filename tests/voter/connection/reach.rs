@@ -44,8 +44,8 @@ on_every_server! {
                     tokio::spawn(async move { look(&voter, SHORT).await })
                 })
                 .collect();
-            for ask in asks {
-                assert_eq!(ask.await.unwrap().error.unwrap().kind, VoterErrorKind::Timeout);
+            for send_request in asks {
+                assert_eq!(send_request.await.unwrap().error.unwrap().kind, VoterErrorKind::Timeout);
             }
         }
         let took = begun.elapsed();
@@ -68,8 +68,8 @@ on_every_server! {
                 tokio::spawn(async move { look(&voter, TEST_TIMEOUT).await })
             })
             .collect();
-        for ask in asks {
-            assert!(answered(&ask.await.unwrap()));
+        for send_request in asks {
+            assert!(answered(&send_request.await.unwrap()));
         }
         let clients = server.command(&["CLIENT", "LIST"]).unwrap();
         assert_eq!(clients.lines().filter(|line| line.contains("cmd=evalsha")).count(), 1, "{clients}");
@@ -83,8 +83,8 @@ on_every_server! {
         let voter = Voter::new(settings(&rig.server.url()));
         repeat_until("an answer", async || answered(&look(&voter, SHORT * 5).await)).await;
         rig.server.suspend().unwrap();
-        let (tell, mut notifications) = mpsc::channel(1);
-        let subscribing = voter.listen(&rig.scope, tell).unwrap();
+        let (sender, mut notifications) = mpsc::channel(1);
+        let subscribing = voter.listen(&rig.scope, sender).unwrap();
         tokio::time::timeout(TEST_TIMEOUT, subscribing).await.unwrap();
         assert_eq!(voter.warnings(&rig.scope).subscription.unwrap().kind, VoterErrorKind::Timeout);
         rig.server.resume().unwrap();
@@ -120,8 +120,8 @@ on_every_server! {
 on_every_server! {
     async fn a_release_is_heard_and_again_after_a_reconnect(version) {
         let mut rig = Rig::joined(version).await;
-        let (tell, mut notifications) = mpsc::channel(4);
-        rig.voter.listen(&rig.scope, tell.clone());
+        let (sender, mut notifications) = mpsc::channel(4);
+        rig.voter.listen(&rig.scope, sender.clone());
         for round in 0..3 {
             eventually("the channel has a subscriber", || {
                 rig.redis(&["PUBSUB", "NUMSUB", rig.scope.notification_channel()]).ends_with('1')
@@ -146,7 +146,7 @@ on_every_server! {
         }
         let (tell_another, mut notifications_of_another) = mpsc::channel(4);
         rig.voter.listen(&rig.scope, tell_another.clone());
-        rig.voter.stop_listening(&rig.scope, &tell);
+        rig.voter.stop_listening(&rig.scope, &sender);
         rig.taken_by(3).await;
         assert_eq!(rig.release(3).await, VoterResponse::Released);
         let heard = tokio::time::timeout(TEST_TIMEOUT, notifications_of_another.recv()).await;
@@ -162,8 +162,8 @@ on_every_server! {
 on_every_server! {
     async fn a_listener_that_does_not_listen_costs_nothing(version) {
         let rig = Rig::joined(version).await;
-        let (tell, mut notifications) = mpsc::channel(1);
-        rig.voter.listen(&rig.scope, tell);
+        let (sender, mut notifications) = mpsc::channel(1);
+        rig.voter.listen(&rig.scope, sender);
         eventually("the channel has a subscriber", || {
             rig.redis(&["PUBSUB", "NUMSUB", rig.scope.notification_channel()]).ends_with('1')
         }).await;

@@ -37,8 +37,8 @@ async fn the_voter_follows_its_address(
     let (old, new) = (with_user(version, RIGHTS), with_user(version, RIGHTS));
     let address = Forwarder::to(old.port());
     let voter = as_user(&address);
-    let (tell, mut notifications) = mpsc::channel(1);
-    voter.listen(&scope(), tell);
+    let (sender, mut notifications) = mpsc::channel(1);
+    voter.listen(&scope(), sender);
     assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     eventually("it is subscribed", || subscribers(&old) == 1).await;
 
@@ -119,8 +119,8 @@ async fn a_refused_subscription_is_tried_again() {
     let server = with_user(Version::Redis70, &RIGHTS.replace("&quorate:*", ""));
     let address = Forwarder::to(server.port());
     let voter = as_user(&address);
-    let (tell, _notifications) = mpsc::channel(1);
-    voter.listen(&scope(), tell);
+    let (sender, _notifications) = mpsc::channel(1);
+    voter.listen(&scope(), sender);
     assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     eventually("it is refused", || voter.warnings(&scope()).subscription.is_some()).await;
     server.command(&["ACL", "SETUSER", "quorate", "&quorate:*"]).unwrap();
@@ -159,7 +159,7 @@ async fn the_error_of_one_election_does_not_cost_the_others_their_connection() {
     let request = VoterRequest::from(Operation::observe(None));
     repeat_until("it has tried another connection", async || {
         let has_tried = address.accepted() > 1;
-        let error = voter.ask(&forbidden, &request, WHO, TEST_TIMEOUT).await.error.unwrap();
+        let error = voter.send_request(&forbidden, &request, WHO, TEST_TIMEOUT).await.error.unwrap();
         assert_eq!(error.kind, VoterErrorKind::NoPerm, "{error}");
         assert!(answered(&look(&voter, TEST_TIMEOUT).await));
         has_tried

@@ -72,7 +72,8 @@ async fn a_server_that_the_sentinels_name_after_a_failover_never_counts_as_unuse
     let is_unused = async |url: String| {
         let options = PollOptions { asks_if_unused: true, ..PollOptions::default() };
         let request = VoterRequest::from(Operation::Observe { proposal: Some(1), options });
-        let response = Voter::new(settings(&url)).ask(&scope(), &request, WHO, TEST_TIMEOUT).await.response;
+        let response =
+            Voter::new(settings(&url)).send_request(&scope(), &request, WHO, TEST_TIMEOUT).await.response;
         let VoterResponse::Observed(shown) = response else { panic!("{response:?}") };
         shown.server_use != Some(ServerUse::Used)
     };
@@ -99,15 +100,15 @@ async fn one_sentinel_under_two_names_is_one_witness() {
 on_every_server! {
     async fn sentinels_have_their_own_password_and_mistakes_are_named(version) {
         let group = Sentinels::new(version);
-        let told = async |url: String| error(&Voter::new(settings(&url))).await.to_string();
+        let reported = async |url: String| error(&Voter::new(settings(&url))).await.to_string();
         for (url, remedy) in [
             (group.url().replace("/main", "/other"), "watches no primary \"other\""),
             (group.sentinels[0].url(), "redis+sentinel://"),
             (format!("redis+sentinel://127.0.0.1:{}/main", group.servers[0].port()), "it is no Sentinel"),
             (format!("redis+cluster://127.0.0.1:{}", group.servers[0].port()), "no node of a cluster"),
         ] {
-            let told = told(url).await;
-            assert!(told.contains(remedy), "{told}");
+            let reported = reported(url).await;
+            assert!(reported.contains(remedy), "{reported}");
         }
         let rights = ["+hello", "+ping", "+sentinel|myid", "+sentinel|master", "+sentinel|get-master-addr-by-name"];
         for sentinel in &group.sentinels {
@@ -116,7 +117,7 @@ on_every_server! {
         }
         group.servers[0].command(&["CONFIG", "SET", "requirepass", "ours"]).unwrap();
         let url = group.url().replace("://", "://:ours@");
-        let refused = told(url.clone()).await;
+        let refused = reported(url.clone()).await;
         assert!(refused.contains("sentinel_password="), "they never get the servers' password: {refused}");
         let voter = Voter::new(settings(&format!("{url}?sentinel_username=watcher&sentinel_password=theirs")));
         let reply = look(&voter, TEST_TIMEOUT).await;

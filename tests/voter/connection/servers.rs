@@ -74,9 +74,9 @@ on_every_server! {
         // The connection that set the limit may still be counted.
         eventually("both connections are taken", || {
             let mut stream = UnixStream::connect(server.socket()).unwrap();
-            let mut told = [0; 7];
-            let is_in = stream.write_all(b"PING\r\n").and_then(|()| stream.read_exact(&mut told)).is_ok();
-            if is_in && told == *b"+PONG\r\n" {
+            let mut reported = [0; 7];
+            let is_in = stream.write_all(b"PING\r\n").and_then(|()| stream.read_exact(&mut reported)).is_ok();
+            if is_in && reported == *b"+PONG\r\n" {
                 held.push(stream);
             }
             held.len() == 2

@@ -98,8 +98,8 @@ async fn a_connection_that_was_silent_for_a_short_timeout_still_serves_a_long_on
 #[tokio::test]
 async fn a_short_timeout_limits_neither_connecting_nor_subscribing_for_others() {
     let (server, address, voter) = behind_a_forwarder(FAR);
-    let (tell, _notifications) = mpsc::channel(1);
-    voter.listen(&scope(), tell);
+    let (sender, _notifications) = mpsc::channel(1);
+    voter.listen(&scope(), sender);
     let _hasty = keep_polling(&voter, HASTY);
     eventually("the hasty one connects", || address.accepted() > 0).await;
     let reply = look(&voter, TEST_TIMEOUT).await;
@@ -149,7 +149,7 @@ async fn answered_before(operation: Operation, timeout: Duration) -> usize {
     assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     let request = VoterRequest { operation, high_water: None, sent: None, list: None };
     let flood = tokio::task::unconstrained(join_all((0..FLOOD).map(|_| look(&voter, ENDLESS))));
-    let (polls, one) = tokio::join!(biased; flood, voter.ask(&rig.scope, &request, WHO, timeout));
+    let (polls, one) = tokio::join!(biased; flood, voter.send_request(&rig.scope, &request, WHO, timeout));
     assert_ne!(one.response, VoterResponse::Silent, "{:?}", one.error);
     assert!(polls.iter().all(answered));
     polls.iter().filter(|poll| poll.received.is_before(one.received)).count()
@@ -173,9 +173,9 @@ async fn a_renewal_does_not_wait_behind_thousands_of_polls() {
 #[tokio::test]
 async fn thousands_of_subscriptions_do_not_break_the_connection() {
     let (server, address, voter) = behind_a_forwarder(Duration::ZERO);
-    let (tell, _notifications) = mpsc::channel(1);
+    let (sender, _notifications) = mpsc::channel(1);
     for number in 0..10_000 {
-        voter.listen(&Scope::new("quorate", &format!("{number:0200}"), ["a"], "a"), tell.clone());
+        voter.listen(&Scope::new("quorate", &format!("{number:0200}"), ["a"], "a"), sender.clone());
     }
     repeat_until("all are subscribed, and stay so", async || {
         let is_subscribed = server.command(&["INFO", "stats"]).unwrap().contains("pubsub_channels:10000");

@@ -80,7 +80,7 @@ async fn a_server_is_known_by_its_certificate_and_only_the_given_authority_is_tr
     let voter = |ca, name| voter_of(&server, certificates.trusting(ca, name));
     let reply = look(&voter("ca.crt", Some("redis.test")), TEST_TIMEOUT).await;
     assert!(answered(&reply), "{:?}", reply.error);
-    for (ca, name, told) in [
+    for (ca, name, expected) in [
         ("other.crt", Some("redis.test"), "UnknownIssuer"),
         ("ca.crt", None, "not valid for name"),
         ("ca.crt", Some("no name"), "no name for a certificate"),
@@ -89,7 +89,7 @@ async fn a_server_is_known_by_its_certificate_and_only_the_given_authority_is_tr
     ] {
         let error = error(&voter(ca, name)).await;
         assert_eq!(error.kind, VoterErrorKind::Tls, "{error}");
-        assert!(error.to_string().contains(told), "{error}");
+        assert!(error.to_string().contains(expected), "{error}");
     }
     let of_the_system = voter_of(&server, TlsSettings::default());
     assert_eq!(kind(&of_the_system).await, VoterErrorKind::Tls);

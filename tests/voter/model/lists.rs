@@ -80,26 +80,32 @@ impl Pair {
     async fn raise_and_grant(&mut self, step: Step) {
         let scope = self.scopes[0].clone();
         let poll = Operation::observe(Some(step.term.into()));
-        let VoterResponse::Observed(shown) = self.ask(&scope, poll.into(), false).await else { return };
+        let VoterResponse::Observed(shown) = self.send_request(&scope, poll.into(), false).await else {
+            return;
+        };
         let (instance, ttl) = (shown.memory.instance, TTLS[2]);
         if step.info < 7 {
             let (floor, waited, unused_for) = (Some(1), shown.memory.waited, std::time::Duration::ZERO);
             let join = Operation::Join { instance, floor, add: 2 * ttl, waited, ttl, unused_for };
-            self.ask(&scope, join.into(), false).await;
+            self.send_request(&scope, join.into(), false).await;
         }
         let floor = 1000 * (1 + Term::from(step.term));
         let raise = Operation::Raise { instance: distorted(shown.seen, step.choice).instance, floor };
-        if self.ask(&scope, raise.into(), false).await != VoterResponse::Joined {
+        if self.send_request(&scope, raise.into(), false).await != VoterResponse::Joined {
             self.reached.insert("a refused raise".into());
             return;
         }
-        let VoterResponse::Observed(shown) = self.ask(&scope, poll.into(), false).await else { return };
+        let VoterResponse::Observed(shown) = self.send_request(&scope, poll.into(), false).await else {
+            return;
+        };
         let (is_adopted, term) = (step.choice & 16 == 0, step.term.into());
         let term = if is_adopted { GrantTerm::Adopt(term) } else { GrantTerm::Proposed(term) };
         let (ballot, key_did_not_expire) =
             (Ballot(u128::from(step.choice) + 100), shown.seen.holder.is_some());
         let grant = Operation::Grant { ballot, ttl, seen: shown.seen, key_did_not_expire, term };
-        let VoterResponse::Granted { term, .. } = self.ask(&scope, grant.into(), false).await else { return };
+        let VoterResponse::Granted { term, .. } = self.send_request(&scope, grant.into(), false).await else {
+            return;
+        };
         assert!(is_adopted || term > floor);
         let what = match shown.location {
             _ if term < floor => "an adoption below the floor",

@@ -29,7 +29,8 @@ impl Pair {
         let options = PollOptions { claim, ..PollOptions::default() };
         let proposal = (step.info != 9).then_some(step.term.into());
         let scope = if step.info == 8 { self.others.clone() } else { self.scopes[0].clone() };
-        let response = self.ask(&scope, Operation::Observe { proposal, options }.into(), false).await;
+        let response =
+            self.send_request(&scope, Operation::Observe { proposal, options }.into(), false).await;
         if matches!(response, VoterResponse::Observed(_)) && !stored.is_empty() {
             self.reached.insert("a renaming".into());
         } else {

@@ -22,19 +22,19 @@ on_every_server! {
             let info = [&voters, &voter, "0", "a,b,c", kind, "new", ":rest:7", "", "", "00000000000000aa,00000000001000,00000000001000"];
             [&["EVAL", &script, "3"], &keys[..], &info].concat()
         };
-        let ask = |kind, own: &[&str]| rig.redis(&[&words(kind)[..], own].concat());
+        let send_request = |kind, own: &[&str]| rig.redis(&[&words(kind)[..], own].concat());
         let mut seen = "0".to_owned();
         // For a name whose group has never had one, and after another one.
         for (digit, mode) in [("1", "released"), ("2", "released"), ("3", "adopt")] {
             let ballot = format!("quorate:{}", digit.repeat(32));
-            let granted = ask("grant", &[&ballot, "10000", mode, "99999", &instance, &seen, "0", "{}"]);
+            let granted = send_request("grant", &[&ballot, "10000", mode, "99999", &instance, &seen, "0", "{}"]);
             let term = granted.strip_prefix("granted\t").and_then(|rest| rest.split('\t').next()).unwrap();
-            assert_eq!(ask("confirm", &[&ballot, term, "10000"]), format!("confirmed\t{term}"));
-            assert!(ask("observe", &["abc", ""]).contains("\tmemory\t"));
-            assert_eq!(ask("join", &[&instance, "", "100", "1", "10000", "0", "address"]), "refused\tchanged");
-            assert_eq!(ask("release", &[&ballot, "quorate:{new}:hint"]), "released");
-            assert!(ask("observe", &["abc", ""]).contains("\tnowhere\t"));
-            assert_eq!(ask("join", &[&instance, "", "100", "1", "10000", "0", "address"]), "refused\tchanged");
+            assert_eq!(send_request("confirm", &[&ballot, term, "10000"]), format!("confirmed\t{term}"));
+            assert!(send_request("observe", &["abc", ""]).contains("\tmemory\t"));
+            assert_eq!(send_request("join", &[&instance, "", "100", "1", "10000", "0", "address"]), "refused\tchanged");
+            assert_eq!(send_request("release", &[&ballot, "quorate:{new}:hint"]), "released");
+            assert!(send_request("observe", &["abc", ""]).contains("\tnowhere\t"));
+            assert_eq!(send_request("join", &[&instance, "", "100", "1", "10000", "0", "address"]), "refused\tchanged");
             seen = memory(":removals");
         }
         // Else this would show nothing: a ballot that holds nothing is a matter of the rules.

@@ -27,7 +27,7 @@ impl Stepped {
     }
 
     /// A request of a host whose clocks show this second.
-    async fn ask(
+    async fn send_request(
         &self,
         (host, second): (u64, u64),
         operation: Operation,
@@ -53,7 +53,7 @@ impl Stepped {
         let reply = self
             .rig
             .voter
-            .ask(&Scope::new("quorate", election, NAMES, "a"), &request, WHO, TEST_TIMEOUT)
+            .send_request(&Scope::new("quorate", election, NAMES, "a"), &request, WHO, TEST_TIMEOUT)
             .await;
         assert!(reply.error.is_none(), "{:?}", reply.error);
         reply.response
@@ -66,7 +66,7 @@ impl Stepped {
         unchanged: Option<Duration>,
     ) -> Observation {
         let options = PollOptions { asks_marks: true, unchanged, ..PollOptions::default() };
-        observation(self.ask(at, Operation::Observe { proposal: Some(1), options }, seen).await)
+        observation(self.send_request(at, Operation::Observe { proposal: Some(1), options }, seen).await)
     }
 
     /// What the marks of a host prove to its next process, in ms.
@@ -87,17 +87,17 @@ on_every_server! {
     async fn the_holder_s_mark_counts_for_its_host_only_and_never_moves_back(version) {
         let mut test = Stepped::new(version);
         let seen = test.rig.join(100).await.seen;
-        test.ask((1, 100), grant(1, GrantTerm::Proposed(0), seen), None).await;
+        test.send_request((1, 100), grant(1, GrantTerm::Proposed(0), seen), None).await;
         let confirm = Operation::Confirm { ballot: Ballot(1), term: 101, ttl: TTL };
         for second in [110, 105] {
-            assert_eq!(test.ask((1, second), confirm, None).await, VoterResponse::Confirmed { term: 101 });
+            assert_eq!(test.send_request((1, second), confirm, None).await, VoterResponse::Confirmed { term: 101 });
         }
         assert!(test.proven((1, 100_000)).await < Some(1_000_000), "a clone: the server's clock has not advanced so far");
         test.wall_clock.step(HOUR_US);
         assert_eq!((test.proven((1, 130)).await, test.proven((2, 130)).await), (Some(19_999), None));
         // A renewal without clocks may have been sent at any time.
         test.rig.confirm(1, 101).await;
-        test.ask((1, 111), confirm, None).await;
+        test.send_request((1, 111), confirm, None).await;
         assert_eq!(test.proven((1, 130)).await, None);
         test.rig.release(1).await;
         assert_eq!((test.fields('='), test.fields('~')), (0, 0));
@@ -148,7 +148,7 @@ on_every_server! {
             test.rig.redis(&["HSET", test.rig.scope.memory_key(), &group, &format!("{version} 1 700 10000 - ")]);
         };
         release_another(5);
-        let refused = test.ask((1, 100), grant(1, GrantTerm::Proposed(0), seen), None).await;
+        let refused = test.send_request((1, 100), grant(1, GrantTerm::Proposed(0), seen), None).await;
         assert_eq!(refused, VoterResponse::Refused(Refusal::Changed));
         let pinned = test.rig.observe().await;
         assert_eq!((pinned.location, pinned.seen.released), (RecordLocation::Memory, true));
@@ -163,15 +163,15 @@ on_every_server! {
     async fn a_pin_stays_until_a_grant_over_it_is_confirmed(version) {
         let test = Stepped::new(version);
         let seen = test.rig.join(100).await.seen;
-        let release = |ballot| test.ask((1, 100), Operation::Release { ballot: Ballot(ballot) }, None);
-        test.ask((1, 100), grant(1, GrantTerm::Proposed(0), RecordVersion { version: 7, ..seen }), None).await;
+        let release = |ballot| test.send_request((1, 100), Operation::Release { ballot: Ballot(ballot) }, None);
+        test.send_request((1, 100), grant(1, GrantTerm::Proposed(0), RecordVersion { version: 7, ..seen }), None).await;
         release(1).await;
         assert_eq!(test.fields('='), 1, "after the release of a ballot that was refused");
         for (ballot, records) in [(2, 1), (3, 0)] {
             let taking = grant(ballot, GrantTerm::Proposed(0), test.rig.observe().await.seen);
-            assert!(matches!(test.ask((1, 100), taking, None).await, VoterResponse::Granted { .. }));
+            assert!(matches!(test.send_request((1, 100), taking, None).await, VoterResponse::Granted { .. }));
             if records == 0 {
-                test.ask((1, 100), Operation::Confirm { ballot: Ballot(ballot), term: 1, ttl: TTL }, None).await;
+                test.send_request((1, 100), Operation::Confirm { ballot: Ballot(ballot), term: 1, ttl: TTL }, None).await;
             }
             release(ballot).await;
             assert_eq!(test.fields('='), records);
@@ -204,10 +204,10 @@ on_every_server! {
         let join = |floor, waited, add| {
             Operation::Join { instance: seen.instance, floor, add, waited, ttl: MAX_TTL, unused_for: Duration::ZERO }
         };
-        rig.ask(join(Some(100), Duration::ZERO, MAX_TTL)).await;
+        rig.send_request(join(Some(100), Duration::ZERO, MAX_TTL)).await;
         rig.taken_by(1).await;
         assert_eq!(rig.observe().await.memory.longest_ttl, MAX_TTL);
-        rig.ask(join(None, MAX_TTL, TTL)).await;
+        rig.send_request(join(None, MAX_TTL, TTL)).await;
         assert_eq!(rig.observe().await.memory.longest_ttl, TTL);
     }
 }
@@ -220,7 +220,7 @@ on_every_server! {
         assert!(term <= rig.observe().await.time_us / 1000 + 500, "{term}");
         assert_eq!(rig.confirm(1, far).await, VoterResponse::Confirmed { term: far });
         rig.release(1).await;
-        let adopted = rig.ask(grant(2, GrantTerm::Adopt(2 * far), rig.observe().await.seen)).await;
+        let adopted = rig.send_request(grant(2, GrantTerm::Adopt(2 * far), rig.observe().await.seen)).await;
         assert!(matches!(adopted, VoterResponse::Granted { term, .. } if term == 2 * far));
     }
 }

@@ -99,7 +99,7 @@ on_every_server! {
         ] {
             rig.redis(&["HDEL", rig.scope.memory_key(), "=orders"]);
             write_record(&rig, &[]);
-            assert_eq!(rig.ask(operation).await, response, "{operation:?}");
+            assert_eq!(rig.send_request(operation).await, response, "{operation:?}");
             assert!(rig.field("=orders").starts_with("41 0 500 ") && !has_record(&rig), "{operation:?}");
         }
     }
@@ -201,7 +201,7 @@ on_every_server! {
             write_record(&rig, &change);
             write_lease(&rig);
             let before = writes(&rig);
-            assert_eq!(rig.ask(Operation::observe(Some(9))).await, VoterResponse::Mismatch { electorate_differs, has_holder: true });
+            assert_eq!(rig.send_request(Operation::observe(Some(9))).await, VoterResponse::Mismatch { electorate_differs, has_holder: true });
             assert_eq!(writes(&rig), before);
         }
     }
@@ -255,7 +255,7 @@ on_every_server! {
             rig.redis(&["DEL", rig.scope.lease_key()]);
             write_record(&rig, &["standing", "joining"]);
             let before = writes(&rig);
-            assert_eq!(rig.ask(Operation::observe(None)).await != VoterResponse::Amnesia, has_memory);
+            assert_eq!(rig.send_request(Operation::observe(None)).await != VoterResponse::Amnesia, has_memory);
             assert_eq!(writes(&rig), before);
         }
     }

@@ -24,7 +24,7 @@ fn lease_of(ballot: u128) -> String {
 on_every_server! {
     async fn a_voter_without_a_memory_begins_one_only_from_a_proposal(version) {
         let rig = Rig::new(version);
-        assert_eq!(rig.ask(Operation::observe(None)).await, VoterResponse::Amnesia);
+        assert_eq!(rig.send_request(Operation::observe(None)).await, VoterResponse::Amnesia);
         assert_eq!(rig.redis(&["DBSIZE"]), "0");
 
         let Observation { standing, memory, location, seen, term, ttl, key, time_us, run, .. } = rig.propose(7).await;
@@ -53,7 +53,7 @@ on_every_server! {
             Operation::Release { ballot },
             ripen(seen.instance, 1, TTL),
         ] {
-            assert_eq!(rig.ask(operation).await, VoterResponse::Amnesia, "{operation:?}");
+            assert_eq!(rig.send_request(operation).await, VoterResponse::Amnesia, "{operation:?}");
         }
         assert_eq!(rig.redis(&["DBSIZE"]), "0");
     }
@@ -65,20 +65,20 @@ on_every_server! {
         let instance = rig.propose(1).await.memory.instance;
         let stale = Instance { proposal: 2, ..instance };
         let refused = VoterResponse::Refused(Refusal::Changed);
-        assert_eq!(rig.ask(join(stale, Some(5), 0, 0)).await, refused);
+        assert_eq!(rig.send_request(join(stale, Some(5), 0, 0)).await, refused);
         assert_eq!((rig.field(":voters"), rig.field(":floor")), (String::new(), String::new()));
 
-        assert_eq!(rig.ask(join(instance, Some(100), 0, 0)).await, VoterResponse::Joined);
+        assert_eq!(rig.send_request(join(instance, Some(100), 0, 0)).await, VoterResponse::Joined);
         assert_eq!(["format", "voters", "voter"].map(|name| rig.field(&format!(":{name}"))), ["2", "1 a,b,c", "a"]);
-        assert_eq!(rig.ask(join(instance, Some(200), 0, 0)).await, refused);
+        assert_eq!(rig.send_request(join(instance, Some(200), 0, 0)).await, refused);
         let young = rig.observe().await;
         assert_eq!((young.memory.has_floor, young.memory.highest, young.term), (true, 100, 100));
         assert_eq!((young.standing, young.memory.longest_ttl), (Standing::Joining, TTL), "it has not lasted yet");
 
-        assert_eq!(rig.ask(join(instance, None, 0, 6)).await, VoterResponse::Joined);
-        assert_eq!(rig.ask(join(instance, None, 0, 6)).await, refused, "somebody else counted the same time");
+        assert_eq!(rig.send_request(join(instance, None, 0, 6)).await, VoterResponse::Joined);
+        assert_eq!(rig.send_request(join(instance, None, 0, 6)).await, refused, "somebody else counted the same time");
         assert_eq!(rig.observe().await.memory.waited, Duration::from_secs(6));
-        assert_eq!(rig.ask(join(instance, None, 6, 5)).await, VoterResponse::Joined);
+        assert_eq!(rig.send_request(join(instance, None, 6, 5)).await, VoterResponse::Joined);
         let old = rig.observe().await;
         assert_eq!((old.standing, old.memory.waited), (Standing::Member, Duration::from_secs(11)));
     }
@@ -89,13 +89,13 @@ on_every_server! {
         let rig = Rig::new(version);
         let instance = rig.propose(1).await.memory.instance;
         let seen = rig.observe().await.seen;
-        assert_eq!(rig.ask(join(instance, None, 0, 11)).await, VoterResponse::Joined);
+        assert_eq!(rig.send_request(join(instance, None, 0, 11)).await, VoterResponse::Joined);
         assert_eq!(rig.grant(1, 5, seen).await, VoterResponse::Refused(Refusal::Joining), "no floor");
-        assert_eq!(rig.ask(join(instance, Some(100), 11, 0)).await, VoterResponse::Joined);
+        assert_eq!(rig.send_request(join(instance, Some(100), 11, 0)).await, VoterResponse::Joined);
         let long = Operation::Grant {
             ballot: Ballot(1), ttl: MAX_TTL, seen, key_did_not_expire: false, term: GrantTerm::Proposed(5),
         };
-        assert_eq!(rig.ask(long).await, VoterResponse::Refused(Refusal::Joining), "not for so long");
+        assert_eq!(rig.send_request(long).await, VoterResponse::Refused(Refusal::Joining), "not for so long");
         assert_eq!(rig.grant(1, 5, seen).await, VoterResponse::Granted { term: 101, version: 1 });
     }
 }
@@ -157,7 +157,7 @@ on_every_server! {
         rig.redis(&["PEXPIRE", rig.scope.lease_key(), "500"]);
         assert_eq!(rig.grant(1, 900, seen).await, VoterResponse::Granted { term: 101, version: 2 }, "a hint raises nobody");
         assert!(rig.redis(&["PTTL", rig.scope.lease_key()]).parse::<u64>().unwrap() > 5000);
-        let adopted = rig.ask(grant(1, GrantTerm::Adopt(900), seen)).await;
+        let adopted = rig.send_request(grant(1, GrantTerm::Adopt(900), seen)).await;
         assert_eq!(adopted, VoterResponse::Granted { term: 900, version: 3 });
         rig.release(1).await;
         assert_eq!(rig.grant(1, 0, seen).await, VoterResponse::Refused(Refusal::Released));
@@ -172,7 +172,7 @@ on_every_server! {
         let stood = Operation::Grant {
             ballot: Ballot(2), ttl: TTL, seen, key_did_not_expire: true, term: GrantTerm::Proposed(0),
         };
-        assert_eq!(rig.ask(stood).await, VoterResponse::Granted { term: 102, version: 2 });
+        assert_eq!(rig.send_request(stood).await, VoterResponse::Granted { term: 102, version: 2 });
         assert_eq!(rig.lease(), lease_of(2));
         assert_eq!(rig.confirm(1, 101).await, VoterResponse::Lost);
         rig.redis(&["DEL", rig.scope.lease_key()]);
@@ -185,15 +185,15 @@ on_every_server! {
     async fn an_adopt_takes_a_member_without_raising_its_term_and_a_joining_voter_of_this_very_instance(version) {
         let rig = Rig::joined(version).await;
         let seen = rig.observe().await.seen;
-        assert_eq!(rig.ask(grant(1, GrantTerm::Adopt(100), seen)).await, VoterResponse::Granted { term: 100, version: 1 });
+        assert_eq!(rig.send_request(grant(1, GrantTerm::Adopt(100), seen)).await, VoterResponse::Granted { term: 100, version: 1 });
 
         let joining = Rig::new(version);
         let seen = joining.propose(3).await.seen;
         assert_eq!(joining.grant(1, 5, seen).await, VoterResponse::Refused(Refusal::Joining));
         let instance = Instance { proposal: 4, ..seen.instance };
-        let stale = joining.ask(grant(1, GrantTerm::Adopt(7), RecordVersion { instance, ..seen })).await;
+        let stale = joining.send_request(grant(1, GrantTerm::Adopt(7), RecordVersion { instance, ..seen })).await;
         assert_eq!(stale, VoterResponse::Refused(Refusal::Joining));
-        let adopted = joining.ask(grant(1, GrantTerm::Adopt(7), seen)).await;
+        let adopted = joining.send_request(grant(1, GrantTerm::Adopt(7), seen)).await;
         assert_eq!(adopted, VoterResponse::Granted { term: 7, version: 1 });
         let now = joining.observe().await;
         assert_eq!((now.standing, now.seen.holder), (Standing::Member, Some(Ballot(1))));
@@ -240,12 +240,12 @@ on_every_server! {
     async fn a_released_record_is_removed_once_the_name_is_free_without_it(version) {
         let rig = Rig::new(version);
         let seen = rig.propose(1).await.seen;
-        assert_eq!(rig.ask(join(seen.instance, Some(100), 0, 0)).await, VoterResponse::Joined);
-        assert_eq!(rig.ask(grant(1, GrantTerm::Adopt(700), seen)).await, VoterResponse::Granted { term: 700, version: 1 });
+        assert_eq!(rig.send_request(join(seen.instance, Some(100), 0, 0)).await, VoterResponse::Joined);
+        assert_eq!(rig.send_request(grant(1, GrantTerm::Adopt(700), seen)).await, VoterResponse::Granted { term: 700, version: 1 });
         rig.release(1).await;
         let young = rig.observe().await;
         assert_eq!((young.location, young.seen.version, young.seen.released), (RecordLocation::Memory, 2, true));
-        assert_eq!(rig.ask(join(seen.instance, None, 0, 11)).await, VoterResponse::Joined);
+        assert_eq!(rig.send_request(join(seen.instance, None, 0, 11)).await, VoterResponse::Joined);
         let removed = rig.observe().await;
         assert_eq!((removed.location, removed.seen, removed.term), (RecordLocation::Nowhere, young.seen, 700), "nothing is forgotten");
         assert_eq!(rig.field("=orders"), "");
@@ -263,7 +263,7 @@ on_every_server! {
             assert!(count < 20, "{} are left", records());
             let Memory { instance, waited, .. } = rig.observe().await.memory;
             let count = Operation::Join { instance, floor: None, add: Duration::from_secs(11), waited, ttl: TTL, unused_for: Duration::ZERO };
-            assert_eq!(rig.ask(count).await, VoterResponse::Joined);
+            assert_eq!(rig.send_request(count).await, VoterResponse::Joined);
             assert_eq!(rig.confirm(1, 101).await, VoterResponse::Confirmed { term: 101 }, "it has renewed");
             if records() == 1 {
                 break;
@@ -281,7 +281,7 @@ on_every_server! {
     async fn a_release_does_not_overtake_an_adoption_that_loads_the_marker(version) {
         let rig = Rig::new(version);
         let seen = rig.propose(1).await.seen;
-        let adopting = rig.ask(grant(1, GrantTerm::Adopt(900), seen));
+        let adopting = rig.send_request(grant(1, GrantTerm::Adopt(900), seen));
         let (adopted, _) = futures_util::future::join(adopting, rig.release(1)).await;
         assert!(matches!(adopted, VoterResponse::Granted { .. }), "{adopted:?}");
         assert!(rig.observe().await.seen.released);

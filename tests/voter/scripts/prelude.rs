@@ -34,7 +34,7 @@ on_every_server! {
             let LeaseKey::Foreign { left } = seen.key else { panic!("{:?}", seen.key) };
             assert_eq!(left.is_none(), is_lasting);
             assert_eq!(rig.grant(1, 0, seen.seen).await, VoterResponse::Refused(Refusal::Foreign));
-            assert_eq!(rig.ask(grant(1, GrantTerm::Adopt(900), seen.seen)).await, VoterResponse::Refused(Refusal::Foreign));
+            assert_eq!(rig.send_request(grant(1, GrantTerm::Adopt(900), seen.seen)).await, VoterResponse::Refused(Refusal::Foreign));
             assert_eq!(rig.redis(&["DUMP", &key]), before);
         }
         rig.redis(&["DEL", &key]);
@@ -74,24 +74,24 @@ on_every_server! {
         let rig = Rig::joined(version).await;
         rig.taken_by(1).await;
         let before = rig.everything();
-        for (names, name, electorate_differs, told) in [
+        for (names, name, electorate_differs, expected) in [
             (["a", "b", "d"].as_slice(), "a", true, ["1 a,b,c", "1 a,b,d"]),
             (&NAMES, "b", false, ["for the voter a, not b", "URLs swapped"]),
         ] {
             let scope = Scope::new("quorate", "orders", names.iter().copied(), name);
             let request = VoterRequest::from(Operation::observe(Some(1)));
-            let reply = rig.voter.ask(&scope, &request, WHO, TEST_TIMEOUT).await;
+            let reply = rig.voter.send_request(&scope, &request, WHO, TEST_TIMEOUT).await;
             assert_eq!(reply.response, VoterResponse::Mismatch { electorate_differs, has_holder: true });
             let error = reply.error.unwrap();
             assert_eq!(error.kind, VoterErrorKind::Mismatch);
-            assert!(told.iter().all(|told| error.to_string().contains(told)), "{error}");
+            assert!(expected.iter().all(|expected| error.to_string().contains(expected)), "{error}");
             assert!(error.to_string().starts_with("its data belongs to another configuration"), "{error}");
         }
         assert_eq!(rig.everything(), before);
 
         rig.redis(&["HDEL", rig.scope.memory_key(), ":run"]);
         rig.redis(&["HSET", rig.scope.memory_key(), ":format", "3"]);
-        let forgot = rig.ask(Operation::observe(Some(1))).await;
+        let forgot = rig.send_request(Operation::observe(Some(1))).await;
         assert_eq!(forgot, VoterResponse::Mismatch { electorate_differs: true, has_holder: true }, "what survived binds");
     }
 }
@@ -130,7 +130,7 @@ on_every_server! {
         let confirm = Operation::Confirm { ballot: Ballot(1), term: held.term, ttl: TTL };
         // The old connection may be found dead only by using it.
         let response = match rig.put(confirm, None).await.response {
-            VoterResponse::Silent => rig.ask(confirm).await,
+            VoterResponse::Silent => rig.send_request(confirm).await,
             response => response,
         };
         assert_eq!(response, VoterResponse::Amnesia, "before anybody has looked");
@@ -174,7 +174,7 @@ on_every_server! {
         for field in [":run", ":instance", ":waited"] {
             let rig = Rig::joined(version).await;
             rig.redis(&["HDEL", rig.scope.memory_key(), field]);
-            assert_eq!(rig.ask(Operation::observe(None)).await, VoterResponse::Amnesia, "{field}");
+            assert_eq!(rig.send_request(Operation::observe(None)).await, VoterResponse::Amnesia, "{field}");
         }
     }
 }
@@ -192,7 +192,7 @@ on_every_server! {
             let error = reply.error.unwrap();
             assert_eq!((reply.response, error.kind), (VoterResponse::Silent, VoterErrorKind::Other), "{damaged:?}");
             assert!(error.to_string().contains("`quorate reset` removes it") && error.to_string().contains("damaged"), "{error}");
-            let reply = rig.voter.ask(&other, &look, WHO, TEST_TIMEOUT).await;
+            let reply = rig.voter.send_request(&other, &look, WHO, TEST_TIMEOUT).await;
             assert_eq!(observation(reply.response).standing, Standing::Member);
             assert_eq!(rig.everything(), before);
         }
@@ -281,11 +281,11 @@ on_every_server! {
         let before = rig.everything();
         let other = another_election();
         let request = VoterRequest::from(Operation::observe(Some(4)));
-        let seen = observation(rig.voter.ask(&other, &request, WHO, TEST_TIMEOUT).await.response);
+        let seen = observation(rig.voter.send_request(&other, &request, WHO, TEST_TIMEOUT).await.response);
         assert_eq!((seen.standing, seen.location, seen.term), (Standing::Member, RecordLocation::Nowhere, 100));
         assert_eq!(rig.everything(), before);
         let request = VoterRequest::from(grant(2, GrantTerm::Proposed(900), seen.seen));
-        let response = rig.voter.ask(&other, &request, WHO, TEST_TIMEOUT).await.response;
+        let response = rig.voter.send_request(&other, &request, WHO, TEST_TIMEOUT).await.response;
         assert_eq!(response, VoterResponse::Granted { term: 900, version: 1 });
         assert_eq!(rig.confirm(1, 101).await, VoterResponse::Confirmed { term: 101 });
     }
@@ -308,8 +308,8 @@ on_every_server! {
                 assert_eq!((released.seen.released, released.term, released.key), (true, term, LeaseKey::Free));
                 assert_eq!(released.location == RecordLocation::Memory, left);
                 // What the release told its listeners is never more than the voter knows later.
-                let told = above(instance, rig.field(":removals").parse().unwrap());
-                let reply = rig.put(Operation::observe(None), Some(told)).await;
+                let reported = above(instance, rig.field(":removals").parse().unwrap());
+                let reply = rig.put(Operation::observe(None), Some(reported)).await;
                 assert!(matches!(reply.response, VoterResponse::Observed(_)), "{:?}", reply.response);
             }
         }

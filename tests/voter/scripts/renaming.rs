@@ -23,7 +23,7 @@ async fn is_renamed(rig: &Rig, scope: &Scope) -> bool {
     backdate(rig, ":idle", 0, PERIOD_US);
     let options = PollOptions { claim: Some(NameClaim { ttl: TTL }), ..PollOptions::default() };
     let poll = Operation::Observe { proposal: Some(7), options };
-    let reply = rig.voter.ask(&scope.at("b"), &poll.into(), WHO, TEST_TIMEOUT).await;
+    let reply = rig.voter.send_request(&scope.at("b"), &poll.into(), WHO, TEST_TIMEOUT).await;
     assert_ne!(reply.response, VoterResponse::Silent, "{:?}", reply.error);
     matches!(reply.response, VoterResponse::Observed(_))
 }

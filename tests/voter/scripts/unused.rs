@@ -23,7 +23,7 @@ on_every_server! {
     async fn a_server_is_unused_until_it_gets_a_floor_and_again_after_a_restart(version) {
         let mut rig = Rig::with(version.options().line(format!("user quorate on >secret {RIGHTS}")));
         rig.redis(&["SET", "somebody else's", "data"]);
-        assert_eq!(rig.ask(Operation::observe(None)).await, VoterResponse::Amnesia, "as status and check do");
+        assert_eq!(rig.send_request(Operation::observe(None)).await, VoterResponse::Amnesia, "as status and check do");
         assert!(is_unused(&mut rig, "quorate:secret@").await);
         rig.join(100).await;
         rig.redis(&["DEL", rig.scope.memory_key()]);
@@ -85,7 +85,7 @@ on_every_server! {
         let reply = rig.put(Operation::Observe { proposal: Some(1), options }, Some(above(instance, 0))).await;
         let Some(ServerUse::Unused(unused_for)) = observation(reply.response).server_use else { panic!("used") };
         let (add, waited) = (Duration::ZERO, Duration::ZERO);
-        rig.ask(Operation::Join { instance, floor: Some(1), add, waited, ttl: TTL, unused_for }).await;
+        rig.send_request(Operation::Join { instance, floor: Some(1), add, waited, ttl: TTL, unused_for }).await;
         let memory = rig.observe().await.memory;
         assert!((96..=uptime() - 1002).contains(&memory.unused_for.as_secs()), "{memory:?}");
         assert_eq!(memory.age, Duration::ZERO, "elections do not count it");

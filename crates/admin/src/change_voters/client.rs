@@ -117,7 +117,7 @@ impl ChangeClient {
         let requests = self.change.requests(clock::now().at, &mut self.randomness);
         let replies = join_all(requests.iter().map(async |(index, request)| {
             let ScopedVoter { voter, scope } = &self.clients.all()[*index];
-            (*index, voter.ask(scope, request, "", self.timeout).await)
+            (*index, voter.send_request(scope, request, "", self.timeout).await)
         }))
         .await;
         let responses: Vec<_> = replies.iter().map(|(voter, reply)| (*voter, reply.response)).collect();
@@ -128,8 +128,8 @@ impl ChangeClient {
     }
 
     /// Copies pauses and switchovers to the new voters: there may be no candidate that does.
-    pub(super) async fn spread_requests(&self) {
-        self.note_store().spread_requests().await;
+    pub(super) async fn replicate_requests(&self) {
+        self.note_store().replicate_requests().await;
     }
 
     pub(super) fn note_store(&self) -> NoteStore {

@@ -37,7 +37,7 @@ pub(super) struct Holders {
     /// Holders without a majority of the new list, and from when each counts.
     lacking: HashMap<Ballot, Moment>,
     /// How many looks in a row have found no obstacle at the voters.
-    ready_looks: usize,
+    ready_polls: usize,
     count: usize,
 }
 
@@ -51,15 +51,15 @@ impl Holders {
     pub(super) fn new(config: &Config) -> Self {
         let of_set = config.election_set.iter().flat_map(|set| set.names.iter().cloned());
         let configured = of_set.chain(config.named_election().map(str::to_owned)).collect();
-        Self { configured, outdated: BTreeMap::new(), lacking: HashMap::new(), ready_looks: 0, count: 0 }
+        Self { configured, outdated: BTreeMap::new(), lacking: HashMap::new(), ready_polls: 0, count: 0 }
     }
 
     /// Reads the holders of the names that the client's last look has found, and returns those to wait for.
     pub(super) async fn waits(&mut self, client: &ChangeClient) -> Vec<Wait> {
         let (holders, unread) = self.read(client).await;
         let (now, list) = (clock::now().at, client.list());
-        let counts_from = if self.ready_looks == 0 { now } else { now.plus(HOLDS_FOR_LONG) };
-        self.ready_looks = if client.obstacles().next().is_none() { self.ready_looks + 1 } else { 0 };
+        let counts_from = if self.ready_polls == 0 { now } else { now.plus(HOLDS_FOR_LONG) };
+        self.ready_polls = if client.obstacles().next().is_none() { self.ready_polls + 1 } else { 0 };
         self.count = holders.len();
         let (before, mut lacking) = (std::mem::take(&mut self.lacking), BTreeMap::new());
         for (ballot, Holder { name, who, voters }) in holders {
@@ -71,7 +71,7 @@ impl Holders {
                 let from = before.get(&ballot).copied().unwrap_or(counts_from);
                 self.lacking.insert(ballot, from);
                 // Until the voters are ready, the cause is theirs.
-                if from.is_at_or_before(now) && self.ready_looks > 0 {
+                if from.is_at_or_before(now) && self.ready_polls > 0 {
                     lacking.insert(holder, name);
                 }
             }
@@ -84,8 +84,8 @@ impl Holders {
     }
 
     /// Whether the last two looks have found the voters ready.
-    pub(super) fn has_looked_twice(&self) -> bool {
-        self.ready_looks >= 2
+    pub(super) fn has_polled_twice(&self) -> bool {
+        self.ready_polls >= 2
     }
 
     /// How many names were held at the last look.
@@ -125,13 +125,13 @@ impl Holders {
 /// The voter's replies in the order of `names`, up to a batch with a request that did not get through.
 async fn poll(client: &ChangeClient, voter: VoterIndex, names: &[&str]) -> Vec<Reply> {
     let request = VoterRequest { list: Some(client.list().version()), ..Operation::observe(None).into() };
-    let ask = async |name: &&str| {
+    let send_request = async |name: &&str| {
         let ScopedVoter { voter, scope } = client.voters()[voter].of_election(name);
-        voter.ask(&scope, &request, "", client.timeout).await
+        voter.send_request(&scope, &request, "", client.timeout).await
     };
     let mut replies = Vec::with_capacity(names.len());
     for batch in names.chunks(AT_ONCE) {
-        let batch = join_all(batch.iter().map(ask)).await;
+        let batch = join_all(batch.iter().map(send_request)).await;
         // An error about one name, such as a damaged record, would not pass by waiting.
         let mut errors = batch.iter().filter_map(|reply| reply.error.as_ref());
         if errors.any(|error| matches!(error.kind, Timeout | Refused | Unreachable)) {

@@ -12,7 +12,7 @@ use crate::status::voter::PollResult;
 use crate::voters::VoterClients;
 
 /// How many round trips are measured at each voter; the median counts.
-const LOOKS: usize = 5;
+const POLLS: usize = 5;
 /// Longer than the voter timeout, because a slow voter is a finding. An inspection takes about fifteen round trips, so
 /// this is enough for a third of a second each.
 const MIN_INSPECTION_TIMEOUT: Duration = Duration::from_secs(5);
@@ -63,10 +63,10 @@ pub(crate) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
     voters.timeout = timeout;
     // First, so that it does not count as the voters' time.
     let look_ups = voters.look_up().await;
-    let inspecting = voters.ask(async |voter, scope| Some(voter.inspect(scope, timeout).await));
+    let inspecting = voters.send_request(async |voter, scope| Some(voter.inspect(scope, timeout).await));
     // At the same time, so that a voter that never responds costs one timeout.
     let (inspections, first) = futures_util::future::join(inspecting, voters.poll()).await;
-    let surveying = voters.ask(async |voter, scope| {
+    let surveying = voters.send_request(async |voter, scope| {
         match &inspections.iter().find(|inspected| inspected.name == voter.name())?.result {
             Ok(inspection) => {
                 let (survey, narrow_survey) = survey(voter, scope, timeout).await;
@@ -81,8 +81,8 @@ pub(crate) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
     let answering = first.iter().filter(|poll| poll.round_trip.is_some());
     voters.retain(&answering.map(|poll| poll.name.as_str()).collect::<Vec<_>>());
     voters.timeout = voter_timeout.max(MIN_POLL_TIMEOUT);
-    let mut looks = Vec::with_capacity(LOOKS);
-    for _ in 0..LOOKS {
+    let mut looks = Vec::with_capacity(POLLS);
+    for _ in 0..POLLS {
         looks.extend(voters.poll().await);
     }
     let examined = first.into_iter().zip(inspections).zip(surveys).zip(info);

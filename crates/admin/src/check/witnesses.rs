@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use quorate_proto::quorum_of;
-use quorate_redis::{Address, GroupSurvey, MemberAnswer, VoterError};
+use quorate_redis::{Address, GroupSurvey, MemberInfo, VoterError};
 
 use super::finding::{Findings, Topic};
 use crate::status::groups::agrees;
@@ -37,7 +37,7 @@ pub(super) fn check(survey: &GroupSurvey, findings: &mut Findings<'_>) {
     }
 }
 
-fn answered(survey: &GroupSurvey) -> impl Iterator<Item = (&Address, &MemberAnswer)> {
+fn answered(survey: &GroupSurvey) -> impl Iterator<Item = (&Address, &MemberInfo)> {
     survey.answers.iter().filter_map(|(address, answer)| Some((address, answer.as_ref().ok()?)))
 }
 
@@ -97,7 +97,7 @@ fn each(survey: &GroupSurvey, findings: &mut Findings<'_>) {
         };
         let epoch = answer.witness_report.primary.epoch;
         let differs =
-            |(_, other): (_, &MemberAnswer)| other.witness_report.primary != answer.witness_report.primary;
+            |(_, other): (_, &MemberInfo)| other.witness_report.primary != answer.witness_report.primary;
         let disagrees = match &survey.verdict {
             Ok(_) => !agrees(survey, answer),
             Err(_) => answered(survey).any(differs),
@@ -118,7 +118,7 @@ fn each(survey: &GroupSurvey, findings: &mut Findings<'_>) {
 fn twice(survey: &GroupSurvey, findings: &mut Findings<'_>) {
     for (place, (address, answer)) in answered(survey).enumerate() {
         let is_same =
-            |(_, other): &(_, &MemberAnswer)| other.witness_report.witness == answer.witness_report.witness;
+            |(_, other): &(_, &MemberInfo)| other.witness_report.witness == answer.witness_report.witness;
         if let Some((first, _)) = answered(survey).take(place).find(is_same) {
             findings.warning(
                 Topic::Witnesses,

@@ -11,7 +11,7 @@ use quorate_runtime::Leader;
 use quorate_runtime::steering::OperatorRequests;
 
 use super::{PauseError, PauseEvent, UNHEARD};
-use crate::client::{AdminClient, LOOK_INTERVAL, REPORT_WAIT_AFTER, leader, may_be_led};
+use crate::client::{AdminClient, POLL_INTERVAL, REPORT_WAIT_AFTER, leader, may_be_led};
 use crate::format_1::LegacyRecords;
 use crate::status::Report;
 use crate::wording::{leader_with_term, some_of};
@@ -45,7 +45,7 @@ pub(super) async fn elections(client: &AdminClient, all: bool) -> Option<Vec<Str
     let none = LegacyRecords::default();
     let surveying = client
         .voters
-        .ask(async |voter, scope| Some(voter.survey(scope, Some(none.elections()), timeout).await));
+        .send_request(async |voter, scope| Some(voter.survey(scope, Some(none.elections()), timeout).await));
     let surveyed = surveying.await;
     let surveys = surveyed.iter().filter_map(|one| Some((one.name.as_str(), one.result.as_ref().ok()?)));
     let surveys: Vec<(&str, &Survey)> = surveys.filter(|(_, survey)| survey.is_complete).collect();
@@ -107,7 +107,7 @@ pub(super) async fn nobody_leads(
         if took >= REPORT_WAIT_AFTER && !std::mem::replace(&mut is_reported, true) {
             progress(PauseEvent::Waiting)?;
         }
-        tokio::time::sleep(LOOK_INTERVAL.max(now.observer_elapsed(polled))).await;
+        tokio::time::sleep(POLL_INTERVAL.max(now.observer_elapsed(polled))).await;
     }
 }
 
@@ -137,7 +137,7 @@ pub(super) async fn next_leader(client: &AdminClient, begun: Moment) -> Option<(
         match leader {
             Some(leader) => return Some((leader, took)),
             None if took >= UNHEARD => return None,
-            None => tokio::time::sleep(LOOK_INTERVAL).await,
+            None => tokio::time::sleep(POLL_INTERVAL).await,
         }
     }
 }

@@ -18,7 +18,7 @@ const INTERVALS_TO_LOOK_BACK: u32 = 4;
 /// The least time to look for them, if the intervals are short.
 const MIN_LOOK_BACK: Duration = Duration::from_millis(500);
 /// The limits of the time between two polls.
-const LOOKS: (Duration, Duration) = (Duration::from_millis(20), Duration::from_secs(1));
+const POLLS: (Duration, Duration) = (Duration::from_millis(20), Duration::from_secs(1));
 
 /// No lease depends on how soon a voter responds to these requests, so it gets at least this long.
 const MIN_TIMEOUT: Duration = Duration::from_secs(1);
@@ -38,13 +38,14 @@ impl ResetClient {
         voters.look_up().await;
         voters.timeout = voters.timeout.max(MIN_TIMEOUT);
         let timeout = voters.timeout;
-        let asking = voters.ask(async |voter, scope| Some(LegacyRecords::list(voter, scope, timeout).await));
+        let asking =
+            voters.send_request(async |voter, scope| Some(LegacyRecords::list(voter, scope, timeout).await));
         let legacy = asking.await;
         Self { voters, legacy, observe_interval: config.timing.core.observe_interval }
     }
 
     pub(super) fn interval(&self) -> Duration {
-        self.observe_interval.clamp(LOOKS.0, LOOKS.1)
+        self.observe_interval.clamp(POLLS.0, POLLS.1)
     }
 
     pub(super) fn timeout(&self) -> Duration {
@@ -52,7 +53,7 @@ impl ResetClient {
     }
 
     pub(super) async fn survey(&self) -> Vec<Surveyed> {
-        let asking = self.voters.ask(async |voter, scope| {
+        let asking = self.voters.send_request(async |voter, scope| {
             let legacy = response_of(&self.legacy, voter).map(LegacyRecords::elections);
             Some(voter.survey(scope, legacy, self.timeout()).await)
         });
@@ -61,7 +62,7 @@ impl ResetClient {
 
     /// How many candidates listen at each readable voter: for the elections that it names, and for the configured one.
     pub(super) async fn listeners(&self, surveyed: &[Surveyed]) -> Vec<Response<Listeners>> {
-        let asking = self.voters.ask(async |voter, scope| {
+        let asking = self.voters.send_request(async |voter, scope| {
             let named = response_of(surveyed, voter)?.records().map(|(election, _)| election);
             let elections = named.take(ELECTIONS_LISTENED_TO).chain([scope.election()]);
             Some(voter.listeners(scope, elections, self.timeout()).await)
@@ -71,7 +72,7 @@ impl ResetClient {
 
     /// Removes from these voters the data that was surveyed.
     pub(super) async fn remove(&self, at: &[String], surveyed: &[Surveyed]) -> Vec<Response<Removal>> {
-        let asking = self.voters.ask(async |voter, scope| {
+        let asking = self.voters.send_request(async |voter, scope| {
             let survey =
                 response_of(surveyed, voter).filter(|_| at.iter().any(|name| name == voter.name()))?;
             Some(voter.remove(scope, survey.fingerprint(), self.timeout()).await)

@@ -70,7 +70,7 @@ impl Agent {
             path.push_str("&election=");
             path.extend(form_urlencoded::byte_serialize(name.as_bytes()));
         }
-        let AgentResponse { code, term, body } = self.ask(Method::POST, &path, RESIGN_LIMIT).await?;
+        let AgentResponse { code, term, body } = self.send_request(Method::POST, &path, RESIGN_LIMIT).await?;
         let outcome = match code {
             StatusCode::OK => Outcome::Done,
             StatusCode::ACCEPTED => Outcome::Stopping,
@@ -86,11 +86,16 @@ impl Agent {
     ///
     /// As [`Self::resign`].
     pub(super) async fn status(&self) -> Result<AgentStatus, ResignError> {
-        let AgentResponse { body, .. } = self.ask(Method::GET, "/status", STATUS_LIMIT).await?;
+        let AgentResponse { body, .. } = self.send_request(Method::GET, "/status", STATUS_LIMIT).await?;
         AgentStatus::parse(&body).ok_or_else(|| ResignError::NotAnAgent { address: self.address.clone() })
     }
 
-    async fn ask(&self, method: Method, path: &str, limit: Duration) -> Result<AgentResponse, ResignError> {
+    async fn send_request(
+        &self,
+        method: Method,
+        path: &str,
+        limit: Duration,
+    ) -> Result<AgentResponse, ResignError> {
         let asked = tokio::time::timeout(limit, self.converse(method, path)).await;
         let cause = match asked {
             Ok(Ok(response)) => return Ok(response),

@@ -1,6 +1,6 @@
 //! What the Sentinels or the nodes of a voter say, for `quorate status` and `quorate check`.
 
-use quorate_redis::{GroupSurvey, MemberAnswer};
+use quorate_redis::{GroupSurvey, MemberInfo};
 use quorate_runtime::printable;
 use serde::Serialize;
 
@@ -36,7 +36,7 @@ pub struct MemberReport {
 }
 
 /// Whether this answer names the primary that counts.
-pub(crate) fn agrees(survey: &GroupSurvey, answer: &MemberAnswer) -> bool {
+pub(crate) fn agrees(survey: &GroupSurvey, answer: &MemberInfo) -> bool {
     survey
         .verdict
         .as_ref()

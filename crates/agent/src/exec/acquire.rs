@@ -13,7 +13,7 @@ use quorate_supervisor::gate::runner::{Acquire, Obstacle, OuterLeases};
 const NESTING_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Between two checks whether another candidate leads. An election takes less than a millisecond.
-const LOOK: Duration = Duration::from_millis(2);
+const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 /// How long past its limit a candidate waits to learn when it can try again. That takes one poll.
 const TIME_TO_LEARN: Duration = Duration::from_millis(250);
@@ -36,7 +36,7 @@ pub(crate) async fn given_up(acquire: Acquire, hold: Duration, slots: Vec<Electi
     let waited = || clock::now().at.observer_elapsed(begun.at);
     let is_over = async {
         loop {
-            tokio::time::sleep(limit.saturating_sub(waited()).max(LOOK)).await;
+            tokio::time::sleep(limit.saturating_sub(waited()).max(POLL_INTERVAL)).await;
             if !slots.iter().all(|handle| is_decided(handle, limit, waited())) {
                 continue;
             }
@@ -206,7 +206,10 @@ mod tests {
         }
         let mut waiting =
             Box::pin(given_up(Acquire::Within(Duration::ZERO), Duration::ZERO, vec![handle.clone()]));
-        assert!(tokio::time::timeout(LOOK * 50, &mut waiting).await.is_err(), "it would not say why");
+        assert!(
+            tokio::time::timeout(POLL_INTERVAL * 50, &mut waiting).await.is_err(),
+            "it would not say why"
+        );
         handle.set_voter(0, held(LeaseKey::Foreign { left: Some(TTL) }));
         assert_eq!(waiting.await, Obstacle::Holder);
     }

@@ -37,7 +37,7 @@ impl ChildArguments {
 
     /// The child, ready to start. Its standard input must be its end of the connection.
     pub(super) fn command(&self) -> Command {
-        let mut command = guardian::this_program();
+        let mut command = guardian::current_exe_command();
         command.args([SUBCOMMAND, &self.election, self.log.format.word(), self.log.level.word()]);
         command
     }

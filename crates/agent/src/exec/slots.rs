@@ -26,7 +26,7 @@ use super::acquire;
 use crate::supervised::{LocalElection, LocalLeadership};
 
 /// Between two checks whether to campaign for another slot. Not while the command runs, or all slots are awaited.
-const LOOK: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// The elections of all slots. Clones share them.
 #[derive(Clone)]
@@ -91,7 +91,7 @@ impl Slots {
     pub(super) async fn campaign(&self, shutdown: &CancellationToken) -> Infallible {
         while !shutdown.is_cancelled() {
             if self.want_more(clock::now().at) {
-                tokio::time::sleep(LOOK).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
             } else {
                 self.choice.closed.notified().await;
             }

@@ -80,11 +80,11 @@ fn only(route: MethodRouter<Endpoints>) -> MethodRouter<Endpoints> {
 /// Adds the allowed methods to responses to OPTIONS.
 async fn name_methods(request: Request, next: Next) -> Response {
     let is_asked = request.method() == Method::OPTIONS;
-    let mut answer = next.run(request).await;
+    let mut response = next.run(request).await;
     if is_asked {
-        answer.headers_mut().entry(ALLOW).or_insert(READ_METHODS);
+        response.headers_mut().entry(ALLOW).or_insert(READ_METHODS);
     }
-    answer
+    response
 }
 
 /// A response with a sentence for people.

@@ -51,11 +51,11 @@ const FORWARDED: [&str; 5] = ["forwarded", "via", "x-forwarded-for", "x-forwarde
 pub(super) struct Refusals(Arc<Mutex<Option<Moment>>>);
 
 impl Refusals {
-    fn is_worth_telling(&self, now: Moment) -> bool {
-        let mut told = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_due = told.is_none_or(|last| now.observer_elapsed(last) >= REFUSAL_INTERVAL);
+    fn should_log(&self, now: Moment) -> bool {
+        let mut last_logged = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_due = last_logged.is_none_or(|last| now.observer_elapsed(last) >= REFUSAL_INTERVAL);
         if is_due {
-            *told = Some(now);
+            *last_logged = Some(now);
         }
         is_due
     }
@@ -86,9 +86,9 @@ pub(super) async fn resign(
     let seconds = away.as_secs_f64();
     if let [(_, term), more @ ..] = &led[..] {
         let term = more.is_empty().then_some(*term);
-        let answer = hand_over(led, term, seconds).await;
+        let response = hand_over(led, term, seconds).await;
         let header = term.map(|term| [(TERM, number(term.into()))]);
-        return Ok((header.map(HeaderMap::from_iter).unwrap_or_default(), answer).into_response());
+        return Ok((header.map(HeaderMap::from_iter).unwrap_or_default(), response).into_response());
     }
     let who = match &entries[..] {
         [entry] => match entry.handle.leader(now).and_then(|leader| leader.identity) {
@@ -191,7 +191,7 @@ pub(super) async fn refusal(
 }
 
 pub(super) fn log_refusal(endpoints: &Endpoints, connection: &Connection, wanted: &str, message: &str) {
-    if endpoints.refusals.is_worth_telling(clock::now().at) {
+    if endpoints.refusals.should_log(clock::now().at) {
         tracing::warn!(peer = %connection.peer, "asked to {wanted}, and refused: {message}");
     }
 }

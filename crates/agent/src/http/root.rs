@@ -40,7 +40,7 @@ pub(super) async fn root(
     if code == StatusCode::BAD_REQUEST {
         return Ok(text_response(code, message));
     }
-    let mut answer = if is_browser(&headers) {
+    let mut response = if is_browser(&headers) {
         file("text/html; charset=utf-8", PAGE)
     } else {
         // With several elections, the name is empty unless the request names one.
@@ -48,9 +48,9 @@ pub(super) async fn root(
         let name = entry.map_or_else(|_| String::new(), |entry| leader_name(&entry.handle, clock::now().at));
         ([(CACHE_CONTROL, "no-store")], Json(LeaderName { name })).into_response()
     };
-    *answer.status_mut() = code;
-    answer.headers_mut().insert(VARY, HeaderValue::from_static("accept, user-agent"));
-    Ok(answer)
+    *response.status_mut() = code;
+    response.headers_mut().insert(VARY, HeaderValue::from_static("accept, user-agent"));
+    Ok(response)
 }
 
 pub(super) async fn style() -> Response {

@@ -177,9 +177,9 @@ async fn converse(
         let answering = answers.call(request);
         let connection = Arc::clone(&connection);
         async move {
-            let answer = answering.await?;
-            connection.is_busy.store(is_stream(&answer), Ordering::Relaxed);
-            Ok::<_, Infallible>(answer)
+            let response = answering.await?;
+            connection.is_busy.store(is_stream(&response), Ordering::Relaxed);
+            Ok::<_, Infallible>(response)
         }
     });
     let mut server = http1::Builder::new();
@@ -195,6 +195,6 @@ async fn converse(
     let _ = conversation.await;
 }
 
-fn is_stream<B>(answer: &Response<B>) -> bool {
-    answer.headers().get(CONTENT_TYPE).is_some_and(|kind| kind.as_bytes() == b"text/event-stream")
+fn is_stream<B>(response: &Response<B>) -> bool {
+    response.headers().get(CONTENT_TYPE).is_some_and(|kind| kind.as_bytes() == b"text/event-stream")
 }

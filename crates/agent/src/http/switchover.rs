@@ -26,7 +26,7 @@ const HANDOVER_TIMEOUT: Duration = Duration::from_mins(1);
 /// How long the next leader may take to note how long there was no leader.
 const GAP_TIMEOUT: Duration = Duration::from_millis(2500);
 /// The time between two checks.
-const LOOK_INTERVAL: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 pub(super) async fn switchover(
     State(endpoints): State<Endpoints>,
@@ -57,11 +57,11 @@ async fn switch(entry: &ElectionEntry, peer: Peer, query: &str) -> Response {
         .await
     {
         Ok(plan) => plan,
-        Err(told @ SwitchoverError::LeadsAlready(_)) => {
+        Err(reported @ SwitchoverError::LeadsAlready(_)) => {
             let work = if is_rehearsal { WorkOutcome::Ready } else { present_work(entry).await };
             return text_response(
                 status_code(work == WorkOutcome::Ready, work),
-                work.qualify(&told.to_string()),
+                work.qualify(&reported.to_string()),
             );
         }
         Err(refusal) => return text_response(StatusCode::CONFLICT, refusal.to_string()),
@@ -150,7 +150,7 @@ async fn seen<T>(timeout: Duration, look: impl Fn() -> Option<T>) -> Option<T> {
         loop {
             match look() {
                 Some(seen) => return seen,
-                None => tokio::time::sleep(LOOK_INTERVAL).await,
+                None => tokio::time::sleep(POLL_INTERVAL).await,
             }
         }
     };

@@ -79,17 +79,17 @@ impl Agent {
     }
 
     /// The status code, and the whole response with its head.
-    async fn ask(&self, request: &str) -> (u16, String) {
+    async fn send_request(&self, request: &str) -> (u16, String) {
         let mut stream = TcpStream::connect(self.address).await.unwrap();
         let request = format!("{request} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n");
         stream.write_all(request.as_bytes()).await.unwrap();
-        let mut answer = String::new();
-        timeout(WAIT_TIMEOUT, stream.read_to_string(&mut answer)).await.unwrap().unwrap();
-        (answer.split(' ').nth(1).unwrap().parse().unwrap(), answer)
+        let mut response = String::new();
+        timeout(WAIT_TIMEOUT, stream.read_to_string(&mut response)).await.unwrap().unwrap();
+        (response.split(' ').nth(1).unwrap().parse().unwrap(), response)
     }
 
     async fn code(&self, path: &str) -> u16 {
-        self.ask(&format!("GET {path}")).await.0
+        self.send_request(&format!("GET {path}")).await.0
     }
 
     async fn watch(&self) -> Watcher {
@@ -123,33 +123,36 @@ async fn leaderz_says_yes_before_soft_only_and_needs_nobody_to_say_that_it_is_ov
     let agent = Agent::start();
     assert_eq!(agent.code("/leaderz").await, 503);
     agent.lead_for(TTL);
-    let (code, answer) = agent.ask("GET /leaderz").await;
+    let (code, response) = agent.send_request("GET /leaderz").await;
     assert_eq!(code, 200);
-    assert!(answer.contains("quorate-term: 7\r\n") && answer.contains("quorate-leader: me\r\n"), "{answer}");
     assert!(
-        answer.ends_with("; the leader is me\n"),
-        "the one that answers, not the one that asks: {answer}"
+        response.contains("quorate-term: 7\r\n") && response.contains("quorate-leader: me\r\n"),
+        "{response}"
+    );
+    assert!(
+        response.ends_with("; the leader is me\n"),
+        "the one that answers, not the one that asks: {response}"
     );
     agent.lead_for(FROM_SOFT + MOMENT);
     let claim = agent.handle.claim().unwrap();
     while clock::now().at.is_before(claim.soft) {
         tokio::task::yield_now().await;
     }
-    let (code, answer) = agent.ask("GET /leaderz").await;
+    let (code, response) = agent.send_request("GET /leaderz").await;
     assert_eq!(code, 503, "in jeopardy");
     assert!(
-        !answer.contains("quorate-validity-ms: 0\r\n"),
-        "still valid, but no longer to begin something: {answer}"
+        !response.contains("quorate-validity-ms: 0\r\n"),
+        "still valid, but no longer to begin something: {response}"
     );
     agent.lead_for(MOMENT);
     let claim = agent.handle.claim().unwrap();
     while clock::now().at.is_before(claim.until) {
         tokio::task::yield_now().await;
     }
-    let (code, answer) = agent.ask("GET /leaderz").await;
+    let (code, response) = agent.send_request("GET /leaderz").await;
     assert_eq!(code, 503);
-    assert!(answer.contains("quorate-validity-ms: 0\r\n"), "{answer}");
-    assert!(agent.ask("GET /status").await.1.contains(r#""role":"standby""#));
+    assert!(response.contains("quorate-validity-ms: 0\r\n"), "{response}");
+    assert!(agent.send_request("GET /status").await.1.contains(r#""role":"standby""#));
 }
 
 #[tokio::test]
@@ -246,18 +249,18 @@ async fn closing_ends_watchers_and_idle_connections_within_its_limit() {
 #[tokio::test]
 async fn what_is_not_there_is_answered_with_a_sentence() {
     let agent = Agent::start();
-    let (code, answer) = agent.ask("GET /leader").await;
-    assert!(code == 404 && answer.contains("/leaderz"), "{answer}");
-    let (code, answer) = agent.ask("POST /leaderz").await;
-    assert!(code == 405 && answer.contains("use GET"), "{answer}");
-    let (code, answer) = agent.ask("GET /verify?term=x").await;
-    assert!(code == 400 && answer.contains("/verify?term=N"), "{answer}");
-    let (code, answer) = agent.ask("GET /verify?term=7").await;
-    assert!(code == 503 && answer.contains("unknown"), "nobody runs this election: {answer}");
+    let (code, response) = agent.send_request("GET /leader").await;
+    assert!(code == 404 && response.contains("/leaderz"), "{response}");
+    let (code, response) = agent.send_request("POST /leaderz").await;
+    assert!(code == 405 && response.contains("use GET"), "{response}");
+    let (code, response) = agent.send_request("GET /verify?term=x").await;
+    assert!(code == 400 && response.contains("/verify?term=N"), "{response}");
+    let (code, response) = agent.send_request("GET /verify?term=7").await;
+    assert!(code == 503 && response.contains("unknown"), "nobody runs this election: {response}");
     let long = format!("GET /{}", "x".repeat(20_000));
-    assert!((414..=431).contains(&agent.ask(&long).await.0));
-    let (code, answer) = agent.ask("GET /metrics").await;
-    assert!(code == 200 && answer.contains("quorate_build_info"), "{answer}");
+    assert!((414..=431).contains(&agent.send_request(&long).await.0));
+    let (code, response) = agent.send_request("GET /metrics").await;
+    assert!(code == 200 && response.contains("quorate_build_info"), "{response}");
 }
 
 #[tokio::test]
@@ -284,12 +287,12 @@ async fn ten_thousand_changes_do_not_wait_for_a_watcher_that_does_not_read() {
 #[tokio::test]
 async fn load_balancers_get_the_answer_of_get_however_they_ask() {
     let agent = Agent::start_with(Readiness::Leader);
-    let ask = async |request: &str| {
+    let send_request = async |request: &str| {
         let mut stream = TcpStream::connect(agent.address).await.unwrap();
         stream.write_all(format!("{request}\r\n\r\n").as_bytes()).await.unwrap();
-        let mut answer = String::new();
-        timeout(WAIT_TIMEOUT, stream.read_to_string(&mut answer)).await.unwrap().unwrap();
-        answer
+        let mut response = String::new();
+        timeout(WAIT_TIMEOUT, stream.read_to_string(&mut response)).await.unwrap().unwrap();
+        response
     };
     let requests = [
         // HAProxy, and Apache httpd, which names a Host.
@@ -304,31 +307,34 @@ async fn load_balancers_get_the_answer_of_get_however_they_ask() {
         "OPTIONS /readyz?role=leader HTTP/1.0",
     ];
     for request in requests {
-        let answer = ask(request).await;
-        assert_eq!(answer.split(' ').nth(1), Some("503"), "{request}: {answer}");
+        let response = send_request(request).await;
+        assert_eq!(response.split(' ').nth(1), Some("503"), "{request}: {response}");
     }
     agent.lead_for(TTL);
     for request in requests {
-        let answer = ask(request).await;
-        assert_eq!(answer.split(' ').nth(1), Some("200"), "{request}: {answer}");
+        let response = send_request(request).await;
+        assert_eq!(response.split(' ').nth(1), Some("200"), "{request}: {response}");
         assert_eq!(
-            answer.contains("allow: GET, HEAD, OPTIONS\r\n"),
+            response.contains("allow: GET, HEAD, OPTIONS\r\n"),
             request.starts_with("OPTIONS"),
-            "{answer}"
+            "{response}"
         );
     }
     for endless in ["HEAD /watch HTTP/1.0", "OPTIONS /watch HTTP/1.0"] {
-        assert!(ask(endless).await.starts_with("HTTP/1.0 200 OK"), "{endless}");
+        assert!(send_request(endless).await.starts_with("HTTP/1.0 200 OK"), "{endless}");
     }
-    assert!(ask("OPTIONS /resign HTTP/1.0").await.contains(" 405 "), "a browser is not told that it may");
+    assert!(
+        send_request("OPTIONS /resign HTTP/1.0").await.contains(" 405 "),
+        "a browser is not told that it may"
+    );
 }
 
 #[tokio::test]
 async fn the_root_has_the_code_of_readyz_and_tells_a_browser_and_a_program_who_leads() {
     let agent = Agent::start();
     let program = async || {
-        let (code, answer) = agent.ask("GET /").await;
-        (code, answer.split_once("\r\n\r\n").unwrap().1.to_owned())
+        let (code, response) = agent.send_request("GET /").await;
+        (code, response.split_once("\r\n\r\n").unwrap().1.to_owned())
     };
     assert_eq!(program().await, (503, r#"{"name":""}"#.to_owned()), "no quorum yet");
     agent.hear_from(&[0, 1], true);
@@ -337,7 +343,7 @@ async fn the_root_has_the_code_of_readyz_and_tells_a_browser_and_a_program_who_l
     assert_eq!(program().await, (200, r#"{"name":"me"}"#.to_owned()));
     agent.lead_for(FROM_SOFT);
     assert_eq!(program().await, (200, r#"{"name":""}"#.to_owned()), "work must not begin any more");
-    let (code, page) = agent.ask("GET / HTTP/1.1\r\naccept: text/html,*/*;q=0.8\r\nx: ").await;
+    let (code, page) = agent.send_request("GET / HTTP/1.1\r\naccept: text/html,*/*;q=0.8\r\nx: ").await;
     assert!(code == 200 && page.contains("<!doctype html>"), "{page}");
     assert!(page.contains("content-security-policy: default-src 'none'; "), "{page}");
     assert_eq!(agent.code("/?role=boss").await, 400);

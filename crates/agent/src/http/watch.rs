@@ -35,7 +35,7 @@ const KEEP_ALIVE: Duration = Duration::from_secs(15);
 
 /// How often per ttl to check for new leaderships, whose deadlines pass without an event. Each lasts longer than this
 /// interval before its work must stop.
-const LOOKS_PER_TTL: u32 = 8;
+const POLLS_PER_TTL: u32 = 8;
 
 /// An event of an election, with its name if there are several; `None` if the watcher missed events.
 type NamedEvent = Option<(Option<Arc<str>>, ElectionEvent)>;
@@ -64,8 +64,8 @@ pub(super) async fn watch(
         let event = receiver.recv().await?;
         Some((Ok::<_, Infallible>(event), receiver))
     });
-    let answer = Sse::new(events).keep_alive(KeepAlive::new().interval(KEEP_ALIVE));
-    Ok(([(CACHE_CONTROL, "no-store")], answer).into_response())
+    let response = Sse::new(events).keep_alive(KeepAlive::new().interval(KEEP_ALIVE));
+    Ok(([(CACHE_CONTROL, "no-store")], response).into_response())
 }
 
 /// The present state of an election, then its changes.
@@ -124,7 +124,7 @@ fn event(election: Option<&str>, events: &ElectionEvent) -> Event {
 /// error, if the kernel refuses a timer.
 pub(super) fn notices(directory: Directory) -> io::Result<impl Future<Output = io::Result<()>>> {
     let mut alarm = Alarm::new()?;
-    let interval = directory.candidate_info().ttl / LOOKS_PER_TTL;
+    let interval = directory.candidate_info().ttl / POLLS_PER_TTL;
     Ok(async move {
         loop {
             let now = clock::now();

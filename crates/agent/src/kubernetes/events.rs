@@ -98,7 +98,7 @@ impl EventWriter<'_> {
         self.context
             .server
             .metrics_sink()
-            .note(MetricEvent::GateFailed { gate: GateName::Events, kind: GateErrorKind::Dropped });
+            .record(MetricEvent::GateFailed { gate: GateName::Events, kind: GateErrorKind::Dropped });
     }
 
     async fn create(&self, event: &Event) -> Result<(), RequestError> {

@@ -187,17 +187,17 @@ impl Health {
         if self.logged.take().is_none() {
             return;
         }
-        self.metrics_sink.note(MetricEvent::GateFailing { gate: self.gate, is_failing: false });
+        self.metrics_sink.record(MetricEvent::GateFailing { gate: self.gate, is_failing: false });
         tracing::info!(election = %self.election, gate = self.gate.word(),
             "the Kubernetes object is up to date again");
     }
 
     pub(super) fn failed(&mut self, error: &RequestError) {
-        self.metrics_sink.note(MetricEvent::GateFailed { gate: self.gate, kind: error.kind });
+        self.metrics_sink.record(MetricEvent::GateFailed { gate: self.gate, kind: error.kind });
         if self.logged.replace(error.kind) == Some(error.kind) {
             return;
         }
-        self.metrics_sink.note(MetricEvent::GateFailing { gate: self.gate, is_failing: true });
+        self.metrics_sink.record(MetricEvent::GateFailing { gate: self.gate, is_failing: true });
         tracing::warn!(election = %self.election, gate = self.gate.word(), kind = error.kind.word(),
             error = %error.text, "cannot update the Kubernetes object; trying again. Leadership does not \
             depend on it");
@@ -212,7 +212,7 @@ mod tests {
     struct Deaf;
 
     impl MetricsSink for Deaf {
-        fn note(&self, _: MetricEvent) {}
+        fn record(&self, _: MetricEvent) {}
     }
 
     /// An object that never gets to show a leader.

@@ -101,7 +101,7 @@ where
     };
     let read = async || {
         let find = async |client| Api::namespaced(client, &pod.namespace).get_opt(name).await;
-        match (server.ask(find).await?, wanted) {
+        match (server.send_request(find).await?, wanted) {
             (None, DesiredObject::Leader(_)) => apply(blank(), &PatchParams::apply("quorate-making")).await,
             (found, _) => Ok(found),
         }

@@ -65,7 +65,7 @@ impl PodPublisher {
         let GateContext { server, pod, .. } = &*self.context;
         let read =
             async |client| Api::<Pod>::namespaced(client, &pod.namespace).get_metadata(&pod.name).await;
-        Ok(server.ask(read).await?.metadata)
+        Ok(server.send_request(read).await?.metadata)
     }
 
     /// Fails if anybody has written since `seen` was read.
@@ -104,7 +104,7 @@ impl PodPublisher {
         let selector = ListParams::default().labels(&format!("{key}={LEADER}"));
         let list =
             async |client| Api::<Pod>::namespaced(client, &pod.namespace).list_metadata(&selector).await;
-        for other in server.ask(list).await?.items {
+        for other in server.send_request(list).await?.items {
             let meta = other.metadata;
             let name = meta.name.clone().unwrap_or_default();
             let is_ours = text(meta.annotations.as_ref(), election_key) == Some(election);

@@ -24,7 +24,7 @@ pub(super) struct RetryAfter(Arc<Mutex<Option<Moment>>>);
 pub(super) const MAX_WAIT: Duration = Duration::from_mins(5);
 
 impl RetryAfter {
-    pub(super) fn note<B>(&self, response: &Response<B>) {
+    pub(super) fn record<B>(&self, response: &Response<B>) {
         let header = response.headers().get(RETRY_AFTER).and_then(|value| value.to_str().ok());
         if let Some(wait) = header.and_then(|text| parse(text, wall_time())) {
             let end = clock::now().at.plus(wait.min(MAX_WAIT));
@@ -65,7 +65,7 @@ mod tests {
         let retry_after = RetryAfter::default();
         assert_eq!(retry_after.left(), None);
         for seconds in [u64::MAX, 1] {
-            retry_after.note(&Response::builder().header(RETRY_AFTER, seconds).body(()).unwrap());
+            retry_after.record(&Response::builder().header(RETRY_AFTER, seconds).body(()).unwrap());
         }
         assert!(retry_after.left().is_some_and(|left| left > MAX_WAIT / 2 && left <= MAX_WAIT));
     }

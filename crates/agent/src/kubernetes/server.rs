@@ -75,21 +75,24 @@ impl ApiClient {
     }
 
     /// Sends a request, limited by [`REQUEST_LIMIT`]. Repeats it once if the token may have been replaced meanwhile.
-    pub(super) async fn ask<T>(
+    pub(super) async fn send_request<T>(
         &self,
         request: impl AsyncFn(Client) -> kube::Result<T>,
     ) -> Result<T, RequestError> {
         let was_connected = self.client.borrow().is_some();
-        let response = self.ask_once(&request).await;
+        let response = self.send_once(&request).await;
         match &response {
             Err(error) if error.kind == GateErrorKind::Unauthorized && was_connected => {
-                self.ask_once(&request).await
+                self.send_once(&request).await
             }
             Ok(_) | Err(_) => response,
         }
     }
 
-    async fn ask_once<T>(&self, request: impl AsyncFn(Client) -> kube::Result<T>) -> Result<T, RequestError> {
+    async fn send_once<T>(
+        &self,
+        request: impl AsyncFn(Client) -> kube::Result<T>,
+    ) -> Result<T, RequestError> {
         let response = tokio::time::timeout(REQUEST_LIMIT, async {
             let client = self.client().await?;
             request(client).await.map_err(|error| failure(&error, self.retry_after.left()))
@@ -113,8 +116,8 @@ impl ApiClient {
         gate: GateName,
         request: impl AsyncFn(Client) -> kube::Result<T>,
     ) -> Result<T, RequestError> {
-        self.metrics_sink.note(MetricEvent::GateWrote(gate));
-        self.ask(request).await
+        self.metrics_sink.record(MetricEvent::GateWrote(gate));
+        self.send_request(request).await
     }
 
     /// Why a request had no response in time.
@@ -174,7 +177,7 @@ async fn connect(retry_after: RetryAfter) -> Connected {
     let reads_token = config.auth_info.token_file.is_some();
     let builder = ClientBuilder::try_from(config).map_err(|error| unreadable(&error))?;
     let noting = MapResponseLayer::new(move |response| {
-        retry_after.note(&response);
+        retry_after.record(&response);
         response
     });
     Ok((builder.with_layer(&noting).build(), reads_token))

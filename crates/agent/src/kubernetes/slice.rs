@@ -70,7 +70,7 @@ impl Slices {
         let GateContext { server, pod, .. } = &*self.context;
         let name = &self.service;
         let read = async |client| Api::<Service>::namespaced(client, &pod.namespace).get_opt(name).await;
-        let Some(service) = server.ask(read).await? else {
+        let Some(service) = server.send_request(read).await? else {
             let message = format!("the Service {name} is not there: make one without a selector");
             return Err(RequestError::new(GateErrorKind::Missing, message));
         };

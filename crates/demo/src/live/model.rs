@@ -135,16 +135,16 @@ impl Model {
         let DemoEvent { at, what } = happening;
         match what {
             DemoEventKind::Done(order) => {
-                self.tell_done(at, order);
+                self.log_done(at, order);
                 self.done(at, order);
             }
             DemoEventKind::Failed(order, why) => {
                 self.set_state(order.actor, ProcessState::Down);
                 let what = if order.act == Act::Kill { "end" } else { "start" };
-                self.tell(at, Tone::Bad, format!("{} did not {what}: {why}", order.actor.name()));
+                self.log_entry(at, Tone::Bad, format!("{} did not {what}: {why}", order.actor.name()));
             }
             DemoEventKind::Ended(candidate, how) => {
-                self.tell_ended(at, candidate, &how);
+                self.log_ended(at, candidate, &how);
                 self.down(candidate);
             }
             DemoEventKind::Status { candidate, sent, status } => self.answered(candidate, sent, at, status),
@@ -152,7 +152,7 @@ impl Model {
                 self.candidates[candidate].status = None;
                 self.leaderships.close(candidate);
             }
-            DemoEventKind::News(candidate, events) => self.tell_news(at, candidate, &events),
+            DemoEventKind::News(candidate, events) => self.log_news(at, candidate, &events),
             DemoEventKind::Recollection(voter, recollection) => self.recalled(at, voter, recollection),
         }
     }
@@ -189,7 +189,7 @@ impl Model {
         let code = if status.phase == SeenPhase::Leading { 200 } else { 503 };
         let term = status.term.or(status.leader.as_ref().map(|leader| leader.term));
         let response = LeaderzResponse { code, term, validity };
-        self.leaderships.note(candidate, Sample { sent, received, response });
+        self.leaderships.record(candidate, Sample { sent, received, response });
         if code == 200 {
             self.last_leader = candidate;
         }
@@ -205,7 +205,7 @@ impl Model {
             if is_back {
                 let since = *since;
                 place.forgot = None;
-                self.tell_back(at, voter, since);
+                self.log_back(at, voter, since);
             }
         }
         self.voters[voter].recollection = recollection;
@@ -271,7 +271,7 @@ impl Model {
         self.voters.iter().filter(is_member).count()
     }
 
-    fn tell(&mut self, at: Duration, tone: Tone, text: impl Into<String>) {
+    fn log_entry(&mut self, at: Duration, tone: Tone, text: impl Into<String>) {
         if self.log.len() == LOG_KEPT {
             self.log.pop_front();
         }

@@ -90,8 +90,9 @@ fn follow(candidate: usize, reader: impl BufRead, events: &Sender<DemoEvent>) {
 }
 
 fn recollection_of(control: &mut Control) -> Result<Recollection, LocalError> {
-    let memory = control.ask(&["HMGET", MEMORY, ":instance", ":floor", ":waited", ":told", RECORD])?;
-    let left = control.ask(&["PTTL", LEASE])?;
+    let memory =
+        control.send_request(&["HMGET", MEMORY, ":instance", ":floor", ":waited", ":told", RECORD])?;
+    let left = control.send_request(&["PTTL", LEASE])?;
     Ok(recollection(&memory, &left, now()))
 }
 
@@ -151,8 +152,8 @@ mod tests {
     fn news_are_read_out_of_a_chunked_stream() {
         let stream = "HTTP/1.1 200 OK\r\ncontent-type: text/event-stream\r\n\r\n5a\r\nevent: elected\ndata: \
                       {\"term\":7,\"validityRemainingMs\":9,\"reason\":\"released\",\"leader\":null}\nid: 1\n\n\r\n";
-        let (tell, told) = mpsc::channel();
-        follow(1, stream.as_bytes(), &tell);
+        let (sender, told) = mpsc::channel();
+        follow(1, stream.as_bytes(), &sender);
         let DemoEventKind::News(1, events) = told.try_recv().unwrap().what else { unreachable!() };
         assert_eq!((events.event.as_str(), events.data.term), ("elected", Some(7)));
         assert_eq!(events.data.reason.as_deref(), Some("released"));

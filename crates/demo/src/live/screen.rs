@@ -34,9 +34,9 @@ impl Screen {
     pub(super) fn enter() -> io::Result<Self> {
         IS_OURS.store(true, Ordering::SeqCst);
         let terminal = ratatui::try_init().inspect_err(|_| restore())?;
-        let (tell, keys) = sync_channel(KEYS_AT_ONCE);
+        let (sender, keys) = sync_channel(KEYS_AT_ONCE);
         let screen = Self { terminal: ManuallyDrop::new(terminal), keys };
-        std::thread::Builder::new().name("demo-keys".to_owned()).spawn(move || read_keys(&tell))?;
+        std::thread::Builder::new().name("demo-keys".to_owned()).spawn(move || read_keys(&sender))?;
         Ok(screen)
     }
 
@@ -68,10 +68,10 @@ impl Drop for Screen {
 }
 
 /// In a thread of its own, because `event::read` never returns once the terminal is closed.
-fn read_keys(tell: &SyncSender<KeyEvent>) {
+fn read_keys(sender: &SyncSender<KeyEvent>) {
     while let Ok(event) = event::read() {
         if let Event::Key(key) = event
-            && tell.send(key).is_err()
+            && sender.send(key).is_err()
         {
             return;
         }

@@ -88,11 +88,11 @@ fn a_second_run_replaces_the_first_and_removal_restores_the_manifest() {
 
 #[test]
 fn what_is_in_the_way_of_the_socket_is_named() {
-    for (fields, told) in [
+    for (fields, expected) in [
         (json!({"env": [{"name": "QUORATE_SOCKET", "value": "/a"}]}), "sets QUORATE_SOCKET: remove that"),
         (json!({"volumeMounts": [{"name": "a", "mountPath": "/run/quorate/"}]}), "mount it elsewhere"),
     ] {
-        assert!(refusal(&deployment(&fields), &agent(&[])).contains(told), "{told}");
+        assert!(refusal(&deployment(&fields), &agent(&[])).contains(expected), "{expected}");
     }
     let mut on_host = operator();
     on_host["spec"]["template"]["spec"]["hostNetwork"] = true.into();

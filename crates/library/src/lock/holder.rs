@@ -80,7 +80,7 @@ impl LockBuilder {
         let (lock, timeout) =
             (settings.candidate_info.election, settings.timing.voter_timeout * REQUESTS_OF_ONE_TRY);
         let poll = |(index, ScopedVoter { voter, scope })| async move {
-            let reply = voter.ask(&scope, &Operation::observe(None).into(), "", timeout).await;
+            let reply = voter.send_request(&scope, &Operation::observe(None).into(), "", timeout).await;
             (index, voter, reply)
         };
         let node = self.voters.node(self.candidate.prefix());

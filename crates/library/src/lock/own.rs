@@ -80,7 +80,7 @@ impl Taker {
 }
 
 impl LockBuilder {
-    pub(super) fn note_held(&self, leadership: &Leadership) -> HeldLock {
+    pub(super) fn record_held(&self, leadership: &Leadership) -> HeldLock {
         let key = (self.candidate.prefix().to_owned(), leadership.election().to_owned());
         let (all, taker, term) = (Arc::clone(&self.voters.held), Taker::current(), leadership.term());
         let mut entries = self.voters.held.entries();

@@ -131,11 +131,11 @@ fn count(cx: &mut Context<'_>, voter: VoterIndex, counts_per_ttl: u32) {
         waited_since.is_at_or_before(counted) && now.observer_elapsed(counted) < cx.timing().observe_interval
     });
     if add >= step && !has_just_failed && !cx.is_asking(voter, |asked| asked == RequestKind::CountWaiting) {
-        cx.voters[voter].note_count_sent(now);
+        cx.voters[voter].record_count_sent(now);
         let add = Duration::from_millis(whole_ms(add));
         let ttl = cx.timing().ttl;
         let operation =
             Operation::Join { instance, floor: None, add, waited, ttl, unused_for: Duration::ZERO };
-        cx.ask(voter, RequestKind::CountWaiting, operation);
+        cx.send_request(voter, RequestKind::CountWaiting, operation);
     }
 }

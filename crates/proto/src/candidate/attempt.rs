@@ -91,7 +91,7 @@ pub(super) struct Attempt {
 }
 
 impl Attempt {
-    /// An attempt that has asked nobody yet; [`Attempt::ask_for_grants`] has to follow.
+    /// An attempt that has asked nobody yet; [`Attempt::request_grants`] has to follow.
     pub(super) fn new(cx: &mut Context<'_>, ballot: Ballot, plan: Plan) -> Self {
         let now = cx.now();
         let proposed_term = next_term(cx);
@@ -187,7 +187,7 @@ impl Attempt {
         } else if !matches!(self.phase, Phase::Granting) {
             Progress::Pending
         } else if !cx.voters.is_lease_quorum(self.grants.granted_voters()) {
-            self.ask_for_grants(cx)
+            self.request_grants(cx)
         } else if self.is_paused(cx.now()) {
             Progress::Pending
         } else {
@@ -195,18 +195,18 @@ impl Attempt {
         }
     }
 
-    pub(super) fn ask_for_grants(&mut self, cx: &mut Context<'_>) -> Progress {
+    pub(super) fn request_grants(&mut self, cx: &mut Context<'_>) -> Progress {
         match self.grants.next_to_ask(cx.voters, self.phase_begun, cx.now()) {
-            Ok(wanted) => cx.voters.quick_ones_first(wanted).for_each(|voter| self.ask_for_grant(cx, voter)),
+            Ok(wanted) => cx.voters.quick_ones_first(wanted).for_each(|voter| self.request_grant(cx, voter)),
             Err(_) if self.is_paused(cx.now()) => {}
             Err(reason) => return Progress::Failed(reason),
         }
         Progress::Pending
     }
 
-    fn ask_for_grant(&mut self, cx: &mut Context<'_>, voter: VoterIndex) {
+    fn request_grant(&mut self, cx: &mut Context<'_>, voter: VoterIndex) {
         let Some(basis) = cx.take_grant_basis(voter) else { return };
-        self.grants.note_asked(voter);
+        self.grants.record_asked(voter);
         // A poll may have shown a record since, such as a pin.
         let is_free = self.plan().expects_free && !cx.voters[voter].shows_a_record();
         let term = if is_free { GrantTerm::Free } else { GrantTerm::Proposed };
@@ -231,24 +231,24 @@ impl Attempt {
         match *response {
             VoterResponse::Granted { term, .. } => self.on_granted(cx, Grant { voter, term, received }),
             VoterResponse::Refused(Refusal::Changed | Refusal::Joining | Refusal::Released) => {
-                self.grants.note_denied(voter);
+                self.grants.record_denied(voter);
                 let now = cx.now();
                 let hedge_at = self.grants.hedge_at(cx.voters, self.phase_begun);
                 cx.voters[voter].polls.outdate(now);
                 cx.voters[voter].polls.schedule(hedge_at.latest(now));
             }
             VoterResponse::Silent => {
-                self.grants.note_failed(voter);
+                self.grants.record_failed(voter);
                 self.silent.insert(voter);
             }
             // Any other reason may pass, and a late duplicate of the grant would then succeed.
-            _ => self.grants.note_failed(voter),
+            _ => self.grants.record_failed(voter),
         }
         Progress::Pending
     }
 
     fn on_granted(&mut self, cx: &Context<'_>, grant: Grant) {
-        if self.grants.note_granted(grant) {
+        if self.grants.record_granted(grant) {
             self.phase_begun = cx.now();
         }
         // A voter cuts a proposal only if that is ahead of its own clock.

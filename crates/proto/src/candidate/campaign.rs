@@ -64,12 +64,12 @@ impl Campaign {
         let Some((eligible, release)) = self.free_quorum(cx.voters, now) else {
             // A failed attempt of another candidate does not restart the deferral.
             if self.deferral.has_begun() && holders::observed_leader(cx.voters, now).is_some() {
-                self.deferral.note_led();
+                self.deferral.record_led();
             }
             cx.trace(|voters| Decision::Wait(why_not_free(voters, releaser, now)));
             return None;
         };
-        if let Some(reason) = self.deferral.note_free(now) {
+        if let Some(reason) = self.deferral.record_free(now) {
             cx.trace(|_| Decision::Wait(reason));
             return None;
         }
@@ -110,7 +110,7 @@ impl Campaign {
 
     pub(super) fn on_elected(&mut self) {
         self.backoff.reset();
-        self.deferral.note_led();
+        self.deferral.record_led();
     }
 
     /// Backs off for a partly random time, and polls all voters after it.

@@ -18,7 +18,7 @@ pub(super) struct VoterClock {
 }
 
 impl VoterClock {
-    pub(super) fn note(&mut self, time_us: u64, sent: Moment, received: Moment) {
+    pub(super) fn record(&mut self, time_us: u64, sent: Moment, received: Moment) {
         if self.last_reading.is_some_and(|(_, last)| sent.is_at_or_before(last)) {
             return;
         }

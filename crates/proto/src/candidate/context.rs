@@ -86,20 +86,20 @@ impl Context<'_> {
         let ttl = self.timing().ttl;
         let is_adopt = matches!(term, GrantTerm::Adopt(_));
         let kind = if is_adopt { RequestKind::Adopt(ballot) } else { RequestKind::Grant(ballot) };
-        self.ask(voter, kind, Operation::Grant { ballot, ttl, seen, key_did_not_expire, term });
+        self.send_request(voter, kind, Operation::Grant { ballot, ttl, seen, key_did_not_expire, term });
     }
 
     pub(super) fn confirm(&mut self, voter: VoterIndex, ballot: Ballot, term: Term) {
         let ttl = self.timing().ttl;
-        self.ask(voter, RequestKind::Confirm(ballot), Operation::Confirm { ballot, term, ttl });
+        self.send_request(voter, RequestKind::Confirm(ballot), Operation::Confirm { ballot, term, ttl });
     }
 
     pub(super) fn release(&mut self, voter: VoterIndex, ballot: Ballot) {
-        self.ask(voter, RequestKind::Release(ballot), Operation::Release { ballot });
+        self.send_request(voter, RequestKind::Release(ballot), Operation::Release { ballot });
     }
 
     /// Sends a request, unless the voter is retired.
-    pub(super) fn ask(&mut self, voter: VoterIndex, kind: RequestKind, operation: Operation) {
+    pub(super) fn send_request(&mut self, voter: VoterIndex, kind: RequestKind, operation: Operation) {
         if !self.voters.list().asked().contains(voter) {
             return;
         }

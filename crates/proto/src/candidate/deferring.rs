@@ -51,12 +51,12 @@ impl Deferral {
     }
 
     /// Somebody leads. The next delay begins when the election is free again.
-    pub(super) fn note_led(&mut self) {
+    pub(super) fn record_led(&mut self) {
         self.free_since = None;
     }
 
     /// The election is free at `now`. Returns why the candidate still leaves it to others, if it does.
-    pub(super) fn note_free(&mut self, now: Moment) -> Option<WaitReason> {
+    pub(super) fn record_free(&mut self, now: Moment) -> Option<WaitReason> {
         let since = *self.free_since.get_or_insert(now);
         match self.by {
             _ if self.awaits_turn => Some(WaitReason::Queued),

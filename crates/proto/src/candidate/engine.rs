@@ -167,7 +167,7 @@ impl Engine {
         let Some(request) = &cx.outbox.take_pending(id) else { return false };
         let response = if response.is_plausible() { response } else { &VoterResponse::Silent };
         if let VoterResponse::Granted { term, .. } | VoterResponse::Confirmed { term } = response {
-            cx.voters.note_acknowledgement(request.voter, *term, received.leader_elapsed(request.sent));
+            cx.voters.record_acknowledgement(request.voter, *term, received.leader_elapsed(request.sent));
         }
         match (request.kind, response) {
             (_, VoterResponse::LaterList(version)) => self.on_later_list(cx, request, *version),
@@ -178,7 +178,7 @@ impl Engine {
                 self.on_progress(cx, progress);
             }
             (RequestKind::Join, VoterResponse::Joined | VoterResponse::Refused(_)) => {
-                cx.voters[request.voter].note_join_answered(received);
+                cx.voters[request.voter].record_join_answered(received);
                 polling::poll(cx, self.state.role(), request.voter);
             }
             (RequestKind::CountWaiting, VoterResponse::Joined | VoterResponse::Refused(_))
@@ -201,9 +201,11 @@ impl Engine {
         match response {
             _ if poll.list != cx.voters.list().version() => cx.voters[poll.voter].polls.end(now, poll.sent),
             VoterResponse::Observed(shown) => return self.on_observed(cx, poll, received, shown),
-            VoterResponse::Unchanged(reading) => return sharing::note_reading(cx.voters, now, poll, reading),
+            VoterResponse::Unchanged(reading) => {
+                return sharing::record_reading(cx.voters, now, poll, reading);
+            }
             _ => {
-                if cx.voters.note_failed_poll(now, poll, response)
+                if cx.voters.record_failed_poll(now, poll, response)
                     && let Some(leader) = self.state.leader_mut()
                 {
                     leader.on_voter_lost(poll);
@@ -224,7 +226,7 @@ impl Engine {
         let shown = &cx.voters.with_standing(shown);
         let is_news = !cx.voters[poll.voter].knows(shown);
         let is_new_memory = cx.voters[poll.voter].is_new_memory(shown);
-        if !cx.voters.note_observation(now, poll, received, shown) {
+        if !cx.voters.record_observation(now, poll, received, shown) {
             return is_news;
         }
         if !shown.memory.has_floor && self.helps_to_rejoin(cx) {
@@ -281,7 +283,7 @@ impl Engine {
         }
         if self.campaign.awaits_turn() && self.state.role() == Role::Standby {
             // No poll: the turn brings one.
-            return released.into_iter().for_each(|released| cx.voters[voter].note_release(now, released));
+            return released.into_iter().for_each(|released| cx.voters[voter].record_release(now, released));
         }
         // A leader adopts only what it has observed itself. A candidate that backs off polls afterwards, because
         // another one may have taken the lease by then.
@@ -325,7 +327,7 @@ impl Engine {
         let fresh = Ballot(cx.randomness.bits_128());
         let reused = self.releaser.last_dead().filter(|_| cx.planted().has(Bug::BallotReused));
         let mut attempt = Box::new(Attempt::new(cx, reused.unwrap_or(fresh), plan));
-        let progress = attempt.ask_for_grants(cx);
+        let progress = attempt.request_grants(cx);
         self.state = State::Electing(attempt);
         self.on_progress(cx, progress);
     }

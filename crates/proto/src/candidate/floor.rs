@@ -107,7 +107,7 @@ pub(super) fn longest_ttl_told(voters: &Voters) -> Duration {
 pub(super) fn double_collect(voters: &Voters, joining: VoterSet) -> Option<(VoterSet, Moment)> {
     let last_seen = |voter: VoterIndex| {
         let polls = &voters[voter].polls;
-        if voters.planted().has(Bug::UnansweredPollCollected) { polls.last_sent() } else { polls.answered() }
+        if voters.planted().has(Bug::UnansweredPollCollected) { polls.last_sent() } else { polls.responded() }
     };
     let collects = joining.iter().filter_map(|latest| seen_joining(voters, latest)).filter_map(|latest| {
         let spans_it = |&voter: &VoterIndex| {
@@ -132,7 +132,7 @@ pub(super) fn is_unreadable(voters: &Voters, voter: VoterIndex, now: Moment) -> 
         return false;
     }
     // Counted up to a poll that was answered, so that this process was running at its end.
-    let end = voters[voter].polls.answered().unwrap_or_default();
+    let end = voters[voter].polls.responded().unwrap_or_default();
     let grace_period = grace_period(voters);
     // A voter that has just come up may be part of a first epoch that another candidate is beginning.
     let is_settled = |incarnation: Incarnation| end.observer_elapsed(incarnation.since) >= grace_period;

@@ -52,10 +52,10 @@ pub(super) fn inherited_age(
 
 fn has_asked_present_list(voters: &Voters, since: Moment) -> bool {
     let list = voters.list();
-    let answered = answered_after(voters, since);
-    let lacks_one =
-        voters.planted().has(Bug::FloorNeedsAllPresentVoters) && !list.present().without(answered).is_empty();
-    list.version().stage != ListStage::Former || list.is_present_majority(answered) && !lacks_one
+    let responded = answered_after(voters, since);
+    let lacks_one = voters.planted().has(Bug::FloorNeedsAllPresentVoters)
+        && !list.present().without(responded).is_empty();
+    list.version().stage != ListStage::Former || list.is_present_majority(responded) && !lacks_one
 }
 
 /// The voters that have shown this candidate's version of the lists, or none, to a poll sent after `since`.

@@ -15,7 +15,7 @@ use crate::time::Moment;
 /// A voter whose last response showed another list of voters or another format.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct OddVoter {
-    answered: Moment,
+    responded: Moment,
     /// A candidate with that list holds this name there.
     has_holder: bool,
 }
@@ -29,17 +29,17 @@ pub(super) struct Inertness {
 }
 
 impl OddVoter {
-    pub(super) fn of(response: &VoterResponse, answered: Moment) -> Option<Self> {
+    pub(super) fn of(response: &VoterResponse, responded: Moment) -> Option<Self> {
         match *response {
             VoterResponse::Mismatch { electorate_differs: true, has_holder } => {
-                Some(Self { answered, has_holder })
+                Some(Self { responded, has_holder })
             }
             _ => None,
         }
     }
 
     pub(super) fn age(&self, now: Moment) -> Duration {
-        now.observer_elapsed(self.answered)
+        now.observer_elapsed(self.responded)
     }
 }
 

@@ -168,7 +168,7 @@ impl Leader {
         match response {
             VoterResponse::Confirmed { .. } => {
                 let counted = if cx.planted().has(Bug::ValidityFromReply) { received } else { request.sent };
-                self.renewals.note_confirmed(request.voter);
+                self.renewals.record_confirmed(request.voter);
                 self.lease.confirmed(request.voter, counted, received);
                 self.extend(cx);
             }
@@ -176,7 +176,7 @@ impl Leader {
                 self.on_voter_lost(request);
                 poll(cx, Role::Leading, request.voter);
             }
-            _ => self.renewals.note_failure(request.voter),
+            _ => self.renewals.record_failure(request.voter),
         }
     }
 

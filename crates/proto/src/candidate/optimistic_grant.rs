@@ -49,7 +49,7 @@ impl KnownVoter {
 
     /// Notes what the response to another request than a poll says about the memory. A short lock may be over before
     /// a poll would show it.
-    pub fn note_response(&mut self, operation: &Operation, response: &VoterResponse, received: Moment) {
+    pub fn record_response(&mut self, operation: &Operation, response: &VoterResponse, received: Moment) {
         let memory = &mut self.memory;
         match (*operation, *response) {
             (_, VoterResponse::Amnesia | VoterResponse::Mismatch { .. }) => memory.has_floor = false,

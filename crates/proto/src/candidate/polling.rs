@@ -69,7 +69,7 @@ impl Poller {
             return;
         }
         if let Some(released) = released {
-            cx.voters[voter].note_release(now, released);
+            cx.voters[voter].record_release(now, released);
         }
         self.poll_soon(cx, voter);
     }
@@ -135,5 +135,5 @@ pub(super) fn poll(cx: &mut Context<'_>, role: Role, voter: VoterIndex) {
     // An inert candidate only reads, except to leave a mark on a holder whose ttl does not fit.
     let watches_holder = options.unchanged.is_some() && !inert::has_odd_voter(cx.voters);
     let proposal = (!cx.is_inert() || watches_holder).then_some(proposal);
-    cx.ask(voter, RequestKind::Observe, Operation::Observe { proposal, options });
+    cx.send_request(voter, RequestKind::Observe, Operation::Observe { proposal, options });
 }

@@ -152,6 +152,6 @@ fn join(cx: &mut Context<'_>, voter: VoterIndex, seed: Seed) -> bool {
         ttl: seed.ttl.min(MAX_TTL),
         unused_for: aging::unused_for(cx.voters),
     };
-    cx.ask(voter, RequestKind::Join, operation);
+    cx.send_request(voter, RequestKind::Join, operation);
     true
 }

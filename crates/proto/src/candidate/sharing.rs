@@ -22,18 +22,18 @@ pub struct SharedPolls {
 
 impl SharedPolls {
     /// The last reading, if another election has polled in the present interval. `None`: this election has to poll;
-    /// also if the reading is old, because the voter has stopped responding. One that has just `answered` other requests
+    /// also if the reading is old, because the voter has stopped responding. One that has just `responded` other requests
     /// only has a backlog, which a poll of each election would make worse.
     pub fn share(
         &mut self,
         now: Moment,
         interval: Duration,
         last: Option<ClockReading>,
-        answered: Option<Moment>,
+        responded: Option<Moment>,
     ) -> Option<ClockReading> {
         let is_recent = |then: Moment, limit| now.observer_elapsed(then) < limit;
         let has_gone_out = self.sent.is_some_and(|sent| is_recent(sent, interval / 2));
-        let is_responding = answered.is_some_and(|answered| is_recent(answered, interval));
+        let is_responding = responded.is_some_and(|responded| is_recent(responded, interval));
         let reading =
             last.filter(|last| has_gone_out && (is_responding || is_recent(last.sent, interval * 2)));
         if reading.is_none() {
@@ -57,7 +57,7 @@ pub(super) fn settled_memory(voters: &Voters, voter: VoterIndex) -> Option<Insta
 }
 
 /// Ends a poll with another election's reading; `true` if that makes this leader distrust its clocks.
-pub(super) fn note_reading(
+pub(super) fn record_reading(
     voters: &mut Voters,
     now: Moment,
     poll: &PendingRequest,
@@ -66,7 +66,7 @@ pub(super) fn note_reading(
     let tracked = &mut voters[poll.voter];
     tracked.polls.end(now, poll.sent);
     tracked.polls.end_silence();
-    tracked.clock.note(reading.time_us, reading.sent, reading.received);
+    tracked.clock.record(reading.time_us, reading.sent, reading.received);
     tracked.clock.ran_ahead()
 }
 

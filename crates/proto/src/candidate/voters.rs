@@ -147,7 +147,7 @@ impl Voters {
     }
 
     /// Ends a poll with its observation; `false` if that is ignored, because a later poll has been answered.
-    pub(super) fn note_observation(
+    pub(super) fn record_observation(
         &mut self,
         now: Moment,
         poll: &PendingRequest,
@@ -159,8 +159,8 @@ impl Voters {
         if tracked.polls.is_answered_after(poll.sent) && !self.settings.planted.has(Bug::OldPollAccepted) {
             return false;
         }
-        tracked.note_observation(now, poll.sent, received, shown, &self.settings);
-        self.note_terms_and_ttl(shown);
+        tracked.record_observation(now, poll.sent, received, shown, &self.settings);
+        self.record_terms_and_ttl(shown);
         self.watch(poll.voter, received, shown);
         true
     }
@@ -173,13 +173,13 @@ impl Voters {
         shown: &Observation,
         round_trip: Duration,
     ) {
-        self[voter].polls.note_reachable(round_trip);
-        self.note_terms_and_ttl(shown);
+        self[voter].polls.record_reachable(round_trip);
+        self.record_terms_and_ttl(shown);
         self.watch(voter, now, shown);
     }
 
     /// Ends a poll without an observation; `true` if it proves that the voter has no record of this candidate's.
-    pub(super) fn note_failed_poll(
+    pub(super) fn record_failed_poll(
         &mut self,
         now: Moment,
         poll: &PendingRequest,
@@ -190,18 +190,18 @@ impl Voters {
         if tracked.polls.is_answered_after(poll.sent) {
             return false;
         }
-        tracked.note_failure();
+        tracked.record_failure();
         let has_no_record = matches!(response, VoterResponse::Amnesia | VoterResponse::Mismatch { .. });
         if has_no_record {
-            tracked.note_unusable_data(now, poll.sent, response);
+            tracked.record_unusable_data(now, poll.sent, response);
             self.find_same_servers();
         }
         has_no_record
     }
 
     /// A voter has granted or confirmed with this term.
-    pub(super) fn note_acknowledgement(&mut self, voter: VoterIndex, term: Term, round_trip: Duration) {
-        self.note_term(term);
+    pub(super) fn record_acknowledgement(&mut self, voter: VoterIndex, term: Term, round_trip: Duration) {
+        self.record_term(term);
         if !self.any_lacks_floor() {
             self[voter].polls.skip_measuring(round_trip);
         }
@@ -224,7 +224,7 @@ impl Voters {
         let wait = self.settings.wait_for(self.timing().ttl);
         let gone = self.matching(|tracked| {
             // Without an answered poll the record is what the process knew.
-            let heard = tracked.polls.answered().or(tracked.record().map(|watch| watch.since));
+            let heard = tracked.polls.responded().or(tracked.record().map(|watch| watch.since));
             let is_long_ago = heard.is_some_and(|heard| now.observer_elapsed(heard) >= wait);
             tracked.same_server().is_some() && !tracked.polls.is_reachable() && is_long_ago
         });
@@ -238,7 +238,7 @@ impl Voters {
     fn forget_retired(&mut self) {
         for voter in self.list.all().without(self.list.asked()).iter() {
             self[voter] = VoterTracker::default();
-            self[voter].note_failure();
+            self[voter].record_failure();
         }
         self.find_same_servers();
     }
@@ -255,14 +255,14 @@ impl Voters {
     }
 
     /// Notes a term that a voter has for this election.
-    fn note_term(&mut self, term: Term) {
+    fn record_term(&mut self, term: Term) {
         self.largest_term_of_name = self.largest_term_of_name.max(term);
         self.largest_term = self.largest_term.max(term);
     }
 
-    fn note_terms_and_ttl(&mut self, shown: &Observation) {
+    fn record_terms_and_ttl(&mut self, shown: &Observation) {
         let Memory { has_floor, highest, age, unused_for, .. } = shown.memory;
-        self.note_term(shown.term);
+        self.record_term(shown.term);
         self.largest_term = self.largest_term.max(highest);
         // The floor of a young memory may belong to a first epoch that another candidate is just beginning.
         let is_new = has_floor && age + unused_for < self.settings.wait_for(self.timing().ttl);

@@ -52,7 +52,7 @@ impl WaitEstimate {
         let tracked = &voters[voter];
         let watch = tracked.record().filter(|_| tracked.is_usable())?;
         let shown = &watch.observation;
-        let since_poll = now.observer_elapsed(tracked.polls.answered().unwrap_or(now));
+        let since_poll = now.observer_elapsed(tracked.polls.responded().unwrap_or(now));
         if let LeaseKey::Foreign { left } = shown.key {
             return Some(Self { wait: left?.saturating_sub(since_poll), is_held: true, ..Self::AT_ONCE });
         }

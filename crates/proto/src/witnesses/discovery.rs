@@ -129,7 +129,7 @@ impl<Id: Clone + Ord> Discovery<Id> {
     }
 
     /// Notes how a request to a Sentinel's own address has ended.
-    pub fn note_contact(&mut self, id: &Id, has_responded: bool) {
+    pub fn record_contact(&mut self, id: &Id, has_responded: bool) {
         if let Some(known) = self.known.get_mut(id).filter(|known| known.contact != Contact::Reached) {
             known.contact = if has_responded { Contact::Reached } else { Contact::NeverReached };
         }

@@ -93,7 +93,7 @@ fn a_grant_of_the_former_list_does_not_count_for_the_present_one() {
         lab.participants[1].ahead -= observer_wait(TTL);
         lab.round(&mut command);
         assert_eq!(command.change.step(), ChangeStep::Done);
-        lab.tell(1, Event::ReleaseNotification { voter: 0, released: None });
+        lab.send_event(1, Event::ReleaseNotification { voter: 0, released: None });
         lab.pass_until(3 * TTL, |lab| lab.leads(1));
         lab.terms(1)[0] > FAR_AHEAD
     });
@@ -286,10 +286,10 @@ fn a_leader_keeps_its_term_and_standbys_show_it_all_the_time() {
 fn a_renewal_that_meets_a_later_list_is_sent_again_at_once() {
     let mut lab = Lab::prepared("0,1,2>3,4,5", 1, Mutation::none());
     lab.mark(&mut lab.command("0,1,2>3,4,5", &[]));
-    lab.tell(0, Event::Verify { request: 1 });
+    lab.send_event(0, Event::Verify { request: 1 });
     lab.pass(TTL / 1000);
     let term = lab.terms(0).pop();
-    assert!(lab.participants[0].told.contains(&Action::Verified { request: 1, term }));
+    assert!(lab.participants[0].reported.contains(&Action::Verified { request: 1, term }));
     assert!(lab.remaining(0) > TTL * 49 / 50);
 }
 

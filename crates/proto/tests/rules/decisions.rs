@@ -58,7 +58,7 @@ fn a_candidate_says_why_it_leaves_a_free_election_to_others() {
     ];
     for (event, reason) in cases {
         let mut lab = Lab::with_standby(3, Mutation::none());
-        lab.tell(1, event);
+        lab.send_event(1, event);
         lab.resign(0, Cooldown::ForGood);
         lab.pass(TTL / 10);
         assert_eq!(last_wait(&lab, 1), reason);
@@ -85,7 +85,7 @@ fn after_a_timeout() -> Lab {
     let mut lab = Lab::with_standby(3, Mutation::none());
     lab.cut(1, 0..3, Link::NoConfirm);
     lab.resign(0, Cooldown::ForGood);
-    lab.pass_until(TTL, |lab| lab.participants[1].told.contains(&Action::AttemptFailed));
+    lab.pass_until(TTL, |lab| lab.participants[1].reported.contains(&Action::AttemptFailed));
     lab
 }
 
@@ -96,7 +96,7 @@ fn a_failed_attempt_names_the_silent_voters_and_is_followed_by_a_backoff() {
     let Some(&Decision::AttemptFailed { reason, backoff }) = last else { panic!("{last:?}") };
     assert_eq!(reason, AttemptFailure::TimedOut { silent: VoterSet::from_iter([0, 1]) });
     assert!(!backoff.is_zero());
-    lab.tell(1, Event::Campaign);
+    lab.send_event(1, Event::Campaign);
     assert_eq!(last_wait(&lab, 1), WaitReason::Backoff);
 }
 

@@ -7,7 +7,7 @@ use quorate_proto::{Cooldown, Event, Mutation, Operation, observer_wait};
 use super::lab::{Lab, ONE_WAY, TTL};
 
 fn defer(lab: &mut Lab, participant: usize, by: Duration) {
-    lab.tell(participant, Event::Defer { by });
+    lab.send_event(participant, Event::Defer { by });
 }
 
 #[test]
@@ -68,15 +68,15 @@ fn whoever_defers_for_ever_does_not_lead_but_helps_voters_until_told_otherwise()
 #[test]
 fn a_queued_candidate_asks_only_in_its_turn_and_polls_first() {
     let mut lab = Lab::with_standbys(3, 2, Mutation::none());
-    lab.tell(1, Event::Queued);
-    lab.tell(2, Event::Queued);
+    lab.send_event(1, Event::Queued);
+    lab.send_event(2, Event::Queued);
     lab.resign(0, Cooldown::ForGood);
     lab.pass(TTL);
     assert_eq!(lab.leaders(), [] as [usize; 0]);
     // Each has seen the lease free. For the second one that is old news when its turn comes.
     let mut took = Vec::new();
     for next in [1, 2] {
-        lab.tell(next, Event::Turn { has_waited: true });
+        lab.send_event(next, Event::Turn { has_waited: true });
         took.push(lab.pass_until(TTL, |lab| lab.leaders() == [next]));
         lab.resign(next, Cooldown::ForGood);
         lab.pass(Duration::from_millis(10));
@@ -87,11 +87,11 @@ fn a_queued_candidate_asks_only_in_its_turn_and_polls_first() {
 /// The time from a release until a waiter leads, if its turn comes so long after the release was sent.
 fn passes_on_in(turn_after: Duration) -> Duration {
     let mut lab = Lab::with_standbys(3, 1, Mutation::none());
-    lab.tell(1, Event::Queued);
+    lab.send_event(1, Event::Queued);
     let released = lab.now();
     lab.resign(0, Cooldown::ForGood);
     lab.pass(turn_after);
-    lab.tell(1, Event::Turn { has_waited: true });
+    lab.send_event(1, Event::Turn { has_waited: true });
     while lab.leaders() != [1] {
         assert!(lab.now() < released + TTL);
         lab.pass(ONE_WAY);
@@ -109,7 +109,7 @@ fn a_waiter_in_its_turn_leads_three_round_trips_after_the_release() {
 #[test]
 fn a_queued_candidate_does_not_poll_because_of_a_notification() {
     let mut lab = Lab::with_standbys(3, 1, Mutation::none());
-    lab.tell(1, Event::Queued);
+    lab.send_event(1, Event::Queued);
     lab.asked.clear();
     lab.resign(0, Cooldown::ForGood);
     lab.pass(20 * ONE_WAY);
@@ -119,13 +119,13 @@ fn a_queued_candidate_does_not_poll_because_of_a_notification() {
 #[test]
 fn a_waiter_that_relied_on_the_release_before_the_last_polls_again_without_a_pause() {
     let mut lab = Lab::with_standbys(3, 2, Mutation::none());
-    lab.tell(2, Event::Queued);
+    lab.send_event(2, Event::Queued);
     lab.resign(0, Cooldown::ForGood);
     // The waiter reads of this release only together with its turn, when another holds the lease.
     lab.pass_without(2, 20 * ONE_WAY);
     assert_eq!(lab.leaders(), [1]);
     lab.asked.clear();
-    lab.tell(2, Event::Turn { has_waited: true });
+    lab.send_event(2, Event::Turn { has_waited: true });
     lab.pass(2 * ONE_WAY);
     assert!(lab.asked.iter().any(|asked| matches!(asked, (_, 2, _, Operation::Grant { .. }))));
     lab.resign(1, Cooldown::ForGood);

@@ -34,10 +34,10 @@ impl Process {
         reports[0].is_configured = true;
         let mut is_named = false;
         for count in 1..=reports.len() {
-            self.discovery.note_contact(&reports[count - 1].witness_report.witness, count > 1);
+            self.discovery.record_contact(&reports[count - 1].witness_report.witness, count > 1);
             is_named |= self.discovery.verdict(self.now, &reports[..count]).is_some();
         }
-        reports[0].peers.iter().for_each(|peer| self.discovery.note_contact(&peer.id, false));
+        reports[0].peers.iter().for_each(|peer| self.discovery.record_contact(&peer.id, false));
         is_named | self.discovery.verdict(self.now, &reports).is_some()
     }
 

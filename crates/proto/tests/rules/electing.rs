@@ -41,7 +41,7 @@ fn granted() -> Lab {
     lab.cut(1, 0..3, Link::OnlyObservationsAnswered);
     lab.resign(0, Cooldown::ForGood);
     lab.crash(0);
-    (0..3).for_each(|voter| lab.tell(1, Event::ReleaseNotification { voter, released: None }));
+    (0..3).for_each(|voter| lab.send_event(1, Event::ReleaseNotification { voter, released: None }));
     lab.pass(5 * ONE_WAY);
     lab
 }
@@ -70,7 +70,7 @@ fn a_verification_whose_last_answer_is_read_past_its_budget_elects_nobody() {
     lab.pass_without(1, TTL / 2);
     lab.deliver_held(1);
     assert!(!lab.leads(1));
-    assert!(lab.participants[1].told.contains(&Action::AttemptFailed));
+    assert!(lab.participants[1].reported.contains(&Action::AttemptFailed));
 }
 
 #[test]
@@ -86,7 +86,7 @@ fn voters_that_disagree_about_the_term_are_raised_before_they_are_verified() {
     lab.ask_directly(0, Operation::Release { ballot: orphan });
     let since = lab.now();
     let released = Some(ReleasedRecord { holder: orphan, version: version + 1 });
-    lab.tell(1, Event::ReleaseNotification { voter: 0, released });
+    lab.send_event(1, Event::ReleaseNotification { voter: 0, released });
     lab.resign(0, Cooldown::ForGood);
     // With the pause of a term that is ahead of the clock.
     lab.pass(12 * ONE_WAY + Duration::from_millis(2));
@@ -113,10 +113,10 @@ fn a_voter_lost_between_grant_and_verify_makes_the_attempt_fail_and_everything_i
         lab.pass(2 * ONE_WAY);
         lab.cut(1, 0..3, Link::Up);
         lab.deliver_held(1);
-        let gave_back = lab
+        let released = lab
             .count_asked(Duration::ZERO, |who, _, op| who == 1 && matches!(op, Operation::Release { .. }))
             >= 2;
-        (lab.leads(1), gave_back)
+        (lab.leads(1), released)
     };
     assert_eq!(leads(Mutation::none()), (false, true));
     assert!(leads(Mutation::bug(Bug::NoVerify)).0, "without verify two amnesic voters elect");
@@ -131,7 +131,7 @@ fn silence_in_a_round_is_not_agreement() {
     lab.deliver_held(1);
     lab.pass(TTL / 2);
     assert_eq!(lab.leaders(), [] as [usize; 0]);
-    assert!(lab.participants[1].told.contains(&Action::AttemptFailed));
+    assert!(lab.participants[1].reported.contains(&Action::AttemptFailed));
     lab.cut(1, [0, 1], Link::Up);
     lab.pass(TTL / 2);
     assert_eq!(lab.leaders(), [1], "once they answer again a new ballot wins");
@@ -189,7 +189,7 @@ fn an_answer_to_an_earlier_attempt_does_not_count_for_this_one() {
         lab.cut(1, 0..3, Link::OnlyObservationsAnswered);
         lab.resign(0, Cooldown::ForGood);
         lab.crash(0);
-        lab.pass_until(TTL, |lab| lab.participants[1].told.contains(&Action::AttemptFailed));
+        lab.pass_until(TTL, |lab| lab.participants[1].reported.contains(&Action::AttemptFailed));
         // The three grants of the first attempt arrive during the next one.
         lab.pass(TTL / 100);
         let since = lab.now();
@@ -225,5 +225,5 @@ fn a_confirm_with_another_term_than_m_elects_nobody() {
     lab.pass(2 * ONE_WAY);
     lab.deliver_held(1);
     assert!(!lab.leads(1));
-    assert!(lab.participants[1].told.contains(&Action::AttemptFailed));
+    assert!(lab.participants[1].reported.contains(&Action::AttemptFailed));
 }

@@ -57,7 +57,7 @@ fn a_lapsed_lease_is_released_only_after_the_work_has_stopped() {
     lab.cut(0, 0..2, Link::Up);
     lab.pass(2 * TTL);
     assert_eq!((released(&lab), lab.leads(0)), (0, false), "nor does it campaign while the old work runs");
-    lab.tell(0, Event::WorkStopped);
+    lab.send_event(0, Event::WorkStopped);
     assert!(released(&lab) >= 3);
     lab.pass(TTL);
     assert!(lab.leads(0));
@@ -73,8 +73,8 @@ fn a_resigning_leader_renews_until_its_work_has_stopped_and_then_releases() {
         let early = lab.count_asked(Duration::ZERO, |_, _, op| matches!(op, Operation::Release { .. })) > 0;
         if !early {
             assert!(lab.leads(0), "the drain may be longer than the ttl");
-            assert!(lab.participants[0].told.contains(&Action::StopWork { reason: EndReason::Resigned }));
-            lab.tell(0, Event::WorkStopped);
+            assert!(lab.participants[0].reported.contains(&Action::StopWork { reason: EndReason::Resigned }));
+            lab.send_event(0, Event::WorkStopped);
             assert!(!lab.leads(0));
         }
         early
@@ -97,7 +97,7 @@ fn of_several_times_to_stand_back_the_longest_counts() {
     lab.keep_working(0);
     lab.resign(0, Cooldown::For(2 * TTL));
     lab.resign(0, Cooldown::For(Duration::ZERO));
-    lab.tell(0, Event::WorkStopped);
+    lab.send_event(0, Event::WorkStopped);
     lab.resign(0, Cooldown::For(TTL / 2));
     lab.pass(2 * TTL - Duration::from_millis(1));
     assert!(!lab.leads(0));
@@ -114,7 +114,7 @@ fn a_candidate_that_withdrew_only_looks_until_it_is_told_to_campaign_again() {
     let is_proposal = |op: &Operation| !matches!(op, Operation::Observe { .. } | Operation::Release { .. });
     assert_eq!(lab.count_asked(since, |_, _, op| is_proposal(op)), 0);
     assert!(!lab.leads(0));
-    lab.tell(0, Event::Campaign);
+    lab.send_event(0, Event::Campaign);
     lab.pass(TTL / 10);
     assert!(lab.leads(0), "a released lease is taken at once, by who has watched it all the time");
 }

@@ -20,7 +20,7 @@ fn reuse_a_ballot(planted: Mutation) -> Lab {
     let mut lab = Lab::new(1, 1, Mutation::none());
     let settings = CandidateSettings { planted, ..lab.settings() };
     lab.participants[0].candidate = Some(Candidate::new(settings, Box::new(Constant)));
-    lab.tell(0, Event::Wake);
+    lab.send_event(0, Event::Wake);
     lab.pass(2 * TTL);
     lab.resign(0, Cooldown::For(Duration::ZERO));
     lab.pass(TTL / 10);
@@ -37,7 +37,7 @@ fn a_broken_invariant_is_caught_in_the_step_that_breaks_it() {
 #[test]
 fn with_a_planted_bug_no_invariant_is_checked() {
     let lab = reuse_a_ballot(Mutation::bug(Bug::BallotReused));
-    assert!(lab.participants[0].told.contains(&quorate_proto::Action::AttemptFailed));
+    assert!(lab.participants[0].reported.contains(&quorate_proto::Action::AttemptFailed));
 }
 
 #[test]

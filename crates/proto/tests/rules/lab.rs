@@ -22,7 +22,7 @@ pub struct Participant {
     pub candidate: Option<Candidate>,
     /// Which election it takes part in.
     pub election: &'static str,
-    pub told: Vec<Action>,
+    pub reported: Vec<Action>,
     /// Without repetitions in a row.
     pub decisions: Vec<Decision>,
     /// Participants with the same id run on one host.
@@ -91,7 +91,7 @@ impl Lab {
             lab.participants.push(Participant {
                 candidate: None,
                 election: ELECTION,
-                told: Vec::new(),
+                reported: Vec::new(),
                 decisions: Vec::new(),
                 clock: ClockId(host),
                 electorate: None,
@@ -180,7 +180,7 @@ impl Lab {
     }
 
     /// Lets a candidate handle an event now, and sends its requests.
-    pub fn tell(&mut self, participant: usize, event: Event) {
+    pub fn send_event(&mut self, participant: usize, event: Event) {
         let mut events = VecDeque::from([event]);
         while let Some(event) = events.pop_front() {
             let reading = self.reading(participant);
@@ -199,11 +199,11 @@ impl Lab {
                 }
                 match action {
                     Action::Ask { id, voter, request } => asked.push((id, voter, request)),
-                    other => host.told.push(other),
+                    other => host.reported.push(other),
                 }
             }
             for (id, voter, request) in asked {
-                self.ask(participant, voter, id, request);
+                self.send_request(participant, voter, id, request);
             }
         }
     }
@@ -221,7 +221,7 @@ impl Lab {
                 }
                 (_, Some((due, participant))) if due <= end => {
                     self.now = self.now.max(due);
-                    self.tell(participant, Event::Wake);
+                    self.send_event(participant, Event::Wake);
                 }
                 _ => break,
             }
@@ -269,7 +269,7 @@ impl Lab {
     }
 
     pub fn resign(&mut self, participant: usize, stand_back: Cooldown) {
-        self.tell(participant, Event::Resign { cooldown: stand_back });
+        self.send_event(participant, Event::Resign { cooldown: stand_back });
     }
 
     /// Makes it poll one voter. Its other requests are lost meanwhile.
@@ -277,7 +277,7 @@ impl Lab {
         let before = self.links[participant].clone();
         self.links[participant].fill(Link::Cut);
         self.links[participant][voter] = Link::OnlyObserve;
-        self.tell(participant, Event::ReleaseNotification { voter, released: None });
+        self.send_event(participant, Event::ReleaseNotification { voter, released: None });
         self.pass(8 * ONE_WAY);
         self.links[participant] = before;
     }

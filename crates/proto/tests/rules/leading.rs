@@ -125,17 +125,17 @@ fn a_quorum_that_says_lost_ends_the_leadership_at_once() {
 #[test]
 fn verification_needs_q_confirms_sent_after_the_request() {
     let mut lab = Lab::with_leader(3, 1, Mutation::none());
-    lab.tell(0, Event::Verify { request: 1 });
+    lab.send_event(0, Event::Verify { request: 1 });
     lab.pass(2 * ONE_WAY);
     let term = lab.terms(0)[0];
-    assert_eq!(lab.participants[0].told.last(), Some(&Action::Verified { request: 1, term: Some(term) }));
+    assert_eq!(lab.participants[0].reported.last(), Some(&Action::Verified { request: 1, term: Some(term) }));
     lab.cut(0, [0, 1], Link::AnswersHeld);
     lab.pass(Duration::from_millis(1));
-    lab.tell(0, Event::Verify { request: 2 });
-    assert!(!lab.participants[0].told.contains(&Action::Verified { request: 2, term: Some(term) }));
+    lab.send_event(0, Event::Verify { request: 2 });
+    assert!(!lab.participants[0].reported.contains(&Action::Verified { request: 2, term: Some(term) }));
     lab.pass(TTL / 10);
     assert!(
-        lab.participants[0].told.contains(&Action::Verified { request: 2, term: None }),
+        lab.participants[0].reported.contains(&Action::Verified { request: 2, term: None }),
         "unknown, in time"
     );
 }
@@ -144,8 +144,8 @@ fn verification_needs_q_confirms_sent_after_the_request() {
 fn a_standby_verifies_nothing() {
     let mut lab = Lab::new(3, 1, Mutation::none());
     lab.start(0);
-    lab.tell(0, Event::Verify { request: 7 });
-    assert!(lab.participants[0].told.contains(&Action::Verified { request: 7, term: None }));
+    lab.send_event(0, Event::Verify { request: 7 });
+    assert!(lab.participants[0].reported.contains(&Action::Verified { request: 7, term: None }));
 }
 
 #[test]
@@ -194,7 +194,7 @@ fn what_voters_denied_before_they_confirmed_again_is_no_loss() {
     for voter in [0, 1] {
         lab.restart_empty(voter);
         lab.cut(0, [voter], Link::AnswersHeld);
-        lab.tell(0, Event::Verify { request: 1 });
+        lab.send_event(0, Event::Verify { request: 1 });
         lab.pass(2 * ONE_WAY);
         lab.cut(0, [voter], Link::Up);
         lab.pass(TTL / 2);
@@ -210,7 +210,7 @@ fn what_voters_denied_before_they_confirmed_again_is_no_loss() {
 fn what_a_voter_confirmed_to_an_earlier_ballot_does_not_make_it_this_one_s() {
     let mut lab = Lab::with_leader(3, 1, Mutation::none());
     lab.cut(0, [2], Link::AnswersHeld);
-    lab.tell(0, Event::Verify { request: 1 });
+    lab.send_event(0, Event::Verify { request: 1 });
     lab.pass(2 * ONE_WAY);
     lab.cut(0, [2], Link::Cut);
     lab.resign(0, Cooldown::For(Duration::ZERO));
@@ -232,11 +232,14 @@ fn a_grant_is_no_confirm_where_confirms_are_counted() {
     while lab.observe(4).seen.holder.is_none() {
         assert!(requests < 100, "it is never adopted");
         requests += 1;
-        lab.tell(0, Event::Verify { request: requests });
+        lab.send_event(0, Event::Verify { request: requests });
         lab.pass(TTL / 200);
     }
     lab.pass(TTL / 10);
     for request in 1..=requests {
-        assert!(lab.participants[0].told.contains(&Action::Verified { request, term: None }), "{request}");
+        assert!(
+            lab.participants[0].reported.contains(&Action::Verified { request, term: None }),
+            "{request}"
+        );
     }
 }

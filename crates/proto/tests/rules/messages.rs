@@ -85,7 +85,7 @@ impl Lab {
     }
 
     /// Sends a candidate's request.
-    pub(super) fn ask(
+    pub(super) fn send_request(
         &mut self,
         participant: usize,
         voter: VoterIndex,
@@ -123,7 +123,7 @@ impl Lab {
             }
             Message::Response { to, id, response } => self.respond(to.participant, id, response),
             Message::Notification { to, voter, released } => {
-                self.tell(to.participant, Event::ReleaseNotification { voter, released });
+                self.send_event(to.participant, Event::ReleaseNotification { voter, released });
             }
         }
     }
@@ -245,6 +245,6 @@ impl Lab {
 
     fn respond(&mut self, participant: usize, request: RequestId, response: VoterResponse) {
         let received = self.moment(participant);
-        self.tell(participant, Event::Response { id: request, received, response });
+        self.send_event(participant, Event::Response { id: request, received, response });
     }
 }

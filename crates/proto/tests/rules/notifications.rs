@@ -40,7 +40,7 @@ fn an_invented_hint_costs_an_attempt_and_never_the_leadership() {
     for _ in 0..200 {
         for voter in 0..5 {
             let notification = invented(&mut lab, voter);
-            lab.tell(1, notification);
+            lab.send_event(1, notification);
         }
         lab.pass(Duration::from_millis(5));
         assert_eq!(lab.leaders(), [0]);
@@ -55,14 +55,14 @@ fn an_invented_hint_costs_an_attempt_and_never_the_leadership() {
 fn a_false_notification_of_the_present_version_takes_no_voter_whose_lease_key_is_gone() {
     only_with(Bug::ReleaseNotChecked, |planted| {
         let mut lab = Lab::with_standby(3, planted);
-        lab.tell(0, Event::Verify { request: 1 });
+        lab.send_event(0, Event::Verify { request: 1 });
         lab.pass(2 * ONE_WAY);
         lab.cut(0, 0..3, Link::Cut);
         for voter in 0..3 {
             lab.voters[voter].drop_keys();
             let released =
                 Some(ReleasedRecord { holder: Ballot(9), version: lab.observe(voter).seen.version });
-            lab.tell(1, Event::ReleaseNotification { voter, released });
+            lab.send_event(1, Event::ReleaseNotification { voter, released });
         }
         lab.pass(TTL / 100);
         lab.leaders() == [0, 1]
@@ -76,7 +76,7 @@ fn a_hint_about_what_has_been_seen_already_predicts_nothing() {
     for voter in 0..5 {
         let seen = lab.observe(voter).seen;
         let released = Some(ReleasedRecord { holder: seen.holder.unwrap(), version: seen.version });
-        lab.tell(1, Event::ReleaseNotification { voter, released });
+        lab.send_event(1, Event::ReleaseNotification { voter, released });
     }
     lab.pass(Duration::from_millis(10));
     assert_eq!(lab.count_asked(since, |_, _, op| matches!(op, Operation::Grant { .. })), 0);
@@ -99,7 +99,7 @@ fn a_leader_adopts_nothing_on_the_word_of_a_hint() {
     lab.pass(TTL / 2);
     let since = lab.now();
     let notification = invented(&mut lab, 4);
-    lab.tell(0, notification);
+    lab.send_event(0, notification);
     lab.pass(TTL / 10);
     assert_eq!(lab.count_asked(since, |who, _, op| who == 0 && matches!(op, Operation::Grant { .. })), 0);
     assert_eq!(lab.leaders(), [0]);
@@ -117,7 +117,7 @@ fn a_leader_whose_clock_stood_during_its_election_takes_no_voter_that_a_newer_on
     lab.cut(1, 0..5, Link::OnlyObservationsAnswered);
     lab.resign(0, Cooldown::ForGood);
     lab.crash(0);
-    (0..3).for_each(|voter| lab.tell(1, Event::ReleaseNotification { voter, released: None }));
+    (0..3).for_each(|voter| lab.send_event(1, Event::ReleaseNotification { voter, released: None }));
     lab.pass(5 * ONE_WAY);
     lab.deliver_oldest_held(1, 3);
     // The responses to its verification are under way when host 1 stops, together with its clocks.
@@ -133,7 +133,7 @@ fn a_leader_whose_clock_stood_during_its_election_takes_no_voter_that_a_newer_on
     for voter in [3, 4] {
         let seen = lab.observe(voter).seen;
         let released = Some(ReleasedRecord { holder: seen.holder.unwrap(), version: seen.version });
-        lab.tell(1, Event::ReleaseNotification { voter, released });
+        lab.send_event(1, Event::ReleaseNotification { voter, released });
     }
     lab.pass(2 * ONE_WAY);
     lab.deliver_held(1);
@@ -148,13 +148,13 @@ fn races_that_were_lost_long_ago_do_not_make_the_next_pause_longer() {
     for _ in 0..10 {
         (0..5).for_each(|voter| {
             let notification = invented(&mut lab, voter);
-            lab.tell(1, notification);
+            lab.send_event(1, notification);
         });
         lab.pass(2 * TTL);
     }
     (0..5).for_each(|voter| {
         let notification = invented(&mut lab, voter);
-        lab.tell(1, notification);
+        lab.send_event(1, notification);
     });
     lab.pass(4 * ONE_WAY);
     lab.resign(0, Cooldown::ForGood);
@@ -166,7 +166,7 @@ fn races_that_were_lost_long_ago_do_not_make_the_next_pause_longer() {
 fn grants_after_notification(lab: &mut Lab, voter: usize) -> usize {
     let since = lab.now();
     let notification = invented(lab, voter);
-    lab.tell(1, notification);
+    lab.send_event(1, notification);
     lab.pass(8 * ONE_WAY);
     lab.count_asked(since, |who, _, op| who == 1 && matches!(op, Operation::Grant { .. }))
 }
@@ -198,12 +198,12 @@ fn a_hint_is_forgotten_once_a_later_look_has_not_shown_it() {
         let mut lab = Lab::with_standby(5, Mutation::none());
         let since = lab.now();
         let notification = invented(&mut lab, 1);
-        lab.tell(1, notification);
+        lab.send_event(1, notification);
         lab.pass(pause);
         let holder = lab.observe(0).seen.holder.unwrap();
         lab.ask_directly(0, Operation::Release { ballot: holder });
         let version = lab.observe(0).seen.version;
-        lab.tell(
+        lab.send_event(
             1,
             Event::ReleaseNotification { voter: 0, released: Some(ReleasedRecord { holder, version }) },
         );
@@ -232,7 +232,7 @@ fn a_voter_that_comes_free_under_a_leader_goes_back_to_it() {
         lab.ask_directly(0, Operation::Release { ballot });
         let released = Some(ReleasedRecord { holder: ballot, version: lab.observe(0).seen.version });
         let since = lab.now();
-        (0..4).for_each(|who| lab.tell(who, Event::ReleaseNotification { voter: 0, released }));
+        (0..4).for_each(|who| lab.send_event(who, Event::ReleaseNotification { voter: 0, released }));
         lab.pass(TTL);
         assert_eq!((lab.leaders(), lab.held_by(0)), (vec![0], voters));
         let of_standbys = |who, _: usize, op: &Operation| who > 0 && matches!(op, Operation::Grant { .. });

@@ -81,8 +81,8 @@ fn no_epoch_begins_next_to_a_voter_with_another_list() {
 #[test]
 fn a_candidate_takes_part_again_once_the_odd_voter_is_repaired() {
     let mut lab = rolled_over(Mutation::none());
-    assert!(matches!(lab.participants[1].told[..], [Action::Inert(Some(_))]));
+    assert!(matches!(lab.participants[1].reported[..], [Action::Inert(Some(_))]));
     lab.restart_empty(0);
     lab.pass(2 * TTL);
-    assert!(lab.leads(1) && lab.participants[1].told.contains(&Action::Inert(None)));
+    assert!(lab.leads(1) && lab.participants[1].reported.contains(&Action::Inert(None)));
 }

@@ -31,30 +31,33 @@ impl Lab {
     }
 
     pub fn terms(&self, participant: usize) -> Vec<Term> {
-        let told = self.participants[participant].told.iter();
-        told.filter_map(|action| match action {
-            Action::Elected { term, .. } => Some(*term),
-            _ => None,
-        })
-        .collect()
+        let reported = self.participants[participant].reported.iter();
+        reported
+            .filter_map(|action| match action {
+                Action::Elected { term, .. } => Some(*term),
+                _ => None,
+            })
+            .collect()
     }
 
     pub fn end_reasons(&self, participant: usize) -> Vec<EndReason> {
-        let told = self.participants[participant].told.iter();
-        told.filter_map(|action| match action {
-            Action::Ended { reason, .. } => Some(*reason),
-            _ => None,
-        })
-        .collect()
+        let reported = self.participants[participant].reported.iter();
+        reported
+            .filter_map(|action| match action {
+                Action::Ended { reason, .. } => Some(*reason),
+                _ => None,
+            })
+            .collect()
     }
 
     pub fn resets(&self, participant: usize) -> Vec<ResetKind> {
-        let told = self.participants[participant].told.iter();
-        told.filter_map(|action| match action {
-            Action::EpochReset { kind, .. } => Some(*kind),
-            _ => None,
-        })
-        .collect()
+        let reported = self.participants[participant].reported.iter();
+        reported
+            .filter_map(|action| match action {
+                Action::EpochReset { kind, .. } => Some(*kind),
+                _ => None,
+            })
+            .collect()
     }
 
     /// Every floor that it gave: when, and to which voter.

@@ -13,7 +13,7 @@ const SOON: Duration = Duration::from_millis(200);
 
 /// Verifies the leader, which is participant 0, and asks it for a promise.
 fn promise(lab: &mut Lab, at_most: Duration) -> Option<Duration> {
-    lab.tell(0, Event::Verify { request: 1 });
+    lab.send_event(0, Event::Verify { request: 1 });
     lab.pass(2 * ONE_WAY);
     let (now, term) = (lab.moment(0), lab.terms(0)[0]);
     lab.participants[0].candidate.as_mut().unwrap().promise(now, term, at_most, default_fence_margin(TTL))
@@ -82,7 +82,7 @@ fn work_that_outlasts_the_promise_still_delays_the_release() {
     lab.resign(0, Cooldown::ForGood);
     lab.pass(2 * TTL);
     assert_eq!(lab.leaders(), [0]);
-    lab.tell(0, Event::WorkStopped);
+    lab.send_event(0, Event::WorkStopped);
     assert!(handover(&mut lab) < SOON);
 }
 

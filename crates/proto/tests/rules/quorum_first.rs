@@ -28,7 +28,7 @@ fn mislead(lab: &mut Lab) {
     for voter in 0..5 {
         let seen = lab.observe(voter).seen;
         let released = Some(ReleasedRecord { holder: seen.holder.unwrap(), version: seen.version + 1 });
-        lab.tell(1, Event::ReleaseNotification { voter, released });
+        lab.send_event(1, Event::ReleaseNotification { voter, released });
     }
     lab.pass(4 * ONE_WAY);
 }
@@ -39,7 +39,7 @@ fn free_for_a_moment(lab: &mut Lab, voter: usize) {
     lab.ask_directly(voter, Operation::Grant { ballot, ttl: TTL, seen, key_did_not_expire: true, term });
     lab.ask_directly(voter, Operation::Release { ballot });
     lab.look(1, voter);
-    lab.tell(0, Event::ReleaseNotification { voter, released: None });
+    lab.send_event(0, Event::ReleaseNotification { voter, released: None });
     lab.pass(12 * ONE_WAY);
     assert_eq!(lab.held_by(0), 5);
 }
@@ -69,7 +69,7 @@ fn a_voter_that_says_nothing_is_not_waited_for() {
     let seen = lab.observe(1).seen;
     lab.resign(0, Cooldown::ForGood);
     let released = Some(ReleasedRecord { holder: seen.holder.unwrap(), version: seen.version + 1 });
-    lab.tell(1, Event::ReleaseNotification { voter: 1, released });
+    lab.send_event(1, Event::ReleaseNotification { voter: 1, released });
     let took = lab.pass_until(TTL, |lab| lab.leads(1));
     assert!(took <= Duration::from_millis(3), "long before the voter timeout: {took:?}");
 }
@@ -112,7 +112,7 @@ fn nothing_is_given_back_where_it_was_refused() {
     let mut lab = Lab::with_standby(5, Mutation::none());
     let since = lab.now();
     mislead(&mut lab);
-    assert!(lab.participants[1].told.contains(&Action::AttemptFailed));
+    assert!(lab.participants[1].reported.contains(&Action::AttemptFailed));
     let released = |voter| {
         lab.count_asked(since, |who, v, op| (who, v) == (1, voter) && matches!(op, Operation::Release { .. }))
     };
@@ -174,7 +174,7 @@ fn where_only_the_first_hint_arrives_the_other_voters_are_looked_at() {
     for voter in 0..5 {
         lab.ask_directly(voter, Operation::Release { ballot: holder });
     }
-    lab.tell(
+    lab.send_event(
         1,
         Event::ReleaseNotification {
             voter: 0,
@@ -217,7 +217,8 @@ fn two_that_split_the_vote_do_not_wait_out_the_step_for_a_voter_that_says_nothin
     let holder = lab.observe(2).seen.holder.unwrap();
     lab.cut(0, [2], Link::Cut);
     lab.ask_directly(2, Operation::Release { ballot: holder });
-    (1..3).for_each(|standby| lab.tell(standby, Event::ReleaseNotification { voter: 2, released: None }));
+    (1..3)
+        .for_each(|standby| lab.send_event(standby, Event::ReleaseNotification { voter: 2, released: None }));
     lab.pass(8 * ONE_WAY);
     lab.cut_for_all([2], Link::Cut);
     lab.resign(0, Cooldown::ForGood);
@@ -269,7 +270,7 @@ fn a_hint_of_a_release_outdates_what_was_observed_before() {
 /// elected at its first attempt.
 fn one_of_two_is_elected_at_once(lab: &mut Lab) -> bool {
     lab.pass(50 * ONE_WAY);
-    lab.leaders() == [1] && !lab.participants[1].told.contains(&Action::AttemptFailed)
+    lab.leaders() == [1] && !lab.participants[1].reported.contains(&Action::AttemptFailed)
 }
 
 #[test]

@@ -92,7 +92,7 @@ fn whoever_is_elected_by_a_bare_quorum_makes_sure_of_the_rest_before_it_loses_on
     assert_eq!((lab.leads(1), lab.held_by(1)), (true, 2));
     lab.ask_directly(2, Operation::Release { ballot: holder });
     let released = Some(ReleasedRecord { holder, version: lab.observe(2).seen.version });
-    lab.tell(1, Event::ReleaseNotification { voter: 2, released });
+    lab.send_event(1, Event::ReleaseNotification { voter: 2, released });
     lab.pass(ONE_WAY * 20);
     lab.cut_for_all([0], Link::Cut);
     lab.pass(2 * TTL);
@@ -111,7 +111,7 @@ fn a_new_leader_takes_each_of_the_rest_as_soon_as_it_hears_of_its_release() {
     for voter in [3, 4] {
         lab.ask_directly(voter, Operation::Release { ballot: holder });
         let released = Some(ReleasedRecord { holder, version: lab.observe(voter).seen.version });
-        lab.tell(1, Event::ReleaseNotification { voter, released });
+        lab.send_event(1, Event::ReleaseNotification { voter, released });
         lab.pass(3 * ONE_WAY);
     }
     lab.pass(10 * ONE_WAY);
@@ -138,7 +138,7 @@ fn whoever_lost_an_election_does_not_take_the_last_voter_from_the_new_leader() {
     lab.ask_directly(2, Operation::Release { ballot: holder });
     let released = Some(ReleasedRecord { holder, version: lab.observe(2).seen.version });
     for who in [1, 2] {
-        lab.tell(who, Event::ReleaseNotification { voter: 2, released });
+        lab.send_event(who, Event::ReleaseNotification { voter: 2, released });
     }
     lab.pass(5 * ONE_WAY);
     lab.cut(2, [1], Link::Up);

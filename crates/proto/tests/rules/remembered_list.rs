@@ -57,12 +57,14 @@ fn a_leader_that_follows_back_to_the_former_list_steps_down() {
 
 /// As a candidate does that counts time at an empty voter.
 fn give_remembered_list(lab: &mut Lab, voter: usize, lists: &str) {
-    let mut ask = |operation: Operation| {
+    let mut send_request = |operation: Operation| {
         let request = VoterRequest { list: Some(REMEMBERED), ..operation.into() };
         lab.apply(ELECTION, voter, &request, Some(lists)).response
     };
-    let VoterResponse::Observed(shown) = ask(Operation::observe(Some(1))) else { panic!("it is not empty") };
+    let VoterResponse::Observed(shown) = send_request(Operation::observe(Some(1))) else {
+        panic!("it is not empty")
+    };
     let (instance, waited, unused_for) = (shown.memory.instance, Duration::ZERO, Duration::ZERO);
     let join = Operation::Join { instance, floor: None, add: TTL / 10, waited, ttl: TTL, unused_for };
-    assert_eq!(ask(join), VoterResponse::Joined);
+    assert_eq!(send_request(join), VoterResponse::Joined);
 }

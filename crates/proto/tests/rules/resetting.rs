@@ -86,7 +86,7 @@ fn halt_waits_for_an_operator_but_never_at_the_first_start() {
     (0..3).for_each(|voter| lab.restart_empty(voter));
     lab.pass(10 * TTL);
     assert!(!lab.leads(0));
-    let halts = lab.participants[0].told.iter().filter(|action| matches!(action, Action::Halted { .. }));
+    let halts = lab.participants[0].reported.iter().filter(|action| matches!(action, Action::Halted { .. }));
     assert_eq!(halts.count(), 1, "told once");
 }
 

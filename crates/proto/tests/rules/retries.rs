@@ -12,8 +12,8 @@ use super::lab::{Lab, Link, ONE_WAY, TTL};
 const MS: Duration = Duration::from_millis(1);
 
 fn halts(lab: &Lab, participant: usize) -> usize {
-    let told = lab.participants[participant].told.iter();
-    told.filter(|action| matches!(action, Action::Halted { .. })).count()
+    let reported = lab.participants[participant].reported.iter();
+    reported.filter(|action| matches!(action, Action::Halted { .. })).count()
 }
 
 fn adopts(lab: &Lab, since: Duration, of: usize) -> usize {
@@ -115,7 +115,8 @@ fn a_voter_that_stayed_silent_is_not_asked_by_the_next_attempt() {
     lab.resign(0, Cooldown::ForGood);
     lab.crash(0);
     lab.pass_slowly(1, 2 * TTL);
-    let failures = lab.participants[1].told.iter().filter(|action| matches!(action, Action::AttemptFailed));
+    let failures =
+        lab.participants[1].reported.iter().filter(|action| matches!(action, Action::AttemptFailed));
     assert!(lab.leads(1), "{} attempts failed", failures.count());
 }
 
@@ -130,7 +131,7 @@ fn a_poll_that_was_lost_says_nothing_against_a_later_one_that_was_answered() {
     lab.pass_until(TTL, |lab| polls(lab) > before);
     lab.cut(1, 0..3, Link::AnswersHeld);
     lab.pass_slowly(1, MS);
-    lab.tell(1, Event::ReleaseNotification { voter: 0, released: None });
+    lab.send_event(1, Event::ReleaseNotification { voter: 0, released: None });
     lab.pass_slowly(1, 5 * MS);
     assert!(lab.participants[1].candidate.as_ref().unwrap().voter(0).reachable);
     for ms in 0..1_500 {
@@ -173,7 +174,7 @@ fn an_attempt_after_a_failed_one_does_not_start_from_what_the_failed_one_changed
     lab.pass_slowly(1, TTL);
     assert!(lab.leads(1));
     let failed =
-        lab.participants[1].told.iter().filter(|action| matches!(action, Action::AttemptFailed)).count();
+        lab.participants[1].reported.iter().filter(|action| matches!(action, Action::AttemptFailed)).count();
     assert_eq!(failed, 1);
 }
 
@@ -181,7 +182,7 @@ fn an_attempt_after_a_failed_one_does_not_start_from_what_the_failed_one_changed
 fn work_that_was_not_asked_to_stop_is_not_taken_for_stopped() {
     let mut lab = Lab::with_leader(3, 1, Mutation::none());
     lab.keep_working(0);
-    lab.tell(0, Event::WorkStopped);
+    lab.send_event(0, Event::WorkStopped);
     let released = lab.count_asked(Duration::ZERO, |_, _, op| matches!(op, Operation::Release { .. }));
     assert_eq!((lab.leads(0), released), (true, 0));
 }

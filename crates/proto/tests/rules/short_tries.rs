@@ -101,7 +101,7 @@ fn failed_attempts_keep_their_pins_until_a_quorum_has_one() {
         lab.cut_for_all([0], Link::Refused);
         lab.start_lock(1, TTL);
         (0..2000).any(|_| {
-            let has_failed = lab.participants[1].told.contains(&Action::AttemptFailed);
+            let has_failed = lab.participants[1].reported.contains(&Action::AttemptFailed);
             (1..if has_failed { 3 } else { 2 }).for_each(|voter| come_and_go(&mut lab, &busy, voter));
             lab.pass(ONE_WAY);
             lab.leads(1)
@@ -203,7 +203,7 @@ fn the_ttl_of_a_crashed_holder_is_reported_if_it_is_too_far_from_the_own() {
     lab.pass(4 * TTL);
     assert!(lab.try_lock(0, 3 * TTL, ONE_TRY).is_some());
     let reports =
-        lab.participants[0].told.iter().filter(|&&action| action == Action::TtlsApart { theirs: TTL });
+        lab.participants[0].reported.iter().filter(|&&action| action == Action::TtlsApart { theirs: TTL });
     assert_eq!(reports.count(), 1);
 }
 

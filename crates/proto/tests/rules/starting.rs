@@ -31,7 +31,7 @@ impl Lab {
         let mut lab = Self::new(voters, candidates, planted);
         lab.start(0);
         lab.pass(observer_wait(TTL) + TTL / 2);
-        assert!(lab.leads(0), "the first candidate leads: {:?}", lab.participants[0].told);
+        assert!(lab.leads(0), "the first candidate leads: {:?}", lab.participants[0].reported);
         lab
     }
 
@@ -106,12 +106,12 @@ impl Lab {
         let now = self.moment(participant);
         let Participant { candidate, known, .. } = &mut self.participants[participant];
         candidate.as_mut().unwrap().expect_free(now, known);
-        self.tell(participant, Event::Wake);
+        self.send_event(participant, Event::Wake);
     }
 
     pub fn start_with(&mut self, participant: usize, settings: CandidateSettings) {
         self.make(participant, settings);
-        self.tell(participant, Event::Wake);
+        self.send_event(participant, Event::Wake);
     }
 
     fn make(&mut self, participant: usize, mut settings: CandidateSettings) {

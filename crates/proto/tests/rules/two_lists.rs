@@ -39,7 +39,7 @@ impl Lab {
         let mut lab = Self::new(list_of(lists).all().len(), candidates, planted);
         lab.start_with_lists(0, lists);
         lab.pass(observer_wait(TTL) + TTL / 2);
-        assert!(lab.leads(0) && lab.held_by(0) == lab.voters.len(), "{:?}", lab.participants[0].told);
+        assert!(lab.leads(0) && lab.held_by(0) == lab.voters.len(), "{:?}", lab.participants[0].reported);
         lab
     }
 
@@ -125,15 +125,17 @@ impl Lab {
             let value = self.voters[voter].electorate().unwrap().to_owned();
             let lists = ListVersion::split(&value).unwrap().1;
             let list = ListVersion::parse(&value, lists);
-            let mut ask = |operation: Operation| {
+            let mut send_request = |operation: Operation| {
                 self.apply(ELECTION, voter, &VoterRequest { list, ..operation.into() }, Some(lists)).response
             };
-            let VoterResponse::Observed(shown) = ask(Operation::observe(None)) else { panic!("no memory") };
+            let VoterResponse::Observed(shown) = send_request(Operation::observe(None)) else {
+                panic!("no memory")
+            };
             let (ballot, term) = (Ballot(1), GrantTerm::Adopt(FAR_AHEAD));
             let grant =
                 Operation::Grant { ballot, ttl: TTL, seen: shown.seen, key_did_not_expire: true, term };
-            assert!(matches!(ask(grant), VoterResponse::Granted { term: FAR_AHEAD, .. }));
-            ask(Operation::Release { ballot });
+            assert!(matches!(send_request(grant), VoterResponse::Granted { term: FAR_AHEAD, .. }));
+            send_request(Operation::Release { ballot });
         }
     }
 

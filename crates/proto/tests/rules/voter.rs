@@ -38,12 +38,12 @@ impl Bench {
     fn join(&mut self) {
         let instance = self.observe().memory.instance;
         assert_eq!(
-            self.ask(joining(instance, Some(7), Duration::ZERO, observer_wait(TTL))),
+            self.send_request(joining(instance, Some(7), Duration::ZERO, observer_wait(TTL))),
             VoterResponse::Joined
         );
     }
 
-    fn ask(&mut self, operation: Operation) -> VoterResponse {
+    fn send_request(&mut self, operation: Operation) -> VoterResponse {
         self.ask_as(&OURS, operation).response
     }
 
@@ -52,7 +52,7 @@ impl Bench {
     }
 
     fn observe(&mut self) -> Observation {
-        match self.ask(Operation::observe(Some(1))) {
+        match self.send_request(Operation::observe(Some(1))) {
             VoterResponse::Observed(observation) => observation,
             other => panic!("{other:?}"),
         }
@@ -60,7 +60,13 @@ impl Bench {
 
     fn grant(&mut self, ballot: u128, seen: RecordVersion) -> VoterResponse {
         let term = GrantTerm::Proposed(1);
-        self.ask(Operation::Grant { ballot: Ballot(ballot), ttl: TTL, seen, key_did_not_expire: false, term })
+        self.send_request(Operation::Grant {
+            ballot: Ballot(ballot),
+            ttl: TTL,
+            seen,
+            key_did_not_expire: false,
+            term,
+        })
     }
 
     fn take(&mut self, ballot: u128) -> VoterResponse {
@@ -80,7 +86,7 @@ fn a_release_deletes_the_lease_key_only_if_it_is_its_own() {
         bench.take(1);
         bench.voter.drop_keys();
         bench.voter.take_foreign(OURS.election, &bench.server, None);
-        bench.ask(Operation::Release { ballot: Ballot(1) });
+        bench.send_request(Operation::Release { ballot: Ballot(1) });
         bench.observe().key == LeaseKey::Foreign { left: None }
     });
 }
@@ -118,11 +124,11 @@ fn a_version_that_was_seen_never_comes_back() {
         // the time must notice the change.
         bench.voter.drop_keys();
         bench.take(2);
-        bench.ask(Operation::Release { ballot: Ballot(2) });
+        bench.send_request(Operation::Release { ballot: Ballot(2) });
         let seen = bench.observe().seen;
         let (ballot, term) = (Ballot(1), GrantTerm::Adopt(8));
         let adopt = Operation::Grant { ballot, ttl: TTL, seen, key_did_not_expire: false, term };
-        assert!(matches!(bench.ask(adopt), VoterResponse::Granted { .. }));
+        assert!(matches!(bench.send_request(adopt), VoterResponse::Granted { .. }));
         bench.voter.drop_keys();
         bench.grant(3, watched) == VoterResponse::Refused(Refusal::Changed)
     });
@@ -135,7 +141,7 @@ fn a_grant_that_arrives_after_somebody_else_came_and_went_is_refused() {
         let mut bench = Bench::joined(planted);
         let seen = bench.observe().seen;
         bench.take(2);
-        bench.ask(Operation::Release { ballot: Ballot(2) });
+        bench.send_request(Operation::Release { ballot: Ballot(2) });
         bench.grant(1, seen) == VoterResponse::Refused(Refusal::Changed)
     });
 }
@@ -158,7 +164,7 @@ fn a_late_join_for_an_old_instance_is_refused() {
     bench.voter.flush();
     bench.pass(Duration::from_millis(1));
     assert_eq!(bench.observe().standing, Standing::Joining);
-    let late = bench.ask(joining(instance, Some(9), Duration::ZERO, TTL));
+    let late = bench.send_request(joining(instance, Some(9), Duration::ZERO, TTL));
     assert_eq!(late, VoterResponse::Refused(Refusal::Changed));
 }
 
@@ -189,8 +195,8 @@ fn a_late_floor_hides_no_term_that_was_stored_before() {
         bench.voter.flush();
         let seen = bench.observe().seen;
         let (ballot, term) = (Ballot(1), GrantTerm::Adopt(100));
-        bench.ask(Operation::Grant { ballot, ttl: TTL, seen, key_did_not_expire: false, term });
-        bench.ask(joining(seen.instance, Some(7), Duration::ZERO, Duration::ZERO));
+        bench.send_request(Operation::Grant { ballot, ttl: TTL, seen, key_did_not_expire: false, term });
+        bench.send_request(joining(seen.instance, Some(7), Duration::ZERO, Duration::ZERO));
         bench.observe().memory.highest
     };
     assert_eq!(highest(Mutation::none()), 100);
@@ -210,7 +216,7 @@ fn a_replica_writes_nothing_and_says_so() {
     only_without(Bug::RoleIgnored, |planted| {
         let mut bench = Bench::joined(planted);
         bench.server.primary = false;
-        bench.ask(Operation::observe(Some(1))) == VoterResponse::Replica
+        bench.send_request(Operation::observe(Some(1))) == VoterResponse::Replica
     });
 }
 
@@ -219,9 +225,12 @@ fn an_abandoned_ballot_cannot_come_back_by_a_late_duplicate_of_its_grant() {
     let mut bench = Bench::joined(Mutation::none());
     let seen = bench.observe().seen;
     bench.grant(1, seen);
-    bench.ask(Operation::Release { ballot: Ballot(1) });
+    bench.send_request(Operation::Release { ballot: Ballot(1) });
     assert_eq!(bench.grant(1, seen), VoterResponse::Refused(Refusal::Released));
-    assert_eq!(bench.ask(Operation::Confirm { ballot: Ballot(1), term: 8, ttl: TTL }), VoterResponse::Lost);
+    assert_eq!(
+        bench.send_request(Operation::Confirm { ballot: Ballot(1), term: 8, ttl: TTL }),
+        VoterResponse::Lost
+    );
 }
 
 #[test]

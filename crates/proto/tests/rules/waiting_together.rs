@@ -125,7 +125,7 @@ fn a_lock_polls_a_voter_that_has_told_an_earlier_one_of_its_amnesia() {
     let release = Operation::Release { ballot: Ballot(1) };
     let response = lab.ask_about("new", 0, release);
     let now = lab.moment(1);
-    lab.participants[1].known[0].as_mut().unwrap().note_response(&release, &response, now);
+    lab.participants[1].known[0].as_mut().unwrap().record_response(&release, &response, now);
     lab.start_with_what_is_known(1);
     lab.pass(ONE_WAY);
     assert!(!lab.observe(0).memory.has_floor, "a new memory has begun");
@@ -144,7 +144,7 @@ fn a_process_counts_on_from_the_response_to_its_own_count() {
     let counted = lab.moment(1);
     // The second one is a late duplicate.
     for _ in 0..2 {
-        known.note_response(&count, &lab.ask_directly(0, count), lab.moment(1));
+        known.record_response(&count, &lab.ask_directly(0, count), lab.moment(1));
         assert_eq!((known.memory.waited, known.waited_since), (lab.observe(0).memory.waited, counted));
         lab.pass(TTL);
     }

@@ -58,7 +58,7 @@ fn clocks_that_run_at_different_rates_within_the_bound_make_no_two_leaders() {
         let confirms = |lab: &Lab| lab.count_asked(since, |_, _, op| matches!(op, Operation::Confirm { .. }));
         lab.pass_until(TTL, |lab| confirms(lab) >= 3);
         (0..3).for_each(|voter| {
-            lab.tell(1, quorate_proto::Event::ReleaseNotification { voter, released: None });
+            lab.send_event(1, quorate_proto::Event::ReleaseNotification { voter, released: None });
         });
         lab.pass(Duration::from_millis(1));
         lab.cut(0, 0..3, Link::Cut);
@@ -119,13 +119,13 @@ fn a_holder_s_ttl_of_more_than_twice_the_own_makes_inert_and_says_both() {
     lab.start(1);
     lab.pass(TTL / 10);
     let mismatch = Mismatch::Ttl { voter: 0, theirs: 3 * TTL, ours: TTL };
-    assert!(lab.participants[1].told.contains(&Action::Inert(Some(mismatch))));
+    assert!(lab.participants[1].reported.contains(&Action::Inert(Some(mismatch))));
     // Another voter is now the first to show the mismatch.
     lab.cut(1, [0], Link::Cut);
     lab.pass(TTL);
     lab.cut(1, [0], Link::Up);
-    let told = lab.participants[1].told.iter().filter(|action| matches!(action, Action::Inert(_)));
-    assert_eq!(told.count(), 1, "told once");
+    let reported = lab.participants[1].reported.iter().filter(|action| matches!(action, Action::Inert(_)));
+    assert_eq!(reported.count(), 1, "told once");
     let proposals = |lab: &Lab, since| {
         lab.count_asked(since, |who, _, op| {
             who == 1
@@ -142,7 +142,7 @@ fn a_holder_s_ttl_of_more_than_twice_the_own_makes_inert_and_says_both() {
     assert_eq!(proposals(&lab, since), 0);
     lab.resign(0, Cooldown::ForGood);
     lab.pass(TTL);
-    assert!(lab.participants[1].told.contains(&Action::Inert(None)), "until that holder is gone");
+    assert!(lab.participants[1].reported.contains(&Action::Inert(None)), "until that holder is gone");
     assert!(lab.leads(1));
 }
 
@@ -166,7 +166,7 @@ fn a_candidate_with_other_voters_is_inert_once_it_has_read_one_record() {
     lab.pass(10 * TTL);
     assert!(!lab.leads(1));
     let inert = Action::Inert(Some(Mismatch::Electorate { voter: 0 }));
-    assert!(lab.participants[1].told.contains(&inert), "{:?}", lab.participants[1].told);
+    assert!(lab.participants[1].reported.contains(&inert), "{:?}", lab.participants[1].reported);
 }
 
 #[test]
@@ -203,7 +203,7 @@ fn a_flood_of_hints_does_not_become_a_flood_of_questions() {
     let mut lab = Lab::with_standby(3, Mutation::none());
     let since = lab.now();
     for _ in 0..10_000 {
-        lab.tell(1, quorate_proto::Event::ReleaseNotification { voter: 0, released: None });
+        lab.send_event(1, quorate_proto::Event::ReleaseNotification { voter: 0, released: None });
         lab.pass(Duration::from_micros(50));
     }
     let asked = lab.count_asked(since, |who, voter, _| (who, voter) == (1, 0));
@@ -216,7 +216,7 @@ fn a_holder_s_ttl_of_less_than_half_the_own_makes_inert_as_well() {
     lab.start_with_ttl(1, 3 * TTL);
     lab.pass(TTL / 10);
     let mismatch = Mismatch::Ttl { voter: 0, theirs: TTL, ours: 3 * TTL };
-    assert!(lab.participants[1].told.contains(&Action::Inert(Some(mismatch))));
+    assert!(lab.participants[1].reported.contains(&Action::Inert(Some(mismatch))));
 }
 
 /// A leader has raised the terms of a quorum, and the third voter has granted it a smaller one.

@@ -31,7 +31,7 @@ pub(super) struct Queue {
     /// Polls that are sent last.
     late_polls: VecDeque<QueuedRequest>,
     /// When a command was last answered.
-    pub(super) answered: Option<Moment>,
+    pub(super) responded: Option<Moment>,
     /// When one last timed out.
     pub(super) timed_out: Option<Moment>,
     /// When a request last found more waiting than fit into a command.
@@ -52,16 +52,16 @@ pub(super) struct QueuedRequest {
     pub(super) timeout: Duration,
     pub(super) reply_to: oneshot::Sender<ScriptReply>,
     /// It was refused together with others, and is sent alone now.
-    pub(super) goes_alone: bool,
+    pub(super) is_unbatched: bool,
     /// Under which ballot it counts in [`Queue::late_ballots`].
     pub(super) late_ballot: Option<Ballot>,
 }
 
 impl QueuedRequest {
-    fn goes_with(&self, other: &Self) -> bool {
-        self.goes_alone == other.goes_alone
+    fn can_batch_with(&self, other: &Self) -> bool {
+        self.is_unbatched == other.is_unbatched
             && self.asked.list == other.asked.list
-            && self.asked.scope.goes_with(&other.asked.scope)
+            && self.asked.scope.can_batch_with(&other.asked.scope)
     }
 
     pub(super) fn is_grant_of(&self, ballots: &[Ballot]) -> bool {
@@ -101,7 +101,7 @@ impl Queue {
 
     /// What is left of `timeout` since a command was last answered.
     pub(super) fn rest_since_answer(&self, timeout: Duration) -> Option<Duration> {
-        timeout.checked_sub(clock::now().at.leader_elapsed(self.answered?))
+        timeout.checked_sub(clock::now().at.leader_elapsed(self.responded?))
     }
 
     /// Whether another command may be sent now.
@@ -125,7 +125,7 @@ impl Queue {
                 && let Some(waiting) = queue.pop_front()
             {
                 let is_wanted = !waiting.reply_to.is_closed();
-                if is_wanted && batch.first().is_some_and(|first| !first.goes_with(&waiting)) {
+                if is_wanted && batch.first().is_some_and(|first| !first.can_batch_with(&waiting)) {
                     others.push(waiting);
                     continue;
                 }
@@ -151,7 +151,7 @@ impl Queue {
 
     /// Puts refused requests before all others, except for those that were refused earlier.
     pub(super) fn send_again(&mut self, refused: impl IntoIterator<Item = QueuedRequest>) {
-        let place = self.waiting.iter().take_while(|waiting| waiting.goes_alone).count();
+        let place = self.waiting.iter().take_while(|waiting| waiting.is_unbatched).count();
         refused
             .into_iter()
             .enumerate()
@@ -161,5 +161,5 @@ impl Queue {
 
 /// Whether a refusal of this command may be due to any one of several requests.
 pub(super) fn is_shared(batch: &[QueuedRequest]) -> bool {
-    batch.len() > 1 && !batch[0].goes_alone
+    batch.len() > 1 && !batch[0].is_unbatched
 }

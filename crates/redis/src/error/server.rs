@@ -128,7 +128,7 @@ fn sanitize(message: &str) -> String {
 }
 
 fn without_echo(message: &str) -> &str {
-    message.split_once("with args").map_or(message, |(told, _echo)| told)
+    message.split_once("with args").map_or(message, |(reported, _echo)| reported)
 }
 
 #[cfg(test)]

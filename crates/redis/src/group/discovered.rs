@@ -43,7 +43,7 @@ impl Discovered {
     ) -> Option<Primary<String>> {
         let newest = answers.last()?;
         if let Some(id) = &newest.peer {
-            self.rule.note_contact(id, newest.result.is_ok());
+            self.rule.record_contact(id, newest.result.is_ok());
             if let Some(peer) = self.peers.get_mut(id) {
                 peer.error = newest.result.as_ref().err().cloned();
             }
@@ -58,9 +58,9 @@ impl Discovered {
     }
 
     /// A connection that works stays: Sentinels may know one peer under different addresses.
-    fn follow_addresses(&mut self, answer: &Answer, connect: impl Fn(Address) -> Voter) {
+    fn follow_addresses(&mut self, response: &Answer, connect: impl Fn(Address) -> Voter) {
         self.peers.retain(|id, _| self.rule.is_member(id));
-        for (peer, address) in answer.result.iter().flat_map(|answer| answer.peers.iter().flatten()) {
+        for (peer, address) in response.result.iter().flat_map(|response| response.peers.iter().flatten()) {
             let is_new = match self.peers.get(&peer.id) {
                 Some(known) => known.error.is_some() && peer.is_up() && known.voter.address() != address,
                 None => self.rule.is_member(&peer.id) && !peer.is_gone(),
@@ -77,10 +77,10 @@ impl Discovered {
     }
 
     fn why_hidden(&self, answers: &[Answer]) -> Option<VoterError> {
-        let configured = answers.iter().filter(|answer| answer.peer.is_none());
-        let configured: Vec<_> = configured.filter_map(|answer| answer.result.as_ref().ok()).collect();
-        let mut with_others = configured.iter().filter(|answer| answer.others > 0);
-        if let Some(refusal) = with_others.find_map(|answer| answer.peers.as_ref().err()) {
+        let configured = answers.iter().filter(|response| response.peer.is_none());
+        let configured: Vec<_> = configured.filter_map(|response| response.result.as_ref().ok()).collect();
+        let mut with_others = configured.iter().filter(|response| response.others > 0);
+        if let Some(refusal) = with_others.find_map(|response| response.peers.as_ref().err()) {
             return Some(
                 VoterError::with(VoterErrorKind::Witnesses, refusal.advice().0)
                     .with_problem("the Sentinel at the url's address does not list the other Sentinels")
@@ -106,12 +106,12 @@ impl Discovered {
     }
 }
 
-fn report(answer: &Answer) -> Option<SentinelReport<String>> {
-    let said = answer.result.as_ref().ok()?;
+fn report(response: &Answer) -> Option<SentinelReport<String>> {
+    let said = response.result.as_ref().ok()?;
     Some(SentinelReport {
         witness_report: said.witness_report.clone(),
         peers: said.peers.iter().flatten().map(|(peer, _)| peer.clone()).collect(),
         quorum: said.quorum,
-        is_configured: answer.peer.is_none(),
+        is_configured: response.peer.is_none(),
     })
 }

@@ -16,7 +16,7 @@ const MAX_PEERS: usize = 15;
 
 /// What a Sentinel or a node says.
 #[derive(Clone, Debug)]
-pub struct MemberAnswer {
+pub struct MemberInfo {
     /// Its own identifier, and that of the primary: a Sentinel's `HOST:PORT`, or the id of a node.
     pub witness_report: WitnessReport<String>,
     /// Where the primary is.
@@ -43,20 +43,20 @@ pub(crate) fn own_id(nodes: &str) -> Option<&str> {
 }
 
 /// Asks for the group's primary, or for the owner of `slot`.
-pub(super) async fn ask(
+pub(super) async fn send_request(
     member: &Voter,
     group: &Group,
     slot: u16,
     timeout: Duration,
-) -> Result<MemberAnswer, VoterError> {
+) -> Result<MemberInfo, VoterError> {
     let Some(name) = &group.primary_name else {
         let nodes =
             member.with_connection(timeout, async |connection| connection.cluster_nodes().await).await?;
         return of_node(&nodes, member.address(), group, slot);
     };
-    let answer =
+    let response =
         member.with_connection(timeout, async |connection| of_sentinel(connection, name, group).await);
-    answer.await.map_err(|error| match error.kind {
+    response.await.map_err(|error| match error.kind {
         VoterErrorKind::NoAuth | VoterErrorKind::WrongPass => error.with_remedy(
             "Sentinels have credentials of their own: give auth.sentinelPasswordFile (--sentinel-password-file), \
              ?sentinel_password= in the URL, or sentinel_kwargs to a client of redis-py",
@@ -69,7 +69,7 @@ async fn of_sentinel(
     connection: &VoterConnection,
     name: &str,
     group: &Group,
-) -> Result<MemberAnswer, VoterError> {
+) -> Result<MemberInfo, VoterError> {
     let (said, peers) = join(connection.sentinel(name), peers(connection, name, group)).await;
     let Some(said) = said? else {
         return Err(VoterError::new(VoterErrorKind::Witnesses)
@@ -84,7 +84,7 @@ async fn of_sentinel(
     }
     let address = server(group, &said.host, said.port)?;
     let primary = Primary { server: address.server(), epoch: said.epoch };
-    Ok(MemberAnswer {
+    Ok(MemberInfo {
         witness_report: WitnessReport { witness: said.id, primary },
         address,
         others: said.others,
@@ -112,7 +112,7 @@ async fn peers(
     Ok(others.into_iter().map(|other| (other.peer, group.member(&other.host, other.port))).collect())
 }
 
-fn of_node(text: &str, asked: &Address, group: &Group, slot: u16) -> Result<MemberAnswer, VoterError> {
+fn of_node(text: &str, asked: &Address, group: &Group, slot: u16) -> Result<MemberInfo, VoterError> {
     let nodes: Vec<Node<'_>> = text.lines().filter_map(Node::parse).collect();
     let itself = nodes.iter().find(|node| node.has_flag("myself"));
     let itself = itself.ok_or_else(|| VoterError::with(VoterErrorKind::Garbage, "CLUSTER NODES"))?;
@@ -127,7 +127,7 @@ fn of_node(text: &str, asked: &Address, group: &Group, slot: u16) -> Result<Memb
     };
     let others = nodes.iter().filter(|node| *node != itself && node.is_up());
     let primary = Primary { server: owner.id.to_owned(), epoch: owner.epoch };
-    Ok(MemberAnswer {
+    Ok(MemberInfo {
         witness_report: WitnessReport { witness: itself.id.to_owned(), primary },
         address,
         others: nodes.len() - 1,

@@ -13,7 +13,7 @@ use crate::error::{VoterError, VoterErrorKind};
 const SAME_INSTANT_MS: u64 = 5;
 
 /// What a Sentinel says of a primary.
-pub(crate) struct SentinelAnswer {
+pub(crate) struct SentinelResponse {
     pub(crate) id: String,
     pub(crate) host: String,
     pub(crate) port: u16,
@@ -67,10 +67,14 @@ impl VoterConnection {
 
     /// `None` if it watches no primary of this name. The address in `SENTINEL MASTER` is of no use: until the end of a
     /// failover it is the old one, next to the new epoch.
-    pub(crate) async fn sentinel(&self, name: &str) -> Result<Option<SentinelAnswer>, VoterError> {
-        let ask = async |words: &[&str]| self.call(cmd("SENTINEL").arg(words)).await;
-        let (id, facts, address) =
-            join3(ask(&["MYID"]), ask(&["MASTER", name]), ask(&["GET-MASTER-ADDR-BY-NAME", name])).await;
+    pub(crate) async fn sentinel(&self, name: &str) -> Result<Option<SentinelResponse>, VoterError> {
+        let send_request = async |words: &[&str]| self.call(cmd("SENTINEL").arg(words)).await;
+        let (id, facts, address) = join3(
+            send_request(&["MYID"]),
+            send_request(&["MASTER", name]),
+            send_request(&["GET-MASTER-ADDR-BY-NAME", name]),
+        )
+        .await;
         let Value::Array(address) = address? else { return Ok(None) };
         let (id, facts) = (id?, facts?);
         let read = || {
@@ -78,7 +82,7 @@ impl VoterConnection {
             let (host, port) = (text(host)?, text(port)?);
             let are_facts_of_it = fact(&facts, "ip") == Some(&host) && fact(&facts, "port") == Some(&port);
             let is_id = |id: &&str| id.len() == 40 && id.bytes().all(|byte| byte.is_ascii_hexdigit());
-            Some(SentinelAnswer {
+            Some(SentinelResponse {
                 id: text(id)?,
                 host,
                 port: port.parse().ok()?,

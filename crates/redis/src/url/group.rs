@@ -182,7 +182,7 @@ mod tests {
     #[test]
     fn a_mistake_is_refused_with_what_to_write_instead() {
         let many: Vec<_> = (0..16).map(|number| format!("n{number}")).collect();
-        for (text, told) in [
+        for (text, expected) in [
             ("redis+sentinel://a,b,c", "which primary"),
             ("redis+sentinel://a,,c/main", "not HOST or HOST:PORT"),
             ("redis+sentinel://a,A:26379/main", "names a host twice"),
@@ -196,7 +196,7 @@ mod tests {
             (&format!("redis+cluster://{}", many.join(",")), "more than 15"),
         ] {
             let message = Endpoint::parse(text).unwrap_err().to_string();
-            assert!(message.contains(told), "{text}: {message}");
+            assert!(message.contains(expected), "{text}: {message}");
         }
     }
 

@@ -253,7 +253,7 @@ mod tests {
 
     #[test]
     fn an_option_that_cannot_be_honoured_is_refused() {
-        for (text, told) in [
+        for (text, expected) in [
             ("redis://host/1?db=2", "two different values for db"),
             ("redis://:a@host?password=b", "two different values for password"),
             ("redis://host?user=a&username=b", "two different values for username"),
@@ -272,7 +272,7 @@ mod tests {
             ("rediss://host?ssl_validate_ocsp=true", "checks only"),
         ] {
             let message = Endpoint::parse(text).unwrap_err().to_string();
-            assert!(message.contains(told), "{text}: {message}");
+            assert!(message.contains(expected), "{text}: {message}");
         }
     }
 

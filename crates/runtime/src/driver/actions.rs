@@ -107,8 +107,10 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             Operation::Grant { seen: RecordVersion { holder, released: true, .. }, .. } => holder,
             _ => None,
         };
-        let delay =
-            self.releasing.as_mut().and_then(|releasing| releasing.note_request(voter, request, &self.core));
+        let delay = self
+            .releasing
+            .as_mut()
+            .and_then(|releasing| releasing.record_request(voter, request, &self.core));
         let at = delay.map_or(now.at, |delay| now.at.plus(delay));
         let sent = SentRequest { id, voter, operation: OperationKind::from(&request.operation), at, over };
         self.debug_log.request(&sent, &self.reporter);
@@ -117,7 +119,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
 
     fn verified(&mut self, now: Moment, request: u64, term: Option<Term>) {
         let margin = self.reporter.handle.candidate_info().margins.fence_margin;
-        self.rounds.answered(request, term, |term, at_most| self.core.promise(now, term, at_most, margin));
+        self.rounds.on_response(request, term, |term, at_most| self.core.promise(now, term, at_most, margin));
         if let Some(request) = self.rounds.begin(now, self.timing().voter_timeout * 2) {
             self.follow_ups.push(FollowUp::Verify { request });
         }

@@ -99,7 +99,7 @@ impl Admitted {
     }
 
     /// Lets the admission control learn how fast the voters respond.
-    pub(super) fn note_sample(
+    pub(super) fn record_sample(
         &mut self,
         CompletedRequest { sent, reply }: &CompletedRequest,
         timeout: Duration,

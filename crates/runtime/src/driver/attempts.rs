@@ -61,7 +61,7 @@ impl Attempts {
         self.latest = Some(Attempt { ballot, begun: now.at, holder_info, granted: VoterSet::EMPTY });
     }
 
-    pub(super) fn note_response(&mut self, CompletedRequest { sent, reply }: &CompletedRequest) {
+    pub(super) fn record_response(&mut self, CompletedRequest { sent, reply }: &CompletedRequest) {
         if let (Some(attempt), VoterResponse::Granted { .. }) = (&mut self.latest, &reply.response)
             && !sent.at.is_before(attempt.begun)
         {

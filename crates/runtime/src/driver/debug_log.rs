@@ -142,8 +142,8 @@ impl DebugLog {
     }
 
     /// The end of a request. Each grant, each release, and each confirm of an attempt is news.
-    pub(super) fn response(&mut self, answered: &CompletedRequest, is_electing: bool, reporter: &Reporter) {
-        let CompletedRequest { sent, reply } = answered;
+    pub(super) fn response(&mut self, completed: &CompletedRequest, is_electing: bool, reporter: &Reporter) {
+        let CompletedRequest { sent, reply } = completed;
         self.log(reporter, |history, span| {
             let voter = reporter.voters.name(sent.voter);
             let operation = sent.operation.word();

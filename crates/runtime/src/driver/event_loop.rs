@@ -86,7 +86,7 @@ pub(crate) async fn run<V: VoterPort + ?Sized, W: Work>(
         let awake = is_urgent.then(SpinPermit::new).flatten();
         let woken = tokio::select! {
             biased;
-            answered = driver.in_flight.next() => WakeReason::Answered(answered),
+            completed = driver.in_flight.next() => WakeReason::Responded(completed),
             desired = inbox.changed() => WakeReason::Desired(desired),
             reason = poll_fn(|context| driver.leadership.poll_work_stopped(context)) => WakeReason::WorkStopped(reason),
             () = &mut cancelled, if !is_ending => WakeReason::Shutdown,
@@ -95,7 +95,7 @@ pub(crate) async fn run<V: VoterPort + ?Sized, W: Work>(
             event = driver.queueing.next(), if !is_held_back => WakeReason::Turn(event),
             notification = notifications.next(), if !is_held_back => WakeReason::Notified(notification),
             // A task that is awake needs no alarm: to set the kernel's timer takes as long as to send a request.
-            () = let_others_run(), if awake.is_some() => if from.is_before(until) { continue } else { WakeReason::Alarm },
+            () = yield_to_others(), if awake.is_some() => if from.is_before(until) { continue } else { WakeReason::Alarm },
         };
         drop(awake);
         if matches!(woken, WakeReason::Desired(_) | WakeReason::Shutdown) {
@@ -152,7 +152,7 @@ impl Drop for SpinPermit {
 }
 
 /// Lets other tasks and threads run first, and returns.
-async fn let_others_run() {
+async fn yield_to_others() {
     tokio::task::yield_now().await;
     std::thread::yield_now();
 }

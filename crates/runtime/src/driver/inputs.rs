@@ -15,7 +15,7 @@ use crate::resigning::Resignation;
 
 /// What woke the task. Large values are boxed, because it is moved several times at each wakeup.
 pub(super) enum WakeReason {
-    Answered(Box<CompletedRequest>),
+    Responded(Box<CompletedRequest>),
     WorkStopped(EndReason),
     Notified(Box<Notification>),
     /// News from the queue for a lock.
@@ -32,9 +32,9 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     /// `now` was read after the task woke, and after the last turn.
     pub(super) fn handle_wake(&mut self, now: Now, woken: WakeReason) {
         match woken {
-            WakeReason::Answered(answered) => self.on_response(now, &answered),
+            WakeReason::Responded(completed) => self.on_response(now, &completed),
             WakeReason::WorkStopped(reason) => {
-                self.leadership.note_work_stopped(now, reason, &self.core, &self.reporter);
+                self.leadership.record_work_stopped(now, reason, &self.core, &self.reporter);
                 self.turn(Event::WorkStopped);
             }
             WakeReason::Shutdown => self.shut_down(now),
@@ -49,21 +49,21 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         }
     }
 
-    fn on_response(&mut self, now: Now, answered: &CompletedRequest) {
-        let CompletedRequest { sent, reply: Reply { response, received, .. } } = answered;
-        self.debug_log.response(answered, self.core.is_electing(), &self.reporter);
+    fn on_response(&mut self, now: Now, completed: &CompletedRequest) {
+        let CompletedRequest { sent, reply: Reply { response, received, .. } } = completed;
+        self.debug_log.response(completed, self.core.is_electing(), &self.reporter);
         let event = Event::Response { id: sent.id, received: *received, response: *response };
         let list = self.reporter.handle.candidate_info().voters.list();
         // After a later list the voter has done and shown nothing, and the core asks again.
         if matches!(response, VoterResponse::LaterList(_))
-            || self.reporter.voters.may_be_retired(answered, list)
+            || self.reporter.voters.may_be_retired(completed, list)
         {
             return self.turn(event);
         }
-        let renewed = self.reporter.note_response(now, answered, self.in_flight.warnings(sent.voter));
-        self.attempts.note_response(answered);
+        let renewed = self.reporter.record_response(now, completed, self.in_flight.warnings(sent.voter));
+        self.attempts.record_response(completed);
         if let Some(releasing) = &mut self.releasing {
-            releasing.note_response(answered, self.attempts.granted(), &self.core, &self.reporter);
+            releasing.record_response(completed, self.attempts.granted(), &self.core, &self.reporter);
         }
         if let (Some(holder), VoterResponse::Granted { .. }) = (sent.over, response) {
             self.predecessor.taken_over(holder, sent.voter, *received);
@@ -72,21 +72,28 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         self.turn(event);
         // Before the holder shows: a job on another thread gives up at that, and says when to try again.
         self.waits.publish(now.at, &self.core, &self.reporter);
-        self.publish_voter(now, answered);
+        self.publish_voter(now, completed);
         if !self.leadership.is_leading() {
-            let leader =
-                other_leader::find(now, answered, renewed, &mut self.predecessor, &self.core, &self.reporter);
+            let leader = other_leader::find(
+                now,
+                completed,
+                renewed,
+                &mut self.predecessor,
+                &self.core,
+                &self.reporter,
+            );
             other_leader::report(now, leader, &mut self.predecessor, &self.core, &self.reporter);
         }
     }
 
     /// Publishes what the core knows about a voter after its response, and what that means for the quorum.
-    fn publish_voter(&mut self, now: Now, answered: &CompletedRequest) {
-        let voter = answered.sent.voter;
+    fn publish_voter(&mut self, now: Now, completed: &CompletedRequest) {
+        let voter = completed.sent.voter;
         let mut state = self.reporter.voters.state(now, voter, &self.core.voter(voter));
         let holder = state.view.observation.as_ref().and_then(|observation| observation.seen.holder);
         state.is_own = holder.is_some_and(|ballot| self.predecessor.is_own(ballot));
-        if matches!(answered.reply.response, VoterResponse::Observed(_)) && state.view.same_server.is_some() {
+        if matches!(completed.reply.response, VoterResponse::Observed(_)) && state.view.same_server.is_some()
+        {
             self.reporter.count(MetricEvent::VoterError { voter, kind: VoterErrorKind::Duplicate });
         }
         let is_quorate = self.reporter.handle.set_voter(voter, state);
@@ -152,7 +159,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             _ if self.shutdown.is_some() => {}
             Resignation::Asked(cooldown) => self.resign(cooldown),
             Resignation::RanOut(term) if self.leadership.term() == Some(term) => {
-                self.leadership.note_ran_out();
+                self.leadership.record_ran_out();
                 self.resign(NO_COOLDOWN);
             }
             Resignation::RanOut(_) => {}

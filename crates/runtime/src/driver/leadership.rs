@@ -116,7 +116,7 @@ impl<W: Work> Leadership<W> {
         self.ran_out = false;
         self.work_state = WorkState::Running;
         if let Some(gap) = gap {
-            reporter.handle.note_gap(term, gap);
+            reporter.handle.record_gap(term, gap);
         }
         reporter.handle.elected(now, term, until, reason);
         self.work.start(term);
@@ -130,7 +130,7 @@ impl<W: Work> Leadership<W> {
     }
 
     /// Notes that a quorum of voters was asked to confirm. Does nothing during an attempt.
-    pub(super) fn note_renewal_sent(&mut self, now: Moment, reporter: &Reporter) {
+    pub(super) fn record_renewal_sent(&mut self, now: Moment, reporter: &Reporter) {
         if self.is_leading() && self.renewals.sent(now) {
             reporter.count(MetricEvent::RenewalFailed);
         }
@@ -168,7 +168,7 @@ impl<W: Work> Leadership<W> {
     }
 
     /// Notes that the coming resignation is no choice: `soft` has passed.
-    pub(super) fn note_ran_out(&mut self) {
+    pub(super) fn record_ran_out(&mut self) {
         self.ran_out = true;
     }
 
@@ -199,7 +199,7 @@ impl<W: Work> Leadership<W> {
         let reason = self.reported_reason(reason);
         let mut stop = self.work.stop(reason);
         if stop.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_ready() {
-            self.note_work_stopped(now, reason, core, reporter);
+            self.record_work_stopped(now, reason, core, reporter);
             return Some(FollowUp::WorkStopped);
         }
         reporter.handle.give_up(now, reason);
@@ -216,7 +216,7 @@ impl<W: Work> Leadership<W> {
     }
 
     /// Withdraws the claim, unless a promise delays the release: for others that is work that takes longer to stop.
-    pub(super) fn note_work_stopped(
+    pub(super) fn record_work_stopped(
         &mut self,
         now: Now,
         reason: EndReason,

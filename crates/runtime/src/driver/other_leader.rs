@@ -12,18 +12,18 @@ use crate::predecessor::{ObservedRecord, Predecessor};
 /// Who leads after this response. `renewed`: the response showed that the holder had changed its record.
 pub(super) fn find(
     now: Now,
-    answered: &CompletedRequest,
+    completed: &CompletedRequest,
     renewed: bool,
     predecessor: &mut Predecessor,
     core: &Candidate,
     reporter: &Reporter,
 ) -> Option<ObservedLeader> {
     let leader = core.observed_leader(now.at).filter(|&(ballot, ..)| !predecessor.is_own(ballot));
-    if let VoterResponse::Observed(observation) = &answered.reply.response {
+    if let VoterResponse::Observed(observation) = &completed.reply.response {
         let record = ObservedRecord {
-            voter: answered.sent.voter,
+            voter: completed.sent.voter,
             observation,
-            received: answered.reply.received,
+            received: completed.reply.received,
             renewed,
         };
         predecessor.observed(leader.map(|(ballot, ..)| ballot), record);
@@ -59,7 +59,7 @@ pub(super) fn report(
     }
     // If a caller waits, `WaitReport` logs this as a warning.
     if !core.settings().policy.has_waiting_caller()
-        && ballot.is_some_and(|ballot| predecessor.falls_silent(ballot, now.at))
+        && ballot.is_some_and(|ballot| predecessor.becomes_silent(ballot, now.at))
         && let Some(leader) = reporter.handle.leader(now.at)
     {
         let name = leader.identity.as_deref().unwrap_or("unknown");

@@ -43,7 +43,7 @@ impl Queueing {
         let turns = self.0.as_mut()?;
         match interest {
             Interest::Holds => {
-                turns.note_held(reporter.election());
+                turns.record_held(reporter.election());
                 turns.leave()
             }
             Interest::None => turns.leave(),
@@ -51,7 +51,7 @@ impl Queueing {
                 let term =
                     observations(core).map(|shown| shown.term).max().filter(|_| !reporter.handle.is_taken());
                 // So long that a further poll has confirmed it.
-                turns.note_free(term, core.settings().timing.standby_interval * 3 / 2);
+                turns.record_free(term, core.settings().timing.standby_interval * 3 / 2);
                 None
             }
             Interest::Wants

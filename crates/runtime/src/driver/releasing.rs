@@ -33,7 +33,7 @@ impl Releasing {
 
     /// Notes a request that is about to be sent. Returns a delay for a release if enough others are under way to elect the
     /// next leader.
-    pub(super) fn note_request(
+    pub(super) fn record_request(
         &mut self,
         voter: VoterIndex,
         request: &VoterRequest,
@@ -63,7 +63,7 @@ impl Releasing {
     ///
     /// Only voters that had `granted` count. The process may end as soon as it is told, and its other releases may then be
     /// lost. So any other voter may still be held by a process that has ended in this way.
-    pub(super) fn note_response(
+    pub(super) fn record_response(
         &mut self,
         CompletedRequest { sent, reply }: &CompletedRequest,
         granted: VoterSet,

@@ -87,7 +87,7 @@ impl Reporter {
     }
 
     pub(super) fn count(&self, event: MetricEvent) {
-        self.metrics_sink.note(event);
+        self.metrics_sink.record(event);
     }
 
     pub(super) fn publish_obstacles(&mut self, obstacles: Obstacles) {
@@ -140,29 +140,29 @@ impl Reporter {
 
     /// Counts how a request ended, and logs changes of its voter's health. Returns whether an observation showed that
     /// the holder had changed the record.
-    pub(super) fn note_response(
+    pub(super) fn record_response(
         &mut self,
         now: Now,
-        answered: &CompletedRequest,
+        completed: &CompletedRequest,
         warnings: Warnings,
     ) -> bool {
-        let voter = answered.sent.voter;
-        let renewed = self.voters.note(now, answered, &*self.metrics_sink);
-        self.voters.note_warnings(now, voter, warnings, &*self.metrics_sink);
+        let voter = completed.sent.voter;
+        let renewed = self.voters.record(now, completed, &*self.metrics_sink);
+        self.voters.record_warnings(now, voter, warnings, &*self.metrics_sink);
         if self.is_library_lock() {
-            self.log_mismatch(answered);
+            self.log_mismatch(completed);
             self.log_hidden_sentinels(voter, now.at);
         }
         renewed
     }
 
     /// A lock succeeds next to a voter with data of another configuration, so no error would show that voter.
-    fn log_mismatch(&self, answered: &CompletedRequest) {
-        let error = answered.reply.error.as_ref();
+    fn log_mismatch(&self, completed: &CompletedRequest) {
+        let error = completed.reply.error.as_ref();
         let Some(error) = error.filter(|error| error.kind == VoterErrorKind::Mismatch) else { return };
-        self.log_rate_limited(("lock", "odd voter"), answered.reply.received, || {
+        self.log_rate_limited(("lock", "odd voter"), completed.reply.received, || {
             tracing::warn!(target: WAITING_TARGET, election = %self.election(),
-                voter = self.voters.name(answered.sent.voter), kind = error.kind.word(), "voter error: {error}");
+                voter = self.voters.name(completed.sent.voter), kind = error.kind.word(), "voter error: {error}");
         });
     }
 

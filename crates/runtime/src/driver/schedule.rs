@@ -47,8 +47,8 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
 
     /// Handles an event, or keeps it until there is a permit.
     pub(super) fn handle_or_keep(&mut self, now: Now, woken: WakeReason) {
-        if let WakeReason::Answered(answered) = &woken {
-            self.admitted.note_sample(answered, self.core.settings().timing.voter_timeout);
+        if let WakeReason::Responded(completed) = &woken {
+            self.admitted.record_sample(completed, self.core.settings().timing.voter_timeout);
         }
         if self.can_wait(&woken, now.at) && !self.take_permit(now.at) {
             self.admitted.keep(woken);
@@ -75,7 +75,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     fn can_wait(&self, woken: &WakeReason, now: Moment) -> bool {
         match woken {
             WakeReason::Alarm => self.polls_can_wait_until(now).is_some(),
-            WakeReason::Answered(_) | WakeReason::Notified(_) | WakeReason::Turn(_) => {
+            WakeReason::Responded(_) | WakeReason::Notified(_) | WakeReason::Turn(_) => {
                 self.is_plain_standby(now)
             }
             WakeReason::Desired(desired) => desired.campaign && self.is_plain_standby(now),
@@ -219,7 +219,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         }
         if self.in_flight.open(OperationKind::Release) > 0 {
             // Each ends with its timeout, unless it waits behind thousands that the voter is answering.
-            shutdown.note_release_sent();
+            shutdown.record_release_sent();
             return false;
         }
         let Some(deadline) = shutdown.release_deadline(now, &self.core.settings().timing) else {

@@ -37,7 +37,7 @@ impl Shutdown {
         is_overdue
     }
 
-    pub(super) fn note_release_sent(&mut self) {
+    pub(super) fn record_release_sent(&mut self) {
         self.owes_release = false;
         self.release_deadline = None;
     }

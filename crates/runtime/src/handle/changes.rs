@@ -107,7 +107,7 @@ impl ElectionHandle {
     /// Removes the claim, then tells the watchers. Returns the old claim.
     #[expect(clippy::must_use_candidate, reason = "it is called for its effect")]
     pub fn withdraw(&self, now: Now, reason: EndReason) -> Option<Arc<Claim>> {
-        self.note_end(now, reason);
+        self.record_end(now, reason);
         let mut observations = self.observations();
         let claim = self.shared.claim.swap(None)?;
         observations.begin_role(now);

@@ -78,7 +78,7 @@ impl ElectionHandle {
     }
 
     /// To be called before the event about the election of this term.
-    pub(crate) fn note_gap(&self, term: Term, gap: Duration) {
+    pub(crate) fn record_gap(&self, term: Term, gap: Duration) {
         self.observations().operator_state.gap = Some((term, gap));
     }
 
@@ -99,7 +99,7 @@ impl ElectionHandle {
     }
 
     /// To be called before the event about the end of the present leadership.
-    pub(super) fn note_end(&self, now: Now, reason: EndReason) {
+    pub(super) fn record_end(&self, now: Now, reason: EndReason) {
         // A lock has no history.
         let Some(claim) = self.shared.steering.get().and_then(|_| self.claim()) else { return };
         let late_us = u64::try_from(now.at.observer_elapsed(claim.until).as_micros()).unwrap_or(u64::MAX);

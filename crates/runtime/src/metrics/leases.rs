@@ -124,7 +124,7 @@ impl LeaseMetrics {
 }
 
 impl MetricsSink for LockSink {
-    fn note(&self, event: MetricEvent) {
+    fn record(&self, event: MetricEvent) {
         let is_of_election = matches!(
             event,
             MetricEvent::Attempt(_)
@@ -133,7 +133,7 @@ impl MetricsSink for LockSink {
                 | MetricEvent::FailedOver { .. }
         );
         if !is_of_election {
-            self.0.note(event);
+            self.0.record(event);
         }
     }
 }

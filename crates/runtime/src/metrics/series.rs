@@ -211,7 +211,7 @@ impl GateSeries {
 }
 
 impl MetricsSink for Series {
-    fn note(&self, event: MetricEvent) {
+    fn record(&self, event: MetricEvent) {
         match event {
             MetricEvent::Attempt(AttemptResult::Won) => self.won.inc(),
             MetricEvent::Attempt(AttemptResult::Failed) => self.failed.inc(),

@@ -82,11 +82,11 @@ fn every_series_but_the_facts_of_configuration_begins_at_zero() {
 fn facts_are_counted_under_their_own_label() {
     let (metrics, elections) = one();
     let series = metrics.metrics_sink();
-    series.note(MetricEvent::Attempt(AttemptResult::Won));
-    series.note(MetricEvent::Elected(ElectionReason::Expired));
-    series.note(MetricEvent::Ended(EndReason::ClockStood));
-    series.note(MetricEvent::VoterError { voter: 1, kind: VoterErrorKind::Timeout });
-    series.note(MetricEvent::Renewed { took: Duration::from_millis(1), headroom: 0.79 });
+    series.record(MetricEvent::Attempt(AttemptResult::Won));
+    series.record(MetricEvent::Elected(ElectionReason::Expired));
+    series.record(MetricEvent::Ended(EndReason::ClockStood));
+    series.record(MetricEvent::VoterError { voter: 1, kind: VoterErrorKind::Timeout });
+    series.record(MetricEvent::Renewed { took: Duration::from_millis(1), headroom: 0.79 });
     let text = metrics.render(&elections).unwrap();
     for line in [
         r#"quorate_elections_total{election="orders",result="won"} 1"#,

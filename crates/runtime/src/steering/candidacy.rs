@@ -180,25 +180,25 @@ impl Steering {
     }
 
     /// Updates the status that this candidate shares with the others. Returns whether it has changed.
-    pub(super) fn reconsider(&mut self, requests: &KnownRequests, now: Moment) -> bool {
+    pub(super) fn refresh(&mut self, requests: &KnownRequests, now: Moment) -> bool {
         let is_away = self.directory.is_set() && self.directory.is_away(now);
         let is_failing =
             self.rebalancer.as_mut().is_some_and(|rebalancer| rebalancer.is_failing(&self.entries, now));
-        let is_news = self.local.reconsider(&self.entries, is_away, is_failing, now);
+        let is_news = self.local.refresh(&self.entries, is_away, is_failing, now);
         if is_news {
             let me = &self.local.candidate;
             tracing::debug!(election = %self.directory.candidate_info().election, unable = me.unable,
                 wants_back = me.wants_back, "steering: the status of this candidate has changed");
         }
-        self.reconsider_work(requests, now) || is_news
+        self.refresh_work(requests, now) || is_news
     }
 
     /// The same for its work and its revision. These stay as they are until a wanted switchover has been requested.
-    fn reconsider_work(&mut self, requests: &KnownRequests, now: Moment) -> bool {
+    fn refresh_work(&mut self, requests: &KnownRequests, now: Moment) -> bool {
         let Some(work) = self.work.as_mut().filter(|_| self.wanted_move.is_none()) else { return false };
         let VoterView { roster, has_quorum, .. } = &self.view;
         let notes = Notes { roster, requests: requests.all(), is_informed: *has_quorum };
-        let is_news = work.reconsider(&mut self.local.candidate, &self.entries, notes, now);
+        let is_news = work.refresh(&mut self.local.candidate, &self.entries, notes, now);
         self.local.hold_back(work.rollout().holds_back());
         is_news
     }
@@ -266,7 +266,7 @@ impl Steering {
     }
 
     /// How long its notes last.
-    fn note_lifetime(&self) -> Duration {
+    fn record_lifetime(&self) -> Duration {
         self.interval().max(interval(self.directory.candidate_info().ttl)) * NOTE_TTL_INTERVALS
     }
 
@@ -276,7 +276,7 @@ impl Steering {
         requests: &KnownRequests,
         now: Moment,
     ) -> Option<BoxFuture<'static, ()>> {
-        self.reconsider(requests, now);
+        self.refresh(requests, now);
         if let Some(left_store) = self.left_store.take() {
             let tombstone = left_store.announcement(Some(self.local.candidate.tombstone()));
             let mut unlisting = left_store.announce(tombstone.into_iter().collect(), false);
@@ -298,7 +298,7 @@ impl Steering {
         }
         self.is_note_outdated = false;
         self.view.begin_read(now, first_read_limit(&self.note_store));
-        let note = self.local.note(self.note_lifetime());
+        let note = self.local.note(self.record_lifetime());
         let announcement = self.note_store.announcement(Some(note));
         (
             announcement.map(|one| one.until(self.unlisted.clone())),
@@ -316,13 +316,13 @@ impl Steering {
     ) -> Option<BoxFuture<'static, Option<MembersRead>>> {
         let now = clock::now().at;
         self.view.learn(now, read, index, &self.directory);
-        self.is_note_outdated = self.reconsider_work(requests, now);
+        self.is_note_outdated = self.refresh_work(requests, now);
         self.decide(requests, now, log);
         if !self.is_set() || self.left_store.is_some() {
             return None;
         }
         let note_store = self.note_store.clone();
-        let lasts = self.note_lifetime();
+        let lasts = self.record_lifetime();
         let renew = |rebalancer: &Rebalancer| rebalancer.renew(note_store.clone(), self.local.wants_share());
         let sharing = OptionFuture::from(self.rebalancer.as_deref().map(renew));
         Some(async move { tokio::join!(sharing, note_store.list_set(lasts)).0 }.boxed())
@@ -362,7 +362,7 @@ impl Steering {
     pub(super) fn prepare_end(&mut self, requests: &KnownRequests) -> Option<BoxFuture<'static, ()>> {
         self.wanted_move = None;
         // Work that has just failed may have withdrawn a proof.
-        self.reconsider_work(requests, clock::now().at);
+        self.refresh_work(requests, clock::now().at);
         Some(self.work.as_mut()?.save()?.boxed())
     }
 

@@ -59,7 +59,7 @@ impl Tenure {
             |tenure| tenure.by = None,
             |tenure| tenure.identity = tenure.identity.chars().take(SHORTENED).chain(['…']).collect(),
         ];
-        let text = super::fitted(self, &shorten);
+        let text = super::shorten_to_fit(self, &shorten);
         Note { name: format!("{} {}", self.term, self.election), text, left: MAX_NOTE_TTL }
     }
 

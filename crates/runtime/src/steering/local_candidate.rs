@@ -112,7 +112,7 @@ impl LocalCandidate {
 
     /// Updates the status. Returns whether it has changed. A member of a set `is_away` on request or while it is stuck,
     /// and `is_failing` while none of its work lasts.
-    pub(super) fn reconsider(
+    pub(super) fn refresh(
         &mut self,
         entries: &SteeringEntries,
         is_away: bool,
@@ -122,7 +122,7 @@ impl LocalCandidate {
         let only = entries.iter().next().filter(|_| entries.len() == 1);
         let has_begun = now.observer_elapsed(self.begun) >= STARTUP_GRACE_PERIOD;
         let unable = (self.is_withdrawn.then_some(ENDING))
-            .or_else(|| only.and_then(|entry| why_not_this(entry, has_begun, now)))
+            .or_else(|| only.and_then(|entry| election_obstacle(entry, has_begun, now)))
             .or_else(|| {
                 is_away.then_some(
                     "it has resigned all its elections, is stuck in one, or its worker is unhealthy",
@@ -130,7 +130,7 @@ impl LocalCandidate {
             })
             .or_else(|| is_failing.then_some(FAILED))
             // All elections have the same voters.
-            .or_else(|| self.why_not_any(&entries.iter().next()?.handle, has_begun));
+            .or_else(|| self.global_obstacle(&entries.iter().next()?.handle, has_begun));
         // A leader's note outlives a crash. If it said `wants_back`, the crashed leader would get the lease back.
         let is_ready = unable.is_none() && only.is_none_or(|entry| !entry.handle.holds(now));
         self.able_since = self.able_since.or(Some(now)).filter(|_| is_ready);
@@ -145,7 +145,7 @@ impl LocalCandidate {
     }
 
     /// Why it could lead no election at these voters.
-    fn why_not_any(&mut self, handle: &ElectionHandle, has_begun: bool) -> Option<&'static str> {
+    fn global_obstacle(&mut self, handle: &ElectionHandle, has_begun: bool) -> Option<&'static str> {
         let Some(round_trip) = handle.quorum_round_trip() else {
             return has_begun.then_some("it does not reach a majority of the voters");
         };
@@ -164,7 +164,7 @@ const ENDING: &str = "it is being stopped";
 const FAILED: &str = "its work failed there, and is not tried again yet";
 
 /// Why it could not lead this election.
-fn why_not_this(
+fn election_obstacle(
     SteeringEntry { handle, control, .. }: &SteeringEntry,
     has_begun: bool,
     now: Moment,
@@ -231,7 +231,7 @@ mod tests {
         let mut own = LocalCandidate::new(1, Preference::default(), handle.candidate_info(), VOTER_TIMEOUT);
         let mut is_far = |milliseconds| {
             responds(&handle, Duration::from_millis(milliseconds));
-            own.reconsider(&entries(&handle), false, false, begun.at);
+            own.refresh(&entries(&handle), false, false, begun.at);
             own.candidate.unable.as_ref().is_some_and(|reason| reason.starts_with("it is too far"))
         };
         let slow_once = [501, 501, 501, 501, 501, 500, 501, 502, 503].map(&mut is_far);
@@ -249,7 +249,7 @@ mod tests {
         let preference = Preference { priority: 100, failback: Some(AFTER) };
         let mut own = LocalCandidate::new(1, preference, handle.candidate_info(), TTL);
         let mut wants_back = |passed| {
-            own.reconsider(&entries(&handle), false, false, after(passed).at);
+            own.refresh(&entries(&handle), false, false, after(passed).at);
             own.candidate.wants_back
         };
         handle.elected(begun, 7, begun.at.plus(AFTER * 3), ElectionReason::Vacant);

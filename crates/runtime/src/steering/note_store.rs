@@ -217,32 +217,32 @@ impl NoteStore {
     }
 
     /// Writes the operator requests that a voter lacks, because it has lost its data or was away.
-    pub(super) async fn spread(&self, requests: &OperatorRequests, responses: &[(usize, Vec<Note>)]) {
+    pub(super) async fn replicate(&self, requests: &OperatorRequests, responses: &[(usize, Vec<Note>)]) {
         let now = clock::now().at;
-        self.spread_lacking(NoteKind::Requests, responses, |notes| requests.lacking(now, notes)).await;
+        self.replicate_lacking(NoteKind::Requests, responses, |notes| requests.lacking(now, notes)).await;
     }
 
     /// Reads the operator requests, and writes them to the voters that lack them, as a running candidate would.
-    pub async fn spread_requests(&self) {
+    pub async fn replicate_requests(&self) {
         let responses = first_kinds(self.exchange(&[NoteKind::Requests], &[]).await);
         let (mut requests, now) = (OperatorRequests::default(), clock::now().at);
         for (_, notes) in &responses {
             requests.learn(now, notes);
         }
-        self.spread(&requests, &responses).await;
+        self.replicate(&requests, &responses).await;
     }
 
     /// The same for the history. `lacking` returns what is missing in the notes of a voter.
-    pub(super) async fn spread_history(
+    pub(super) async fn replicate_history(
         &self,
         bucket: Bucket,
         responses: &[(usize, Vec<Note>)],
         lacking: impl Fn(&[Note]) -> Vec<Note>,
     ) {
-        self.spread_lacking(NoteKind::History(bucket), responses, lacking).await;
+        self.replicate_lacking(NoteKind::History(bucket), responses, lacking).await;
     }
 
-    async fn spread_lacking(
+    async fn replicate_lacking(
         &self,
         kind: NoteKind,
         responses: &[(usize, Vec<Note>)],

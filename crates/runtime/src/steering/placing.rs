@@ -67,7 +67,7 @@ pub(super) struct SteeringEntries {
     /// Boxed, because a node of the map has room for eleven, and most candidacies have one.
     all: BTreeMap<EntryId, Box<SteeringEntry>>,
     /// The candidates as they were when this leader first wanted to fail back, or when they joined later.
-    asked_back: Option<Roster>,
+    failback_requested: Option<Roster>,
 }
 
 pub(super) struct SteeringEntry {
@@ -100,7 +100,7 @@ struct Decision<'a> {
     notice: Option<Arc<Notice>>,
     /// Whether a preferred candidate is known to be back; `None` while no leader has asked.
     is_back: Option<bool>,
-    asked_back: &'a mut Option<Roster>,
+    failback_requested: &'a mut Option<Roster>,
     pending_actions: PendingActions,
     log: &'a mut ChangeLog,
 }
@@ -168,7 +168,7 @@ impl SteeringEntries {
             contenders,
             notice: None,
             is_back: None,
-            asked_back: &mut self.asked_back,
+            failback_requested: &mut self.failback_requested,
             pending_actions: PendingActions { may_change, ..PendingActions::default() },
             log,
         };
@@ -184,8 +184,8 @@ impl SteeringEntries {
             }
         }
         let Decision { is_back, mut pending_actions, .. } = decision;
-        self.asked_back.take_if(|_| is_back.is_none());
-        pending_actions.awaits_others |= self.asked_back.is_some();
+        self.failback_requested.take_if(|_| is_back.is_none());
+        pending_actions.awaits_others |= self.failback_requested.is_some();
         pending_actions
     }
 
@@ -202,11 +202,11 @@ impl SteeringEntries {
         let Some(entry) = entries.find(|entry| entry.handle.is(handle)) else { return false };
         match (event.kind, event.term) {
             (ElectionEventKind::Elected, term) => {
-                entry.failbacks.note_success(now, false);
+                entry.failbacks.record_success(now, false);
                 requests.all().switchover(election, now).is_some_and(|wanted| Some(wanted.term) < term)
             }
             (ElectionEventKind::LeaderChanged, term) => {
-                entry.failbacks.note_success(now, term.is_some());
+                entry.failbacks.record_success(now, term.is_some());
                 // The leader may have been the candidate to which this one defers.
                 term.is_none() && entry.defers
             }
@@ -359,7 +359,7 @@ impl Decision<'_> {
     /// first wanted to hand over. The old note may be that of a crashed candidate.
     fn is_back(&mut self) -> bool {
         *self.is_back.get_or_insert_with(|| {
-            let before = self.asked_back.get_or_insert_default();
+            let before = self.failback_requested.get_or_insert_default();
             before.add_newcomers(self.inputs.roster);
             let mut wanting = self.contenders.wanting_back();
             wanting.any(|one| before.heartbeat(one).is_some_and(|before| one.has_responded_since(before)))

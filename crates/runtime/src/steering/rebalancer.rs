@@ -126,7 +126,7 @@ impl Rebalancer {
         let is_sound = |entry: &SteeringEntry| entry.handle.holds(now) && !entry.handle.has_failed_work(now);
         let has_sound_work = entries.iter().any(is_sound);
         if std::mem::replace(&mut self.has_sound_work, has_sound_work) != has_sound_work {
-            self.retries.note_success(now, has_sound_work);
+            self.retries.record_success(now, has_sound_work);
         }
         let is_waiting = !self.retries.may_begin(now);
         if has_sound_work

@@ -14,7 +14,7 @@ use super::LAST_NOTES_TIMEOUT;
 use super::history::{Tenure, concluded, election_of, gathered};
 use super::history_query::read_elsewhere;
 use super::note_store::{Bucket, NoteStore};
-use super::retention::{removals, repairs, take_surplus};
+use super::retention::{removals, repairs, take_excess};
 use crate::events::{ElectionEvent, ElectionEventKind, rfc3339};
 use crate::handle::ElectionHandle;
 
@@ -125,7 +125,7 @@ impl Buckets {
         tokio::select! {
             biased;
             Some(recorded) = queue.recv() => {
-                self.take_in(recorded);
+                self.ingest(recorded);
                 self.take_queued(queue);
             }
             () = tokio::time::sleep(left.unwrap_or_default()), if left.is_some() => {
@@ -152,10 +152,10 @@ impl Buckets {
     }
 
     fn take_queued(&mut self, queue: &mut mpsc::UnboundedReceiver<Recorded>) {
-        from_fn(|| queue.try_recv().ok()).for_each(|recorded| self.take_in(recorded));
+        from_fn(|| queue.try_recv().ok()).for_each(|recorded| self.ingest(recorded));
     }
 
-    fn take_in(&mut self, recorded: Recorded) {
+    fn ingest(&mut self, recorded: Recorded) {
         match recorded {
             Recorded::Joined(bucket, handle) => self.all.entry(bucket).or_default().add(handle),
             Recorded::Event(bucket, handle, event) => {
@@ -289,14 +289,14 @@ impl BucketRecorder {
             all.filter(|note| election_of(note).is_some_and(|name| self.elections.contains_key(name))),
         );
         let surplus =
-            take_surplus(&mut history, if bucket == Bucket::Singles { MAX_NOTES } else { MAX_PER_ELECTION });
+            take_excess(&mut history, if bucket == Bucket::Singles { MAX_NOTES } else { MAX_PER_ELECTION });
         self.known = history.iter().map(Tenure::note).collect();
         let split = self.maybe_split(&history);
         if !split.is_empty() {
             let read = read_elsewhere(note_store, bucket, split, grace).await;
             let ours = |note: &&Note| election_of(note).is_some_and(|name| self.elections.contains_key(name));
             let mut elsewhere = gathered(read.iter().chain(&self.elsewhere).filter(ours));
-            take_surplus(&mut elsewhere, MAX_PER_ELECTION);
+            take_excess(&mut elsewhere, MAX_PER_ELECTION);
             self.elsewhere = elsewhere.iter().map(Tenure::note).collect();
             history = gathered(self.known.iter().chain(&self.elsewhere));
         }
@@ -316,10 +316,10 @@ impl BucketRecorder {
         // After an election the leader before may be writing down its end, which must stay. The next call follows soon.
         if is_keeper && elected.is_empty() {
             note_store
-                .spread_history(bucket, &responses, |notes| repairs(&self.known, &surplus, notes))
+                .replicate_history(bucket, &responses, |notes| repairs(&self.known, &surplus, notes))
                 .await;
         } else if bucket != Bucket::Singles {
-            note_store.spread_history(bucket, &responses, |notes| removals(&surplus, notes)).await;
+            note_store.replicate_history(bucket, &responses, |notes| removals(&surplus, notes)).await;
         }
         self.due = wait.map(|wait| clock::now().at.plus(wait));
     }

@@ -6,7 +6,7 @@ use super::history::{Tenure, has_end};
 
 /// Keeps the latest `max` leaderships of each election, and as many as a bucket holds. Returns those beyond `max`.
 /// `history` is sorted by election and term.
-pub(super) fn take_surplus(history: &mut Vec<Tenure>, max: usize) -> Vec<Note> {
+pub(super) fn take_excess(history: &mut Vec<Tenure>, max: usize) -> Vec<Note> {
     let by_election = history.chunk_by(|one, other| one.election == other.election);
     let surplus: Vec<_> =
         by_election.flat_map(|all| &all[..all.len().saturating_sub(max)]).cloned().collect();
@@ -67,7 +67,7 @@ mod tests {
             |election: &str, term| Tenure { election: election.to_owned(), term, ..Tenure::default() };
         let mut history: Vec<_> = (1..=12).map(|term| tenure("a", term)).chain([tenure("b", 1)]).collect();
         let at_voter: Vec<_> = history[1..].iter().map(Tenure::note).collect();
-        let surplus = take_surplus(&mut history, 10);
+        let surplus = take_excess(&mut history, 10);
         assert_eq!((history.len(), history[0].term), (11, 3));
         let removed = removals(&surplus, &at_voter);
         assert_eq!((removed.len(), removed[0].name.as_str(), removed[0].text.as_str()), (1, "2 a", ""));

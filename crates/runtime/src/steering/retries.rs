@@ -34,7 +34,7 @@ impl Retries {
     }
 
     /// Notes whether the work runs there from now on.
-    pub(super) fn note_success(&mut self, now: Moment, runs: bool) {
+    pub(super) fn record_success(&mut self, now: Moment, runs: bool) {
         let since = std::mem::replace(&mut self.running_since, runs.then_some(now));
         if since.is_some_and(|since| now.observer_elapsed(since) > self.wait) {
             self.in_a_row = 0;
@@ -56,9 +56,9 @@ mod tests {
             assert!(failbacks.may_begin(now));
             failbacks.begin(now, TTL);
             let begun = now;
-            failbacks.note_success(now, true);
+            failbacks.record_success(now, true);
             now = now.plus(TTL * led_for);
-            failbacks.note_success(now, false);
+            failbacks.record_success(now, false);
             while !failbacks.may_begin(now) {
                 now = now.plus(TTL);
             }

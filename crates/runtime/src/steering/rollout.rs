@@ -156,7 +156,7 @@ impl Rollout {
     /// A trial is counted when it is returned: publish [`Self::note`] before the request.
     pub(super) fn step(&mut self, facts: &Facts<'_>) -> Option<Move> {
         let trial = self.trials.as_mut().and_then(|trials| trials.step(facts));
-        trial.or_else(|| self.give_away(facts))
+        trial.or_else(|| self.hand_over_unready_work(facts))
     }
 
     /// The time that work has to get ready in the trial with this number.
@@ -166,7 +166,7 @@ impl Rollout {
     }
 
     /// Hands over work that has not been ready for too long, if a proven candidate can take it.
-    fn give_away(&mut self, facts: &Facts<'_>) -> Option<Move> {
+    fn hand_over_unready_work(&mut self, facts: &Facts<'_>) -> Option<Move> {
         let trial_timeout = self.trial_timeout(self.trials.as_ref().map_or(1, Trials::attempts));
         let WorkPolicy { has_readiness, has_slots, .. } = self.policy;
         let unready_timeout = self.policy.unready_timeout.unwrap_or(Duration::MAX);

@@ -93,7 +93,7 @@ impl CandidateStatus {
             |status| status.work = None,
             |status| status.revision = None,
         ];
-        Note { name: self.id.clone(), text: super::fitted(self, &shorten), left: lasts }
+        Note { name: self.id.clone(), text: super::shorten_to_fit(self, &shorten), left: lasts }
     }
 
     /// Whether it has written another note since this number. Assumed for earlier versions, which do not count them.

@@ -268,7 +268,7 @@ impl Scheduler {
     ) {
         // A request may have been written after the first voters responded.
         self.learn(read, readers);
-        self.spread(read);
+        self.replicate(read);
         let mut members = members.into_iter().peekable();
         for (index, &id) in readers.iter().enumerate() {
             let members = members.next_if(|(of, _)| *of == index).and_then(|(_, members)| members);
@@ -289,7 +289,7 @@ impl Scheduler {
     }
 
     /// Writes the operator requests that a voter lacks.
-    fn spread(&mut self, read: &NotesRead) {
+    fn replicate(&mut self, read: &NotesRead) {
         let requests = self.candidacies.requests.all();
         let now = clock::now().at;
         if read.requests.iter().all(|(_, notes)| requests.lacking(now, notes).is_empty()) {
@@ -299,7 +299,7 @@ impl Scheduler {
         let requests = requests.clone();
         let responses = read.requests.clone();
         self.jobs.push(Box::pin(async move {
-            note_store.spread(&requests, &responses).await;
+            note_store.replicate(&requests, &responses).await;
             Done::Written
         }));
     }

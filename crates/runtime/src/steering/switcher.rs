@@ -83,13 +83,13 @@ impl Switcher {
         election: &ElectionHandle,
         request: SwitchoverRequest,
     ) -> Result<SwitchoverPlan, SwitchoverError> {
-        let (response, answered) = oneshot::channel();
+        let (response, completed) = oneshot::channel();
         let queued = Queued { election: election.clone(), request, note_store: self.note_store(), response };
         self.0.queue.get_or_init(|| self.start_task()).try_send(queued).map_err(|error| match error {
             TrySendError::Full(_) => SwitchoverError::Busy,
             TrySendError::Closed(_) => SwitchoverError::Ending,
         })?;
-        answered.await.map_err(|_| SwitchoverError::Ending)?
+        completed.await.map_err(|_| SwitchoverError::Ending)?
     }
 
     fn start_task(&self) -> mpsc::Sender<Queued> {
@@ -133,10 +133,11 @@ mod tests {
         let order = SwitchoverRequest { to: "b".to_owned(), by: "ann".to_owned(), is_dry_run: false };
         let info = crate::CandidateInfo::example("orders", REQUEST_TTL);
         let election = ElectionHandle::new(info, clock::now());
-        let ask = || switcher.switch(&election, order.clone()).now_or_never().map(Result::unwrap_err);
-        assert!((0..MAX_WAITING).all(|_| ask().is_none()));
-        assert_eq!(ask(), Some(SwitchoverError::Busy));
+        let send_request =
+            || switcher.switch(&election, order.clone()).now_or_never().map(Result::unwrap_err);
+        assert!((0..MAX_WAITING).all(|_| send_request().is_none()));
+        assert_eq!(send_request(), Some(SwitchoverError::Busy));
         drop(waiting);
-        assert_eq!(ask(), Some(SwitchoverError::Ending));
+        assert_eq!(send_request(), Some(SwitchoverError::Ending));
     }
 }

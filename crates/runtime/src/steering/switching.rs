@@ -21,7 +21,7 @@ const _: () = assert!(
     "or a voter that was away could bring one back"
 );
 /// Interval of checks for the response of a candidate.
-const LOOK_INTERVAL: Duration = Duration::from_millis(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(30);
 
 /// The request for a switchover.
 #[derive(Clone, Debug)]
@@ -193,7 +193,7 @@ async fn response(note_store: &NoteStore, before: &CandidateStatus, timeout: Dur
         if let Some(candidate) = roster.present(called).find(later) {
             return candidate.clone();
         }
-        tokio::time::sleep(LOOK_INTERVAL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
     let unable = "it does not respond: it has crashed, or does not reach the voters";
     CandidateStatus { unable: Some(unable.to_owned()), ..before.clone() }

@@ -72,7 +72,7 @@ impl WorkSteering {
     }
 
     /// Takes a step, and updates what `me` publishes. Returns whether the notes have to be written.
-    pub(super) fn reconsider(
+    pub(super) fn refresh(
         &mut self,
         me: &mut CandidateStatus,
         entries: &SteeringEntries,

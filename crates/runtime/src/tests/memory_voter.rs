@@ -30,8 +30,8 @@ pub(super) struct MemoryVoter {
 impl MemoryVoter {
     /// Makes its memory older than any ttl, so that the first candidate need not wait.
     fn ripen(&self) {
-        let ask = |operation| self.response(&VoterRequest::from(operation), "");
-        let response = ask(Operation::observe(Some(1)));
+        let send_request = |operation| self.response(&VoterRequest::from(operation), "");
+        let response = send_request(Operation::observe(Some(1)));
         let VoterResponse::Observed(seen) = response else { panic!("{response:?}") };
         let (instance, floor, add) = (seen.memory.instance, Some(1), 2 * MAX_TTL);
         let join = Operation::Join {
@@ -42,7 +42,7 @@ impl MemoryVoter {
             ttl: TTL,
             unused_for: Duration::ZERO,
         };
-        assert_eq!(ask(join), VoterResponse::Joined);
+        assert_eq!(send_request(join), VoterResponse::Joined);
     }
 
     fn response(&self, request: &VoterRequest, who: &str) -> VoterResponse {
@@ -68,7 +68,7 @@ impl MemoryVoter {
 }
 
 impl VoterPort for MemoryVoter {
-    fn ask(&self, request: VoterRequest, who: Arc<str>, timeout: Duration) -> BoxFuture<Reply> {
+    fn send_request(&self, request: VoterRequest, who: Arc<str>, timeout: Duration) -> BoxFuture<Reply> {
         let response = self.is_up.load(Ordering::Relaxed).then(|| self.response(&request, &who));
         let who = self.who.lock().unwrap().clone();
         let takes = if response.is_some() { *self.round_trip.lock().unwrap() } else { timeout };

@@ -148,11 +148,11 @@ impl Check {
 
     /// One check; the error says why it has failed.
     pub(super) async fn once(&self, helpers: &Helpers) -> Result<(), String> {
-        let response = tokio::time::timeout(self.timeout, self.ask(helpers)).await;
+        let response = tokio::time::timeout(self.timeout, self.run_once(helpers)).await;
         response.unwrap_or_else(|_| Err(format!("no answer within {:?}", self.timeout)))
     }
 
-    async fn ask(&self, helpers: &Helpers) -> Result<(), String> {
+    async fn run_once(&self, helpers: &Helpers) -> Result<(), String> {
         match &self.probe {
             Probe::Http(target) => match target.get().await {
                 Ok(code) if code.is_success() || code.is_redirection() => Ok(()),

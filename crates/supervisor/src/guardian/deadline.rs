@@ -27,7 +27,7 @@ pub(super) struct Deadline {
     /// The pipe, until the elector has closed it.
     pipe: Option<PipeReader>,
     timer: TimerFd,
-    has_come: bool,
+    has_expired: bool,
 }
 
 impl Deadline {
@@ -41,7 +41,7 @@ impl Deadline {
         ioctl_fionbio(&pipe, true)?;
         let flags = TimerFlags::TFD_NONBLOCK | TimerFlags::TFD_CLOEXEC;
         let timer = TimerFd::new(ClockId::CLOCK_BOOTTIME, flags)?;
-        Ok((Self { pipe: Some(pipe), timer, has_come: false }, inherited))
+        Ok((Self { pipe: Some(pipe), timer, has_expired: false }, inherited))
     }
 
     /// These become readable when there is news.
@@ -50,19 +50,19 @@ impl Deadline {
     }
 
     /// Whether the last deadline that the elector sent has passed. Once it has, a later one changes nothing.
-    pub(super) fn has_come(&mut self) -> bool {
-        if !self.has_come {
-            if let Some(boot_ns) = self.heard() {
+    pub(super) fn has_expired(&mut self) -> bool {
+        if !self.has_expired {
+            if let Some(boot_ns) = self.last_received() {
                 // Without the timer a guardian does not know when the deadline passes: better too early.
-                self.has_come = self.set(boot_ns).is_err();
+                self.has_expired = self.set(boot_ns).is_err();
             }
-            self.has_come |= self.timer.wait().is_ok();
+            self.has_expired |= self.timer.wait().is_ok();
         }
-        self.has_come
+        self.has_expired
     }
 
     /// The last instant that was sent since the previous call.
-    fn heard(&mut self) -> Option<u64> {
+    fn last_received(&mut self) -> Option<u64> {
         let mut last = None;
         let mut bytes = [0; INSTANTS * BYTES];
         while let Some(pipe) = &mut self.pipe {
@@ -148,7 +148,7 @@ mod tests {
 
     /// The kernel may take a moment to see that an instant has passed.
     fn comes(deadline: &mut Deadline) {
-        while !deadline.has_come() {
+        while !deadline.has_expired() {
             std::thread::yield_now();
         }
     }
@@ -157,18 +157,18 @@ mod tests {
     fn an_instant_comes_unless_it_was_moved_or_taken_back() {
         let (mut deadline, mut sender) = pair();
         let (past, future) = (now_ns() - 1, now_ns() + 3_600_000_000_000);
-        assert!(sender.is_heard() && !deadline.has_come(), "none was told");
+        assert!(sender.is_heard() && !deadline.has_expired(), "none was told");
         sender.send(future).unwrap();
-        assert!(!deadline.has_come());
+        assert!(!deadline.has_expired());
         for moved in [future, 0] {
             sender.send(past).unwrap();
             sender.send(moved).unwrap();
-            assert!(!deadline.has_come(), "what is told last counts");
+            assert!(!deadline.has_expired(), "what is told last counts");
         }
         sender.send(past).unwrap();
         comes(&mut deadline);
         sender.send(future).unwrap();
-        assert!(deadline.has_come(), "nothing takes it back");
+        assert!(deadline.has_expired(), "nothing takes it back");
     }
 
     #[test]
@@ -176,12 +176,12 @@ mod tests {
         let (mut deadline, mut sender) = pair();
         let soon = now_ns() + SOON_NS;
         sender.send(soon).unwrap();
-        assert!(!deadline.has_come());
+        assert!(!deadline.has_expired());
         while now_ns() <= soon {
             std::thread::sleep(Duration::from_millis(5));
         }
         sender.send(now_ns() + 3_600_000_000_000).unwrap();
-        assert!(!deadline.has_come());
+        assert!(!deadline.has_expired());
     }
 
     #[test]
@@ -189,7 +189,7 @@ mod tests {
         let (mut deadline, mut sender) = pair();
         sender.send(now_ns() + SOON_NS).unwrap();
         drop(sender);
-        assert!(!deadline.has_come());
+        assert!(!deadline.has_expired());
         assert_eq!(deadline.descriptors().count(), 1, "a closed pipe would wake for ever");
         comes(&mut deadline);
     }

@@ -18,7 +18,7 @@ use rustix::io::{FdFlags, fcntl_setfd, ioctl_fionbio};
 use super::pid_offset;
 use super::role::{Isolation, Task, init_command, work_command};
 use super::supervise::Supervisor;
-use super::{code, inherit_writer, name_this, pid_of};
+use super::{code, inherit_writer, pid_of, set_process_name};
 use crate::processes;
 
 /// How the launcher's message begins if the command cannot be run.
@@ -52,25 +52,25 @@ impl LauncherRole {
     #[must_use]
     pub fn play(&self) -> u8 {
         let played = match self {
-            Self::Work { parent, isolation: Isolation::Group, task } => become_command(*parent, task),
+            Self::Work { parent, isolation: Isolation::Group, task } => exec_command(*parent, task),
             Self::Work { parent, isolation: Isolation::Namespace, task } => keep(*parent, task),
             Self::Init { keeper, pipe, task } => begin_namespace(*keeper, *pipe, task),
         };
         played.unwrap_or_else(|error| {
-            complain(&error.to_string());
+            print_error(&error.to_string());
             code::WRAPPER
         })
     }
 }
 
 /// Lets the kernel kill this process when the thread that started it ends. Fails if that has happened already.
-fn die_with(parent: Pid, present: impl FnOnce() -> io::Result<Pid>) -> io::Result<()> {
+fn set_parent_death_signal(parent: Pid, present: impl FnOnce() -> io::Result<Pid>) -> io::Result<()> {
     prctl::set_pdeathsig(Signal::SIGKILL)?;
     if present()? == parent { Ok(()) } else { Err(io::Error::other("the parent process has ended")) }
 }
 
-fn become_command(parent: Pid, task: &Task) -> io::Result<u8> {
-    die_with(parent, || Ok(getppid()))?;
+fn exec_command(parent: Pid, task: &Task) -> io::Result<u8> {
+    set_parent_death_signal(parent, || Ok(getppid()))?;
     SigSet::empty().thread_set_mask()?;
     processes::restore_priority(task.nice);
     let Some((program, arguments)) = task.command.split_first() else { return Ok(code::NOT_FOUND) };
@@ -107,8 +107,8 @@ pub fn can_thread_make_namespaces() -> bool {
 
 /// The parent of PID 1. It stays outside of the namespace, so that the kernel lets its death kill PID 1.
 fn keep(parent: Pid, task: &Task) -> io::Result<u8> {
-    name_this(c"quorate-keeper");
-    die_with(parent, || Ok(getppid()))?;
+    set_process_name(c"quorate-keeper");
+    set_parent_death_signal(parent, || Ok(getppid()))?;
     let relay = Supervisor::begin()?;
     let own = processes::own_in_proc()?;
     leave_namespaces()?;
@@ -124,12 +124,12 @@ fn keep(parent: Pid, task: &Task) -> io::Result<u8> {
 /// that take too long, together with this process.
 #[expect(clippy::disallowed_methods, reason = "no validity rests on it")]
 fn begin_namespace(keeper: Pid, pipe: RawFd, task: &Task) -> io::Result<u8> {
-    name_this(c"quorate-init");
+    set_process_name(c"quorate-init");
     // A namespace cannot see the parent of its PID 1, but the /proc of the keeper can, and is still mounted.
-    die_with(keeper, || processes::parent_in_proc().map(Pid::from_raw))?;
+    set_parent_death_signal(keeper, || processes::parent_in_proc().map(Pid::from_raw))?;
     let exit_code = inherit_writer(pipe);
     mount_proc()?;
-    pid_offset::begin_anywhere();
+    pid_offset::randomize_next_pid();
     let relay = Supervisor::begin()?;
     // By another launcher, because the command must not inherit the signal mask, and this process must keep it.
     let command = pid_of(&work_command(Isolation::Group, task).process_group(0).spawn()?);
@@ -156,7 +156,7 @@ fn begin_namespace(keeper: Pid, pipe: RawFd, task: &Task) -> io::Result<u8> {
     Ok(ended.code)
 }
 
-fn complain(message: &str) {
+fn print_error(message: &str) {
     write_error(&format!("quorate: {message}\n"));
 }
 

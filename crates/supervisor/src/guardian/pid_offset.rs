@@ -15,12 +15,12 @@ const NUMBERS: Range<u32> = 1_000..30_000;
 const MAX_THREADS: u32 = 500;
 
 /// Whether this process is the entry point of a container, or one of its first.
-pub(super) fn have_just_begun() -> bool {
+pub(super) fn is_new_pid_namespace() -> bool {
     std::process::id() < NUMBERS.start
 }
 
 /// Makes the next process numbers begin at a random one. Must be called while this process has one thread.
-pub(super) fn begin_anywhere() {
+pub(super) fn randomize_next_pid() {
     // Without randomness the numbers are larger, but the same in each run.
     let random = getrandom::u32().unwrap_or_default();
     let last = NUMBERS.start + random % (NUMBERS.end - NUMBERS.start);

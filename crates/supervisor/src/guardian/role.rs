@@ -139,7 +139,7 @@ mod signal_number {
 
 /// This program again, even if its file has been replaced.
 #[must_use]
-pub fn this_program() -> Command {
+pub fn current_exe_command() -> Command {
     let own = Path::new("/proc/self/exe");
     let name = env::args_os().next().unwrap_or_else(|| "quorate".into());
     let mut command = if own.exists() { Command::new(own) } else { Command::new(&name) };
@@ -149,7 +149,7 @@ pub fn this_program() -> Command {
 
 /// The command line of this process, to be run as its elector, which inherits these descriptors.
 pub(super) fn elector_command(pipe: RawFd, stops: RawFd) -> Command {
-    let mut command = this_program();
+    let mut command = current_exe_command();
     let numbers = [Pid::this().as_raw(), pipe, stops].map(|number| number.to_string());
     command.arg(ELECTOR).args(numbers).args(env::args_os().skip(1));
     command
@@ -162,14 +162,14 @@ pub fn work_command(isolation: Isolation, task: &Task) -> Command {
         Isolation::Group => GROUP,
         Isolation::Namespace => NAMESPACE,
     };
-    let mut command = this_program();
+    let mut command = current_exe_command();
     command.args([WORK, &Pid::this().to_string(), word]).args(task.words());
     command
 }
 
 /// PID 1 of a new namespace, which inherits `pipe`. `keeper` is this process, numbered as in `/proc`.
 pub(super) fn init_command(keeper: i32, pipe: RawFd, task: &Task) -> Command {
-    let mut command = this_program();
+    let mut command = current_exe_command();
     command.args([INIT, &keeper.to_string(), &pipe.to_string()]).args(task.words());
     command
 }

@@ -19,7 +19,7 @@ use crate::processes::{self, ProcessExit, Reaped};
 
 /// These are not forwarded. A fault concerns only the process that caused it, a stop would leave the other process
 /// unguarded, and the rest means nothing to the work.
-const NOT_HEARD: [Signal; 9] = [
+const NOT_HANDLED: [Signal; 9] = [
     Signal::SIGSEGV,
     Signal::SIGBUS,
     Signal::SIGFPE,
@@ -55,7 +55,7 @@ impl Supervisor {
     /// The system has no descriptor left.
     pub(super) fn begin() -> io::Result<Self> {
         let mut heard = SigSet::all();
-        let deaf = Signal::iterator().filter(|&signal| processes::is_ignored(signal)).chain(NOT_HEARD);
+        let deaf = Signal::iterator().filter(|&signal| processes::is_ignored(signal)).chain(NOT_HANDLED);
         deaf.for_each(|signal| heard.remove(signal));
         heard.add(Signal::SIGCHLD);
         heard.thread_set_mask()?;
@@ -91,7 +91,7 @@ impl Supervisor {
         mut forward: impl FnMut(Received),
     ) -> ProcessExit {
         loop {
-            let is_over = deadline.as_mut().is_some_and(|deadline| deadline.has_come());
+            let is_over = deadline.as_mut().is_some_and(|deadline| deadline.has_expired());
             match processes::reap() {
                 Reaped::One(pid, ended) if pid == child => return ended,
                 Reaped::Unnamed(ended) if kill(child, None).is_err() => return ended,

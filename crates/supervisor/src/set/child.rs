@@ -49,7 +49,7 @@ struct Child {
     /// Where to report "closed", once nothing acts for the term any more.
     closing: Option<oneshot::Sender<()>>,
     /// The election or the process ends, and the child has been told.
-    is_asked_to_end: bool,
+    is_exit_requested: bool,
     /// Its guardian was killed, or its elector has ended: it cannot be given work any more.
     is_gone: bool,
     /// It has gone although this process had not made it end.
@@ -171,7 +171,7 @@ impl ElectionCommand {
                     has_election = order.is_some();
                     self.handle_gate_command(&mut child, order);
                 }
-                () = self.commands.shutdown.cancelled(), if !child.is_asked_to_end => child.ask_to_end(),
+                () = self.commands.shutdown.cancelled(), if !child.is_exit_requested => child.request_exit(),
                 _ = renewals.changed() => self.send_renewal(&mut child),
             }
         }
@@ -203,7 +203,7 @@ impl ElectionCommand {
             begun,
             lease: None,
             closing: None,
-            is_asked_to_end: false,
+            is_exit_requested: false,
             is_gone: false,
             has_left_unasked: false,
             outcome: None,
@@ -219,7 +219,7 @@ impl ElectionCommand {
                 child.link.send(&ToChild::Lead(term, claim.until));
             }
             None if self.has_roles() => {}
-            None => child.ask_to_end(),
+            None => child.request_exit(),
         }
     }
 
@@ -239,7 +239,7 @@ impl ElectionCommand {
     fn handle_gate_command(&mut self, child: &mut Child, order: Option<GateCommand>) {
         match order {
             // This child runs nothing any more, and the next one starts only with the next leadership.
-            Some(GateCommand::Open(_)) if !self.has_roles() && (child.is_asked_to_end || child.is_gone) => {
+            Some(GateCommand::Open(_)) if !self.has_roles() && (child.is_exit_requested || child.is_gone) => {
                 self.back_off(Duration::ZERO, false);
             }
             Some(GateCommand::Open(term)) => self.open(child, term),
@@ -248,7 +248,7 @@ impl ElectionCommand {
                 child.closing = Some(done);
             }
             Some(GateCommand::Close(_, done)) => drop(done.send(())),
-            None => child.ask_to_end(),
+            None => child.request_exit(),
         }
     }
 
@@ -260,7 +260,7 @@ impl ElectionCommand {
                     Report::HandOver { backoffs, .. } => self.backoffs = *backoffs,
                     // Somebody else has signalled the child: this process has not requested the stop.
                     Report::Ended { how: how @ WorkEnd::Stopped, .. }
-                        if !child.is_asked_to_end && self.may_work() =>
+                        if !child.is_exit_requested && self.may_work() =>
                     {
                         *how = WorkEnd::Exited;
                     }
@@ -283,7 +283,7 @@ impl ElectionCommand {
         }
         child.link.close();
         // Without roles, the end of its term ends a child.
-        let is_expected = child.is_asked_to_end || !self.has_roles() && child.closing.is_some();
+        let is_expected = child.is_exit_requested || !self.has_roles() && child.closing.is_some();
         child.has_left_unasked = !is_expected;
         tracing::debug!(election = self.leadership.election(), is_expected, outcome = ?child.outcome,
             "the child process for the command has ended");
@@ -298,7 +298,7 @@ impl ElectionCommand {
             });
         }
         match child.outcome {
-            _ if child.is_asked_to_end => {}
+            _ if child.is_exit_requested => {}
             Some(ChildOutcome::Command(code)) if plan.on_exit == OnExit::Exit => {
                 let outcome = ExecOutcome::Command(ProcessExit { code, signal: None });
                 self.commands.end_process(self.leadership.election(), outcome, "--on-exit");
@@ -365,8 +365,8 @@ impl Child {
         self.outcome == Some(ChildOutcome::Lost) || self.lease.is_some()
     }
 
-    fn ask_to_end(&mut self) {
-        if !std::mem::replace(&mut self.is_asked_to_end, true) {
+    fn request_exit(&mut self) {
+        if !std::mem::replace(&mut self.is_exit_requested, true) {
             self.link.send(&ToChild::End);
         }
     }

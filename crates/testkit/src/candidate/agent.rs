@@ -10,7 +10,7 @@ use nix::unistd::Pid;
 use serde_json::Value;
 
 use super::log_reader::LogReader;
-use super::{ask, body, boot, eventually, lines, since};
+use super::{body, boot, eventually, lines, send_request, since};
 use crate::process::{Process, said};
 use crate::{TEST_TIMEOUT, poll_interval, threads};
 
@@ -27,32 +27,32 @@ impl Agent {
     pub(super) fn listening(identity: String, child: Child) -> Self {
         let mut child = Process(child);
         let mut lines = BufReader::new(child.stderr.take().unwrap());
-        let mut told = String::new();
+        let mut reported = String::new();
         let address = loop {
             let mut line = String::new();
-            assert!(lines.read_line(&mut line).unwrap() > 0, "ended without listening:\n{told}");
-            told.push_str(&line);
-            let line: Value = serde_json::from_str(&line).unwrap_or_else(|_| panic!("not JSON:\n{told}"));
+            assert!(lines.read_line(&mut line).unwrap() > 0, "ended without listening:\n{reported}");
+            reported.push_str(&line);
+            let line: Value = serde_json::from_str(&line).unwrap_or_else(|_| panic!("not JSON:\n{reported}"));
             if line["message"] == "listening" {
                 break line["address"].as_str().unwrap().parse().unwrap();
             }
         };
-        let read = [told.as_bytes(), lines.buffer()].concat();
+        let read = [reported.as_bytes(), lines.buffer()].concat();
         let log = LogReader::start(child.pid(), lines.into_inner(), read);
         Self { identity, address, child, log }
     }
 
     /// The status code, and the whole response with its head.
-    pub fn ask(&self, path: &str) -> (u16, String) {
-        ask(self.address, path).unwrap()
+    pub fn send_request(&self, path: &str) -> (u16, String) {
+        send_request(self.address, path).unwrap()
     }
 
     pub fn code(&self, path: &str) -> u16 {
-        self.ask(path).0
+        self.send_request(path).0
     }
 
     pub fn status(&self) -> Value {
-        body(&self.ask("/status").1)
+        body(&self.send_request("/status").1)
     }
 
     pub fn leads(&self) -> bool {
@@ -85,7 +85,7 @@ impl Agent {
     pub fn metric(&self, series: &str) -> f64 {
         let (name, labels) = series.split_once('{').unwrap_or((series, "}"));
         let labels = labels.trim_end_matches('}');
-        let text = self.ask("/metrics").1;
+        let text = self.send_request("/metrics").1;
         let is_it = |line: &&str| {
             let rest = line.strip_prefix(name).and_then(|rest| rest.strip_prefix('{'));
             rest.is_some_and(|rest| {

@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::TEST_TIMEOUT;
 
 /// Sends a request, and waits for the response.
-pub fn ask(address: SocketAddr, path: &str) -> io::Result<(u16, String)> {
+pub fn send_request(address: SocketAddr, path: &str) -> io::Result<(u16, String)> {
     response(send(address, path)?)
 }
 

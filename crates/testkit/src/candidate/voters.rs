@@ -44,12 +44,12 @@ impl Voters {
         for (name, server) in names.iter().zip(&self.servers) {
             let voter = Voter::new(settings(&server.url()));
             let scope = Scope::new("quorate", "orders", names.iter().copied(), name);
-            let ask = |operation| {
+            let send_request = |operation| {
                 let request = VoterRequest::from(operation);
-                runtime.block_on(voter.ask(&scope, &request, WHO, TEST_TIMEOUT)).response
+                runtime.block_on(voter.send_request(&scope, &request, WHO, TEST_TIMEOUT)).response
             };
-            let memory = crate::observation(ask(Operation::observe(Some(1)))).memory;
-            assert_eq!(ask(crate::ripen(memory.instance, FORMER_TERM, ttl)), VoterResponse::Joined);
+            let memory = crate::observation(send_request(Operation::observe(Some(1)))).memory;
+            assert_eq!(send_request(crate::ripen(memory.instance, FORMER_TERM, ttl)), VoterResponse::Joined);
         }
     }
 

@@ -87,7 +87,7 @@ impl EventRecorder {
         {
             self.0
                 .metrics_sink
-                .note(MetricEvent::GateFailed { gate: GateName::Events, kind: GateErrorKind::Dropped });
+                .record(MetricEvent::GateFailed { gate: GateName::Events, kind: GateErrorKind::Dropped });
         }
     }
 }
@@ -125,8 +125,8 @@ struct ElectionObserver {
 }
 
 impl MetricsSink for ElectionObserver {
-    fn note(&self, fact: MetricEvent) {
-        self.next.note(fact);
+    fn record(&self, fact: MetricEvent) {
+        self.next.record(fact);
         if let Some(event) = self.event(fact) {
             self.recorder.record(&self.election.candidate_info().election, event);
         }

@@ -9,14 +9,14 @@ use crate::times::{named, shown};
 
 impl Model {
     /// Logs a command that was carried out. Call it before the model is updated.
-    pub(super) fn tell_done(&mut self, at: Duration, order: ProcessCommand) {
+    pub(super) fn log_done(&mut self, at: Duration, order: ProcessCommand) {
         match order.actor {
-            Actor::Candidate(candidate) => self.tell_candidate(at, candidate, order.act),
-            Actor::Voter(voter) => self.tell_voter(at, voter, order.act),
+            Actor::Candidate(candidate) => self.log_candidate(at, candidate, order.act),
+            Actor::Voter(voter) => self.log_voter(at, voter, order.act),
         }
     }
 
-    fn tell_candidate(&mut self, at: Duration, candidate: usize, act: Act) {
+    fn log_candidate(&mut self, at: Duration, candidate: usize, act: Act) {
         let (name, watch) = (NAMES[candidate], named("O", self.times.watch));
         let believes = self.candidates[candidate].until.is_some_and(|until| until > at);
         let text = match act {
@@ -59,10 +59,10 @@ impl Model {
         if let Some(how) = how.filter(|_| believes) {
             self.loss = Some(Loss { at, how: format!("{name} {how}") });
         }
-        self.tell(at, Tone::Yours, text);
+        self.log_entry(at, Tone::Yours, text);
     }
 
-    fn tell_voter(&mut self, at: Duration, voter: usize, act: Act) {
+    fn log_voter(&mut self, at: Duration, voter: usize, act: Act) {
         let name = VOTERS[voter];
         let was_up = usize::from(self.voters[voter].state == ProcessState::Up);
         let left = left(self.voters_up() - was_up);
@@ -85,30 +85,34 @@ impl Model {
             ),
             Act::End | Act::Start => return,
         };
-        self.tell(at, Tone::Yours, text);
+        self.log_entry(at, Tone::Yours, text);
     }
 
-    pub(super) fn tell_ended(&mut self, at: Duration, candidate: usize, how: &str) {
+    pub(super) fn log_ended(&mut self, at: Duration, candidate: usize, how: &str) {
         let name = NAMES[candidate];
         if self.candidates[candidate].state == ProcessState::Ending {
-            self.tell(at, Tone::Plain, format!("{name} ended ({how}). n starts it again."));
+            self.log_entry(at, Tone::Plain, format!("{name} ended ({how}). n starts it again."));
         } else {
-            self.tell(at, Tone::Bad, format!("{name} ended by itself ({how}). n starts it again."));
+            self.log_entry(at, Tone::Bad, format!("{name} ended by itself ({how}). n starts it again."));
         }
     }
 
-    pub(super) fn tell_news(&mut self, at: Duration, candidate: usize, news: &News) {
+    pub(super) fn log_news(&mut self, at: Duration, candidate: usize, news: &News) {
         let name = NAMES[candidate];
         match news.event.as_str() {
-            "elected" => self.tell_elected(at, name, news),
+            "elected" => self.log_elected(at, name, news),
             "jeopardy" => {
                 let text = format!(
                     "{name} says \"I lead\" no more: the validity that is left is what its work may need to stop."
                 );
-                self.tell(at, Tone::Bad, text);
+                self.log_entry(at, Tone::Bad, text);
             }
             "safe" => {
-                self.tell(at, Tone::Good, format!("{name} may say \"I lead\" again: renewals come through."));
+                self.log_entry(
+                    at,
+                    Tone::Good,
+                    format!("{name} may say \"I lead\" again: renewals come through."),
+                );
             }
             "lost" => {
                 let why = match news.data.reason.as_deref().unwrap_or_default() {
@@ -118,30 +122,34 @@ impl Model {
                     "clock_stood" => "its clock stood still while those of the voters went on",
                     other => other,
                 };
-                self.tell(at, Tone::Bad, format!("{name} leads no more: {why}."));
+                self.log_entry(at, Tone::Bad, format!("{name} leads no more: {why}."));
                 let is_led = self.leader().is_some_and(|reign| reign.candidate != candidate);
                 if self.loss.is_none() && !is_led {
                     self.loss = Some(Loss { at, how: format!("{name} ceased to") });
                 }
             }
             "released" => {
-                self.tell(at, Tone::Plain, format!("{name} released the lease and notified the others."));
+                self.log_entry(
+                    at,
+                    Tone::Plain,
+                    format!("{name} released the lease and notified the others."),
+                );
             }
             // The screen itself shows the leader.
             _ => {}
         }
     }
 
-    fn tell_elected(&mut self, at: Duration, name: &str, news: &News) {
+    fn log_elected(&mut self, at: Duration, name: &str, news: &News) {
         let (term, watch) = (news.data.term.unwrap_or_default(), named("O", self.times.watch));
         let Some(Loss { at: lost, how }) = self.loss.take() else {
             let text = format!(
                 "{name} leads term {term}. The voters were new and might have lost the data of a leader, so \
                  all waited for {watch} first."
             );
-            self.tell(at, Tone::Good, text);
+            self.log_entry(at, Tone::Good, text);
             let text = "Now it is your turn: k kills the leader, n starts it again. Then 1 and e: the voter v1 loses its data.";
-            return self.tell(at, Tone::Yours, text);
+            return self.log_entry(at, Tone::Yours, text);
         };
         let took = shown(at.saturating_sub(lost));
         let why = match news.data.reason.as_deref() {
@@ -149,11 +157,11 @@ impl Model {
             Some("expired") => format!(": {watch} after the last renewal that it saw."),
             _ => ".".to_owned(),
         };
-        self.tell(at, Tone::Good, format!("{name} leads {took} after {how}, term {term}{why}"));
+        self.log_entry(at, Tone::Good, format!("{name} leads {took} after {how}, term {term}{why}"));
     }
 
     /// Logs that a restarted voter votes again.
-    pub(super) fn tell_back(&mut self, at: Duration, voter: usize, since: Duration) {
+    pub(super) fn log_back(&mut self, at: Duration, voter: usize, since: Duration) {
         let (name, took) = (VOTERS[voter], shown(at.saturating_sub(since)));
         let why = match self.leader() {
             Some(reign) => {
@@ -162,7 +170,7 @@ impl Model {
             }
             None => "a leader whose data it may have lost cannot lead any more".to_owned(),
         };
-        self.tell(at, Tone::Good, format!("{name} votes again, {took} after it was up: {why}."));
+        self.log_entry(at, Tone::Good, format!("{name} votes again, {took} after it was up: {why}."));
     }
 }
 

@@ -91,26 +91,26 @@ impl Grants {
             && self.denied.without(self.not_granted).is_empty()
     }
 
-    pub(super) fn note_asked(&mut self, voter: VoterIndex) {
+    pub(super) fn record_asked(&mut self, voter: VoterIndex) {
         self.asked.insert(voter);
         self.not_granted.remove(voter);
         self.denied.remove(voter);
     }
 
     /// `true` if the other voters are asked only now.
-    pub(super) fn note_granted(&mut self, grant: Grant) -> bool {
+    pub(super) fn record_granted(&mut self, grant: Grant) -> bool {
         self.granted.push(grant);
         self.asks_first_voter_alone() && self.granted.len() == 1
     }
 
     /// The voter has not granted, but a late duplicate of the request may still succeed.
-    pub(super) fn note_failed(&mut self, voter: VoterIndex) {
+    pub(super) fn record_failed(&mut self, voter: VoterIndex) {
         self.not_granted.insert(voter);
     }
 
     /// The voter has refused for good.
-    pub(super) fn note_denied(&mut self, voter: VoterIndex) {
-        self.note_failed(voter);
+    pub(super) fn record_denied(&mut self, voter: VoterIndex) {
+        self.record_failed(voter);
         self.denied.insert(voter);
         self.has_rivals = true;
     }

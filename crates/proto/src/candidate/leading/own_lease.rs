@@ -126,7 +126,7 @@ impl OwnLease {
     pub(super) fn adopt(&mut self, cx: &mut Context<'_>, voter: VoterIndex, basis: GrantBasis, term: Term) {
         let now = cx.now();
         self.ledger.remove_entry(voter, now);
-        cx.voters[voter].note_adopt_sent(now);
+        cx.voters[voter].record_adopt_sent(now);
         self.grant(cx, voter, basis, GrantTerm::Adopt(term));
     }
 
@@ -142,27 +142,27 @@ impl OwnLease {
     /// A voter acknowledged a grant or an adopt.
     pub(super) fn taken(&mut self, voter: VoterIndex, sent: Moment, received: Moment) {
         self.ledger.taken(voter, sent, received);
-        self.note_verdict(voter, Verdict { is_lost: false, sent });
+        self.record_verdict(voter, Verdict { is_lost: false, sent });
     }
 
     pub(super) fn confirmed(&mut self, voter: VoterIndex, sent: Moment, received: Moment) {
         self.ledger.confirmed(voter, sent, received);
         let confirmed = &mut self.responses[voter].confirmed;
         *confirmed = Some(confirmed.map_or(sent, |before| before.latest(sent)));
-        self.note_verdict(voter, Verdict { is_lost: false, sent });
+        self.record_verdict(voter, Verdict { is_lost: false, sent });
     }
 
     /// A poll has shown the ballot as the voter's holder.
     pub(super) fn seen_held(&mut self, voter: VoterIndex, sent: Moment) {
         if self.responses[voter].verdict.is_some() {
-            self.note_verdict(voter, Verdict { is_lost: false, sent });
+            self.record_verdict(voter, Verdict { is_lost: false, sent });
         }
     }
 
     pub(super) fn lost(&mut self, voter: VoterIndex, sent: Moment) {
         self.ledger.remove_entry(voter, sent);
         if self.responses[voter].verdict.is_some() {
-            self.note_verdict(voter, Verdict { is_lost: true, sent });
+            self.record_verdict(voter, Verdict { is_lost: true, sent });
         }
     }
 
@@ -176,7 +176,7 @@ impl OwnLease {
         is_later
     }
 
-    fn note_verdict(&mut self, voter: VoterIndex, verdict: Verdict) {
+    fn record_verdict(&mut self, voter: VoterIndex, verdict: Verdict) {
         let latest = &mut self.responses[voter].verdict;
         if !latest.is_some_and(|latest| verdict.sent.is_before(latest.sent)) {
             *latest = Some(verdict);

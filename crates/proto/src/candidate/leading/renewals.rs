@@ -81,13 +81,13 @@ impl Renewals {
         self.next = self.next.earliest(due);
     }
 
-    pub(super) fn note_confirmed(&mut self, voter: VoterIndex) {
+    pub(super) fn record_confirmed(&mut self, voter: VoterIndex) {
         self.unconfirmed.remove(voter);
         self.retried.remove(voter);
     }
 
     /// A confirm ended with neither a yes nor a no.
-    pub(super) fn note_failure(&mut self, voter: VoterIndex) {
+    pub(super) fn record_failure(&mut self, voter: VoterIndex) {
         if self.retried.contains(voter) {
             self.retried.remove(voter);
         } else {

@@ -40,7 +40,7 @@ pub(in crate::candidate) struct Polls {
     /// When the last poll was sent, answered or not.
     last_sent: Option<Moment>,
     /// When the last *answered* poll was sent.
-    answered: Option<Moment>,
+    responded: Option<Moment>,
     contact: Contact,
     member_silence: Option<MemberSilence>,
     /// When an attempt failed, or this voter refused a grant; older observations are outdated.
@@ -73,18 +73,18 @@ impl Polls {
     }
 
     /// When the last answered poll was sent.
-    pub fn answered(&self) -> Option<Moment> {
-        self.answered
+    pub fn responded(&self) -> Option<Moment> {
+        self.responded
     }
 
     /// Whether the last answered poll was certainly sent after `instant`.
     pub fn is_answered_after(&self, instant: Moment) -> bool {
-        self.answered.is_some_and(|sent| instant.is_before(sent))
+        self.responded.is_some_and(|sent| instant.is_before(sent))
     }
 
     /// Whether the last answered poll may have been sent at or after `instant`.
     pub fn is_answered_since(&self, instant: Moment) -> bool {
-        self.answered.is_some_and(|sent| !sent.is_before(instant))
+        self.responded.is_some_and(|sent| !sent.is_before(instant))
     }
 
     /// Whether the last observation was requested after this candidate's last failed attempt, or this voter's last
@@ -149,7 +149,7 @@ impl Polls {
 
     /// Counts no earlier poll as answered, and asks for a new one.
     pub(super) fn start_over(&mut self, now: Moment) {
-        self.answered = None;
+        self.responded = None;
         self.outdate(now);
         self.schedule(now);
     }
@@ -200,17 +200,17 @@ impl Polls {
     }
 
     /// The voter responded to the poll of `sent`, with or without an observation.
-    pub(super) fn note_answer(&mut self, sent: Moment) {
-        self.answered = Some(sent);
+    pub(super) fn record_answer(&mut self, sent: Moment) {
+        self.responded = Some(sent);
     }
 
-    pub(super) fn note_failure(&mut self) {
+    pub(super) fn record_failure(&mut self) {
         self.contact = Contact::Failed;
     }
 
-    pub(super) fn note_reachable(&mut self, round_trip: Duration) {
+    pub(super) fn record_reachable(&mut self, round_trip: Duration) {
         self.contact = Contact::Reachable;
-        self.note_round_trip(round_trip);
+        self.record_round_trip(round_trip);
     }
 
     /// The voter has shown a floor.
@@ -228,11 +228,11 @@ impl Polls {
     /// A grant or a confirm was answered, which shows the round trip as well as a poll that would do nothing else.
     pub(super) fn skip_measuring(&mut self, round_trip: Duration) {
         if std::mem::take(&mut self.is_only_to_measure) && self.due.take().is_some() {
-            self.note_round_trip(round_trip);
+            self.record_round_trip(round_trip);
         }
     }
 
-    fn note_round_trip(&mut self, took: Duration) {
+    fn record_round_trip(&mut self, took: Duration) {
         let round_trips = self.round_trips.get_or_insert([took; MAX_ROUND_TRIPS]);
         round_trips.rotate_right(1);
         round_trips[0] = took;

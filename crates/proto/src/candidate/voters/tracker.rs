@@ -33,7 +33,7 @@ pub(in crate::candidate) struct VoterTracker {
     /// Another voter that shows the same server process: together they count as none.
     same_server: Option<VoterIndex>,
     /// When the last join was answered; older observations do not show its effect.
-    join_answered: Option<Moment>,
+    join_responded_at: Option<Moment>,
     /// When this candidate last added to the memory's age; older observations do not show that.
     counted: Option<Moment>,
     /// When an adopt was last sent.
@@ -104,7 +104,7 @@ impl VoterTracker {
 
     /// The last observation is recent enough to show the effect of the last join.
     pub fn shows_last_join(&self) -> bool {
-        self.join_answered.is_none_or(|join| self.polls.is_answered_after(join))
+        self.join_responded_at.is_none_or(|join| self.polls.is_answered_after(join))
     }
 
     /// Whether the voter could grant as soon as its holder releases it.
@@ -146,12 +146,12 @@ impl VoterTracker {
     /// Begins a round of polls: those that were sent by `overdue` have failed.
     pub fn begin_round(&mut self, overdue: Moment) {
         if self.polls.begin_round(overdue) {
-            self.note_failure();
+            self.record_failure();
         }
     }
 
     /// Notes all of an observation but its record, which [`super::Voters`] stores.
-    pub(super) fn note_observation(
+    pub(super) fn record_observation(
         &mut self,
         now: Moment,
         sent: Moment,
@@ -159,7 +159,7 @@ impl VoterTracker {
         shown: &Observation,
         settings: &CandidateSettings,
     ) {
-        self.polls.note_answer(sent);
+        self.polls.record_answer(sent);
         if !self.polls.is_reachable()
             && settings.trust_servers == TrustServers::Data
             && let Some(watch) = &mut self.record
@@ -175,12 +175,12 @@ impl VoterTracker {
             // a leader needs it only if a voter lacks a floor, which it gets when others have been polled again.
             self.polls.schedule_measuring(now.plus(settings.timing.observe_interval / 10));
         }
-        self.polls.note_reachable(received.leader_elapsed(sent));
+        self.polls.record_reachable(received.leader_elapsed(sent));
         self.incarnation = Some(Incarnation::seen(self.incarnation, shown, received));
         if shown.memory.has_floor {
             self.polls.end_silence();
         }
-        self.clock.note(shown.time_us, sent, received);
+        self.clock.record(shown.time_us, sent, received);
         let RecordVersion { instance, version, .. } = shown.seen;
         let before = self.high_water.filter(|water| water.instance == instance);
         let version = before.map_or(version, |water| water.version.max(version));
@@ -189,16 +189,16 @@ impl VoterTracker {
     }
 
     /// Called for every poll that ended without an observation.
-    pub(super) fn note_failure(&mut self) {
-        self.polls.note_failure();
+    pub(super) fn record_failure(&mut self) {
+        self.polls.record_failure();
         self.clock.forget_comparison();
     }
 
     /// The poll of `sent` has shown that the voter lost its data, or has that of other voters or of another name.
-    pub(super) fn note_unusable_data(&mut self, now: Moment, sent: Moment, response: &VoterResponse) {
+    pub(super) fn record_unusable_data(&mut self, now: Moment, sent: Moment, response: &VoterResponse) {
         self.record = None;
         self.odd = OddVoter::of(response, now);
-        self.polls.note_answer(sent);
+        self.polls.record_answer(sent);
         let is_misnamed = matches!(response, VoterResponse::Mismatch { electorate_differs: false, .. });
         if is_misnamed && !self.is_misnamed {
             // The first claim of its name goes out at once: a lock may not live until the next regular poll.
@@ -230,20 +230,20 @@ impl VoterTracker {
         self.odd.take_if(|odd| odd.age(now) >= age);
     }
 
-    pub fn note_join_answered(&mut self, received: Moment) {
-        self.join_answered = Some(received);
+    pub fn record_join_answered(&mut self, received: Moment) {
+        self.join_responded_at = Some(received);
     }
 
-    pub fn note_count_sent(&mut self, now: Moment) {
+    pub fn record_count_sent(&mut self, now: Moment) {
         self.counted = Some(now);
     }
 
-    pub fn note_adopt_sent(&mut self, now: Moment) {
+    pub fn record_adopt_sent(&mut self, now: Moment) {
         self.adopt_sent = Some(now);
     }
 
     /// Notes a release notification, if it is news and the voter could then grant.
-    pub fn note_release(&mut self, now: Moment, ReleasedRecord { holder, version }: ReleasedRecord) {
+    pub fn record_release(&mut self, now: Moment, ReleasedRecord { holder, version }: ReleasedRecord) {
         let Some(known) = self.observation().map(|shown| shown.seen) else { return };
         if self.may_grant_after_release() && version > known.version {
             let seen = RecordVersion { holder: Some(holder), version, released: true, ..known };

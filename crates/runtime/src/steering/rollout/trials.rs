@@ -162,7 +162,7 @@ impl Trials {
     pub(super) fn step(&mut self, facts: &Facts<'_>) -> Option<Move> {
         let before = self.record();
         self.learn(facts);
-        self.note_own_work(facts);
+        self.record_own_work(facts);
         let eligibilities: Vec<_> =
             facts.other_elections.iter().map(|one| self.eligibility(one, facts)).collect();
         self.end_stall(facts, &eligibilities);
@@ -199,7 +199,7 @@ impl Trials {
         {
             self.other_ready_at = facts.now;
         }
-        self.ask(facts, &eligibilities)
+        self.request_trial(facts, &eligibilities)
     }
 
     /// Merges the ledgers of this workload, and forgets revisions that have had no candidate for a while.
@@ -234,7 +234,7 @@ impl Trials {
     }
 
     /// Proves the revision, or withdraws its proof.
-    fn note_own_work(&mut self, facts: &Facts<'_>) {
+    fn record_own_work(&mut self, facts: &Facts<'_>) {
         let mut ready = facts.own_work.iter().filter(|work| work.state == Some(WorkState::Ready));
         // One broken name of a set says nothing about the revision.
         let has_failed = facts.has_failed && ready.clone().next().is_none();
@@ -320,7 +320,7 @@ impl Trials {
     }
 
     /// Asks for a trial if one is due, and no candidate with a lower number wants one.
-    fn ask(&mut self, facts: &Facts<'_>, eligibilities: &[TrialEligibility]) -> Option<Move> {
+    fn request_trial(&mut self, facts: &Facts<'_>, eligibilities: &[TrialEligibility]) -> Option<Move> {
         let due = self.due_trial(facts, eligibilities);
         self.hindrance = due.err();
         self.wants_since = due.ok().and(self.wants_since.or(Some(facts.now)));

@@ -209,7 +209,7 @@ impl Candidacies {
     fn check(&mut self, id: CandidacyId, now: Moment) {
         let Some(entry) = self.entries.get_mut(&id) else { return };
         entry.checked = uptime(now);
-        let has_update = entry.steering.reconsider(&self.requests, now);
+        let has_update = entry.steering.refresh(&self.requests, now);
         if std::mem::take(&mut entry.needs_decision) || entry.steering.may_change() {
             self.with(id, |steering, requests, log| steering.decide(requests, now, log));
         }

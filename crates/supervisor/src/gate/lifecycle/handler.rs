@@ -43,7 +43,7 @@ pub(in crate::gate) struct Handlers {
 impl Handlers {
     pub(super) async fn probe(&self, probe: &ContainerProbe) -> Verdict {
         let mut has_head = false;
-        let verdict = tokio::time::timeout(probe.timeout, self.ask(&probe.action, &mut has_head)).await;
+        let verdict = tokio::time::timeout(probe.timeout, self.run_once(&probe.action, &mut has_head)).await;
         match verdict {
             Ok(verdict) => verdict,
             Err(_) if has_head => {
@@ -92,7 +92,7 @@ impl Handlers {
     }
 
     /// Sets `has_head` once an HTTP response has begun.
-    async fn ask(&self, action: &Action, has_head: &mut bool) -> Verdict {
+    async fn run_once(&self, action: &Action, has_head: &mut bool) -> Verdict {
         let (host, port, response) = match action {
             Action::Exec(command) => {
                 return match self.helpers.run(command).await {

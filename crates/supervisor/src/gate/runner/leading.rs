@@ -124,7 +124,7 @@ impl Runner {
                 "the preStop hook is cut short: the time to stop or the lease is nearly over");
             self.send_stop_signal(leading);
         }
-        leading.work.ask_leftovers(self.plan.task.stop_signal);
+        leading.work.signal_leftovers(self.plan.task.stop_signal);
         let claim = &leading.lease.claim;
         if leading.limit.is_some_and(|limit| !now.at.is_before(limit.instant(claim))) {
             let reason =
@@ -169,7 +169,7 @@ impl Runner {
     fn send_stop_signal(&self, leading: &mut Leading) {
         leading.pre_stop = None;
         let of_image = container_stop_signal().filter(|_| !self.plan.is_stop_signal_given);
-        leading.work.ask_to_stop(of_image.unwrap_or(self.plan.task.stop_signal));
+        leading.work.request_stop(of_image.unwrap_or(self.plan.task.stop_signal));
     }
 
     /// Hands over because of a probe or hook, and stops the work as for any handover.
@@ -194,7 +194,7 @@ impl Runner {
                 "stopping the command: it has run for as long as --hold-at-most allows");
             leading.work.is_overdue = true;
             self.report(Report::Work(leading.lease.term, WorkState::Failed));
-            leading.work.ask_to_stop(self.plan.task.stop_signal);
+            leading.work.request_stop(self.plan.task.stop_signal);
         }
         leading.limit_by(Limit::after(now, self.plan.task.stop_grace));
     }

@@ -173,7 +173,7 @@ impl Runner {
             }
         } else if let (None, None, Some(last)) = (node.limit, &node.acting, node.last) {
             tracing::info!(election = %self.leadership.election(), "stopping the command");
-            work.ask_to_stop(stop_signal);
+            work.request_stop(stop_signal);
             // A demotion may have used up most of the drain timeout.
             node.limit = Some(last.latest(now.at.plus(stop_grace)));
         }
@@ -182,7 +182,7 @@ impl Runner {
             node.unhealthy = Box::pin(std::future::pending());
         }
         if !is_demoting {
-            work.ask_leftovers(stop_signal);
+            work.signal_leftovers(stop_signal);
         }
         let limits = [node.limit, node.acting.as_ref().and_then(PromotedTerm::limit)];
         if limits.into_iter().flatten().any(|limit| !now.at.is_before(limit)) {

@@ -134,7 +134,7 @@ impl Runner {
                         "the demotion failed: killing the command");
                     acting.is_refused = true;
                 }
-                (true, _) => self.note_promotion(acting, ended, took),
+                (true, _) => self.record_promotion(acting, ended, took),
             }
         }
         if let Some((reason, _)) = acting.end.filter(|_| !has_ended && !acting.is_refused) {
@@ -156,7 +156,7 @@ impl Runner {
         }
     }
 
-    fn note_promotion(&mut self, acting: &PromotedTerm, ended: ProcessExit, took: Duration) {
+    fn record_promotion(&mut self, acting: &PromotedTerm, ended: ProcessExit, took: Duration) {
         let (election, term) = (self.leadership.election().to_owned(), acting.lease.term);
         let (code, took_ms) = (ended.code, whole_ms(took));
         if acting.end.is_some() {

@@ -53,7 +53,7 @@ pub(super) struct ProcessTree {
     /// It was asked to stop because a probe or hook has failed.
     pub(super) is_given_up: bool,
     ended_at: Moment,
-    asked_leftovers: bool,
+    signalled_leftovers: bool,
     killed: Option<Moment>,
     is_stuck: bool,
     has_logged_survivors: bool,
@@ -74,7 +74,7 @@ impl ProcessTree {
             is_overdue: false,
             is_given_up: false,
             ended_at: now,
-            asked_leftovers: false,
+            signalled_leftovers: false,
             killed: None,
             is_stuck: false,
             has_logged_survivors: false,
@@ -100,7 +100,7 @@ impl ProcessTree {
         (self.end.is_some() || self.is_overdue) && is_late && !std::mem::replace(&mut self.is_stuck, true)
     }
 
-    pub(super) fn ask_to_stop(&mut self, stop_signal: Signal) {
+    pub(super) fn request_stop(&mut self, stop_signal: Signal) {
         let is_refused = self.signal(stop_signal) == Err(Errno::EPERM);
         self.log_refused(usize::from(is_refused));
         // A stopped process does not handle signals.
@@ -145,8 +145,8 @@ impl ProcessTree {
     }
 
     /// Sends the processes that the command left behind the signal that the command would have got, once.
-    pub(super) fn ask_leftovers(&mut self, stop_signal: Signal) {
-        if self.end.is_none() || std::mem::replace(&mut self.asked_leftovers, true) {
+    pub(super) fn signal_leftovers(&mut self, stop_signal: Signal) {
+        if self.end.is_none() || std::mem::replace(&mut self.signalled_leftovers, true) {
             return;
         }
         let stop_signal = self.died_of_forwarded().unwrap_or(stop_signal);

@@ -9,10 +9,10 @@ use futures_util::stream::FuturesUnordered;
 use quorate_host::clock;
 use quorate_proto::Primary;
 
-use super::{Answer, MemberAnswer, Members, Rule};
+use super::{Answer, MemberInfo, Members, Rule};
 use crate::lock;
 
-pub(super) struct Question<'a> {
+pub(super) struct WitnessQuery<'a> {
     members: &'a Members,
     timeout: Duration,
     asking: FuturesUnordered<BoxFuture<'a, Answer>>,
@@ -23,62 +23,65 @@ pub(super) struct Question<'a> {
     primary: Option<Primary<String>>,
 }
 
-impl<'a> Question<'a> {
+impl<'a> WitnessQuery<'a> {
     pub(super) fn send(members: &'a Members, timeout: Duration) -> Self {
-        let asking =
-            members.configured.iter().map(|member| members.ask(member.clone(), None, timeout)).collect();
-        let mut question =
+        let asking = members
+            .configured
+            .iter()
+            .map(|member| members.send_request(member.clone(), None, timeout))
+            .collect();
+        let mut query =
             Self { members, timeout, asking, asked: BTreeSet::new(), answers: Vec::new(), primary: None };
-        question.ask_discovered(timeout);
-        question
+        query.query_discovered(timeout);
+        query
     }
 
     /// Waits for the next answer. Returns `false` if all have answered or failed.
     pub(super) async fn advance(&mut self) -> bool {
-        let Some(answer) = self.asking.next().await else { return false };
-        self.answers.push(answer);
+        let Some(response) = self.asking.next().await else { return false };
+        self.answers.push(response);
         self.primary = self.verdict();
         // Half, so that a first request succeeds even if packets to the others are dropped.
-        self.ask_discovered(self.timeout / 2);
+        self.query_discovered(self.timeout / 2);
         true
     }
 
     /// An answer that names the primary; if there is a choice, one with its `run_id`.
-    pub(super) fn named(&self) -> Option<&MemberAnswer> {
+    pub(super) fn named(&self) -> Option<&MemberInfo> {
         let naming =
-            self.given().filter(|answer| Some(&answer.witness_report.primary) == self.primary.as_ref());
-        naming.min_by_key(|answer| answer.run_id.is_none())
+            self.given().filter(|response| Some(&response.witness_report.primary) == self.primary.as_ref());
+        naming.min_by_key(|response| response.run_id.is_none())
     }
 
     /// The answers in the order of the URL, then by address. A Sentinel that was also asked at its own address is there once.
-    pub(super) fn into_distinct_answers(self) -> Vec<Answer> {
+    pub(super) fn into_distinct_responses(self) -> Vec<Answer> {
         let Self { members, mut answers, .. } = self;
-        let configured = answers.iter().filter(|answer| answer.peer.is_none());
+        let configured = answers.iter().filter(|response| response.peer.is_none());
         let ids: Vec<_> = configured
-            .filter_map(|answer| Some(answer.result.as_ref().ok()?.witness_report.witness.clone()))
+            .filter_map(|response| Some(response.result.as_ref().ok()?.witness_report.witness.clone()))
             .collect();
-        answers.retain(|answer| answer.peer.as_ref().is_none_or(|id| !ids.contains(id)));
-        answers.sort_by_cached_key(|answer| {
-            let place = members.configured.iter().position(|member| *member.address() == answer.address);
-            (answer.peer.is_some(), place, answer.address.server())
+        answers.retain(|response| response.peer.as_ref().is_none_or(|id| !ids.contains(id)));
+        answers.sort_by_cached_key(|response| {
+            let place = members.configured.iter().position(|member| *member.address() == response.address);
+            (response.peer.is_some(), place, response.address.server())
         });
         answers
     }
 
-    fn given(&self) -> impl Iterator<Item = &MemberAnswer> {
-        self.answers.iter().filter_map(|answer| answer.result.as_ref().ok())
+    fn given(&self) -> impl Iterator<Item = &MemberInfo> {
+        self.answers.iter().filter_map(|response| response.result.as_ref().ok())
     }
 
     fn verdict(&self) -> Option<Primary<String>> {
         match &mut *lock(&self.members.rule) {
             Rule::Configured(witnesses) => {
                 // A node that no other witness knows may be of another cluster, whose epochs say nothing.
-                let counts = |answer: &&MemberAnswer| {
+                let counts = |response: &&MemberInfo| {
                     self.members.key_prefix.is_none()
-                        || self.given().any(|other| other.ids.contains(&answer.witness_report.witness))
+                        || self.given().any(|other| other.ids.contains(&response.witness_report.witness))
                 };
                 let testimonies: Vec<_> =
-                    self.given().filter(counts).map(|answer| answer.witness_report.clone()).collect();
+                    self.given().filter(counts).map(|response| response.witness_report.clone()).collect();
                 witnesses.verdict(clock::now().at, &testimonies).cloned()
             }
             Rule::Discovered(discovered) => {
@@ -87,11 +90,11 @@ impl<'a> Question<'a> {
         }
     }
 
-    fn ask_discovered(&mut self, timeout: Duration) {
+    fn query_discovered(&mut self, timeout: Duration) {
         let Rule::Discovered(discovered) = &*lock(&self.members.rule) else { return };
         for (id, peer) in discovered.peers() {
             if self.asked.insert(id.clone()) {
-                self.asking.push(self.members.ask(peer, Some(id), timeout));
+                self.asking.push(self.members.send_request(peer, Some(id), timeout));
             }
         }
     }
