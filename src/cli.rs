@@ -296,7 +296,7 @@ fn campaigning(
         _ => Ok(()),
     };
     put_back()?;
-    configured(flags, |loaded| match loaded.config.check_place(&Environment::of_this_process()) {
+    configured(flags, |loaded| match loaded.config.check_place(&Environment::for_this_process()) {
         Ok(()) => {
             put_back()?;
             command(loaded)
@@ -322,7 +322,7 @@ fn configured_with(
     name: ElectionName,
     command: impl FnOnce(Loaded) -> anyhow::Result<Exit>,
 ) -> anyhow::Result<Exit> {
-    match load_with(&flags.0, &Environment::of_this_process(), name) {
+    match load_with(&flags.0, &Environment::for_this_process(), name) {
         Ok(loaded) => command(loaded),
         Err(refused) => {
             output::print_error(&refused.to_string());

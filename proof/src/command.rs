@@ -30,7 +30,7 @@ impl Command {
     pub fn new(settings: ChangeSettings, is_hasty: bool, rng: Rng) -> Self {
         Self {
             change: VoterChange::new(settings),
-            timing: Timing::of_ttl(settings.ttl),
+            timing: Timing::from_ttl(settings.ttl),
             is_hasty,
             rng,
             last_id: 0,

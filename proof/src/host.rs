@@ -286,5 +286,5 @@ impl Host {
 }
 
 fn timeout_ns(ttl: Duration) -> u64 {
-    nanos(Timing::of_ttl(ttl).voter_timeout)
+    nanos(Timing::from_ttl(ttl).voter_timeout)
 }

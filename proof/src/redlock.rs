@@ -287,6 +287,6 @@ impl<R: Randomness> RedlockClient<R> {
 
     /// How long an attempt may take.
     fn timeout(&self) -> Duration {
-        Timing::of_ttl(self.ttl).voter_timeout
+        Timing::from_ttl(self.ttl).voter_timeout
     }
 }

@@ -89,7 +89,7 @@ async fn lead(candidate: &Candidate, present: &Present, service: &'static Servic
             }
             won => won?,
         };
-        *present.get() = Some(Lease::of_election(leadership.clone(), service));
+        *present.get() = Some(Lease::for_election(leadership.clone(), service));
         leadership.wait().await;
         // Nobody has said that the work has stopped.
         let lease = present.get().take();

@@ -126,7 +126,7 @@ impl Election {
                     ended.unwrap_or_else(|_| Err(candidate.in_vain(limit).into()))
                 }
             };
-            won.map(|leadership| Lease::of_election(leadership, service))
+            won.map(|leadership| Lease::for_election(leadership, service))
         };
         Pending::begin(campaign, Lease::show)
     }

@@ -187,7 +187,7 @@ async fn take_part(
         match assignment {
             Ok(Assignment::Lead(leadership)) => {
                 let (election, lease) =
-                    (leadership.election().to_owned(), Lease::of_election(leadership, service));
+                    (leadership.election().to_owned(), Lease::for_election(leadership, service));
                 inbox.send_modify(|inbox| drop(inbox.leases.insert(election, lease)));
             }
             // Dropping a lease releases it. One that the program has taken turns false by itself.

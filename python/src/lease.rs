@@ -130,7 +130,7 @@ impl Lease {
         Self::new(Held { leaderships, locks, keeping, timer: None }, service)
     }
 
-    pub fn of_election(leadership: Leadership, service: &'static Service) -> Self {
+    pub fn for_election(leadership: Leadership, service: &'static Service) -> Self {
         let leaderships = Leaderships(vec![leadership]);
         Self::new(Held { leaderships, locks: Vec::new(), keeping: None, timer: None }, service)
     }

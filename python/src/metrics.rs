@@ -14,7 +14,7 @@ pub struct Metrics {
 }
 
 impl Metrics {
-    pub fn of_this_process(&self) -> quorate::Metrics {
+    pub fn for_this_process(&self) -> quorate::Metrics {
         let Ok(metrics) = self.metrics.get(|| Ok::<_, Infallible>(quorate::Metrics::new()));
         metrics
     }
@@ -32,12 +32,12 @@ impl Metrics {
 
     /// Shows the queue of this process for these voters.
     fn watch(&self, py: Python<'_>, voters: &Voters) -> PyResult<()> {
-        self.of_this_process().watch(&voters.connected(py)?);
+        self.for_this_process().watch(&voters.connected(py)?);
         Ok(())
     }
 
     /// All series in the text format. Keeps the interpreter, so that no thread forks meanwhile.
     fn render(&self) -> String {
-        self.of_this_process().render()
+        self.for_this_process().render()
     }
 }

@@ -54,7 +54,7 @@ impl Settings {
         builder =
             set_if_given(builder, failback_after.map(Duration::from_millis), ElectionBuilder::failback_after);
         set_if_given(builder, metrics.as_ref(), |builder, metrics| {
-            builder.metrics(&metrics.get().of_this_process())
+            builder.metrics(&metrics.get().for_this_process())
         })
     }
 }

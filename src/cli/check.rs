@@ -47,7 +47,7 @@ pub(super) fn execute(loaded: &Loaded, arguments: &CheckArguments) -> anyhow::Re
     let CheckArguments { output, strict, config: _ } = arguments;
     let verdict = block_on(check(loaded))?;
     output::print(&match output {
-        TableFormat::Table => table::table(&verdict, Paint::of_stdout()),
+        TableFormat::Table => table::table(&verdict, Paint::for_stdout()),
         TableFormat::Json => serde_json::to_string_pretty(&verdict)? + "\n",
     })?;
     Ok(exit(&verdict, *strict))

@@ -64,7 +64,7 @@ async fn print_history(config: &Config, arguments: &HistoryArguments) -> anyhow:
         OutputFormat::Text if history.tenures.is_empty() => {
             format!("no leadership is among the last {MAX_NOTES} of this key prefix\n")
         }
-        OutputFormat::Text => table(&history.tenures, &history.leading_terms().await, Paint::of_stdout()),
+        OutputFormat::Text => table(&history.tenures, &history.leading_terms().await, Paint::for_stdout()),
     })?;
     Ok(Exit::Success)
 }

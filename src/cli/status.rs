@@ -75,7 +75,7 @@ pub(super) fn execute(loaded: Loaded, arguments: &StatusArguments) -> anyhow::Re
 async fn print_once(config: &Config, output: TableFormat) -> anyhow::Result<Exit> {
     let report = Status::read(&ElectionPoller::new(config)).await;
     output::print(&match output {
-        TableFormat::Table => as_table(&report, clock::now().wall_us, Paint::of_stdout()),
+        TableFormat::Table => as_table(&report, clock::now().wall_us, Paint::for_stdout()),
         TableFormat::Json => serde_json::to_string_pretty(&report)? + "\n",
     })?;
     Ok(exit(&report))
@@ -98,7 +98,7 @@ async fn keep_printing(config: &Config, output: TableFormat) -> anyhow::Result<E
         };
         let wall_us = clock::now().wall_us;
         let text = if is_redrawn {
-            Some(REDRAW.to_owned() + &as_table(&report, wall_us, Paint::of_stdout()))
+            Some(REDRAW.to_owned() + &as_table(&report, wall_us, Paint::for_stdout()))
         } else if last.as_ref().is_none_or(|last| report.differs_from(last)) {
             Some(match output {
                 TableFormat::Table => as_line(&report, wall_us),

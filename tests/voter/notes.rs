@@ -90,7 +90,7 @@ on_every_server! {
         let (listener, mut heard) = tokio::sync::mpsc::channel(4);
         let other = [rig.scope.notes(NotesAbout::Prefix, "other")];
         rig.voter.notes(&other, &[note("x", "1", minute)], None, TEST_TIMEOUT).await.unwrap();
-        let changes = rig.scope.of_prefix();
+        let changes = rig.scope.for_prefix();
         rig.voter.listen(&changes, listener).unwrap().await;
         let kinds = [rig.scope.notes(NotesAbout::Election, "present"), rig.scope.notes(NotesAbout::Prefix, "other")];
         let written = [note("a", "one", minute), note("b", "two", minute), note("a", "three", minute)];

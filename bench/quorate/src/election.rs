@@ -196,11 +196,11 @@ fn settings() -> ElectionSettings {
         address: None,
         namespace: None,
         node: None,
-        voters: quorate_redis::VoterLists::of_names(NAMES),
+        voters: quorate_redis::VoterLists::for_names(NAMES),
         ttl: TTL,
         margins: Margins { stop_grace: TTL * 3 / 10, fence_margin: TTL / 20 },
     };
-    let timing = Timing { voter_timeout: VOTER_TIMEOUT, ..Timing::of_ttl(TTL) };
+    let timing = Timing { voter_timeout: VOTER_TIMEOUT, ..Timing::from_ttl(TTL) };
     ElectionSettings {
         candidate_info: info,
         timing,

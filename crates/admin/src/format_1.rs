@@ -43,7 +43,7 @@ pub(crate) fn obstacle_to_change(voter: &str, scope: &Scope, survey: &Survey) ->
          Upgrade its candidates, which converts the record (docs/upgrading.md); if nobody runs that election any more, \
          delete the key {} at all voters",
         printable(election),
-        printable(scope.of_election(election).record_key())
+        printable(scope.for_election(election).record_key())
     ))
 }
 

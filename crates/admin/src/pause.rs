@@ -154,7 +154,7 @@ pub async fn pause(
         progress(PauseEvent::CannotWait)?;
     }
     let leader = leaders.into_iter().next();
-    let candidates = client.note_store.of_leader(leader.as_ref()).await.candidates().await;
+    let candidates = client.note_store.for_leader(leader.as_ref()).await.candidates().await;
     Ok(PauseReport {
         election: election.map(str::to_owned),
         is_dry_run,

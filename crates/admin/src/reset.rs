@@ -54,7 +54,7 @@ impl Reset {
     pub async fn prepare(config: &Config, gone: &[String]) -> Result<Self, ResetError> {
         let client = ResetClient::new(config).await;
         let surveys = client.survey().await;
-        let lists = VoterLists::of_settings(&config.voters);
+        let lists = VoterLists::from_settings(&config.voters);
         let plan = plan::validate(&lists, gone, config.timing.core.ttl, &surveys)?;
         let listeners = if plan.removable.is_empty() { Vec::new() } else { client.listeners(&surveys).await };
         // Everyone who listens for release notifications is a candidate.

@@ -157,7 +157,7 @@ async fn confirm_leader(
     options: SwitchoverOptions<'_>,
     progress: &mut impl FnMut(SwitchoverEvent<'_>),
 ) -> SwitchoverReport {
-    let note_store = client.note_store.of_leader(Some(&leader)).await;
+    let note_store = client.note_store.for_leader(Some(&leader)).await;
     let work = match unready_leader(&note_store, &client.election, &leader).await {
         Some(chosen) if !options.is_dry_run => {
             work_outcome(client, &chosen, &leader, false, options.ready_timeout, progress).await
@@ -220,7 +220,7 @@ async fn work_outcome(
     if next.identity.as_ref() != Some(&chosen.identity) {
         return WorkOutcome::Ready;
     }
-    let note_store = &client.note_store.of_leader(Some(next)).await;
+    let note_store = &client.note_store.for_leader(Some(next)).await;
     let awaited = AwaitedWork {
         note_store,
         election: &client.election,

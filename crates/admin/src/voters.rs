@@ -46,8 +46,8 @@ pub struct Response<T> {
 
 /// Each voter with the election's scope there, in the order of the configuration. Connects to none of them.
 fn scoped(config: &Config) -> Vec<ScopedVoter> {
-    let (prefix, lists) = (&config.key_prefix, VoterLists::of_settings(&config.voters));
-    let scope = Scope::of_lists(prefix, &config.election, lists, "");
+    let (prefix, lists) = (&config.key_prefix, VoterLists::from_settings(&config.voters));
+    let scope = Scope::with_lists(prefix, &config.election, lists, "");
     let voters = config.voters.iter().cloned().map(Voter::new);
     voters
         .map(|voter| ScopedVoter { scope: scope.at(voter.name()), voter: voter.for_prefix(prefix) })
@@ -77,7 +77,7 @@ impl VoterClients {
 
     /// The same voters, connections included, for another election.
     pub(crate) fn of(&self, election: &str) -> Self {
-        let all = self.all.iter().map(|one| one.of_election(election));
+        let all = self.all.iter().map(|one| one.for_election(election));
         Self { all: all.collect(), timeout: self.timeout, ttl: self.ttl, is_fresh: Cell::new(false) }
     }
 
@@ -152,7 +152,7 @@ impl VoterClients {
     /// A voter that is silent about a whole batch counts as silent about the rest. Otherwise a stopped server would cost
     /// a timeout for each batch.
     async fn poll_each(&self, one: &ScopedVoter, elections: &[&str]) -> Vec<PollResult> {
-        let poll = async |election: &&str| self.poll_one(&one.of_election(election), false).await;
+        let poll = async |election: &&str| self.poll_one(&one.for_election(election), false).await;
         let mut results = Vec::with_capacity(elections.len());
         for batch in elections.chunks(AT_ONCE) {
             let batch = join_all(batch.iter().map(poll)).await;

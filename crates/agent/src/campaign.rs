@@ -316,7 +316,7 @@ pub fn settings(config: &Config, bound: SocketAddr) -> ElectionSettings {
             namespace: config.pod.as_ref().map(|pod| pod.namespace.clone()),
             node: config.pod.as_ref().and_then(|pod| pod.node.clone()),
             address: Some(advertised(&config.advertise, bound.port(), config.http.is_listen_given)),
-            voters: VoterLists::of_settings(&config.voters),
+            voters: VoterLists::from_settings(&config.voters),
             ttl: timing.core.ttl,
             margins: Margins { stop_grace: timing.stop_grace, fence_margin: timing.fence_margin },
         },

@@ -77,7 +77,7 @@ pub fn serve_leases(config: &Config, stops: Stops, limits: LeaseLimits) -> anyho
             settings,
             preference: Preference { priority: config.priority, failback: config.failback },
             directory: server.directory.clone(),
-            metrics: server.metrics.of_leases(seen.clone())?,
+            metrics: server.metrics.register_leases(seen.clone())?,
             limits,
             shutdown: shutdown.clone(),
         });

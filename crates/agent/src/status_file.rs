@@ -307,7 +307,7 @@ mod tests {
     fn election(name: &str) -> ElectionTask {
         let ttl = Duration::from_secs(10);
         let info = CandidateInfo {
-            voters: quorate_redis::VoterLists::of_names(["a"]),
+            voters: quorate_redis::VoterLists::for_names(["a"]),
             ..CandidateInfo::example(name, ttl)
         };
         ElectionTask::new(ElectionSettings::example(info))

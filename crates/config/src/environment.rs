@@ -37,7 +37,7 @@ pub struct Environment {
 impl Environment {
     /// The environment of this process.
     #[must_use]
-    pub fn of_this_process() -> Self {
+    pub fn for_this_process() -> Self {
         let host_name = nix::unistd::gethostname().ok().and_then(|name| name.into_string().ok());
         Self { variables: std::env::vars_os().collect(), host_name }
     }

@@ -22,7 +22,7 @@ pub(super) fn validate(validator: &mut Validator<'_>) -> Option<ElectionTiming> 
     let known = ttl(validator);
     // Without a valid ttl, the others are still checked as far as possible.
     let ttl = known.unwrap_or(*TTL.end());
-    let derived = ElectionTiming::of_ttl(ttl);
+    let derived = ElectionTiming::from_ttl(ttl);
     let mut within = |key, default, bounds: Bounds| {
         let range = bounds.at(ttl);
         let mut max = format!("{} of timing.ttl", bounds.max.word());

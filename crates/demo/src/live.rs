@@ -70,7 +70,7 @@ fn play(
     events: &Receiver<DemoEvent>,
     interrupt: &Interrupt,
 ) -> anyhow::Result<()> {
-    let palette = Palette { is_coloured: Paint::of_stdout() == Paint::Colours };
+    let palette = Palette { is_coloured: Paint::for_stdout() == Paint::Colours };
     while !interrupt.has_come() {
         screen.draw(|frame| draw(frame, model, now(), palette))?;
         for key in screen.keys(FRAME)? {

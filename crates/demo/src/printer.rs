@@ -31,9 +31,9 @@ pub(super) struct Printer {
 }
 
 impl Printer {
-    pub(super) fn of_this_process() -> Self {
+    pub(super) fn for_this_process() -> Self {
         let is_terminal = io::stdout().is_terminal() && !is_dumb();
-        Self { is_terminal, paint: Paint::of_stdout(), waiting: None, moving: String::new() }
+        Self { is_terminal, paint: Paint::for_stdout(), waiting: None, moving: String::new() }
     }
 
     pub(super) fn line(&mut self, text: &str) -> io::Result<()> {

@@ -19,7 +19,7 @@ use crate::Outcome;
 pub(super) fn execute(binary: &Path) -> anyhow::Result<Outcome> {
     // No setting of the terminal is changed, so there is nothing to restore.
     let interrupt = Interrupt::listen(|| ())?;
-    let printer = Printer::of_this_process();
+    let printer = Printer::for_this_process();
     let begun = now();
     let mut demo = ScriptedDemo::set(binary, printer, interrupt)?;
     let mut rows = Vec::new();

@@ -58,7 +58,7 @@ pub(super) struct Times {
 
 impl Times {
     pub(super) fn derived() -> Self {
-        let timing = ElectionTiming::of_ttl(TTL);
+        let timing = ElectionTiming::from_ttl(TTL);
         let (validity, watch) = (leader_validity(TTL), observer_wait(TTL));
         Self {
             validity,

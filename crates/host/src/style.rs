@@ -38,7 +38,7 @@ pub enum Mark {
 impl Paint {
     /// Colours only if standard output takes them.
     #[must_use]
-    pub fn of_stdout() -> Self {
+    pub fn for_stdout() -> Self {
         if is_coloured(std::io::stdout().is_terminal()) { Self::Colours } else { Self::Plain }
     }
 

@@ -170,7 +170,7 @@ impl ElectionBuilder {
             let joined = voters
                 .node(&self.key_prefix)
                 .join(settings.clone(), self.preference, sink)
-                .map_err(|error| Error::of_election(&error))?;
+                .map_err(|error| Error::for_election(&error))?;
             let directory = joined.directory().cloned();
             Ok((joined, directory))
         })?;
@@ -214,7 +214,7 @@ impl ElectionBuilder {
             let node = voters.node(&self.key_prefix);
             let set = node
                 .join_set(names, settings.clone(), self.preference, directory.clone())
-                .map_err(|error| Error::of_election(&error))?;
+                .map_err(|error| Error::for_election(&error))?;
             Ok(((set, directory.clone()), Some(directory)))
         })?;
         Ok(StartedSet { set, directory, timing: settings.timing, in_metrics })
@@ -318,7 +318,7 @@ impl ElectionBuilder {
             let rule = format!("must be whole milliseconds from {:?} to {:?}", TTL.start(), TTL.end());
             return refuse("ttl", ttl, rule, "10 s is right for most");
         }
-        let mut timing = ElectionTiming::of_ttl(ttl);
+        let mut timing = ElectionTiming::from_ttl(ttl);
         timing.core.voter_timeout = self.voter_timeout.unwrap_or(timing.core.voter_timeout);
         timing.stop_grace = self.stop_grace.unwrap_or(timing.stop_grace);
         let ElectionTiming { core, stop_grace, fence_margin, drain_timeout: _ } = timing;

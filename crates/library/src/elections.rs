@@ -117,7 +117,7 @@ impl Elections {
     /// The events of all its elections, also of those that are added later, until the set has ended. Those of an
     /// election begin with its state when the reader first waits after the election has joined.
     pub fn events(&self) -> Events {
-        Events::of_set(&self.directory)
+        Events::for_set(&self.directory)
     }
 
     /// Hands all elections over to the other programs, which take a share each. [`Leadership::wait`] returns

@@ -186,7 +186,7 @@ impl From<Error> for NotAcquired {
 
 impl Error {
     /// Not `From`, which would make the engine's error a part of the API.
-    pub(super) fn of_election(error: &ElectionError) -> Self {
+    pub(super) fn for_election(error: &ElectionError) -> Self {
         Self::Ended { cause: format!("because {error}") }
     }
 }

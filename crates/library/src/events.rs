@@ -72,7 +72,10 @@ struct Subscription {
 }
 
 impl Events {
-    pub(super) fn of_election(handle: &ElectionHandle, progress: &watch::Receiver<ElectionProgress>) -> Self {
+    pub(super) fn for_election(
+        handle: &ElectionHandle,
+        progress: &watch::Receiver<ElectionProgress>,
+    ) -> Self {
         let (present, events) = handle.watch(clock::now().at);
         let mut subscription =
             Subscription { handle: handle.clone(), events, progress: progress.clone(), last_id: present.id };
@@ -83,8 +86,8 @@ impl Events {
         Self { stream: stream::once(ready(present)).chain(later).fuse().boxed() }
     }
 
-    pub(super) fn of_set(directory: &Directory) -> Self {
-        let all = directory.follow(|entry| Self::of_election(&entry.handle, &entry.progress).stream);
+    pub(super) fn for_set(directory: &Directory) -> Self {
+        let all = directory.follow(|entry| Self::for_election(&entry.handle, &entry.progress).stream);
         Self { stream: all.fuse().boxed() }
     }
 

@@ -35,7 +35,7 @@ impl Onlooker {
 
     /// The present state of the election, then every change, until the candidate has ended.
     pub fn events(&self) -> Events {
-        Events::of_election(&self.handle, &self.progress)
+        Events::for_election(&self.handle, &self.progress)
     }
 }
 

@@ -95,7 +95,8 @@ impl Voters {
         if let Some(node) = nodes.get(key_prefix) {
             return node.clone();
         }
-        let node = Node::new(&self.all, VoterLists::of_voters(&self.all), key_prefix, self.admission.clone());
+        let node =
+            Node::new(&self.all, VoterLists::from_voters(&self.all), key_prefix, self.admission.clone());
         nodes.insert(key_prefix.to_owned(), node.clone());
         node
     }

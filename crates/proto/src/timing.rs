@@ -78,7 +78,7 @@ pub struct Timing {
 impl Timing {
     /// The default timing of a ttl.
     #[must_use]
-    pub fn of_ttl(ttl: Duration) -> Self {
+    pub fn from_ttl(ttl: Duration) -> Self {
         Self {
             ttl,
             renew_interval: ttl / 5,
@@ -133,14 +133,14 @@ mod tests {
     #[test]
     fn standbys_of_many_elections_poll_less_often_but_not_less_than_leaders_renew() {
         let ttl = Duration::from_secs(10);
-        let interval = |elections| Timing::of_ttl(ttl).of_many(elections).standby_interval;
+        let interval = |elections| Timing::from_ttl(ttl).of_many(elections).standby_interval;
         assert_eq!([1, 1000, 1001].map(interval), [ttl / 20, ttl / 20, ttl / 10]);
         assert_eq!([4000, usize::MAX].map(interval), [ttl / 5, ttl / 5]);
     }
 
     #[test]
     fn leaders_of_thousands_of_elections_renew_in_turns_and_never_later_than_others() {
-        let (timing, now) = (Timing::of_ttl(Duration::from_secs(10)), Moment::default());
+        let (timing, now) = (Timing::from_ttl(Duration::from_secs(10)), Moment::default());
         let first = |timing: Timing, ballot| timing.first_renewal(now, Ballot(ballot)).leader_elapsed(now);
         assert_eq!([0, 1, 2].map(|ballot| first(timing, ballot)), [timing.renew_interval; 3]);
         let of_many = [0, 1, 2, 3].map(|ballot| first(timing.of_many(10_000), ballot).as_millis());

@@ -222,7 +222,7 @@ impl VoterError {
     }
 
     /// From an error when a stream was opened, read or written.
-    pub(super) fn of_stream(error: &std::io::Error) -> Self {
+    pub(super) fn from_io_error(error: &std::io::Error) -> Self {
         if let Some(error) = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
             // A server that demands a client certificate says so only after the handshake.
             return tls::refused(error);

@@ -94,7 +94,8 @@ impl Rule {
 impl Members {
     /// `key_prefix` is `None` for Sentinels.
     pub(super) fn new(group: Group, credentials: &Credentials, key_prefix: Option<Arc<str>>) -> Self {
-        let credentials = if key_prefix.is_some() { credentials.clone() } else { credentials.of_sentinels() };
+        let credentials =
+            if key_prefix.is_some() { credentials.clone() } else { credentials.for_sentinels() };
         let rule = if group.discovers_sentinels() {
             Rule::Discovered(Box::new(Discovered::new(&group)))
         } else {
@@ -120,7 +121,7 @@ impl Members {
         let (name, credentials) = (address.server(), self.credentials.clone());
         // A witness runs no script.
         let trust = quorate_proto::TrustServers::None;
-        Voter::of_kind(
+        Voter::with_kind(
             VoterSettings {
                 name,
                 endpoint: Endpoint { address, database: 0 },

@@ -142,19 +142,19 @@ impl Voter {
     #[must_use]
     pub fn new(settings: VoterSettings) -> Self {
         let Address::Group(group) = &settings.endpoint.address else {
-            return Self::of_kind(settings, Kind::Standalone);
+            return Self::with_kind(settings, Kind::Standalone);
         };
         let group = Group::clone(group);
         if group.primary_name.is_some() {
             let members = Members::new(group, &settings.credentials, None);
-            return Self::of_kind(settings, Kind::Named(Arc::new(members)));
+            return Self::with_kind(settings, Kind::Named(Arc::new(members)));
         }
-        let voter = Self::of_kind(settings, Kind::Standalone);
+        let voter = Self::with_kind(settings, Kind::Standalone);
         voter.root.is_cluster.store(true, Ordering::Relaxed);
         voter
     }
 
-    fn of_kind(settings: VoterSettings, kind: Kind) -> Self {
+    fn with_kind(settings: VoterSettings, kind: Kind) -> Self {
         Self { root: Arc::new(ConnectedVoter::new(settings, kind)), key_prefix: DEFAULT_KEY_PREFIX.into() }
     }
 
@@ -175,7 +175,7 @@ impl Voter {
             return Arc::clone(known);
         }
         // A cluster cannot be found through a Unix socket.
-        let Some(group) = Group::of_cluster(self.address()) else { return Arc::clone(root) };
+        let Some(group) = Group::from_cluster_address(self.address()) else { return Arc::clone(root) };
         let new = || {
             let members = Members::new(group, &root.settings.credentials, Some(Arc::clone(prefix)));
             Arc::new(ConnectedVoter {

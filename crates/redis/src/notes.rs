@@ -65,7 +65,7 @@ impl Scope {
     /// A scope for all elections of the key prefix, like an election without a name. [Listeners](Voter::listen) of it
     /// are notified of notes.
     #[must_use]
-    pub fn of_prefix(&self) -> Self {
+    pub fn for_prefix(&self) -> Self {
         let key = |what| self.key("", what);
         let Keys { lists, memory, group, .. } = &*self.keys;
         let keys = Keys {

@@ -39,7 +39,7 @@ pub(super) fn classify_script_error(code: &str, message: &str) -> VoterError {
         unsuitable("refuses INFO in scripts, as Redis Enterprise, Redis Cloud and Azure Managed Redis do")
             .for_hidden_info()
     } else {
-        VoterError::of_server(code, message)
+        VoterError::from_server_error(code, message)
     }
 }
 

@@ -351,7 +351,7 @@ type SharedError = Arc<dyn std::error::Error + Send + Sync>;
 
 fn classify_error(error: &RedisError) -> VoterError {
     if let Some(code) = error.code() {
-        return VoterError::of_server(code, error.detail().unwrap_or_default());
+        return VoterError::from_server_error(code, error.detail().unwrap_or_default());
     }
     match error.kind() {
         ErrorKind::Parse => VoterError::new(VoterErrorKind::Garbage),
@@ -361,7 +361,7 @@ fn classify_error(error: &RedisError) -> VoterError {
             let source =
                 std::error::Error::source(error).and_then(|source| source.downcast_ref::<SharedError>());
             let stream = source.and_then(|source| source.downcast_ref());
-            stream.map_or_else(|| VoterError::new(VoterErrorKind::Unreachable), VoterError::of_stream)
+            stream.map_or_else(|| VoterError::new(VoterErrorKind::Unreachable), VoterError::from_io_error)
         }
         _ => VoterError::with(VoterErrorKind::Other, error.category()),
     }

@@ -139,7 +139,7 @@ impl Call<'_> {
         }
         match parsed {
             Ok((parsed, received)) => self.responded(&shared, parsed, received),
-            Err(error) => self.failed(&shared, error.of_user(voter.username())),
+            Err(error) => self.failed(&shared, error.for_user(voter.username())),
         }
     }
 

@@ -40,12 +40,12 @@ impl Scope {
         voters: impl IntoIterator<Item = &'a str>,
         voter: &str,
     ) -> Self {
-        Self::of_lists(key_prefix, election, VoterLists::of_names(voters), voter)
+        Self::with_lists(key_prefix, election, VoterLists::for_names(voters), voter)
     }
 
     /// The same with lists that other scopes of the key prefix share.
     #[must_use]
-    pub fn of_lists(key_prefix: &str, election: &str, lists: Arc<VoterLists>, voter: &str) -> Self {
+    pub fn with_lists(key_prefix: &str, election: &str, lists: Arc<VoterLists>, voter: &str) -> Self {
         // The braces are a hash tag: all keys of an election belong together.
         let tag = naming::in_key(election);
         let key = |what| format!("{key_prefix}:{{{tag}}}:{what}");
@@ -69,9 +69,9 @@ impl Scope {
 
     /// Another election at the same voter.
     #[must_use]
-    pub fn of_election(&self, election: &str) -> Self {
+    pub fn for_election(&self, election: &str) -> Self {
         let key_prefix = self.prefix().strip_suffix(':').unwrap_or_default();
-        Self::of_lists(key_prefix, election, Arc::clone(&self.keys.lists), &self.voter)
+        Self::with_lists(key_prefix, election, Arc::clone(&self.keys.lists), &self.voter)
     }
 
     /// Whether one request may have both: they use the same memory with the same list of voters and voter name.

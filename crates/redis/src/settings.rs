@@ -134,7 +134,7 @@ impl Group {
     }
 
     /// The cluster that this address names, or to which its server belongs.
-    pub(super) fn of_cluster(address: &Address) -> Option<Self> {
+    pub(super) fn from_cluster_address(address: &Address) -> Option<Self> {
         if let Address::Group(group) = address {
             return Some(Self::clone(group));
         }
@@ -229,7 +229,7 @@ impl Credentials {
         Ok(())
     }
 
-    pub(super) fn of_sentinels(&self) -> Self {
+    pub(super) fn for_sentinels(&self) -> Self {
         Self {
             username: self.sentinel_username.clone(),
             password: self.sentinel_password.clone(),

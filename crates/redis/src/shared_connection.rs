@@ -106,7 +106,7 @@ impl Voter {
         if let (Some((connection, sent)), Err(error)) = (&used, &acted) {
             self.shared().record_error(connection, error, *sent, timeout);
         }
-        acted.map_err(|error| error.of_user(self.username()))
+        acted.map_err(|error| error.for_user(self.username()))
     }
 }
 

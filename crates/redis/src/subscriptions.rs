@@ -152,7 +152,7 @@ impl ConnectedVoter {
                 match outcome {
                     _ if !listeners.contains_key(channel) => given_up.push(channel.clone()),
                     Err(error) => {
-                        unheard.insert(channel.clone(), error.of_user(self.settings.username()));
+                        unheard.insert(channel.clone(), error.for_user(self.settings.username()));
                     }
                     Ok(()) => {}
                 }

@@ -162,7 +162,7 @@ pub(super) async fn dial(address: &Address, route: &Route) -> Result<Stream, Vot
     route.is_tls.store(address.tls().is_some(), Ordering::Relaxed);
     let stream: Box<dyn Bytes> = match address {
         Address::Unix { path } => {
-            Box::new(UnixStream::connect(path).await.map_err(|error| VoterError::of_stream(&error))?)
+            Box::new(UnixStream::connect(path).await.map_err(|error| VoterError::from_io_error(&error))?)
         }
         Address::Group(_) => return Err(VoterError::new(VoterErrorKind::Cluster)),
         Address::Tcp { host, port } => Box::new(route.connect(host, *port).await?),
@@ -187,10 +187,10 @@ async fn connect(addresses: Vec<SocketAddr>) -> Result<TcpStream, VoterError> {
         match attempt {
             Ok(Ok(socket)) => {
                 // Requests are small and must not wait until there is more to send.
-                socket.set_nodelay(true).map_err(|error| VoterError::of_stream(&error))?;
+                socket.set_nodelay(true).map_err(|error| VoterError::from_io_error(&error))?;
                 return Ok(socket);
             }
-            Ok(Err(error)) => last = VoterError::of_stream(&error),
+            Ok(Err(error)) => last = VoterError::from_io_error(&error),
             Err(error) => last = VoterError::with(VoterErrorKind::Unreachable, error.to_string()),
         }
     }

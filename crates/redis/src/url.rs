@@ -42,19 +42,19 @@ impl Endpoint {
     /// If the text is no such URL.
     pub fn parse(text: &str) -> Result<(Self, Credentials), InvalidText> {
         let text = spelling::unwrapped(text);
-        Self::of_own_spelling(text).map_err(|error| spelling::advice(text).unwrap_or(error))
+        Self::parse_native(text).map_err(|error| spelling::advice(text).unwrap_or(error))
     }
 
-    fn of_own_spelling(text: &str) -> Result<(Self, Credentials), InvalidText> {
+    fn parse_native(text: &str) -> Result<(Self, Credentials), InvalidText> {
         // A Kubernetes Secret may end with a line end, and be used as the user or the password.
         let text = &text.replace("\r\n", "\n").replacen("\n:", ":", 1).replacen("\n@", "@", 1);
         if text.chars().any(|c| c.is_control() || c.is_whitespace()) {
             return complaint("must not contain blanks or control characters", "percent-encode them, as %20");
         }
-        group::parse(text).unwrap_or_else(|| Self::of_one_server(text))
+        group::parse(text).unwrap_or_else(|| Self::parse_single_server(text))
     }
 
-    fn of_one_server(text: &str) -> Result<(Self, Credentials), InvalidText> {
+    fn parse_single_server(text: &str) -> Result<(Self, Credentials), InvalidText> {
         let url = match Url::parse(&with_socket_host(text)) {
             Ok(url) => url,
             Err(ParseError::InvalidPort) if group::lists_hosts(text) => {

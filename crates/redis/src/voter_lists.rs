@@ -52,20 +52,20 @@ impl VoterLists {
 
     /// One list with these names.
     #[must_use]
-    pub fn of_names<'a>(names: impl IntoIterator<Item = &'a str>) -> Arc<Self> {
+    pub fn for_names<'a>(names: impl IntoIterator<Item = &'a str>) -> Arc<Self> {
         Self::new(names.into_iter().map(|name| (name, Listed::Present)))
     }
 
     /// The lists of a configuration.
     #[must_use]
-    pub fn of_settings(voters: &[VoterSettings]) -> Arc<Self> {
+    pub fn from_settings(voters: &[VoterSettings]) -> Arc<Self> {
         let addresses = voters.iter().map(|voter| voter.endpoint.address.to_string()).collect();
         Self::with_addresses(voters.iter().map(|voter| (voter.name.as_str(), voter.listed)), addresses)
     }
 
     /// The lists of these voters.
     #[must_use]
-    pub fn of_voters(voters: &[Voter]) -> Arc<Self> {
+    pub fn from_voters(voters: &[Voter]) -> Arc<Self> {
         let addresses = voters.iter().map(|voter| voter.address().to_string()).collect();
         Self::with_addresses(voters.iter().map(|voter| (voter.name(), voter.listed())), addresses)
     }

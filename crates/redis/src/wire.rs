@@ -162,7 +162,7 @@ pub(super) fn parse_response(
     let response = match (kind, fields.as_slice(), operation) {
         ("error", _, _) => {
             let (code, message) = rest.split_once(' ').unwrap_or((rest, ""));
-            return Err(VoterError::of_server(code, message));
+            return Err(VoterError::from_server_error(code, message));
         }
         ("replica", [], _) => {
             let failure = Some(VoterError::new(VoterErrorKind::Replica));

@@ -44,7 +44,7 @@ impl CandidateInfo {
             namespace: None,
             node: None,
             address: None,
-            voters: VoterLists::of_names(["a", "b", "c"]),
+            voters: VoterLists::for_names(["a", "b", "c"]),
             ttl,
             margins: Margins { stop_grace: Duration::ZERO, fence_margin: Duration::ZERO },
         }

@@ -102,7 +102,7 @@ impl ElectionSettings {
     #[must_use]
     pub fn example(candidate_info: CandidateInfo) -> Self {
         Self {
-            timing: Timing::of_ttl(candidate_info.ttl),
+            timing: Timing::from_ttl(candidate_info.ttl),
             candidate_info,
             on_epoch_reset: ResetPolicy::Continue,
             drain_timeout: Duration::ZERO,

@@ -21,7 +21,7 @@ impl ScopedVoter {
     /// voter costs one `timeout`, however many names there are.
     pub async fn mark_held(&self, names: &[String], timeout: Duration) -> bool {
         let mark = |index: usize| {
-            let voter = self.of_election(&names[index]);
+            let voter = self.for_election(&names[index]);
             async move { voter.mark_if_held(timeout).await.ok_or(()) }
         };
         let marking = stream::iter(0..names.len()).map(mark).buffer_unordered(MAX_CONCURRENT);

@@ -57,7 +57,10 @@ impl Metrics {
     /// # Errors
     ///
     /// If it is called twice: a bug.
-    pub fn of_leases(&mut self, voters_seen: ElectionHandle) -> Result<LeaseMetrics, prometheus::Error> {
+    pub fn register_leases(
+        &mut self,
+        voters_seen: ElectionHandle,
+    ) -> Result<LeaseMetrics, prometheus::Error> {
         self.voters_seen = Some(voters_seen);
         LeaseMetrics::register(&self.registry)
     }

@@ -144,7 +144,7 @@ impl Node {
     /// Each voter, with the keys of this election.
     pub fn scoped(&self, election: &str) -> impl Iterator<Item = ScopedVoter> {
         let NodeState { voters, lists, key_prefix, .. } = &*self.shared;
-        let scope = Scope::of_lists(key_prefix, election, Arc::clone(lists), "");
+        let scope = Scope::with_lists(key_prefix, election, Arc::clone(lists), "");
         voters.iter().map(move |voter| ScopedVoter { voter: voter.clone(), scope: scope.at(voter.name()) })
     }
 }
@@ -177,7 +177,7 @@ mod tests {
             })
         };
         let voters = ["a", "b", "c"].map(voter);
-        let node = Node::new(&voters, VoterLists::of_voters(&voters), "quorate", Admission::default());
+        let node = Node::new(&voters, VoterLists::from_voters(&voters), "quorate", Admission::default());
         let settings = ElectionSettings::example(CandidateInfo::example("orders", Duration::from_secs(10)));
         // The task ends with the runtime on which it was started.
         let joined =

@@ -81,8 +81,8 @@ impl ScopedVoter {
 
     /// The same voter for another election.
     #[must_use]
-    pub fn of_election(&self, election: &str) -> Self {
-        Self { voter: self.voter.clone(), scope: self.scope.of_election(election) }
+    pub fn for_election(&self, election: &str) -> Self {
+        Self { voter: self.voter.clone(), scope: self.scope.for_election(election) }
     }
 }
 

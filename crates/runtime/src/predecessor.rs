@@ -240,7 +240,7 @@ mod tests {
 
     /// Of three voters.
     fn predecessor() -> Predecessor {
-        Predecessor::new(VoterLists::of_names(["a", "b", "c"]), TTL)
+        Predecessor::new(VoterLists::for_names(["a", "b", "c"]), TTL)
     }
 
     fn observation(place: RecordLocation, version: u64, holder: Ballot, released: bool) -> Observation {

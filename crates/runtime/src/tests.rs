@@ -64,7 +64,7 @@ struct Candidate {
 
 impl Candidate {
     fn start(identity: &str, voters: &[Arc<MemoryVoter>], ttl: Duration) -> Self {
-        Self::start_with(identity, voters, NoWork, Timing::of_ttl(ttl))
+        Self::start_with(identity, voters, NoWork, Timing::from_ttl(ttl))
     }
 
     fn start_with(identity: &str, voters: &[Arc<MemoryVoter>], work: impl Work, timing: Timing) -> Self {
@@ -195,7 +195,7 @@ async fn a_standby_ends_at_once() {
     let leader = Candidate::start("leader", &voters, LONG_TTL);
     leader.logged(ElectionEventKind::Elected).await;
     // A standby that waited for a voter would exceed the limit of this test.
-    let timing = Timing { voter_timeout: Duration::from_hours(1), ..Timing::of_ttl(LONG_TTL) };
+    let timing = Timing { voter_timeout: Duration::from_hours(1), ..Timing::from_ttl(LONG_TTL) };
     let standby = Candidate::start_with("standby", &voters, NoWork, timing);
     timeout(WAIT_TIMEOUT, async {
         while !standby.handle.is_able() {
@@ -278,7 +278,7 @@ async fn nobody_else_leads_before_the_work_has_stopped() {
     let stopped_boot_ns = Arc::new(AtomicU64::new(0));
     // Longer than a ttl: renewals go on while the work stops.
     let work = SlowWork { takes: TTL * 2, stopped_boot_ns: Arc::clone(&stopped_boot_ns) };
-    let first = Candidate::start_with("first", &voters, work, Timing::of_ttl(TTL));
+    let first = Candidate::start_with("first", &voters, work, Timing::from_ttl(TTL));
     first.logged(ElectionEventKind::Elected).await;
     let second = Candidate::start("second", &voters, TTL);
     let handle = first.handle.clone();

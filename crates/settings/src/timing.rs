@@ -82,9 +82,9 @@ pub struct ElectionTiming {
 impl ElectionTiming {
     /// The durations that are derived from a ttl.
     #[must_use]
-    pub fn of_ttl(ttl: Duration) -> Self {
+    pub fn from_ttl(ttl: Duration) -> Self {
         Self {
-            core: Timing::of_ttl(ttl),
+            core: Timing::from_ttl(ttl),
             stop_grace: default_stop_grace(ttl),
             fence_margin: default_fence_margin(ttl),
             drain_timeout: DEFAULT_DRAIN,
@@ -117,14 +117,14 @@ mod tests {
     #[test]
     fn what_is_derived_fits_in_the_ladder_at_every_ttl() {
         for ttl_ms in (1_000..=600_000).step_by(37) {
-            let timing = ElectionTiming::of_ttl(Duration::from_millis(ttl_ms));
+            let timing = ElectionTiming::from_ttl(Duration::from_millis(ttl_ms));
             assert!(timing.survives_missed_renewal(), "{ttl_ms}");
         }
     }
 
     #[test]
     fn the_ladder_is_refused_at_equality() {
-        let mut timing = ElectionTiming::of_ttl(Duration::from_secs(10));
+        let mut timing = ElectionTiming::from_ttl(Duration::from_secs(10));
         let left = Duration::from_millis(10_000 - 4_000 - 500 - 500 - 102);
         timing.stop_grace = left;
         assert!(!timing.survives_missed_renewal());

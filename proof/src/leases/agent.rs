@@ -95,7 +95,7 @@ impl World {
             return self.events.add(started.host.asleep_until_ns, Happening::AgentStarts { agent });
         }
         let settings = CandidateSettings {
-            timing: Timing::of_ttl(started.host.ttl),
+            timing: Timing::from_ttl(started.host.ttl),
             voters: quorate_proto::VoterList::of(VOTERS),
             on_epoch_reset: ResetPolicy::Continue,
             policy: if self.rng.happens(300) { LeasePolicy::Lock } else { LeasePolicy::Election },

@@ -84,7 +84,7 @@ impl Simulation {
         let Host { ttl, electorate, .. } = self.hosts[host];
         let lists = self.electorates[electorate].lists;
         let settings = CandidateSettings {
-            timing: Timing::of_ttl(ttl),
+            timing: Timing::from_ttl(ttl),
             voters: lists.list(),
             on_epoch_reset: ResetPolicy::Continue,
             policy: if tries.is_some() { LeasePolicy::Lock } else { LeasePolicy::Election },

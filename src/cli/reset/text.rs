@@ -37,7 +37,7 @@ pub(super) fn plan(config: &Config, reset: &Reset) -> String {
     let surveys = reset.surveys();
     let listening = reset.listeners();
     let mut text = String::new();
-    let lists = VoterLists::of_settings(&config.voters);
+    let lists = VoterLists::from_settings(&config.voters);
     let (configured, former) = (lists.sorted(lists.list().present()), lists.sorted(lists.list().former()));
     let mut fact = |name: &str, value: &str| {
         // Writing to a string cannot fail.

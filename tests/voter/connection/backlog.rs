@@ -22,7 +22,7 @@ async fn requests_that_wait_do_not_time_out_and_a_renewal_passes_them_but_no_rel
     assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     let free = quorate_proto::RecordVersion { version: 0, holder: None, released: true, ..seen };
     let send_request = async |election: String, operation: Operation| {
-        voter.send_request(&rig.scope.of_election(&election), &operation.into(), WHO, TIMEOUT).await
+        voter.send_request(&rig.scope.for_election(&election), &operation.into(), WHO, TIMEOUT).await
     };
     let last = BACKLOG + 1;
     let grants = (2..=last).map(|ballot| (format!("n{ballot}"), grant(ballot, GrantTerm::Free(term), free)));
@@ -38,7 +38,7 @@ async fn requests_that_wait_do_not_time_out_and_a_renewal_passes_them_but_no_rel
     assert!(renewed.received.is_before(granted.received));
     assert!(matches!(granted.response, VoterResponse::Granted { .. }), "{granted:?}");
     assert_eq!(released.response, VoterResponse::Released);
-    assert_eq!(rig.redis(&["EXISTS", rig.scope.of_election(&format!("n{last}")).lease_key()]), "0");
+    assert_eq!(rig.redis(&["EXISTS", rig.scope.for_election(&format!("n{last}")).lease_key()]), "0");
 }
 
 #[tokio::test]

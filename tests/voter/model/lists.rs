@@ -46,7 +46,7 @@ impl Pair {
         };
         let voters = VoterLists::new(["a", "b", "c", "d", "e"].into_iter().filter_map(listed));
         for scope in &mut self.scopes {
-            *scope = Scope::of_lists("quorate", scope.election(), voters.clone(), "a");
+            *scope = Scope::with_lists("quorate", scope.election(), voters.clone(), "a");
         }
         let version = ListVersion { number, stage };
         self.list = Some(version);

@@ -74,7 +74,7 @@ fn configured(hosts: [&str; 3]) -> Scope {
         ..settings(&format!("redis://{host}"))
     };
     let voters: Vec<_> = NAMES.into_iter().zip(hosts).map(voter).collect();
-    Scope::of_lists("quorate", "orders", VoterLists::of_settings(&voters), "a")
+    Scope::with_lists("quorate", "orders", VoterLists::from_settings(&voters), "a")
 }
 
 const HOSTS: [&str; 3] = ["one", "two", "three"];

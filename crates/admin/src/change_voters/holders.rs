@@ -126,7 +126,7 @@ impl Holders {
 async fn poll(client: &ChangeClient, voter: VoterIndex, names: &[&str]) -> Vec<Reply> {
     let request = VoterRequest { list: Some(client.list().version()), ..Operation::observe(None).into() };
     let send_request = async |name: &&str| {
-        let ScopedVoter { voter, scope } = client.voters()[voter].of_election(name);
+        let ScopedVoter { voter, scope } = client.voters()[voter].for_election(name);
         voter.send_request(&scope, &request, "", client.timeout).await
     };
     let mut replies = Vec::with_capacity(names.len());

@@ -20,7 +20,7 @@ const TURN_OFF: &str = "turn it off, or take away the login that former configur
 /// The candidates of the configured elections that have responded lately.
 pub(crate) async fn candidates(config: &Config, notes: NoteStore) -> Vec<CandidateStatus> {
     match &config.election_set {
-        Some(set) => notes.of_names(&set.names).candidates().await,
+        Some(set) => notes.for_names(&set.names).candidates().await,
         None => notes.candidates().await,
     }
 }

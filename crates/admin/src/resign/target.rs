@@ -57,7 +57,8 @@ impl ResignTarget {
         let given = (!elections.is_empty()).then(|| elections.join(LIST));
         let values = keys::find("election").zip(given).into_iter().collect();
         let flags = Flags { file: config_file, values, ..Flags::default() };
-        let OwnAgent { http, elections, identity } = load_own_agent(&flags, &Environment::of_this_process())?;
+        let OwnAgent { http, elections, identity } =
+            load_own_agent(&flags, &Environment::for_this_process())?;
         let address = own_address(&http).ok_or(TargetError::UnknownPort)?;
         let bearer = token_file.or(http.resign_token_file.as_deref()).map(bearer).transpose()?;
         let wanted = AgentFilter { elections, identity };

@@ -64,7 +64,7 @@ fn poll(name: &str, response: VoterResponse) -> PollResult {
     PollResult {
         trust: quorate_proto::TrustServers::None,
         name: name.to_owned(),
-        lists: VoterLists::of_names([name]),
+        lists: VoterLists::for_names([name]),
         response,
         details: matches!(response, VoterResponse::Observed(_)).then_some(details),
         error: is_silent.then(|| "no answer in time".to_owned()),
@@ -78,7 +78,7 @@ fn poll(name: &str, response: VoterResponse) -> PollResult {
 #[must_use]
 pub fn report(responses: &[VoterResponse]) -> Report {
     let names = ["a", "b", "c", "d", "e"].into_iter().take(responses.len());
-    let lists = VoterLists::of_names(names.clone());
+    let lists = VoterLists::for_names(names.clone());
     let polls = names.zip(responses).map(|(n, a)| PollResult { lists: lists.clone(), ..poll(n, *a) });
     Report::new("orders", &polls.collect::<Vec<_>>())
 }

@@ -88,7 +88,7 @@ impl<'a> ElectionPoller<'a> {
         let mut first = Report::new(&config.election, &voters.poll().await);
         let (notes, mut requests) = (voters.note_store(), OperatorRequests::default());
         let Some(set) = &config.election_set else {
-            let notes = notes.of_leader(first.leader.as_ref().map(|shown| &shown.leader)).await;
+            let notes = notes.for_leader(first.leader.as_ref().map(|shown| &shown.leader)).await;
             let candidates = tokio::join!(notes.candidates(), notes.read(&mut requests)).0;
             first = with_work(first, &candidates);
             first.candidates = candidates.into_iter().map(CandidateReport::from).collect();
@@ -96,7 +96,7 @@ impl<'a> ElectionPoller<'a> {
         };
         let has_quorum = first.has_quorum();
         let others: Vec<&str> = set.names.iter().skip(1).map(String::as_str).collect();
-        let notes = notes.of_names(&set.names);
+        let notes = notes.for_names(&set.names);
         let (others, candidates, _) =
             tokio::join!(voters.reports(&others), notes.candidates(), notes.read(&mut requests));
         let all = config.named_election().map(|_| first).into_iter().chain(others);
@@ -114,7 +114,7 @@ impl<'a> ElectionPoller<'a> {
 
 fn with_work(mut report: Report, candidates: &[CandidateStatus]) -> Report {
     report.work = report.leader.as_ref().and_then(|shown| {
-        let leader = CandidateStatus::of_leader(candidates.iter(), &report.election, &shown.leader)?;
+        let leader = CandidateStatus::for_leader(candidates.iter(), &report.election, &shown.leader)?;
         leader.work_state(&report.election, shown.leader.term)
     });
     report

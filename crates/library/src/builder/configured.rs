@@ -58,7 +58,7 @@ impl super::ElectionBuilder {
         let (joined, entry) = voters
             .node(&self.key_prefix)
             .join_listed(settings, self.preference, sink)
-            .map_err(|error| crate::Error::of_election(&error))?;
+            .map_err(|error| crate::Error::for_election(&error))?;
         let (election, run) = crate::Election::new(joined, voter_timeout);
         tokio::spawn(run);
         Ok((election, entry))

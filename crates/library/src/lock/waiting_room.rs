@@ -109,7 +109,7 @@ impl Waiter<'_> {
     fn refusal(&self, waited: Duration) -> NotAcquired {
         let ((first, started), last) = self.with_room(|room| (room.first.clone(), room.last_refusal.clone()));
         let age = clock::now().at.observer_elapsed(started);
-        let is_new = age < Timing::of_ttl(self.key.2).voter_timeout && last.is_some();
+        let is_new = age < Timing::from_ttl(self.key.2).voter_timeout && last.is_some();
         let of_first = first.upgrade().map(|first| first.why_not(age));
         let of_first =
             of_first.filter(|refused| !(is_new && matches!(refused.error, Error::VotersMissing { .. })));

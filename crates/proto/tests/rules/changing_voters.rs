@@ -172,7 +172,7 @@ fn a_trusted_voter_that_has_never_granted_is_marked_all_the_same() {
         lab.read(&mut command);
         // The command has not read this ttl, and would not wait for it.
         lab.participants[0].electorate = Some("0");
-        let timing = Timing::of_ttl(2 * TTL);
+        let timing = Timing::from_ttl(2 * TTL);
         lab.start_with(0, CandidateSettings { voters: VoterList::of(1), timing, ..lab.settings() });
         lab.pass(TTL / 100);
         lab.cut(0, [0], Link::Cut);
@@ -350,7 +350,7 @@ fn a_stated_ttl_does_not_shorten_the_wait_for_one_that_a_voter_has_stored() {
     only_with(Bug::MaxTtlCapsStoredTtl, |planted| {
         let mut lab = Lab::prepared_and_free("0>1", 2, planted);
         lab.participants[0].electorate = Some("0");
-        let timing = Timing::of_ttl(2 * TTL);
+        let timing = Timing::from_ttl(2 * TTL);
         lab.start_with(0, CandidateSettings { voters: VoterList::of(1), timing, ..lab.settings() });
         lab.pass_until(2 * TTL, |lab| lab.leads(0));
         lab.cut(0, [0], Link::Cut);

@@ -64,7 +64,7 @@ impl Lab {
     pub fn new(voters: usize, candidates: usize, planted: Mutation) -> Self {
         let planted = super::planted(planted);
         let settings = CandidateSettings {
-            timing: Timing::of_ttl(TTL),
+            timing: Timing::from_ttl(TTL),
             voters: quorate_proto::VoterList::of(voters),
             on_epoch_reset: ResetPolicy::Continue,
             policy: LeasePolicy::Election,

@@ -53,14 +53,14 @@ impl Lab {
     }
 
     pub fn start_with_ttl(&mut self, participant: usize, ttl: Duration) {
-        self.start_with(participant, CandidateSettings { timing: Timing::of_ttl(ttl), ..self.settings() });
+        self.start_with(participant, CandidateSettings { timing: Timing::from_ttl(ttl), ..self.settings() });
     }
 
     /// Starts a lock in a new process.
     pub fn start_lock(&mut self, participant: usize, ttl: Duration) {
         self.start_with(
             participant,
-            CandidateSettings { timing: Timing::of_ttl(ttl), policy: LeasePolicy::Lock, ..self.settings() },
+            CandidateSettings { timing: Timing::from_ttl(ttl), policy: LeasePolicy::Lock, ..self.settings() },
         );
     }
 

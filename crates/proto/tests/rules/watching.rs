@@ -159,7 +159,7 @@ fn a_candidate_with_other_voters_is_inert_once_it_has_read_one_record() {
     lab.crash(0);
     let settings = CandidateSettings {
         voters: quorate_proto::VoterList::of(5),
-        timing: Timing::of_ttl(TTL),
+        timing: Timing::from_ttl(TTL),
         ..lab.settings()
     };
     lab.start_with(1, settings);

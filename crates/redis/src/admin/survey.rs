@@ -99,7 +99,7 @@ impl Survey {
     pub fn records(&self) -> impl Iterator<Item = (&str, SurveyedRecord)> {
         let in_memory = self.fingerprint.fields.iter().filter_map(|(field, text)| {
             let election = field.strip_prefix('=').filter(|election| !self.old.contains(election))?;
-            Some((election, SurveyedRecord::of_field(text)))
+            Some((election, SurveyedRecord::from_field(text)))
         });
         in_memory.chain(self.old.iter())
     }
@@ -141,7 +141,7 @@ impl Survey {
 
 impl SurveyedRecord {
     /// Parses a field of the memory; parts that cannot be parsed are absent.
-    fn of_field(text: &str) -> Self {
+    fn from_field(text: &str) -> Self {
         let mut parts = text.splitn(6, ' ').skip(1);
         let mut next = || parts.next().unwrap_or_default();
         let (released, term, ttl) = (next(), next(), next());

@@ -14,7 +14,7 @@ const KEEP_FROM_OTHERS: &str = "Quorate cannot use another name; an ACL keeps a 
 
 impl VoterError {
     /// The error for a reply that says that a command is unknown, or that comes from a proxy.
-    pub(super) fn of_unknown_command(reply: &str) -> Option<Self> {
+    pub(super) fn from_unknown_command(reply: &str) -> Option<Self> {
         if OF_PROXIES.iter().any(|words| reply.contains(words)) {
             return Some(Self::proxy());
         }

@@ -8,16 +8,16 @@ const MESSAGE_LIMIT: usize = 160;
 
 impl VoterError {
     /// From an error reply: its first word, and the rest.
-    pub(crate) fn of_server(code: &str, message: &str) -> Self {
-        let error = Self::of_reply(code, message);
+    pub(crate) fn from_server_error(code: &str, message: &str) -> Self {
+        let error = Self::from_reply(code, message);
         if message.starts_with(REFUSED_INFO) { error.for_hidden_info() } else { error }
     }
 
-    fn of_reply(code: &str, message: &str) -> Self {
+    fn from_reply(code: &str, message: &str) -> Self {
         // An error of Quorate's scripts has no code: its first word is "quorate:".
         let whole = format!("{code} {message}");
         let detail = sanitize(&whole);
-        if let Some(error) = Self::of_unknown_command(without_echo(&whole)) {
+        if let Some(error) = Self::from_unknown_command(without_echo(&whole)) {
             return Self { detail, ..error };
         }
         if is_cross_slot(code, message) {
@@ -38,7 +38,7 @@ impl VoterError {
     }
 
     /// Adds the command that grants the missing right to this user, if the server named the right.
-    pub(crate) fn of_user(self, username: &str) -> Self {
+    pub(crate) fn for_user(self, username: &str) -> Self {
         let grant =
             self.lacks.as_ref().map(|right| format!("type `ACL SETUSER {username} {right}` at this server"));
         Self { remedy: grant.or(self.remedy), ..self }
@@ -138,7 +138,7 @@ mod tests {
     #[test]
     fn a_command_that_a_server_echoes_is_not_told() {
         let echo = "unknown command `HELLO`, with args beginning with: `3`, `AUTH`, `default`, `s3cret`, ";
-        let error = VoterError::of_server("ERR", echo);
+        let error = VoterError::from_server_error("ERR", echo);
         assert!(!error.to_string().contains("s3cret"), "{error}");
         assert!(error.to_string().contains("unknown command `HELLO`"), "{error}");
     }
@@ -146,10 +146,10 @@ mod tests {
     #[test]
     fn errors_inside_a_script_are_recognised_as_6_2_wraps_them() {
         let wrapped = "Error running script (call to f_5a): @user_script:12: @user_script: 12: -OOM command not allowed";
-        assert_eq!(VoterError::of_server("ERR", wrapped).kind, VoterErrorKind::OutOfMemory);
+        assert_eq!(VoterError::from_server_error("ERR", wrapped).kind, VoterErrorKind::OutOfMemory);
         let wrapped = "Error running script (call to f_5a): @user_script:12: @user_script: 12: The user executing \
                        the script can't run this command or subcommand";
-        assert_eq!(VoterError::of_server("ERR", wrapped).kind, VoterErrorKind::NoPerm);
+        assert_eq!(VoterError::from_server_error("ERR", wrapped).kind, VoterErrorKind::NoPerm);
     }
 
     #[test]
@@ -158,11 +158,11 @@ mod tests {
             "this user has no permissions to run the 'select' command or its subcommand",
             "User orders has no permissions to run the 'select' command",
         ] {
-            let (_, remedy) = VoterError::of_server("NOPERM", message).of_user("orders").advice();
+            let (_, remedy) = VoterError::from_server_error("NOPERM", message).for_user("orders").advice();
             assert_eq!(remedy.as_deref(), Some("type `ACL SETUSER orders +select` at this server"));
         }
         let key = "this user has no permissions to access one of the keys used as arguments";
-        let (_, remedy) = VoterError::of_server("NOPERM", key).of_user("orders").advice();
+        let (_, remedy) = VoterError::from_server_error("NOPERM", key).for_user("orders").advice();
         assert!(remedy.is_some_and(|remedy| remedy.contains("docs/voters.md")));
     }
 }

@@ -52,10 +52,10 @@ pub(super) async fn send_request(
     let Some(name) = &group.primary_name else {
         let nodes =
             member.with_connection(timeout, async |connection| connection.cluster_nodes().await).await?;
-        return of_node(&nodes, member.address(), group, slot);
+        return from_cluster_nodes(&nodes, member.address(), group, slot);
     };
     let response =
-        member.with_connection(timeout, async |connection| of_sentinel(connection, name, group).await);
+        member.with_connection(timeout, async |connection| query_sentinel(connection, name, group).await);
     response.await.map_err(|error| match error.kind {
         VoterErrorKind::NoAuth | VoterErrorKind::WrongPass => error.with_remedy(
             "Sentinels have credentials of their own: give auth.sentinelPasswordFile (--sentinel-password-file), \
@@ -65,7 +65,7 @@ pub(super) async fn send_request(
     })
 }
 
-async fn of_sentinel(
+async fn query_sentinel(
     connection: &VoterConnection,
     name: &str,
     group: &Group,
@@ -112,7 +112,12 @@ async fn peers(
     Ok(others.into_iter().map(|other| (other.peer, group.member(&other.host, other.port))).collect())
 }
 
-fn of_node(text: &str, asked: &Address, group: &Group, slot: u16) -> Result<MemberInfo, VoterError> {
+fn from_cluster_nodes(
+    text: &str,
+    asked: &Address,
+    group: &Group,
+    slot: u16,
+) -> Result<MemberInfo, VoterError> {
     let nodes: Vec<Node<'_>> = text.lines().filter_map(Node::parse).collect();
     let itself = nodes.iter().find(|node| node.has_flag("myself"));
     let itself = itself.ok_or_else(|| VoterError::with(VoterErrorKind::Garbage, "CLUSTER NODES"))?;

@@ -8,10 +8,10 @@ use crate::{Address, Endpoint, Group, Voter, VoterError};
 impl Voter {
     /// The error with the URL that names all Sentinels, if this voter's address is that of one that says so.
     pub(super) async fn with_url_of_sentinels(&self, error: VoterError, timeout: Duration) -> VoterError {
-        let Some(itself) = Group::of_cluster(self.address()).filter(|_| !self.is_cluster()) else {
+        let Some(itself) = Group::from_cluster_address(self.address()).filter(|_| !self.is_cluster()) else {
             return error;
         };
-        let sentinel = Self::of_kind(self.root.settings.clone(), Kind::Sentinel);
+        let sentinel = Self::with_kind(self.root.settings.clone(), Kind::Sentinel);
         let asking = sentinel.with_connection(timeout, async |connection| connection.watched().await);
         let Ok(Some(watched)) = asking.await else { return error };
         let mut group = Group { primary_name: Some(watched.name), ..itself };

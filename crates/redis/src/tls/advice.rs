@@ -31,8 +31,8 @@ pub(super) fn of(error: &Error) -> Option<(&'static str, &'static str)> {
             "the server's certificate has a critical extension that is unknown",
             "issue it without that extension, or without marking it as critical",
         ),
-        Error::InvalidCertificate(error) => return of_certificate(error),
-        Error::AlertReceived(alert) => return of_alert(*alert),
+        Error::InvalidCertificate(error) => return advice_for_certificate(error),
+        Error::AlertReceived(alert) => return advice_for_alert(*alert),
         Error::InconsistentKeys(_) => (
             "tls.keyFile is not the key of the certificate in tls.certFile",
             "give the two that belong together; your own certificate comes first in its file",
@@ -41,7 +41,7 @@ pub(super) fn of(error: &Error) -> Option<(&'static str, &'static str)> {
     })
 }
 
-fn of_certificate(error: &CertificateError) -> Option<(&'static str, &'static str)> {
+fn advice_for_certificate(error: &CertificateError) -> Option<(&'static str, &'static str)> {
     use CertificateError as Is;
     Some(match error {
         Is::UnknownIssuer => (
@@ -78,7 +78,7 @@ fn of_certificate(error: &CertificateError) -> Option<(&'static str, &'static st
     })
 }
 
-fn of_alert(alert: AlertDescription) -> Option<(&'static str, &'static str)> {
+fn advice_for_alert(alert: AlertDescription) -> Option<(&'static str, &'static str)> {
     use AlertDescription as Is;
     Some(match alert {
         Is::CertificateRequired | Is::BadCertificate | Is::UnknownCA | Is::CertificateUnknown => (

@@ -175,7 +175,7 @@ mod tests {
             (credentials.username.as_deref(), credentials.password.clone()),
             (Some("u"), literal("p"))
         );
-        let theirs = credentials.of_sentinels();
+        let theirs = credentials.for_sentinels();
         assert_eq!((theirs.username.as_deref(), theirs.password), (Some("s"), literal("q,")));
     }
 

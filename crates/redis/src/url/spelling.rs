@@ -24,7 +24,7 @@ pub(super) fn advice(text: &str) -> Option<InvalidText> {
     let meant = match text.split_once("://").filter(|(scheme, _)| is_scheme(scheme)) {
         // A connection string to which somebody has added a scheme.
         Some((_, rest)) if rest.split(',').next().is_some_and(is_host) && rest.contains(",password=") => {
-            let meant = LikelyAddress::of_bare(rest);
+            let meant = LikelyAddress::from_bare(rest);
             LikelyAddress { is_tls: meant.is_tls || text.starts_with("rediss"), ..meant }
         }
         Some((scheme, rest)) => {
@@ -35,9 +35,9 @@ pub(super) fn advice(text: &str) -> Option<InvalidText> {
                     remedy: "percent-encode them, as %2F, %3F and %23; or name a file that has the password",
                 });
             }
-            LikelyAddress::of_url(&scheme, rest)?
+            LikelyAddress::from_url(&scheme, rest)?
         }
-        None => Some(LikelyAddress::of_bare(text)).filter(|meant| !meant.places.is_empty())?,
+        None => Some(LikelyAddress::from_bare(text)).filter(|meant| !meant.places.is_empty())?,
     };
     Some(InvalidText {
         rule: format!("is not spelt as Quorate reads it, which is {}", meant.url()),
@@ -82,7 +82,7 @@ struct LikelyAddress<'a> {
 
 impl<'a> LikelyAddress<'a> {
     /// `None` if the scheme is unknown, or if it is Quorate's own and the mistake is elsewhere.
-    fn of_url(scheme: &str, rest: &'a str) -> Option<Self> {
+    fn from_url(scheme: &str, rest: &'a str) -> Option<Self> {
         let mut meant = Self::default();
         for word in scheme.split(['+', '-']) {
             match word {
@@ -146,7 +146,7 @@ impl<'a> LikelyAddress<'a> {
     }
 
     /// Without a scheme: `host:port`, a socket's path, or a connection string of StackExchange.Redis.
-    fn of_bare(text: &'a str) -> Self {
+    fn from_bare(text: &'a str) -> Self {
         let mut meant = Self::default();
         let path = text.strip_prefix("unix:").unwrap_or(text);
         if path.starts_with('/') {

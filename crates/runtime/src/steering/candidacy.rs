@@ -158,7 +158,7 @@ impl Steering {
     }
 
     fn set_names(&mut self, names: &BTreeSet<String>) {
-        let note_store = self.note_store.clone().of_names(names);
+        let note_store = self.note_store.clone().for_names(names);
         self.switcher.set_note_store(note_store.clone());
         let former = std::mem::replace(&mut self.note_store, note_store);
         if self.local.candidate.heartbeat > 0 {

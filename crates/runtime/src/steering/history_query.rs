@@ -15,7 +15,7 @@ use super::recording::{MAX_CONCURRENT_BUCKETS, READ_DELAY};
 /// responds.
 pub async fn read(note_store: &NoteStore, election: Option<&str>) -> Option<Vec<Tenure>> {
     let buckets: Vec<_> =
-        election.map_or_else(|| Bucket::all().collect(), |one| vec![Bucket::Singles, Bucket::of_set(one)]);
+        election.map_or_else(|| Bucket::all().collect(), |one| vec![Bucket::Singles, Bucket::for_set(one)]);
     let mut reading =
         stream::iter(buckets).map(|bucket| note_store.history(bucket, &[])).buffered(MAX_CONCURRENT_BUCKETS);
     let mut all = Vec::new();
@@ -50,7 +50,7 @@ pub(super) async fn read_elsewhere(
     grace: Duration,
 ) -> Vec<Note> {
     let other =
-        |election: &String| if own == Bucket::Singles { Bucket::of_set(election) } else { Bucket::Singles };
+        |election: &String| if own == Bucket::Singles { Bucket::for_set(election) } else { Bucket::Singles };
     let buckets: BTreeSet<_> = elections.iter().map(other).collect();
     let reads: Vec<_> =
         buckets.into_iter().map(|bucket| note_store.history_within(bucket, &[], grace)).collect();

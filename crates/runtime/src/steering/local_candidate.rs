@@ -202,7 +202,7 @@ mod tests {
 
     /// A candidate that has one voter.
     fn alone(begun: Now) -> ElectionHandle {
-        let voters = quorate_redis::VoterLists::of_names(["a"]);
+        let voters = quorate_redis::VoterLists::for_names(["a"]);
         ElectionHandle::new(CandidateInfo { voters, ..CandidateInfo::example("orders", TTL) }, begun)
     }
 

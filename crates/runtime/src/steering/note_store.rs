@@ -49,7 +49,7 @@ pub(super) enum Bucket {
 const SET_BUCKETS: u8 = 64;
 
 impl Bucket {
-    pub(super) fn of_set(election: &str) -> Self {
+    pub(super) fn for_set(election: &str) -> Self {
         Self::Sets(ring::digest::digest(&SHA256, election.as_bytes()).as_ref()[0] % SET_BUCKETS)
     }
 
@@ -87,7 +87,7 @@ impl NoteStore {
 
     /// The notes of the candidates that name these elections.
     #[must_use]
-    pub fn of_names(mut self, names: &BTreeSet<String>) -> Self {
+    pub fn for_names(mut self, names: &BTreeSet<String>) -> Self {
         let mut all = Context::new(&SHA256);
         for name in names {
             all.update(name.as_bytes());
@@ -103,7 +103,7 @@ impl NoteStore {
 
     /// The notes of the set whose member leads this election, or else these. Such a leader and its rivals are listed
     /// there.
-    pub async fn of_leader(&self, leader: Option<&Leader>) -> Self {
+    pub async fn for_leader(&self, leader: Option<&Leader>) -> Self {
         let Some(id) = leader.and_then(|leader| leader.member).map(local_candidate::id) else {
             return self.clone();
         };
@@ -123,7 +123,7 @@ impl NoteStore {
     }
 
     fn lists(&self) -> Arc<VoterLists> {
-        self.places.first().map_or_else(|| VoterLists::of_names([]), |place| Arc::clone(place.scope.lists()))
+        self.places.first().map_or_else(|| VoterLists::for_names([]), |place| Arc::clone(place.scope.lists()))
     }
 
     /// The voters, and which of them decide.
@@ -364,6 +364,6 @@ fn first_kinds(responses: Vec<Kinds>) -> Vec<(usize, Vec<Note>)> {
 impl ScopedVoter {
     /// The channel for notifications of operator requests. Made when it is needed: there may be thousands of elections.
     fn changes(&self) -> Scope {
-        self.scope.of_prefix()
+        self.scope.for_prefix()
     }
 }

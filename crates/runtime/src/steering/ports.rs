@@ -62,7 +62,7 @@ impl Schedulers {
     ) -> SteeringPort {
         let scheduler = self.find_or_start(voters, voter_timeout);
         let id = scheduler.next_id.fetch_add(1, Ordering::Relaxed);
-        let note_store = scheduler.note_store.clone().with_timeout(voter_timeout).of_names(names);
+        let note_store = scheduler.note_store.clone().with_timeout(voter_timeout).for_names(names);
         let ended = CancellationToken::new();
         let switcher = Switcher::new(note_store.clone(), ended.clone());
         let guard = ended.clone().drop_guard();

@@ -65,7 +65,7 @@ impl CandidateStatus {
     }
 
     /// Which of these candidates is this leader. The note of a crashed process with the same name may still be there.
-    pub fn of_leader<'a>(
+    pub fn for_leader<'a>(
         candidates: impl Iterator<Item = &'a Self>,
         election: &str,
         leader: &Leader,
@@ -168,7 +168,7 @@ impl Roster {
 
     /// The state of the work of this leader, as it has published it.
     pub(crate) fn work_state(&self, election: &str, leader: &Leader, now: Moment) -> Option<WorkState> {
-        CandidateStatus::of_leader(self.present(now), election, leader)?.work_state(election, leader.term)
+        CandidateStatus::for_leader(self.present(now), election, leader)?.work_state(election, leader.term)
     }
 
     /// The candidates whose notes have not expired.

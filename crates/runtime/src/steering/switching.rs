@@ -123,7 +123,7 @@ pub async fn begin(
     leader: Option<Leader>,
     order: &SwitchoverRequest,
 ) -> Result<SwitchoverPlan, SwitchoverError> {
-    let note_store = &note_store.of_leader(leader.as_ref()).await;
+    let note_store = &note_store.for_leader(leader.as_ref()).await;
     let (plan, requests) = prepare(note_store, election, ttl, leader, order).await?;
     publish(note_store, election, plan, &requests, order).await
 }

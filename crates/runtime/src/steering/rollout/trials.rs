@@ -273,7 +273,7 @@ impl Trials {
         }
         let Some(leader) = &election.leader else { return TrialEligibility::Unknown };
         let Some(candidate) =
-            CandidateStatus::of_leader(facts.others.iter().copied(), election.election, leader)
+            CandidateStatus::for_leader(facts.others.iter().copied(), election.election, leader)
         else {
             // The voters may have lost the leader's note, which it writes again within an interval.
             let is_unlisted = election.led_for >= interval(self.ttl) * NOTE_TTL_INTERVALS

@@ -223,7 +223,7 @@ impl Entry {
             if self.is_in_singles {
                 Bucket::Singles
             } else {
-                Bucket::of_set(&handle.candidate_info().election)
+                Bucket::for_set(&handle.candidate_info().election)
             }
         };
         match change {
