@@ -15,8 +15,8 @@ use tracing::warn;
 
 use super::builder::ElectionBuilder;
 use super::error::{Error, NotAcquired};
-use super::holding::{LeadershipSlot, SlotState};
 use super::leadership::Leadership;
+use super::leadership_slot::{LeadershipSlot, SlotState};
 use super::onlooker::Onlooker;
 use super::overload::name_overload;
 

@@ -13,8 +13,8 @@ use tokio::sync::watch;
 use super::builder::{Configured, ElectionBuilder};
 use super::election::{Election, SharedElection};
 use super::error::Error;
-use super::holding::SlotState;
 use super::leadership::Leadership;
+use super::leadership_slot::SlotState;
 use super::lock::{Lock, LockBuilder};
 use super::voters::Voters;
 

@@ -13,7 +13,7 @@ use quorate_runtime::{Claim, ElectionProgress};
 
 use self::hold_limit::HoldLimit;
 use super::election::SharedElection;
-use super::holding::SlotState;
+use super::leadership_slot::SlotState;
 
 /// Proof that this program was elected. Keep it as long as the work runs, and check it before every act.
 ///

@@ -9,9 +9,9 @@ mod election;
 mod elections;
 mod error;
 mod events;
-mod holding;
 pub mod hosting;
 mod leadership;
+mod leadership_slot;
 mod lock;
 #[cfg(feature = "metrics")]
 mod metrics;

@@ -16,14 +16,14 @@ mod state;
 mod wake;
 
 // Rules that act: they send requests, or keep state of their own.
-mod aging;
 mod attempt;
 mod backoff;
 mod campaign;
-mod deferring;
+mod deferral;
 mod inert;
 mod leading;
-mod marking;
+mod marks;
+mod memory_age;
 mod optimistic_grant;
 mod polling;
 mod rejoin;
@@ -33,11 +33,11 @@ mod release;
 mod clock_check;
 mod eligibility;
 mod floor;
-mod following;
 mod holders;
+mod list_change;
 mod notifications;
 mod renaming;
-mod sharing;
+mod shared_polls;
 mod voters;
 mod wait_estimate;
 
@@ -50,7 +50,7 @@ pub use self::invariants::CHECKS_INVARIANTS;
 use self::leading::Leader;
 pub use self::optimistic_grant::KnownVoter;
 use self::requests::Outbox;
-pub use self::sharing::SharedPolls;
+pub use self::shared_polls::SharedPolls;
 use self::state::Role;
 use self::voters::Voters;
 pub use self::wait_estimate::WaitEstimate;
@@ -192,7 +192,7 @@ impl Candidate {
     /// Whether a lock that gave up still waits for a voter to take its marks. Only `handle` changes this.
     #[must_use]
     pub fn is_leaving_marks(&self) -> bool {
-        self.voters.iter().any(marking::awaits_last_mark)
+        self.voters.iter().any(marks::awaits_last_mark)
     }
 
     /// What this standby waits for. `None`: it does not wait, or the next responses may let it attempt, or fewer than a
@@ -245,7 +245,7 @@ impl Candidate {
     /// changes this.
     #[must_use]
     pub fn shares_poll(&self, voter: VoterIndex) -> Option<Instance> {
-        self.leader()?.holds_firmly(voter).then(|| sharing::settled_memory(&self.voters, voter))?
+        self.leader()?.holds_firmly(voter).then(|| shared_polls::settled_memory(&self.voters, voter))?
     }
 
     /// The ballot that a quorum of voters shows as their live holder, with its term and one voter that stores the

@@ -6,12 +6,13 @@
 
 mod admin;
 mod batches;
+mod cache;
 mod error;
+mod file_reader;
 mod format_1;
 mod group;
 mod inspection;
 mod kind;
-mod known;
 mod lanes;
 mod liveness;
 mod login;
@@ -19,7 +20,6 @@ mod naming;
 mod notes;
 mod products;
 mod queue;
-mod reading;
 mod redis;
 mod reply;
 mod request;
@@ -44,9 +44,9 @@ use std::time::Duration;
 
 use quorate_proto::{ClockReading, Instance, KnownVoter};
 
+use self::cache::VoterCache;
 use self::group::Members;
 use self::kind::Kind;
-use self::known::VoterCache;
 use self::request::ScopedRequest;
 use self::shared_connection::ConnectionState;
 use self::subscriptions::{ChangedChannels, Listener};

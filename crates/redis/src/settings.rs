@@ -8,8 +8,8 @@ use quorate_host::files;
 use quorate_proto::TrustServers;
 
 use super::error::{VoterError, VoterErrorKind};
+use super::file_reader::read;
 use super::naming::InvalidText;
-use super::reading::read;
 use super::secret::Secret;
 
 /// One configured server.

@@ -146,7 +146,7 @@ async fn read<T: Send + 'static>(
     file: &Path,
     how: fn(&Path) -> Result<T, FileError>,
 ) -> Result<T, VoterError> {
-    super::reading::read(file, how).await.map_err(tls_error)
+    super::file_reader::read(file, how).await.map_err(tls_error)
 }
 
 fn unusable(file: &Path, why: impl std::fmt::Display) -> VoterError {

@@ -3,9 +3,9 @@
 //! A URL may have a password, so no error repeats it. What is shown is an [`Endpoint`] or an [`Address`], which have
 //! none.
 
+mod foreign_syntax;
 mod group;
 mod query;
-mod spelling;
 
 use std::fmt;
 use std::path::PathBuf;
@@ -41,8 +41,8 @@ impl Endpoint {
     ///
     /// If the text is no such URL.
     pub fn parse(text: &str) -> Result<(Self, Credentials), InvalidText> {
-        let text = spelling::unwrapped(text);
-        Self::parse_native(text).map_err(|error| spelling::advice(text).unwrap_or(error))
+        let text = foreign_syntax::unwrapped(text);
+        Self::parse_native(text).map_err(|error| foreign_syntax::advice(text).unwrap_or(error))
     }
 
     fn parse_native(text: &str) -> Result<(Self, Credentials), InvalidText> {

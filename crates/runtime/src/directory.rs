@@ -20,7 +20,7 @@ use super::candidate_info::CandidateInfo;
 use super::control::{CandidateControl, ElectionProgress};
 use super::handle::ElectionHandle;
 use super::metrics_sink::{MetricEvent, MetricsSink};
-use super::resigning::Resigner;
+use super::resigner::Resigner;
 use super::steering::{CandidateStatus, RevisionStatus, Roster, Switcher, WorkPolicy};
 use super::verify::Verifier;
 use crate::WorkState;

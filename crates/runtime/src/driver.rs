@@ -9,7 +9,6 @@
 //! Each other module is one part. A part owns its state, may read the core, and reports through the [`Reporter`].
 
 mod actions;
-mod admitting;
 mod attempts;
 mod debug_log;
 mod event_loop;
@@ -18,14 +17,15 @@ mod inertness;
 mod inputs;
 mod leadership;
 mod linger;
+mod lock_queue;
 mod other_leader;
-mod queueing;
+mod permits;
 mod quorum_log;
-mod releasing;
+mod release;
 mod reporter;
 mod schedule;
 mod shutdown;
-mod waiting;
+mod wait_report;
 
 use std::sync::Arc;
 
@@ -33,7 +33,6 @@ use quorate_host::clock;
 use quorate_proto::{Candidate, Event, Moment, Now, Observation, Timing, VoterSet, VoterView, whole_ms};
 use tokio::sync::watch;
 
-pub(super) use self::admitting::Admitted;
 use self::attempts::Attempts;
 use self::debug_log::DebugLog;
 pub(super) use self::debug_log::candidate_span;
@@ -42,12 +41,13 @@ use self::follow_ups::{FollowUp, FollowUps};
 use self::inertness::Inertness;
 use self::leadership::Leadership;
 use self::linger::Linger;
-use self::queueing::Queueing;
+use self::lock_queue::Queueing;
+pub(super) use self::permits::Admitted;
 use self::quorum_log::QuorumLog;
-use self::releasing::Releasing;
+use self::release::Releasing;
 use self::reporter::Reporter;
 use self::shutdown::Shutdown;
-use self::waiting::WaitReport;
+use self::wait_report::WaitReport;
 use super::control::{DesiredState, ElectionProgress};
 use super::handle::ElectionHandle;
 use super::in_flight::InFlight;

@@ -4,9 +4,9 @@
 //! ends by itself, even if the election's task never runs again. Reading the claim takes no lock. Everything else is
 //! behind a lock that is held for the time of a copy.
 
-mod ability;
 mod changes;
 mod operator_state;
+mod readiness;
 mod watchers;
 mod work;
 

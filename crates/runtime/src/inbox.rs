@@ -10,7 +10,7 @@ use std::task::{Poll, Waker};
 use tokio::task::coop::cooperative;
 
 use super::control::DesiredState;
-use super::resigning::Resignation;
+use super::resigner::Resignation;
 use super::verify::Caller;
 
 /// The side of those who ask. Clones are the same inbox.

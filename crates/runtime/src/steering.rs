@@ -10,16 +10,16 @@ mod change_log;
 mod digest;
 mod history;
 mod history_query;
+mod history_recorder;
 mod known_requests;
 mod local_candidate;
 mod note_store;
 mod notice;
 mod operator_requests;
 mod pacing;
-mod placing;
+mod placement;
 mod ports;
 mod rebalancer;
-mod recording;
 mod refusal;
 mod retention;
 mod retries;
@@ -28,7 +28,7 @@ mod roster;
 mod rule;
 mod scheduler;
 mod switcher;
-mod switching;
+mod switchover;
 mod work_note;
 mod work_steering;
 mod work_wait;
@@ -49,7 +49,7 @@ pub use self::rollout::{Revision, RevisionStanding, RevisionStatus, WorkPolicy};
 pub use self::roster::{CandidateStatus, Roster};
 pub use self::rule::HandoverReason;
 pub use self::switcher::{Switcher, switchover_channel};
-pub use self::switching::{
+pub use self::switchover::{
     Succession, SwitchoverOutcome, SwitchoverPlan, SwitchoverRequest, begin as begin_switchover, gap_before,
 };
 pub use self::work_wait::{AwaitedWork, WorkOutcome, unready_leader};

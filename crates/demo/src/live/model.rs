@@ -1,6 +1,6 @@
 //! The state behind the screen, derived from events and pressed keys. Pure: the caller passes every instant.
 
-mod telling;
+mod log_entries;
 mod wishes;
 
 use std::collections::VecDeque;

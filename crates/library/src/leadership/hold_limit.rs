@@ -15,7 +15,7 @@ use tracing::instrument::WithSubscriber;
 use tracing::warn;
 
 use super::{Leadership, LeadershipGuard};
-use crate::holding::{SlotState, pass};
+use crate::leadership_slot::{SlotState, pass};
 
 pub(super) struct HoldLimit {
     /// From here on the work must be stopping.

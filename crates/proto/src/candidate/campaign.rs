@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::attempt::{Attempt, Plan};
 use super::backoff::Backoff;
 use super::context::Context;
-use super::deferring::Deferral;
+use super::deferral::Deferral;
 use super::notifications::OngoingRelease;
 use super::release::Releaser;
 use super::state::Role;

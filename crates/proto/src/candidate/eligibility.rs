@@ -1,6 +1,6 @@
 //! Rule 2: which voters could grant now, and what a grant has to compare there.
 
-use super::aging;
+use super::memory_age;
 use super::voters::Voters;
 use crate::decision::VoterCensus;
 use crate::event::VoterIndex;
@@ -31,7 +31,7 @@ pub(super) fn eligible(voters: &Voters, voter: VoterIndex, now: Moment) -> Optio
     let watch = tracked.record().filter(|_| tracked.is_usable() && tracked.polls.is_up_to_date())?;
     let shown = &watch.observation;
     let is_blank = shown.location == RecordLocation::Nowhere;
-    if shown.standing != Standing::Member || is_blank && !aging::is_free(voters, &shown.memory) {
+    if shown.standing != Standing::Member || is_blank && !memory_age::is_free(voters, &shown.memory) {
         return None;
     }
     let may_be_taken = match shown.key {

@@ -20,7 +20,7 @@ use super::requests::{PendingRequest, RequestKind};
 use super::state::{Role, State};
 use super::voters::Voters;
 use super::wake::Wake;
-use super::{aging, marking, sharing};
+use super::{marks, memory_age, shared_polls};
 use crate::decision::AttemptFailure;
 use crate::event::{Action, Cooldown, EndReason, Event, RequestId, VoterIndex};
 use crate::list_version::ListVersion;
@@ -202,7 +202,7 @@ impl Engine {
             _ if poll.list != cx.voters.list().version() => cx.voters[poll.voter].polls.end(now, poll.sent),
             VoterResponse::Observed(shown) => return self.on_observed(cx, poll, received, shown),
             VoterResponse::Unchanged(reading) => {
-                return sharing::record_reading(cx.voters, now, poll, reading);
+                return shared_polls::record_reading(cx.voters, now, poll, reading);
             }
             _ => {
                 if cx.voters.record_failed_poll(now, poll, response)
@@ -233,7 +233,7 @@ impl Engine {
             rejoin::poll_for_floor(cx.voters, poll.voter, is_new_memory, now);
         }
         if !self.campaign.is_withdrawn() {
-            aging::poll_when_old_enough(cx.voters, poll.voter, received, shown);
+            memory_age::poll_when_old_enough(cx.voters, poll.voter, received, shown);
         }
         self.releaser.on_observed(cx, poll.voter, &shown.seen);
         let matters_to_leader = self.state.leader_mut().is_some_and(|leader| leader.on_observed(cx, poll));
@@ -308,7 +308,7 @@ impl Engine {
             State::Stopping { .. } => {}
         }
         if gives_up {
-            marking::leave_marks(cx);
+            marks::leave_marks(cx);
         }
     }
 

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use super::following;
+use super::list_change;
 use super::voters::{Incarnation, VoterTracker, Voters};
 use crate::event::VoterIndex;
 use crate::list_version::{ListStage, ListVersion};
@@ -83,11 +83,11 @@ pub(super) fn reseed(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<
         || planted.has(Bug::ReseedFromFormerOnly)
             && list.version().stage == ListStage::Both
             && list.at(ListVersion::first(true)).is_quorum(read);
-    if !is_enough || !following::may_reseed(voters, since) {
+    if !is_enough || !list_change::may_reseed(voters, since) {
         return None;
     }
     let floor = terms.map(|(_, highest)| highest).max()?;
-    let age = following::inherited_age(voters, now, voter, since, read)?;
+    let age = list_change::inherited_age(voters, now, voter, since, read)?;
     Some(Seed { floor, ttl: longest_ttl_told(voters), age })
 }
 

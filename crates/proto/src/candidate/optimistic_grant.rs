@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use super::aging;
+use super::memory_age;
 use super::voters::{Incarnation, Voters};
 use crate::event::VoterIndex;
 use crate::record::{
@@ -85,7 +85,7 @@ pub(super) fn inherit_memories(voters: &mut Voters, now: Moment, known: &[Option
 /// Takes the name for free at the known voters that are old enough; `false`, and no change, unless they are a quorum.
 pub(super) fn assume_free(voters: &mut Voters, now: Moment, known: &[Option<KnownVoter>]) -> bool {
     let free: Vec<_> =
-        asked(voters, known).filter(|(_, known)| aging::is_free(voters, &known.memory)).collect();
+        asked(voters, known).filter(|(_, known)| memory_age::is_free(voters, &known.memory)).collect();
     if !voters.is_lease_quorum(free.iter().map(|(voter, _)| *voter).collect()) {
         return false;
     }

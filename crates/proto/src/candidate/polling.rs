@@ -5,7 +5,7 @@ use super::requests::RequestKind;
 use super::state::Role;
 use super::voters::Voters;
 use super::wake::Wake;
-use super::{inert, marking};
+use super::{inert, marks};
 use crate::event::VoterIndex;
 use crate::record::{LeaseKey, Operation};
 use crate::released::ReleasedRecord;
@@ -131,7 +131,7 @@ pub(super) fn poll(cx: &mut Context<'_>, role: Role, voter: VoterIndex) {
         return;
     }
     let proposal = cx.randomness.proposal();
-    let options = marking::poll_options(cx.voters, role, voter, now);
+    let options = marks::poll_options(cx.voters, role, voter, now);
     // An inert candidate only reads, except to leave a mark on a holder whose ttl does not fit.
     let watches_holder = options.unchanged.is_some() && !inert::has_odd_voter(cx.voters);
     let proposal = (!cx.is_inert() || watches_holder).then_some(proposal);

@@ -9,7 +9,7 @@ use super::floor::{self, Seed, seen_joining};
 use super::requests::RequestKind;
 use super::voters::{Incarnation, VoterTracker, Voters};
 use super::wake::Wake;
-use super::{aging, following, inert};
+use super::{inert, list_change, memory_age};
 use crate::event::{Action, ResetKind, ResetPolicy, VoterIndex};
 use crate::planted::Bug;
 use crate::record::Operation;
@@ -39,7 +39,7 @@ impl Rejoin {
 
     /// Sends the joins that are due and safe.
     pub(super) fn advance(&mut self, cx: &mut Context<'_>) {
-        aging::count_waiting(cx);
+        memory_age::count_waiting(cx);
         if !cx.voters.any_lacks_floor() {
             self.is_halt_reported = false;
             // Another election's candidates may have given them a floor. This one goes on once somebody has led it.
@@ -59,7 +59,7 @@ impl Rejoin {
 
     fn reset(&mut self, cx: &mut Context<'_>, lost: VoterSet, kind: ResetKind) {
         let mut memories = lost.iter().filter_map(|voter| seen_joining(cx.voters, voter));
-        if !memories.all(|memory| following::may_begin_epoch(cx.voters, memory.since)) {
+        if !memories.all(|memory| list_change::may_begin_epoch(cx.voters, memory.since)) {
             return;
         }
         // A late voter, or a repeated join, belongs to the reset that has begun.
@@ -90,7 +90,7 @@ impl Rejoin {
 }
 
 pub(super) fn wakes(voters: &Voters, wake: &mut Wake) {
-    aging::wakes(voters, wake);
+    memory_age::wakes(voters, wake);
     for incarnation in voters.indices().filter_map(|voter| seen_joining(voters, voter)) {
         wake.at(incarnation.since.plus(floor::grace_period(voters)));
         wake.at(incarnation.since.plus(2 * floor::quarantine(voters)));
@@ -133,7 +133,7 @@ fn due_reset(voters: &Voters, joining: VoterSet, now: Moment) -> Option<(VoterSe
 fn awaits_a_voter(voters: &Voters) -> bool {
     voters.indices().any(|voter| {
         let polls = &voters[voter].polls;
-        polls.is_unheard() || polls.is_reachable() && aging::wonders_if_unused(voters, voter)
+        polls.is_unheard() || polls.is_reachable() && memory_age::wonders_if_unused(voters, voter)
     })
 }
 
@@ -150,7 +150,7 @@ fn join(cx: &mut Context<'_>, voter: VoterIndex, seed: Seed) -> bool {
         add: seed.age,
         waited: Duration::ZERO,
         ttl: seed.ttl.min(MAX_TTL),
-        unused_for: aging::unused_for(cx.voters),
+        unused_for: memory_age::unused_for(cx.voters),
     };
     cx.send_request(voter, RequestKind::Join, operation);
     true

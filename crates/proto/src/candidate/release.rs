@@ -6,9 +6,9 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use super::aging;
 use super::context::Context;
 use super::leading::Leader;
+use super::memory_age;
 use super::state::Role;
 use super::wake::Wake;
 use crate::event::VoterIndex;
@@ -110,7 +110,7 @@ impl Releaser {
         // Before the releases: a voter whose memory is old enough removes the released record. One of many locks of a
         // process does not count: each such count would void the longer one that another process has begun.
         if is_last && !self.shares_waiting && !cx.is_inert() {
-            aging::count_before_the_end(cx);
+            memory_age::count_before_the_end(cx);
         }
         may_hold.iter().for_each(|voter| cx.release(voter, ballot));
     }

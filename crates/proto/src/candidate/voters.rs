@@ -11,7 +11,7 @@ use std::time::Duration;
 
 pub(super) use self::tracker::VoterTracker;
 pub(super) use self::watched::{Incarnation, WatchedRecord};
-use super::aging;
+use super::memory_age;
 use super::requests::PendingRequest;
 use crate::event::{CandidateSettings, VoterIndex};
 use crate::list_version::ListVersion;
@@ -141,7 +141,7 @@ impl Voters {
 
     /// The observation, with a `standing` that says whether the voter may vote for this candidate.
     pub(super) fn with_standing(&self, shown: &Observation) -> Observation {
-        let may_vote = shown.location != RecordLocation::Nowhere || aging::is_free(self, &shown.memory);
+        let may_vote = shown.location != RecordLocation::Nowhere || memory_age::is_free(self, &shown.memory);
         let standing = if may_vote { Standing::Member } else { Standing::Joining };
         Observation { standing, ..*shown }
     }

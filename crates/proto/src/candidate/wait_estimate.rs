@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::release::Releaser;
 use super::requests::{Outbox, RequestKind};
 use super::voters::{VoterTracker, Voters, WatchedRecord};
-use super::{aging, floor, inert};
+use super::{floor, inert, memory_age};
 use crate::event::VoterIndex;
 use crate::record::{LeaseKey, Standing};
 use crate::time::Moment;
@@ -66,7 +66,7 @@ impl WaitEstimate {
         let wait = match shown.standing {
             Standing::Member => Duration::ZERO,
             Standing::Joining if shown.memory.has_floor => {
-                aging::missing_age(voters, &shown.memory).saturating_sub(since_poll)
+                memory_age::missing_age(voters, &shown.memory).saturating_sub(since_poll)
             }
             Standing::Joining => time_to_floor(voters, voter, now)?,
         };

@@ -21,7 +21,7 @@ use super::{Driver, TaskInputs};
 use crate::inbox::InboxReader;
 use crate::metrics_sink::MetricEvent;
 use crate::port::{VoterPort, Work};
-use crate::resigning::Resignation;
+use crate::resigner::Resignation;
 use crate::wake_filter::{WakeFilter, filtered};
 use crate::{Alarm, Dependencies, ElectionError, ElectionSettings};
 

@@ -11,7 +11,7 @@ use crate::in_flight::CompletedRequest;
 use crate::metrics_sink::MetricEvent;
 use crate::observed::CandidateActivity;
 use crate::port::{VoterPort, Work};
-use crate::resigning::Resignation;
+use crate::resigner::Resignation;
 
 /// What woke the task. Large values are boxed, because it is moved several times at each wakeup.
 pub(super) enum WakeReason {

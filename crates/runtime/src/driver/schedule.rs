@@ -10,9 +10,9 @@ use quorate_proto::{Moment, Now};
 
 use super::Driver;
 use super::inputs::WakeReason;
-use super::queueing::Interest;
+use super::lock_queue::Interest;
 use super::reporter::Obstacles;
-use super::waiting::cannot_succeed;
+use super::wait_report::cannot_succeed;
 use crate::REQUESTS_OF_ONE_TRY;
 use crate::control::DesiredState;
 use crate::metrics_sink::OperationKind;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_proto::{Moment, Timing};
 
-use super::releasing::REMAINING_RELEASES_DELAY;
+use super::release::REMAINING_RELEASES_DELAY;
 use super::reporter::Reporter;
 
 pub(super) struct Shutdown {

@@ -21,7 +21,7 @@ use super::local_candidate::LocalCandidate;
 use super::note_store::{Announcement, NoteStore, NotesRead};
 use super::notice::NOTICE;
 use super::pacing::{DEBOUNCE, NextRead, TICK};
-use super::placing::{DecisionInputs, PendingActions, SteeringEntries};
+use super::placement::{DecisionInputs, PendingActions, SteeringEntries};
 use super::rebalancer::{MembersRead, Rebalancer};
 use super::rollout::{Move, Rollout};
 use super::work_steering::{Notes, WorkSteering};

@@ -8,8 +8,8 @@ use quorate_host::clock;
 use quorate_redis::Note;
 
 use super::history::{Tenure, election_of, merged};
+use super::history_recorder::{MAX_CONCURRENT_BUCKETS, READ_DELAY};
 use super::note_store::{Bucket, NoteStore};
-use super::recording::{MAX_CONCURRENT_BUCKETS, READ_DELAY};
 
 /// The latest leaderships of an election, or of all of the key prefix, oldest first. `None` if no quorum of voters
 /// responds.

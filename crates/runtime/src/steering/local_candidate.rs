@@ -7,7 +7,7 @@ use quorate_proto::Moment;
 use quorate_proto::balance::MemberId;
 use quorate_redis::Note;
 
-use super::placing::{SteeringEntries, SteeringEntry};
+use super::placement::{SteeringEntries, SteeringEntry};
 use super::roster::CandidateStatus;
 use crate::candidate_info::CandidateInfo;
 use crate::handle::ElectionHandle;

@@ -1,6 +1,6 @@
 //! Notes at the voters: each voter has a copy of every note, and the newest counts.
 
-mod reading;
+mod quorum_read;
 
 use std::collections::BTreeSet;
 use std::slice;
@@ -15,7 +15,7 @@ use quorate_redis::{Note, NotesAbout, NotesKey, Notification, Scope, VoterError,
 use ring::digest::{Context, SHA256};
 use tokio::sync::mpsc;
 
-pub(super) use self::reading::{Announcement, NotesRead, Reading};
+pub(super) use self::quorum_read::{Announcement, NotesRead, Reading};
 use super::local_candidate;
 use super::operator_requests::OperatorRequests;
 use super::roster::{CandidateStatus, Roster};

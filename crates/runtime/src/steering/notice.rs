@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use quorate_proto::Moment;
 
-use super::placing::DecisionInputs;
+use super::placement::DecisionInputs;
 use super::roster::{CandidateStatus, Roster};
 use super::rule::HandoverReason;
 

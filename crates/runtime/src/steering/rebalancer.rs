@@ -9,7 +9,7 @@ use quorate_proto::{Moment, whole_ms};
 use quorate_redis::{Note, VoterError};
 
 use super::note_store::NoteStore;
-use super::placing::{SteeringEntries, SteeringEntry};
+use super::placement::{SteeringEntries, SteeringEntry};
 use super::retries::Retries;
 use super::roster::Roster;
 use super::{NOTE_TTL_INTERVALS, local_candidate};

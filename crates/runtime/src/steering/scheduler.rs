@@ -21,10 +21,10 @@ use tokio::time::{sleep, timeout};
 
 use self::candidacies::Candidacies;
 use super::candidacy::Steering;
+use super::history_recorder::Recorder;
 use super::note_store::{NoteStore, NotesRead, Reading};
 use super::pacing::{self, DEBOUNCE, TICK};
 use super::rebalancer::MembersRead;
-use super::recording::Recorder;
 use super::{Change, LAST_NOTES_TIMEOUT};
 
 /// How many candidacies share a request. The server is blocked while it answers, for a few milliseconds.

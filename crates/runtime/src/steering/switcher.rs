@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::note_store::NoteStore;
 use super::refusal::SwitchoverError;
-use super::switching::{SwitchoverPlan, SwitchoverRequest, prepare, publish};
+use super::switchover::{SwitchoverPlan, SwitchoverRequest, prepare, publish};
 use crate::handle::ElectionHandle;
 
 /// How many requests may wait; further ones are refused.
@@ -125,7 +125,7 @@ mod tests {
     use futures_util::FutureExt;
 
     use super::*;
-    use crate::steering::switching::REQUEST_TTL;
+    use crate::steering::switchover::REQUEST_TTL;
 
     #[test]
     fn a_request_behind_too_many_others_is_told_so() {

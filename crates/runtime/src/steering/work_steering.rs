@@ -9,12 +9,12 @@ use quorate_proto::Moment;
 use quorate_redis::Note;
 
 use super::operator_requests::{OperatorRequests, Switchover, SwitchoverCause};
-use super::placing::{SteeringEntries, SteeringEntry};
+use super::placement::{SteeringEntries, SteeringEntry};
 use super::rollout::{
     Facts, Ledger, Move, OtherElection, RevisionNote, RevisionStanding, RevisionStatus, Rollout, WorkPolicy,
 };
 use super::roster::{CandidateStatus, Roster};
-use super::switching::REQUEST_TTL;
+use super::switchover::REQUEST_TTL;
 use super::work_note::{OwnWork, WorkNote};
 use crate::WorkState;
 use crate::directory::Directory;

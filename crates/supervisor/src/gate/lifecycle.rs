@@ -8,7 +8,7 @@ mod grpc;
 mod handler;
 mod http;
 mod manifest;
-mod probing;
+mod prober;
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 pub(super) use self::handler::Handlers;
 use self::manifest::Action;
 pub use self::manifest::{ContainerProbe, Hook, ManifestError};
-pub(super) use self::probing::Failure;
+pub(super) use self::prober::Failure;
 
 /// The probes and hooks of the work.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -9,17 +9,17 @@
 
 mod checks;
 mod cleanup;
-mod ending;
-mod keeping;
-mod leading;
+mod command_exit;
+mod kill_deadline;
 mod lease;
-mod nesting;
+mod min_hold;
+mod outer_leases;
 mod plan;
 mod policy;
 mod promotable;
 mod report;
 mod roles;
-mod stopping;
+mod term;
 mod work;
 
 use std::io::{self, IsTerminal};
@@ -46,7 +46,7 @@ use crate::processes::ProcessExit;
 use work::ProcessTree;
 
 pub use super::signal_forwarding::FORWARDED;
-pub use nesting::OuterLeases;
+pub use outer_leases::OuterLeases;
 pub(super) use plan::set_environment;
 pub use plan::{Acquire, CommandPlan, ELECTION, Environment, OnExit, OnLost};
 pub use policy::Backoffs;
@@ -208,7 +208,7 @@ impl Runner {
         let LeaseName { election, slot, label } = self.leadership.lease_name();
         environment.push(("QUORATE_ELECTION".to_owned(), Some(election.into())));
         environment.push(("QUORATE_SLOT".to_owned(), Some(slot.to_string().into())));
-        environment.extend(term.map(|term| nesting::variable(&label, term)));
+        environment.extend(term.map(|term| outer_leases::variable(&label, term)));
         environment.push(("QUORATE_TERM".to_owned(), term.map(|term| term.to_string().into())));
         environment
     }

@@ -9,7 +9,7 @@ use crate::candidate::eligibility::{GrantBasis, eligible};
 use crate::candidate::requests::RequestKind;
 use crate::candidate::voters::{VoterTracker, Voters};
 use crate::candidate::wake::Wake;
-use crate::candidate::{floor, following, inert};
+use crate::candidate::{floor, inert, list_change};
 use crate::event::VoterIndex;
 use crate::planted::Bug;
 use crate::record::{Standing, Term};
@@ -97,7 +97,7 @@ fn remedy(cx: &Context<'_>, lease: &OwnLease, voter: VoterIndex) -> Option<Remed
     let takes_outside_floor = watch.observation.standing == Standing::Joining
         && now.leader_elapsed(watch.since) >= cx.timing().ttl / FLOOR_ADOPTION_OF_TTL
         && !inert::has_odd_voter(cx.voters)
-        && following::may_begin_epoch(cx.voters, watch.since);
+        && list_change::may_begin_epoch(cx.voters, watch.since);
     Some(if takes_outside_floor && may_adopt {
         Remedy::Adopt(basis, floor::outside_floor(cx.voters, cx.wall_ms()).max(lease.term()))
     } else {

@@ -6,7 +6,7 @@ use super::polls::Polls;
 use super::watched::{Incarnation, WatchedRecord};
 use crate::candidate::clock_check::VoterClock;
 use crate::candidate::inert::OddVoter;
-use crate::candidate::marking::LastMark;
+use crate::candidate::marks::LastMark;
 use crate::candidate::notifications::NotifiedRelease;
 use crate::event::{CandidateSettings, VoterIndex};
 use crate::record::{

@@ -13,10 +13,10 @@ use crate::handle::ElectionHandle;
 use crate::steering::Change;
 use crate::steering::candidacy::{Need, Steering};
 use crate::steering::change_log::ChangeLog;
+use crate::steering::history_recorder::{Recorded, Recorder};
 use crate::steering::known_requests::KnownRequests;
 use crate::steering::note_store::Bucket;
 use crate::steering::pacing::{self, DEBOUNCE};
-use crate::steering::recording::{Recorded, Recorder};
 
 /// Up to so many candidacies, each logs its own lines. With more, one line has the changes of all.
 const MAX_LOGGED_APART: usize = 100;

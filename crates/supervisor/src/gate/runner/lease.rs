@@ -7,7 +7,7 @@ use quorate_proto::{EndReason, Moment, Now, Term, whole_ms};
 use quorate_work::{Claim, StopDecision};
 use tokio::sync::oneshot;
 
-use super::stopping::Limit;
+use super::kill_deadline::Limit;
 use super::{GateCommand, Report, Runner};
 
 /// Killed processes that outlive this part of the fence margin are logged. After half of it the fence kills this one.

@@ -8,7 +8,7 @@ use quorate_proto::{EndReason, whole_ms};
 use quorate_work::Watchdog;
 use serde::{Deserialize, Serialize};
 
-use super::ending::CommandExit;
+use super::command_exit::CommandExit;
 use super::{ExecOutcome, OnExit, OnLost, Report, Runner};
 use crate::gate::Backoff;
 

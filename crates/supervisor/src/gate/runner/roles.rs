@@ -17,8 +17,8 @@ use quorate_proto::{EndReason, Moment, Now, Term, end_word, whole_ms};
 use quorate_work::WorkState;
 use serde::{Deserialize, Serialize};
 
+use super::kill_deadline::Limit;
 use super::lease::Lease;
-use super::stopping::Limit;
 use super::work::KillReason;
 use super::{ExecOutcome, OnLost, Report, Runner, set_environment};
 use crate::gate::children::Child;

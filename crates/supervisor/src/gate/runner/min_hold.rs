@@ -4,7 +4,7 @@ use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, whole_ms};
 use tokio::sync::oneshot;
 
-use super::ending::CommandExit;
+use super::command_exit::CommandExit;
 use super::{GateCommand, OnExit, OnLost, Runner, stops_standby};
 
 impl Runner {

@@ -6,7 +6,7 @@
 use super::context::Context;
 use super::state::Role;
 use super::voters::{VoterTracker, Voters, WatchedRecord};
-use super::{aging, inert, polling, renaming};
+use super::{inert, memory_age, polling, renaming};
 use crate::event::VoterIndex;
 use crate::mark::PollOptions;
 use crate::time::Moment;
@@ -38,11 +38,11 @@ pub(super) fn poll_options(voters: &mut Voters, role: Role, voter: VoterIndex, n
     // What it has watched itself, a candidate need not ask. A lock that expected a free name has watched nothing.
     let reads_marks = voters.settings().policy.hands_on_waiting() && role.is_contending();
     let may_learn = |watch: &WatchedRecord| {
-        !aging::is_free(voters, &watch.observation.memory) || reads_marks && !watch.is_held()
+        !memory_age::is_free(voters, &watch.observation.memory) || reads_marks && !watch.is_held()
     };
     PollOptions {
         asks_marks: tracked.record().is_none_or(may_learn),
-        asks_if_unused: aging::wonders_if_unused(voters, voter),
+        asks_if_unused: memory_age::wonders_if_unused(voters, voter),
         unchanged,
         claim: renaming::name_claim(voters, voter),
     }
@@ -56,7 +56,8 @@ pub(super) fn leave_marks(cx: &mut Context<'_>) {
     }
     for voter in cx.voters.indices() {
         let tracked = &cx.voters[voter];
-        let is_young = tracked.observation().is_some_and(|shown| !aging::is_free(cx.voters, &shown.memory));
+        let is_young =
+            tracked.observation().is_some_and(|shown| !memory_age::is_free(cx.voters, &shown.memory));
         if tracked.polls.is_reachable() && (is_young || unmarked_record(tracked).is_some()) {
             cx.voters[voter].last_mark = LastMark::Due;
             polling::poll(cx, Role::Standby, voter);

@@ -8,8 +8,8 @@ use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Term, end_word, whole_ms};
 use quorate_work::WorkState;
 
+use super::kill_deadline::Limit;
 use super::lease::Lease;
-use super::stopping::Limit;
 use super::work::{KillReason, ProcessTree, SWEEP_PAUSE};
 use super::{GateCommand, OnExit, Report, Runner};
 use crate::gate::lifecycle::Failure;

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use super::aging;
+use super::memory_age;
 use super::requests::PendingRequest;
 use super::voters::{VoterTracker, Voters};
 use crate::event::VoterIndex;
@@ -46,7 +46,7 @@ impl SharedPolls {
 /// The memory of a voter that a leader holds, if no rule needs this election's own polls of it.
 pub(super) fn settled_memory(voters: &Voters, voter: VoterIndex) -> Option<Instance> {
     let tracked = &voters[voter];
-    let required_age = aging::required_age(voters, &tracked.observation()?.memory);
+    let required_age = memory_age::required_age(voters, &tracked.observation()?.memory);
     let incarnation = tracked.incarnation().filter(|incarnation| incarnation.waited >= required_age)?;
     // Rule C4 needs polls of its own.
     let is_joining = |tracked: &VoterTracker| {
