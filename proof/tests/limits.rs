@@ -17,7 +17,7 @@ fn breaks_as_stated_and_holds_at_the_resource(limit: Limit) {
 }
 
 #[test]
-fn a_leader_whose_clocks_stop_believes_beside_its_successor() {
+fn a_leader_whose_clocks_stop_believes_alongside_its_successor() {
     breaks_as_stated_and_holds_at_the_resource(Limit::ClockStops);
 }
 

@@ -83,7 +83,7 @@ def test_threads_share_an_object(module: ModuleType, one: Servers) -> None:
         assert all(threads.map(lambda name: manager.lock(name, 60_000), names))
 
 
-def test_a_ttl_that_is_no_integer_is_refused(module: ModuleType, one: Servers) -> None:
+def test_a_ttl_that_is_not_an_integer_is_refused(module: ModuleType, one: Servers) -> None:
     with pytest.raises(ValueError, match="not an integer"):
         module.Redlock(connections(one)).lock("ttl", 1000.0)
 

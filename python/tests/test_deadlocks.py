@@ -137,7 +137,7 @@ def test_a_wait_inside_its_own_block_is_refused(lock: Locking, nest: Callable[[L
     take(lock)
 
 
-def test_other_names_servers_prefixes_and_slots_are_no_deadlock(one: Servers, three: Servers, prefix: str) -> None:
+def test_other_names_servers_prefixes_and_slots_are_not_a_deadlock(one: Servers, three: Servers, prefix: str) -> None:
     voters = one.voters()
     with voters.lock(7007) as lease:
         with voters.lock(7008), three.voters().lock(7007), voters.lock(7007, key_prefix=prefix):

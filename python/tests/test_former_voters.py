@@ -28,7 +28,7 @@ def test_locks_exclude_the_former_list_and_go_on_when_its_server_is_off(new_serv
 
 
 @pytest.mark.parametrize("empty", [None, "", {}, []])
-def test_empty_former_voters_are_none(empty: object) -> None:
+def test_empty_former_voters_count_as_absent(empty: object) -> None:
     assert repr(quorate.Voters("unix:///dev/null", former_voters=empty)) == "<Voters a>"
 
 

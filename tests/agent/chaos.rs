@@ -189,10 +189,10 @@ fn go_on_for(whole: Duration, seed: u64) {
 
 #[test]
 #[ignore = "needs network namespaces"]
-fn one_leader_at_a_time_whatever_befalls_processes_clocks_and_network() {
+fn one_leader_at_a_time_whatever_happens_to_processes_clocks_and_network() {
     let seconds = asked("CHAOS_SECONDS").unwrap_or(SHORT);
     let replay = format!("replay with: make chaos CHAOS_SEED={} CHAOS_SECONDS={seconds}", seed());
-    let test = "chaos::one_leader_at_a_time_whatever_befalls_processes_clocks_and_network";
+    let test = "chaos::one_leader_at_a_time_whatever_happens_to_processes_clocks_and_network";
     let has_passed = network::in_namespace(test, &[], || {
         println!("{replay}");
         go_on_for(Duration::from_secs(seconds), seed());

@@ -60,7 +60,7 @@ fn a_late_write_of_a_deposed_leader_is_refused(resource: &dyn Resource) {
 }
 
 /// Why to claim first: a leader that only reads can be overtaken by a late write of the one before.
-fn whoever_claims_before_reading_cannot_be_overtaken(resource: &dyn Resource) {
+fn anyone_who_claims_before_reading_cannot_be_overtaken(resource: &dyn Resource) {
     assert_eq!(resource.send_request(10, &["write", "7"]).1, "7");
     let read = resource.read();
     // Term 11 leads now, has read, and has not written yet.
@@ -109,11 +109,11 @@ fn a_file_behind_a_shell_script_refuses_what_comes_late() {
 
 #[test]
 #[ignore = "needs PostgreSQL"]
-fn whoever_claims_first_reads_what_stays_so() {
-    whoever_claims_before_reading_cannot_be_overtaken(&Postgres::start());
-    whoever_claims_before_reading_cannot_be_overtaken(&Redis::start());
-    whoever_claims_before_reading_cannot_be_overtaken(&Service::start());
-    whoever_claims_before_reading_cannot_be_overtaken(&File::new());
+fn anyone_who_claims_first_reads_what_stays_so() {
+    anyone_who_claims_before_reading_cannot_be_overtaken(&Postgres::start());
+    anyone_who_claims_before_reading_cannot_be_overtaken(&Redis::start());
+    anyone_who_claims_before_reading_cannot_be_overtaken(&Service::start());
+    anyone_who_claims_before_reading_cannot_be_overtaken(&File::new());
 }
 
 /// A service that forgets the largest term forgets to refuse.

@@ -67,7 +67,7 @@ fn start_and_see_the_lock(voters: &Voters) -> Agent {
 }
 
 next_to_every_lock! {
-    fn their_lock_keeps_quorate_from_leading_until_it_is_given_back(kind) {
+    fn their_lock_keeps_quorate_from_leading_until_it_is_released(kind) {
         let voters = Voters::experienced(kind.voters(), TTL);
         let mut lock = Lock::of(kind, &voters);
         // For longer than this test may wait: it ends because it is given back.
@@ -120,7 +120,7 @@ next_to_every_lock! {
 /// The server that lost its memory is free for a moment; theirs takes what it can get, and it is not enough.
 #[test]
 #[ignore = "needs Python packages"]
-fn a_voter_that_forgot_while_quorate_leads_gives_redlock_py_no_majority_and_comes_back() {
+fn a_voter_that_lost_its_data_while_quorate_leads_gives_redlock_py_no_majority_and_comes_back() {
     let mut voters = Voters::experienced(3, TTL);
     let agent = start(&voters, "quorate");
     eventually("it leads", || agent.leads() && agent.holds(3));
@@ -137,7 +137,7 @@ fn a_voter_that_forgot_while_quorate_leads_gives_redlock_py_no_majority_and_come
 /// Of the three only redis-py's own lock has no ttl unless told; Redis never ends such a key.
 #[test]
 #[ignore = "needs Python packages"]
-fn a_lock_without_ttl_stays_until_it_is_given_back_and_everybody_is_told() {
+fn a_lock_without_ttl_stays_until_it_is_released_and_everybody_is_notified() {
     let voters = Voters::experienced(1, TTL);
     let mut lock = Lock::of(Kind::RedisPy, &voters);
     assert!(lock.take(None));

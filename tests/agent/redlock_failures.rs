@@ -14,7 +14,7 @@
 //! | a renewal error kills a healthy leader | `faults::a_blip_of_a_majority_…` |
 //! | an expired lock cannot be renewed, the process still believes that it leads | `loss::after_a_loss_…`, `loss::a_leader_that_was_stopped_…` |
 //! | the child outlives the lock; two pods keep the label; leader-only readiness | children: `tests/exec/stops.rs`, `tests/exec/fence.rs`; Kubernetes: `tests/cluster`, `tests/kubernetes` |
-//! | SIGTERM leaves the lease behind | `run.rs`: `a_candidate_is_elected_tells_so_everywhere_and_releases_at_sigterm` |
+//! | SIGTERM leaves the lease behind | `run.rs`: `a_candidate_is_elected_reports_so_everywhere_and_releases_at_sigterm` |
 //! | an unconditional write lets two win | `elections::of_candidates_that_start_at_once_…` |
 //! | one hung voter slows every operation | `faults::elections_with_a_hung_voter_…` |
 //! | an outage of 600 ms deletes the leader's own lease | `faults::a_blip_of_a_majority_…`, `loss::a_failing_renewal_…` |

@@ -54,7 +54,7 @@ fn runtime() -> tokio::runtime::Runtime {
 }
 
 #[test]
-fn the_next_one_leads_at_once_and_whoever_resigned_stands_back_for_as_long_as_it_was_told() {
+fn the_next_one_leads_at_once_and_the_one_that_resigned_stands_back_for_as_long_as_it_was_told() {
     const STAND_BACK: Duration = Duration::from_secs(5);
     let voters = Voters::experienced(5, TTL);
     let candidate = |identity| candidate(identity, &voters);
@@ -97,7 +97,7 @@ fn the_next_one_leads_at_once_and_whoever_resigned_stands_back_for_as_long_as_it
 }
 
 #[test]
-fn work_is_stopped_before_the_next_one_leads_and_whoever_asked_is_told_what_it_waits_for() {
+fn work_is_stopped_before_the_next_one_leads_and_the_caller_is_told_what_it_waits_for() {
     const TTL: Duration = Duration::from_secs(4);
     let voters = Voters::experienced(3, TTL);
     let directory = tempfile::tempdir().unwrap();
@@ -261,7 +261,7 @@ fn malformed_requests_are_refused_and_change_nothing() {
 }
 
 #[test]
-fn whoever_has_the_token_may_ask_through_a_proxy_and_the_token_can_be_rotated() {
+fn anyone_who_has_the_token_may_ask_through_a_proxy_and_the_token_can_be_rotated() {
     let voters = Voters::experienced(3, TTL);
     let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join("token");
@@ -304,7 +304,7 @@ fn whoever_has_the_token_may_ask_through_a_proxy_and_the_token_can_be_rotated() 
 }
 
 #[test]
-fn what_cannot_be_asked_gets_a_sentence() {
+fn what_cannot_be_asked_gets_a_message() {
     for wrong in ["soon", "30", "-1s", "500ms", "2h", ""] {
         let (code, _, err) = resign(&["--for", wrong]);
         assert!(code == Some(2) && err.contains("give a duration from 1s to 1h"), "{wrong:?}: {err}");

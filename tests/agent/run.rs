@@ -39,7 +39,7 @@ fn tolerant_agent(identity: &str, urls: impl IntoIterator<Item = (&'static str, 
 }
 
 #[test]
-fn whoever_comes_after_a_crash_says_whose_lease_it_waits_for_and_until_when() {
+fn a_candidate_that_comes_after_a_crash_says_whose_lease_it_waits_for_and_until_when() {
     // The second line is due in the second half of the ttl.
     const TTL: Duration = Duration::from_secs(5);
     let voters = Voters::experienced(3, TTL);
@@ -63,7 +63,7 @@ fn whoever_comes_after_a_crash_says_whose_lease_it_waits_for_and_until_when() {
 }
 
 #[test]
-fn a_candidate_is_elected_tells_so_everywhere_and_releases_at_sigterm() {
+fn a_candidate_is_elected_reports_so_everywhere_and_releases_at_sigterm() {
     let voters = Voters::experienced(5, LONG_TTL);
     let agent = tolerant_agent("one", voters.urls()).start();
     eventually("a leader", || agent.leads());
@@ -99,7 +99,7 @@ fn a_candidate_is_elected_tells_so_everywhere_and_releases_at_sigterm() {
 }
 
 #[test]
-fn a_clean_hand_over_takes_far_less_than_the_ttl_and_raises_the_term() {
+fn a_clean_handover_takes_far_less_than_the_ttl_and_raises_the_term() {
     let voters = Voters::experienced(5, LONG_TTL);
     let first = tolerant_agent("first", voters.urls()).start();
     eventually("a leader", || first.leads());
@@ -317,7 +317,7 @@ fn a_password_on_the_command_line_is_worth_a_warning_that_does_not_show_it() {
 
 /// A right that is not needed to vote costs handovers their speed.
 #[test]
-fn hints_that_cannot_be_heard_are_told_and_counted_once() {
+fn notifications_that_cannot_be_heard_are_told_and_counted_once() {
     let voters = Voters::experienced(3, LONG_TTL);
     voters.servers[1].command(&["ACL", "SETUSER", "default", "-subscribe"]).unwrap();
     let agent = tolerant_agent("one", voters.urls()).start();
@@ -431,7 +431,7 @@ fn a_log_that_nobody_reads_stops_neither_the_election_nor_the_end() {
 
 /// Anybody who may write to a voter may write the name of a leader there.
 #[test]
-fn a_forged_name_cannot_move_the_cursor_of_whoever_reads_it() {
+fn a_forged_name_cannot_move_the_cursor_of_anyone_who_reads_it() {
     let voters = Voters::experienced(3, LONG_TTL);
     let [_leader, standby] = leader_and_standby(|name| tolerant_agent(name, voters.urls()));
     for server in &voters.servers {

@@ -257,7 +257,7 @@ fn a_candidate_of_weight_two_leads_twice_as_many_and_without_balance_the_first_k
 }
 
 #[test]
-fn status_and_wait_tell_who_leads_how_many_and_which_have_no_leader() {
+fn status_and_wait_show_who_leads_how_many_and_which_have_no_leader() {
     let voters = Voters::experienced(3, TTL);
     let (code, reported) = quorate("wait", &voters, &["--election", SHARDS, "--timeout=0"]);
     assert!(code == Some(75) && reported.contains("6 of 6 elections have no leader"), "{reported}");
@@ -336,7 +336,7 @@ fn with_file(voters: &Voters, text: &str) -> (Agent, tempfile::NamedTempFile) {
 }
 
 #[test]
-fn a_file_of_comments_is_no_election_and_an_empty_file_keeps_the_names() {
+fn a_file_of_comments_is_not_an_election_and_an_empty_file_keeps_the_names() {
     let voters = Voters::experienced(3, TTL);
     let (agent, file) = with_file(&voters, "# no tenant yet\n");
     let status = || quorate("status", &voters, &["--election-file", file.path().to_str().unwrap()]);

@@ -43,7 +43,7 @@ fn of(replicas: usize) -> Workload {
 }
 
 #[test]
-fn installations_and_rollouts_are_no_churn_even_for_the_lowest_threshold() {
+fn installations_and_rollouts_are_not_churn_even_for_the_lowest_threshold() {
     let values =
         ["--set=prometheusRule.alerts.LeaseChurn.threshold=1,prometheusRule.alerts.LeaseChurn.window=3m"];
     assert_all(
@@ -58,7 +58,7 @@ fn installations_and_rollouts_are_no_churn_even_for_the_lowest_threshold() {
 }
 
 #[test]
-fn a_leader_that_is_killed_in_a_loop_is_churn_and_a_rollout_is_none() {
+fn a_leader_that_is_killed_in_a_loop_is_churn_and_a_rollout_is_not() {
     assert_all(
         &[],
         &[

@@ -27,7 +27,7 @@ fn work_next_to(agent: &Agent, folder: &std::path::Path) -> (Running, PathBuf) {
 }
 
 #[test]
-fn it_works_beside_the_leader_alone_and_then_beside_the_next_one() {
+fn it_works_alongside_the_leader_alone_and_then_next_to_the_next_one() {
     let voters = Voters::experienced(3, TTL);
     let folder = tempfile::tempdir().unwrap();
     let leader = Launch::new("leader", voters.urls(), TTL).start();

@@ -112,7 +112,7 @@ const WITH_OWN_VOTERS: &[(&[&str], &[&str])] = &[
 const WORK: &str = "mode=exec,work.image.repository=orders,work.image.tag=v1,work.command[0]=orders";
 
 #[test]
-fn bad_values_get_a_sentence() {
+fn bad_values_get_a_message() {
     let with_bundled = WITH_BUNDLED_VOTERS.iter().map(|case| (&BUNDLED_VOTERS[..], case));
     for (first, (values, words)) in with_bundled.chain(WITH_OWN_VOTERS.iter().map(|case| (&[][..], case))) {
         let more = values.iter().flat_map(|value| ["--set", value]);

@@ -185,7 +185,7 @@ fn users_have_their_rights_and_no_other() {
 }
 
 #[test]
-fn a_previous_password_that_is_empty_or_missing_is_none() {
+fn a_previous_password_that_is_empty_or_missing_counts_as_absent() {
     let nothing: [Key; 5] = [None, Some(b""), Some(b"\n"), Some(b"\r\n"), Some(b"\xEF\xBB\xBF")];
     for (version, previous) in SERVERS.into_iter().flat_map(|version| nothing.map(|key| (version, key))) {
         let mut voter = Boxed::launch(version, Some(b"sesame"), previous);
@@ -430,7 +430,7 @@ fn each_voter_knows_the_others_and_has_the_time_to_wait_for_them() {
 }
 
 #[test]
-fn the_probe_judges_the_age_of_a_memory_as_an_election_does() {
+fn the_probe_checks_the_age_of_a_memory_as_an_election_does() {
     let voter = Boxed::start(Version::Redis70);
     let _listener = listener(&voter);
     let time = voter.cli("quorate", "sesame", &["time"]);

@@ -122,7 +122,7 @@ fn before_the_first_start_all_is_well_also_strictly_and_nothing_is_written() {
 }
 
 #[test]
-fn beside_a_leader_it_tells_who_is_seen_and_disturbs_nobody() {
+fn next_to_a_leader_it_shows_who_is_seen_and_disturbs_nobody() {
     let voters = Voters::experienced(3, TTL);
     let leader = Launch::new("leader", voters.urls(), TTL).environment("QUORATE_CLUSTER", "eu").start();
     eventually("all three held", || leader.holds(3));
@@ -228,7 +228,7 @@ fn another_list_of_voters_under_the_prefix_is_found_before_it_is_in_the_way() {
 }
 
 #[test]
-fn locks_of_other_clients_and_voters_that_forgot_are_found() {
+fn locks_of_other_clients_and_voters_that_lost_their_data_are_found() {
     let mut voters = Voters::experienced(3, TTL);
     let urls: Vec<_> = voters.urls().into_iter().map(|(_, url)| url).collect();
     voters.servers[0].command(&["SET", LEASE, "redlock"]).unwrap();
@@ -251,7 +251,7 @@ fn locks_of_other_clients_and_voters_that_forgot_are_found() {
 }
 
 #[test]
-fn a_young_memory_is_judged_for_the_configured_ttl() {
+fn a_young_memory_is_checked_for_the_configured_ttl() {
     let voters = Voters::experienced(3, TTL);
     let urls: Vec<_> = voters.urls().into_iter().map(|(_, url)| url).collect();
     let standing = |fields: &[&str], ttl: &str| {
@@ -306,7 +306,7 @@ fn a_leader_of_format_1_is_found_also_by_a_user_who_may_not_scan() {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn servers_that_are_no_independent_voters_are_found() {
+fn servers_that_are_not_an_independent_voters_are_found() {
     let trio = Trio::new();
     let mut urls = trio.urls.clone();
     urls[2] = format!("unix://{}?db=1", trio.servers[0].socket().display());
@@ -453,7 +453,7 @@ fn the_last_line_counts_what_stands_above_it_and_names_what_to_type() {
 }
 
 #[test]
-fn swapped_urls_are_told_from_another_list_of_voters() {
+fn swapped_urls_are_distinguished_from_another_list_of_voters() {
     let voters = Voters::experienced(3, TTL);
     let urls = [1, 0, 2].map(|server| voters.servers[server].url());
     let (verdict, _) = json(&urls, &[]);

@@ -111,7 +111,7 @@ fn before_the_first_election_it_says_so_and_writes_nothing() {
 }
 
 #[tokio::test]
-async fn a_leader_is_told_with_term_validity_and_margin_and_nothing_is_changed() {
+async fn a_leader_is_reported_with_term_validity_and_margin_and_nothing_is_changed() {
     let trio = Trio::led().await;
     let before = trio.everything();
     let (text, code) = trio.reported();
@@ -173,7 +173,7 @@ async fn a_voter_down_costs_margin_and_a_quorum_down_is_69_with_names_and_reason
 }
 
 #[tokio::test]
-async fn a_voter_that_forgot_is_joining_and_its_leader_stays() {
+async fn a_voter_that_lost_its_data_is_joining_and_its_leader_stays() {
     let mut trio = Trio::led().await;
     trio.servers[0].restart(RestartData::Empty).unwrap();
     says(&trio.reported().0, &["a: stores nothing yet, or lost its data"]);
@@ -230,7 +230,7 @@ async fn one_server_under_two_names_counts_as_none() {
 }
 
 #[tokio::test]
-async fn a_foreign_key_that_never_ends_and_a_policy_that_forgets_are_told_by_voter() {
+async fn a_foreign_key_that_never_ends_and_a_policy_that_forgets_are_reported_by_voter() {
     let trio = Trio::led().await;
     trio.servers[0].command(&["SET", "quorate:{orders}:lease", "redlock"]).unwrap();
     trio.servers[1].command(&["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"]).unwrap();
@@ -254,7 +254,7 @@ async fn a_password_is_never_shown() {
 }
 
 #[tokio::test]
-async fn a_watch_tells_each_change_once_and_ends_when_told_to() {
+async fn a_watch_reports_each_change_once_and_ends_when_told_to() {
     let mut trio = Trio::led().await;
     let mut watching = trio.watch(&["-o", "json"]);
     let documents = watching.lines();

@@ -222,7 +222,7 @@ fn a_password_in_a_url_that_is_in_the_wrong_place_is_not_repeated() {
 }
 
 #[test]
-fn the_version_is_told_to_people_and_to_programs() {
+fn the_version_is_reported_to_people_and_to_programs() {
     let version = env!("CARGO_PKG_VERSION");
     assert!(out(&quorate(&["version"])).starts_with(&format!("quorate {version} ")));
     let json: serde_json::Value = serde_json::from_str(out(&quorate(&["version", "-o", "json"]))).unwrap();
@@ -242,7 +242,7 @@ fn every_shell_gets_a_completion() {
 }
 
 #[test]
-fn an_answer_that_cannot_be_written_is_a_failure_with_a_sentence() {
+fn an_answer_that_cannot_be_written_is_a_failure_with_a_message() {
     let full = std::fs::File::options().write(true).open("/dev/full").unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
     let output = command.arg("version").stdout(full).stderr(Stdio::piped()).spawn().unwrap();
@@ -255,7 +255,7 @@ fn an_answer_that_cannot_be_written_is_a_failure_with_a_sentence() {
 }
 
 #[test]
-fn a_reader_that_goes_away_is_no_failure() {
+fn a_reader_that_goes_away_is_not_a_failure() {
     let mut child = Command::new(env!("CARGO_BIN_EXE_quorate"))
         .args(["completion", "bash"])
         .stdout(Stdio::piped())

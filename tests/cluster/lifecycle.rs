@@ -38,7 +38,7 @@ fn second_cluster() -> Option<SecondCluster> {
 }
 
 #[test]
-fn a_second_one_runs_beside_the_first_and_leaves_nothing() {
+fn a_second_one_runs_alongside_the_first_and_leaves_nothing() {
     let Some(second_cluster) = second_cluster() else { return };
     let before = host();
     second_cluster.0.run(&["up", "--control-plane"]);

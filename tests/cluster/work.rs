@@ -242,7 +242,7 @@ fn exec_whose_container_runs_out_of_memory_acts_no_more() {
 }
 
 #[test]
-fn beside_a_native_sidecar_the_worker_stops_before_the_lease_is_released() {
+fn next_to_a_native_sidecar_the_worker_stops_before_the_lease_is_released() {
     let team = Team::new("sidecar", include_str!("sidecar.yaml"));
     team.space.said(&["rollout", "status", "deployment/work", "--timeout=5m"]);
     // A replacement could start just in time to win, without having seen how the lease ended.

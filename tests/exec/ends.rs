@@ -47,7 +47,7 @@ fn an_end_by_a_signal_is_passed_on_as_shells_do() {
 }
 
 #[test]
-fn a_command_that_cannot_be_run_is_told_before_anybody_waits() {
+fn a_command_that_cannot_be_run_is_reported_before_anybody_waits() {
     for (command, code, message) in [
         ("no-such-command", 127, "no such command"),
         ("/etc/passwd", 126, "is not executable"),
@@ -179,7 +179,7 @@ fn after_its_end_the_command_runs_again_with_a_new_term_and_a_pause() {
 }
 
 #[test]
-fn whoever_holds_leads_on_without_the_command() {
+fn with_hold_a_candidate_leads_on_without_the_command() {
     let stage = Stage::new(TTL);
     let agent = stage.exec("one", &["--on-exit", "hold"], "touch ran");
     stage.settled("ran");
@@ -360,7 +360,7 @@ fn a_candidate_is_not_ready_in_the_pause_after_its_command_failed() {
 }
 
 #[test]
-fn a_command_that_ends_well_or_was_asked_to_is_no_failure() {
+fn a_command_that_ends_well_or_was_asked_to_is_not_a_failure() {
     let stage = Stage::new(STEADY);
     let well = stage.exec("one", &[], "echo >>runs; exit 0");
     eventually("it runs again", || stage.text("runs").len() >= 2);
@@ -445,7 +445,7 @@ fn a_script_with_windows_line_ends_is_found_before_anybody_waits_wherever_it_is_
 }
 
 #[test]
-fn a_job_that_can_never_lead_as_it_is_configured_tells_that_reason() {
+fn a_job_that_can_never_lead_as_it_is_configured_reports_that_reason() {
     let stage = Stage::new(STEADY);
     let leader = stage.exec("leader", &[], "sleep 60");
     eventually("the voters store the list", || leader.holds(3));

@@ -192,7 +192,7 @@ fn frozen(
 }
 
 #[test]
-fn where_all_of_us_and_the_work_are_stopped_the_command_dies_in_time_and_in_a_namespace_all_of_it() {
+fn if_all_of_us_and_the_work_are_stopped_the_command_dies_in_time_and_in_a_namespace_all_of_it() {
     for shelter in shelters() {
         let family = Family::start(&shelter, &[], None);
         let everybody = everybody(&family);
@@ -258,7 +258,7 @@ fn an_elector_without_a_timer_has_its_work_killed_by_its_guardian_before_until()
 }
 
 #[test]
-fn where_all_of_us_and_the_work_are_frozen_by_version_1_all_of_it_dies_at_the_thaw() {
+fn if_all_of_us_and_the_work_are_frozen_by_version_1_all_of_it_dies_at_the_thaw() {
     for shelter in shelters() {
         let Some((freezer, family)) = frozen(V1, "tree", shelter, everybody) else { return };
         let until = family.stage.until("one");
@@ -271,7 +271,7 @@ fn where_all_of_us_and_the_work_are_frozen_by_version_1_all_of_it_dies_at_the_th
 }
 
 #[test]
-fn where_all_of_us_and_the_work_are_frozen_the_command_dies_in_time_and_in_a_namespace_all_of_it() {
+fn if_all_of_us_and_the_work_are_frozen_the_command_dies_in_time_and_in_a_namespace_all_of_it() {
     for shelter in shelters() {
         let Some((freezer, family)) = frozen(V2, "tree", shelter, everybody) else { return };
         if shelter == NAMESPACE {

@@ -104,7 +104,7 @@ fn what_a_stopped_process_left_says_leader_for_ever_and_only_the_deadline_tells(
 }
 
 #[test]
-fn a_status_file_that_cannot_be_written_is_told_before_anything_begins() {
+fn a_status_file_that_cannot_be_written_is_reported_before_anything_begins() {
     let said = Launch::new("one", NOWHERE, TTL).flag("--status-file", "/no/such/place/status").refused(64);
     assert!(said.contains("statusFile: /no/such/place/status"), "{said}");
 }

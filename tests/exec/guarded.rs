@@ -49,7 +49,7 @@ fn a_standby_that_is_told_to_end_at_once_ends_well() {
 
 /// As an ordinary user has it with sudo: here by root without the right to signal others.
 #[test]
-fn work_that_became_another_users_is_told_of_and_waited_for() {
+fn work_that_became_another_users_is_logged_and_waited_for() {
     if shelters().len() < 2 {
         return quorate_testkit::not_tested("a command of another user: run as root");
     }
@@ -76,7 +76,7 @@ fn work_that_became_another_users_is_told_of_and_waited_for() {
 
 /// Container engines hide parts of it, which a new one would show.
 #[test]
-fn where_parts_of_proc_are_hidden_the_command_gets_no_new_one_unasked() {
+fn if_parts_of_proc_are_hidden_the_command_gets_no_new_one_unasked() {
     if shelters().len() < 2 {
         return;
     }
@@ -93,7 +93,7 @@ fn where_parts_of_proc_are_hidden_the_command_gets_no_new_one_unasked() {
 
 /// As a careless supervisor leaves it: the kernel then reaps children itself, and nobody hears how they ended.
 #[test]
-fn how_a_command_ended_is_known_also_where_whoever_started_us_ignores_the_end_of_children() {
+fn how_a_command_ended_is_known_also_if_the_parent_ignores_the_end_of_children() {
     let ignoring = "import os, signal, sys; signal.signal(signal.SIGCHLD, signal.SIG_IGN); os.execv(sys.argv[1], sys.argv[1:])";
     for shelter in shelters() {
         let stage = Stage::new(STEADY);

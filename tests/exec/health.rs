@@ -70,7 +70,7 @@ fn responses(ill: PathBuf) -> SocketAddr {
 }
 
 #[test]
-fn a_check_by_http_heeds_the_answer() {
+fn a_check_by_http_handles_the_answer() {
     let stage = Stage::new(STEADY);
     let url = format!("http://{}/healthz", responses(stage.path("ill")));
     let options = [&["--health-http", &url, "--health-backoff", "1s"], &EAGER[..]].concat();

@@ -44,7 +44,7 @@ fn the_stop_signal_of_an_image_ends_with_a_release_and_a_reload_ends_nothing() {
 }
 
 #[test]
-fn a_hook_that_signals_the_candidate_of_a_deleted_pod_is_no_second_stop() {
+fn a_hook_that_signals_the_candidate_of_a_deleted_pod_is_not_a_second_stop() {
     let stage = Stage::new(STEADY);
     // The guardian and the elector, as `pkill -f` finds them.
     let pre_stop = hook(&stage, "kill 1 $PPID; sleep 0.3; kill 1 $PPID; sleep 0.3; echo hook >> events");

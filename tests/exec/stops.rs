@@ -42,7 +42,7 @@ fn work_that_was_stopped_by_a_signal_is_dead_as_well() {
 }
 
 #[test]
-fn work_that_heeds_the_signal_is_asked_once_at_soft_and_not_killed() {
+fn work_that_handles_the_signal_is_asked_once_at_soft_and_not_killed() {
     for shelter in shelters() {
         let stage = Stage::for_stopping();
         let line = "trap 'echo asked >> asked; exit 0' INT; touch ready; while :; do sleep 0.02; done";

@@ -106,7 +106,7 @@ fn what_a_newer_term_has_written_is_left_to_it() {
 }
 
 #[test]
-fn a_lock_of_somebody_else_is_no_mirror() {
+fn a_lock_of_somebody_else_is_not_a_mirror() {
     let (voters, space) = (Voters::experienced(3, TTL), Space::new("lock"));
     let mirror = space.account("mirror");
     let pod = space.pod("a");

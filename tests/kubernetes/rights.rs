@@ -178,7 +178,7 @@ fn all_of_it_is_the_sum_and_no_more() {
 }
 
 #[test]
-fn what_is_not_granted_is_told_with_what_to_grant_and_leading_goes_on() {
+fn what_is_not_granted_is_reported_with_what_to_grant_and_leading_goes_on() {
     let (voters, space) = (Voters::experienced(3, TTL), Space::new("ungranted"));
     let account = space.account("none");
     let pod = space.pod("a");

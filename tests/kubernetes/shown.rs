@@ -91,7 +91,7 @@ fn time_limit(is_last: bool) -> Duration {
 
 /// Watched by the API server's own order of events.
 #[test]
-fn a_hand_over_never_shows_two_and_the_old_one_is_gone_before_the_new_one_comes() {
+fn a_handover_never_shows_two_and_the_old_one_is_gone_before_the_new_one_comes() {
     let (voters, space) = (Voters::experienced(3, TTL), Space::new("order"));
     let (first, _second) = space.pair(&voters);
 

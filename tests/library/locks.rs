@@ -115,7 +115,7 @@ fn listeners(server: &LocalServer) -> usize {
 }
 
 #[test]
-fn whoever_waits_has_the_lock_as_soon_as_it_is_released_or_its_guard_is_gone() {
+fn anyone_who_waits_has_the_lock_as_soon_as_it_is_released_or_its_guard_is_gone() {
     // So long that its twentieth, after which it would look by itself, is seconds.
     const TTL: Duration = Duration::from_mins(2);
     let lock = |voters: &Voters, who: &str| lock(voters, who).ttl(TTL);

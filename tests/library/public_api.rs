@@ -123,7 +123,7 @@ fn without_default_features_nothing_of_the_binary_comes_along() {
 
 /// The toolchain that builds and tests is the oldest one that is promised, so building is checking.
 #[test]
-fn the_oldest_rust_is_the_one_that_we_build_with_and_told_the_same_everywhere() {
+fn the_oldest_rust_is_the_one_that_we_build_with_and_stated_the_same_everywhere() {
     let value = |file: &str, key: &str| {
         let text = read(&package().join(file));
         let line = text.lines().find_map(|line| line.strip_prefix(key)?.trim().strip_prefix('='));

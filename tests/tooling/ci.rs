@@ -81,7 +81,7 @@ fn a_stage_that_leaves_a_case_out_or_changes_a_file_has_not_passed() {
 }
 
 #[test]
-fn a_proof_that_runs_beside_the_cluster_runs_once_and_can_fail() {
+fn a_proof_that_runs_alongside_the_cluster_runs_once_and_can_fail() {
     let checkout = repository();
     let makefile = MAKEFILE.replace("spin test-go", "test-cluster test-proof spin");
     fs::write(checkout.path("Makefile"), makefile).unwrap();

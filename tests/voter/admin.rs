@@ -45,7 +45,7 @@ impl Administer for Rig {
 }
 
 on_every_server! {
-    async fn a_survey_shows_all_elections_of_a_prefix_whoever_wrote_them_and_changes_nothing(version) {
+    async fn a_survey_shows_all_elections_of_a_prefix_no_matter_who_wrote_them_and_changes_nothing(version) {
         let mut rig = Rig::joined(version).await;
         rig.taken_by(1).await;
         rig.other("billing");
@@ -195,7 +195,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn whoever_listens_to_hints_is_counted(version) {
+    async fn anyone_who_listens_to_notifications_is_counted(version) {
         let rig = Rig::new(version);
         let (sender, _notifications) = tokio::sync::mpsc::channel(1);
         assert_eq!(rig.voter.listeners(&rig.scope, ["billing", "orders"], TEST_TIMEOUT).await.unwrap().own, 0);
@@ -244,7 +244,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn each_right_that_is_missing_is_told_by_its_name(version) {
+    async fn each_right_that_is_missing_is_reported_by_its_name(version) {
         for right in [
             "+hmget", "+hset", "+persist", "+set", "+get", "+del", "+pttl", "+pexpire", "+time", "+info",
             "+publish",

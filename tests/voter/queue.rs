@@ -85,7 +85,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn tickets_of_processes_that_have_ended_go_at_once_and_other_text_is_no_queue(version) {
+    async fn tickets_of_processes_that_have_ended_go_at_once_and_other_text_is_not_a_queue(version) {
         let rig = Rig::joined(version).await;
         let [a, b] = &tickets(&rig);
         let ended: String = (100..2100).flat_map(|process| [format!(" {process:016x}"), "00000000".into()]).collect();

@@ -228,7 +228,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_leaves_room_for_the_annotations_beside_it() {
+    fn a_key_leaves_room_for_the_annotations_next_to_it() {
         assert!(is_label_key("quorate.dev/role") && is_label_key("role"));
         assert!(is_label_key(&format!("quorate.dev/{}", "r".repeat(54))));
         for wrong in

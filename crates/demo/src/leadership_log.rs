@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_that_may_have_been_given_one_after_the_other_are_no_violation() {
+    fn answers_that_may_have_been_given_one_after_the_other_are_not_a_violation() {
         let mut leaderships = LeadershipLog::default();
         lead(&mut leaderships, 0, 0, 5, 200);
         lead(&mut leaderships, 0, 20, 5, 200);

@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_hand_over_within_its_limit_cannot_have_been_a_lapse() {
+    fn a_handover_within_its_limit_cannot_have_been_a_lapse() {
         let times = Times::derived();
         assert!(times.hand_over_limit < times.watch.saturating_sub(times.renew));
     }

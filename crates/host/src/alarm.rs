@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn where_one_clock_lags_the_wait_is_for_the_other() {
+    fn if_one_clock_lags_the_wait_is_for_the_other() {
         let now = Moment::from_nanos(1_000_000_000, 900_000_000);
         let instant = Moment::from_nanos(999_000_000, 905_000_000);
         assert_eq!(pause(instant, now), Duration::from_millis(5));

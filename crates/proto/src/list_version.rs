@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_own_lists_and_plain_numbers_are_followed_or_moved() {
+    fn only_its_own_lists_and_plain_numbers_are_followed_or_moved() {
         let ours = ListVersion { number: 3, stage: ListStage::Former };
         assert_eq!(ours.compare("1 d,e,f", LISTS), ShownList::Earlier);
         for other in [

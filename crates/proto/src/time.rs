@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn where_the_clocks_disagree_neither_instant_is_certainly_earlier() {
+    fn if_the_clocks_disagree_neither_instant_is_certainly_earlier() {
         let a = Moment::from_nanos(10, 20);
         let b = Moment::from_nanos(20, 10);
         assert!(!a.is_before(b) && !b.is_before(a));

@@ -303,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_voters_url_is_refused_with_what_to_write_instead() {
+    fn what_is_not_a_voters_url_is_refused_with_what_to_write_instead() {
         for (text, expected) in [
             ("http://host", "use redis:// for plain TCP"),
             ("host:6379", "which is redis://host:6379"),

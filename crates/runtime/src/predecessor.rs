@@ -285,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_leader_gives_back_after_it_lapsed_is_no_hand_over() {
+    fn what_a_leader_releases_after_it_lapsed_is_not_a_handover() {
         let mut ourselves = predecessor();
         ourselves.was_ourselves(OTHER, at(10), false);
         let mut another = predecessor();
@@ -303,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_is_elected_soon_follows_a_release_also_where_others_have_covered_its_traces() {
+    fn a_candidate_that_is_elected_soon_follows_a_release_also_where_others_have_covered_its_traces() {
         for (second, why, gap) in [(12, ElectionReason::Released, 1), (16, ElectionReason::Expired, 6)] {
             let mut predecessor = predecessor();
             (0..3).for_each(|voter| show(&mut predecessor, voter, 10, false, true));
@@ -316,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn a_release_that_reached_fewer_than_a_quorum_is_no_hand_over() {
+    fn a_release_that_reached_fewer_than_a_quorum_is_not_a_handover() {
         for (voters, why) in [(0..1, ElectionReason::Expired), (0..2, ElectionReason::Released)] {
             let mut observed = predecessor();
             show(&mut observed, 2, 1, false, false);
@@ -331,7 +331,7 @@ mod tests {
 
     /// Voters then show the holder that released last among the elections of the same group.
     #[test]
-    fn a_record_that_disappears_in_time_was_released_whoever_is_named_instead() {
+    fn a_record_that_disappears_in_time_was_released_no_matter_who_is_named_instead() {
         for (second, why) in [(2, ElectionReason::Released), (12, ElectionReason::Expired)] {
             let mut predecessor = predecessor();
             (0..3).for_each(|voter| show(&mut predecessor, voter, 1, false, false));
@@ -361,7 +361,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_that_does_not_renew_for_half_a_ttl_is_told_of_once() {
+    fn a_leader_that_does_not_renew_for_half_a_ttl_is_logged_once() {
         let mut predecessor = predecessor();
         show(&mut predecessor, 0, 1, false, false);
         let reported = |predecessor: &mut Predecessor| {
@@ -374,7 +374,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hint_alone_is_no_release_but_an_attempt_that_was_won_on_it_is() {
+    fn a_notification_alone_is_not_a_release_but_an_attempt_that_was_won_on_it_is() {
         let mut predecessor = predecessor();
         show(&mut predecessor, 0, 10, false, true);
         // The first attempt failed, because the notification was false. The next one waited.

@@ -155,7 +155,7 @@ async fn work_that_ran_out_of_time_is_a_loss_also_if_its_owner_gives_up_at_once(
 }
 
 #[tokio::test]
-async fn whoever_hands_over_gives_a_quorum_back_first_and_the_rest_before_it_ends() {
+async fn a_candidate_that_hands_over_releases_a_quorum_first_and_the_rest_before_it_ends() {
     // On a busy machine the voters may seem distant.
     for _ in 0..4 {
         if last_release_waits(&voters()).await {
@@ -177,7 +177,7 @@ async fn last_release_waits(voters: &[Arc<MemoryVoter>]) -> bool {
 
 /// The last voter is released a little later than a quorum, which has elected the candidate again by then.
 #[tokio::test]
-async fn whoever_resigns_and_campaigns_on_is_told_of_its_release_also_while_it_leads_again() {
+async fn a_candidate_that_resigns_and_campaigns_on_is_told_of_its_release_also_while_it_leads_again() {
     let voters = voters();
     let candidate = Candidate::start("x", &voters, TTL);
     let term = candidate.logged(ElectionEventKind::Elected).await.last().unwrap().term.unwrap();
@@ -301,7 +301,7 @@ async fn nobody_else_leads_before_the_work_has_stopped() {
 }
 
 #[test]
-fn whoever_seals_a_leadership_first_says_why_it_ends() {
+fn a_candidate_that_seals_a_leadership_first_says_why_it_ends() {
     let now = clock::now();
     let led = || {
         let handle = ElectionHandle::new(info("a", TTL), now);

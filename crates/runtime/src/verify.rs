@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_asks_during_a_round_shares_the_next_one() {
+    fn anyone_who_asks_during_a_round_shares_the_next_one() {
         let (inbox, _reader) = Inbox::new();
         let mut rounds = Rounds::new(inbox);
         let now = Moment::default();

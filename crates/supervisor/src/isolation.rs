@@ -93,7 +93,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_covers_a_part_of_proc_is_told_from_what_belongs_there() {
+    fn what_covers_a_part_of_proc_is_distinguished_from_what_belongs_there() {
         for (mount, covers) in [
             ("24 30 0:22 / /proc rw,nosuid shared:12 - proc proc rw", false),
             ("35 24 0:33 / /proc/sys/fs/binfmt_misc rw shared:16 - autofs systemd-1 rw,fd=29", false),

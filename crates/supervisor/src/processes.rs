@@ -363,7 +363,7 @@ mod tests {
     }
 
     #[test]
-    fn an_end_by_a_signal_is_told_as_shells_do() {
+    fn an_end_by_a_signal_is_reported_as_shells_do() {
         let ended = ProcessExit::by_signal(Signal::SIGTERM);
         assert_eq!((ended.code, ended.signal), (143, Some(Signal::SIGTERM)));
         assert!(ended.is_from(Signal::SIGTERM) && !ended.is_from(Signal::SIGINT));

@@ -122,7 +122,7 @@ fn the_header_retry_after_is_obeyed() {
 }
 
 #[test]
-fn nonsense_is_told_in_one_short_line() {
+fn nonsense_is_reported_in_one_short_line() {
     let voters = Voters::experienced(3, TTL);
     let endless = "x".repeat(100_000);
     let stand_in = StandIn::new(move |_| Some((200, endless.clone())));
@@ -193,7 +193,7 @@ fn an_api_server_on_this_host_is_asked_although_the_environment_names_a_proxy() 
 }
 
 #[test]
-fn one_behind_a_proxy_is_told_as_such_and_not_as_a_matter_of_tokens() {
+fn one_behind_a_proxy_is_reported_as_such_and_not_as_a_matter_of_tokens() {
     let voters = Voters::experienced(3, TTL);
     let stand_in = StandIn::new(obedient());
     let launch = stand_in.launch(Launch::new("a", voters.urls(), TTL), &LABEL);

@@ -85,7 +85,7 @@ fn a_slice_that_somebody_else_made_in_between_is_read_and_left_to_a_newer_term()
 
 /// Somebody's lock, made between our look and our making.
 #[test]
-fn a_lock_that_somebody_made_in_between_is_no_mirror() {
+fn a_lock_that_somebody_made_in_between_is_not_a_mirror() {
     let voters = Voters::experienced(3, TTL);
     let mut is_there = false;
     let stand_in = StandIn::new(move |request| {

@@ -23,7 +23,7 @@ fn leads_and(voters: &Voters, agent: &Agent) {
 }
 
 #[test]
-fn each_leadership_is_told_with_its_end_and_why_it_ended() {
+fn each_leadership_is_reported_with_its_end_and_why_it_ended() {
     let voters = Voters::experienced(3, TTL);
     assert_eq!(
         quorate("history", &voters, &[]).out,

@@ -200,7 +200,7 @@ fn a_silent_voter_does_not_delay_the_first_attempt() {
 }
 
 #[test]
-fn what_too_few_voters_take_is_told() {
+fn what_too_few_voters_take_is_reported() {
     let voters = Voters::experienced(3, TTL);
     let refused = quorate_without((2, "set"), "pause", &voters, &["--for=1h"]);
     assert!(refused.code == Some(69) && refused.err.contains("it was taken back"), "{refused:?}");
@@ -213,7 +213,7 @@ fn what_too_few_voters_take_is_told() {
 
 /// By then the voters have nothing of the first one any more, and the candidates remember it.
 #[test]
-fn candidates_that_have_seen_a_pause_end_heed_the_next_one() {
+fn candidates_that_have_seen_a_pause_end_obey_the_next_one() {
     let voters = Voters::experienced(3, TTL);
     let agents = ["one", "two"].map(|identity| candidate(identity, &voters, TTL));
     // Of notes with the same number the one whose text comes later in the alphabet would count.
@@ -251,7 +251,7 @@ fn a_voter_that_was_away_when_a_pause_ended_does_not_bring_it_back() {
 }
 
 #[test]
-fn what_cannot_be_done_changes_nothing_and_is_told() {
+fn what_cannot_be_done_changes_nothing_and_is_reported() {
     let voters = Voters::experienced(3, LONG_TTL);
     let agent = candidate("agent", &voters, LONG_TTL);
     eventually("a leader", || agent.leads());

@@ -13,7 +13,7 @@ use super::{LONG_TTL, TTL};
 
 /// A split vote waits out the ttl: with node-redlock 12 of 120 rounds took over 1 s at ttl 3 s.
 #[test]
-fn of_twenty_hand_overs_among_three_standbys_none_waits_for_the_ttl() {
+fn of_twenty_handovers_among_three_standbys_none_waits_for_the_ttl() {
     const HAND_OVERS: usize = 20;
     // Waiting for it takes seconds also on a busy machine.
     const TTL: Duration = Duration::from_secs(20);

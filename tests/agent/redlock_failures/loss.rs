@@ -41,7 +41,7 @@ fn said_no_in_time(seen: &[Yes], identity: &str, cut: Duration, ttl: Duration) {
 /// Loss is noticed by the time alone: client-go's `IsLeader()` ignores it; node-redlock noticed within 7.4 s and
 /// redlock-universal not within 15 s at ttl 3 s; etcd's `session.Done` up to 2 s late.
 #[test]
-fn when_the_voters_stop_the_last_yes_comes_before_until_and_watchers_are_told_in_time() {
+fn when_the_voters_stop_the_last_yes_comes_before_until_and_watchers_are_notified_in_time() {
     /// An event may be read 0.3 ttls after it is due.
     const TTL: Duration = Duration::from_secs(6);
     let voters = Voters::experienced(5, TTL);

@@ -11,7 +11,7 @@ use super::{LONG_TTL, TTL, candidate};
 
 /// A server listed twice has two votes in every Redlock library tried.
 #[test]
-fn the_same_server_under_two_names_counts_as_none_and_is_told_once() {
+fn the_same_server_under_two_names_counts_as_none_and_is_logged_once() {
     let voters = Voters::new(2);
     // By its address alone it is another server.
     let duplicate = Forwarder::to(voters.servers[0].port());

@@ -35,7 +35,7 @@ fn five_voters_restarted_empty_one_after_another_cost_neither_leader_nor_term() 
 
 /// Lost keys are never healed: redsync#147 and #149, rslock.
 #[test]
-fn spaced_restarts_with_and_without_memory_are_healed_each_time() {
+fn spaced_restarts_with_and_without_memory_are_survived_each_time() {
     let mut voters = Voters::experienced(3, TTL);
     let leader = candidate("leader", &voters.urls());
     eventually("all three held", || leader.holds(3));
@@ -96,7 +96,7 @@ fn a_leader_that_returns_does_not_take_leadership_back() {
 
 /// The policy is for a world that was forgotten: it must neither prevent a first start nor be passed over later.
 #[test]
-fn with_halt_nobody_leads_after_all_voters_forgot_until_an_operator_decides() {
+fn with_halt_nobody_leads_after_all_voters_lost_their_data_until_an_operator_decides() {
     let mut voters = Voters::new(3);
     let start = |identity| {
         let launch = Launch::new(identity, voters.urls(), TTL);

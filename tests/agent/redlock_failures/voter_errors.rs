@@ -65,7 +65,7 @@ fn url(server: &LocalServer) -> String {
 /// No library tells these apart; rslock and redlock-py fold them into "not acquired".
 #[test]
 #[ignore = "needs other versions of the server"]
-fn a_voter_without_rights_time_memory_or_data_is_told_once_and_counted() {
+fn a_voter_without_rights_time_memory_or_data_is_logged_once_and_counted() {
     let well = Voters::new(WELL);
     let rights = Version::Redis70.start();
     let time = start(Version::Redis70.options().line("lua-time-limit 20"));
@@ -95,7 +95,7 @@ fn a_voter_without_rights_time_memory_or_data_is_told_once_and_counted() {
 
 /// The same for what is not a server of ours at all, or does not let us in.
 #[test]
-fn a_voter_with_another_protocol_scheme_name_or_password_is_told_once_and_counted() {
+fn a_voter_with_another_protocol_scheme_name_or_password_is_logged_once_and_counted() {
     let well = Voters::new(WELL);
     let (plain, moved, locked) =
         (Version::Redis70.start(), Version::Redis70.start(), Version::Redis70.start());
@@ -124,7 +124,7 @@ fn a_voter_with_another_protocol_scheme_name_or_password_is_told_once_and_counte
 
 /// The same for servers that cannot be written to, one in cluster mode, and one that wants another password.
 #[test]
-fn a_voter_that_refuses_writes_or_is_none_is_told_once_and_counted() {
+fn a_voter_that_refuses_writes_or_is_not_redis_is_logged_once_and_counted() {
     let well = Voters::new(WELL);
     let directory = tempfile::tempdir().unwrap();
     let dir = format!("dir {}", directory.path().display());

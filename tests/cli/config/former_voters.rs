@@ -13,7 +13,7 @@ fn lists(yaml: &str) -> [String; 2] {
 }
 
 #[test]
-fn a_later_source_replaces_the_former_voters_and_an_empty_list_is_none() {
+fn a_later_source_replaces_the_former_voters_and_an_empty_list_counts_as_absent() {
     let file = || Setting::valid_and("formerVoters: [{name: a, url: 'redis://ONE'}]\n");
     assert_eq!(lists(&file().accepted()), ["abc", "a"], "one needs no allowSingleVoter");
     let variable =

@@ -455,7 +455,7 @@ fn yaml_that_is_not_a_plain_mapping_is_refused_with_its_place() {
 }
 
 #[test]
-fn everything_that_is_wrong_is_told_at_once() {
+fn everything_that_is_wrong_is_reported_at_once() {
     let text = "election: \"orders \"\ntiming: {ttl: 1ms}\nlog: {level: x}\nelecton: y\nvoters: []\n";
     let printed = Setting::file(text).print();
     printed.refused_with(&["election = ", "timing.ttl = ", "log.level = ", "electon", "voters"]);

@@ -108,7 +108,7 @@ fn every_step_is_as_the_protocol_promises_and_nothing_is_left() {
 }
 
 #[test]
-fn a_broken_promise_is_told_with_the_logs_and_ends_with_1() {
+fn a_broken_promise_is_reported_with_the_logs_and_ends_with_1() {
     let mut demo = Demo::start();
     // On a busy machine it takes as long to find them as the second step lasts.
     demo.shows("  1  An election");

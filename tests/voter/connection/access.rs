@@ -75,7 +75,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_missing_right_is_told_as_such(version) {
+    async fn a_missing_right_is_reported_as_such(version) {
         for missing in ["+evalsha", "+info", "+hset", "+script|load"] {
             let rights = RIGHTS.replace(missing, "");
             let server = start(version.options().line(format!("user quorate on >secret {rights}")));
@@ -194,7 +194,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_right_that_is_missing_is_told_as_the_command_that_grants_it(version) {
+    async fn a_right_that_is_missing_is_reported_as_the_command_that_grants_it(version) {
         let rights = RIGHTS.replace(" +select", "");
         let server = start(version.options().line(format!("user quorate on >secret {rights}")));
         let url = format!("{}/3", server.url().replace("://", "://quorate:secret@"));

@@ -40,7 +40,7 @@ fn hidden(voter: &Voter) -> String {
 
 on_every_server! {
     #[ignore = "takes long"]
-    async fn one_sentinel_of_three_is_no_majority_also_for_a_process_that_starts_in_the_partition(version) {
+    async fn one_sentinel_of_three_is_not_a_majority_also_for_a_process_that_starts_in_the_partition(version) {
         let mut group = Sentinels::new(version);
         group.meet();
         let service = Forwarder::to(group.sentinels[0].port());

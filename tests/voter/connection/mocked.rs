@@ -110,7 +110,7 @@ async fn an_election_that_ends_while_the_connection_hangs_stops_and_silences_no_
 }
 
 #[tokio::test]
-async fn a_server_that_loads_other_scripts_than_it_was_given_is_told_as_such() {
+async fn a_server_that_loads_other_scripts_than_it_was_given_is_reported_as_such() {
     let mock = Mock::new(|_, words| match words[0].as_str() {
         "SCRIPT" => Some(bulk(&"0".repeat(40))),
         _ => like_redis(words, &[], ""),

@@ -59,7 +59,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn questions_asked_at_once_share_one_connection(version) {
+    async fn requests_sent_at_once_share_one_connection(version) {
         let server = version.start();
         let voter = Voter::new(settings(&server.url()));
         let asks: Vec<_> = (0..300)
@@ -107,7 +107,7 @@ async fn has_closed(server: &LocalServer) {
 }
 
 on_every_server! {
-    async fn a_closed_connection_is_noticed_and_the_next_question_opens_another(version) {
+    async fn a_closed_connection_is_noticed_and_the_next_request_opens_another(version) {
         let server = version.start();
         let voter = Voter::new(settings(&server.url()));
         assert!(answered(&look(&voter, TEST_TIMEOUT).await));

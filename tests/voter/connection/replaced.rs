@@ -102,7 +102,7 @@ async fn a_server_that_answers_polls_and_refuses_writes_is_left() {
 }
 
 #[tokio::test]
-async fn commands_that_are_no_part_of_an_election_leave_a_demoted_primary_too() {
+async fn commands_that_are_not_part_of_an_election_leave_a_demoted_primary_too() {
     let (old, new) = (Version::Redis70.start(), Version::Redis70.start());
     let address = Forwarder::to(old.port());
     let voter = Voter::new(settings(&address.url()));

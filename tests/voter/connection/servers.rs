@@ -12,7 +12,7 @@ use quorate_testkit::{Rig, TEST_TIMEOUT, Version, eventually, grant, port_that_s
 use super::{answered, error, kind, look};
 
 on_every_server! {
-    async fn scripts_are_loaded_before_the_first_question_and_again_when_the_server_lost_them(version) {
+    async fn scripts_are_loaded_before_the_first_request_and_again_when_the_server_lost_them(version) {
         let rig = Rig::joined(version).await;
         rig.taken_by(1).await;
         rig.confirm(1, 0).await;
@@ -40,7 +40,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_server_that_cannot_save_is_told_as_such(version) {
+    async fn a_server_that_cannot_save_is_reported_as_such(version) {
         let directory = tempfile::tempdir().unwrap();
         let options = version.options().line(format!("dir {}", directory.path().display())).line("save 3600 1000");
         let rig = Rig::with(options);
@@ -55,7 +55,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_server_that_loads_its_data_is_told_as_such(version) {
+    async fn a_server_that_loads_its_data_is_reported_as_such(version) {
         // It answers once for every 2 MiB loaded: here 16 times in six seconds.
         let options = version.options().line("key-load-delay 400000").line("rdbcompression no");
         let mut server = start(options);
@@ -67,7 +67,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_server_without_a_connection_left_is_told_as_such(version) {
+    async fn a_server_without_a_connection_left_is_reported_as_such(version) {
         let server = version.start();
         server.command(&["CONFIG", "SET", "maxclients", "2"]).unwrap();
         let mut held = Vec::new();
@@ -90,7 +90,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_cluster_without_slots_is_told_as_such(version) {
+    async fn a_cluster_without_slots_is_reported_as_such(version) {
         let server = version.start_cluster_node();
         let error = error(&Voter::new(settings(&server.url()))).await;
         assert_eq!(error.kind, VoterErrorKind::Cluster);
@@ -124,7 +124,7 @@ on_every_server! {
 }
 
 #[tokio::test]
-async fn nobody_listening_is_told_as_such() {
+async fn nobody_listening_is_reported_as_such() {
     let mut server = Version::Redis70.start();
     server.kill();
     assert_eq!(kind(&Voter::new(settings(&server.url()))).await, VoterErrorKind::Refused);
@@ -134,13 +134,13 @@ async fn nobody_listening_is_told_as_such() {
 }
 
 #[tokio::test]
-async fn a_name_that_does_not_resolve_is_told_as_such() {
+async fn a_name_that_does_not_resolve_is_reported_as_such() {
     let voter = Voter::new(settings("redis://no-such-host.invalid:6379"));
     assert_eq!(kind(&voter).await, VoterErrorKind::Dns);
 }
 
 #[tokio::test]
-async fn what_does_not_speak_the_protocol_is_told_as_such() {
+async fn what_does_not_speak_the_protocol_is_reported_as_such() {
     for (what, is_endless, expected) in [
         (b"HTTP/1.1 400 Bad Request\r\n\r\n".to_vec(), false, VoterErrorKind::Garbage),
         (b"SSH-2.0-OpenSSH_9.2\r\n".to_vec(), false, VoterErrorKind::Garbage),
@@ -161,7 +161,7 @@ async fn what_does_not_speak_the_protocol_is_told_as_such() {
 }
 
 on_every_server! {
-    async fn a_server_that_wants_replicas_before_it_writes_is_told_as_such(version) {
+    async fn a_server_that_wants_replicas_before_it_writes_is_reported_as_such(version) {
         let rig = Rig::joined(version).await;
         let seen = rig.observe().await.seen;
         rig.redis(&["CONFIG", "SET", "min-replicas-to-write", "1"]);
@@ -177,7 +177,7 @@ on_every_server! {
 }
 
 #[tokio::test]
-async fn protected_mode_is_told_as_such() {
+async fn protected_mode_is_reported_as_such() {
     // Only another host would get it from a real server.
     let refusal = "-DENIED Redis is running in protected mode because protected mode is enabled and no password is set for the \
                    default user. In this mode connections are only accepted from the loopback interface.\r\n";

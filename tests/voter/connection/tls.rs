@@ -112,7 +112,7 @@ async fn a_server_that_asks_for_our_certificate_gets_it_from_files_that_are_read
 }
 
 #[tokio::test]
-async fn a_scheme_that_the_server_does_not_speak_is_told_as_such() {
+async fn a_scheme_that_the_server_does_not_speak_is_reported_as_such() {
     let certificates = Certificates::new();
     let plain = Version::Redis70.start();
     let voter = voter_of(&plain, certificates.trusting("ca.crt", None));

@@ -262,7 +262,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn the_version_that_such_a_poll_has_shown_is_no_sign_of_a_rollback(version) {
+    async fn the_version_that_such_a_poll_has_shown_is_not_a_sign_of_a_rollback(version) {
         let rig = Rig::joined(version).await;
         write_record(&rig, &[]);
         let seen = observation(rig.put(Operation::observe(None), None).await.response).seen;

@@ -41,7 +41,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_voter_that_forgot_answers_everything_but_an_observation_with_amnesia(version) {
+    async fn a_voter_that_lost_its_data_answers_everything_but_an_observation_with_amnesia(version) {
         let rig = Rig::new(version);
         let other = Rig::joined(version).await;
         let seen = other.observe().await.seen;
@@ -219,7 +219,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_release_gives_back_once_and_deletes_only_its_own_key(version) {
+    async fn a_release_takes_effect_once_and_deletes_only_its_own_key(version) {
         let rig = Rig::joined(version).await;
         rig.taken_by(1).await;
         let before = rig.everything();

@@ -170,7 +170,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_memory_without_a_field_that_is_always_written_is_none(version) {
+    async fn a_memory_without_a_field_that_is_always_written_counts_as_absent(version) {
         for field in [":run", ":instance", ":waited"] {
             let rig = Rig::joined(version).await;
             rig.redis(&["HDEL", rig.scope.memory_key(), field]);
@@ -317,7 +317,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_record_with_a_ttl_that_nobody_writes_is_told_and_can_be_surveyed(version) {
+    async fn a_record_with_a_ttl_that_nobody_writes_is_reported_and_can_be_surveyed(version) {
         let rig = Rig::joined(version).await;
         rig.taken_by(1).await;
         let text = rig.field("=orders");

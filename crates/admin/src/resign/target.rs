@@ -96,7 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_own_agent_is_asked_over_loopback_where_it_listens_there() {
+    fn the_local_agent_is_asked_over_loopback_where_it_listens_there() {
         let own = |listen: &str| {
             let listen = listen.parse().unwrap();
             own_address(&Http { listen, is_listen_given: true, resign_token_file: None, socket: None })

@@ -162,7 +162,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_may_have_any_characters_and_other_questions_are_refused() {
+    fn a_name_may_have_any_characters_and_other_parameters_are_refused() {
         let to = |name: &str, is_rehearsal| Some((name.to_owned(), is_rehearsal));
         assert_eq!(asked("to=orders-2"), to("orders-2", false));
         assert_eq!(asked("dryRun=true&to=Z%C3%BCrich+%26+1"), to("Zürich & 1", true));

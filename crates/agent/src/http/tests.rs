@@ -212,7 +212,7 @@ async fn readyz_follows_leadership_where_that_was_chosen() {
 }
 
 #[tokio::test]
-async fn watchers_are_told_in_order_and_jeopardy_by_time_alone() {
+async fn watchers_are_notified_in_order_and_jeopardy_by_time_alone() {
     let agent = Agent::start();
     let mut watcher = agent.watch().await;
     let (event, data) = watcher.next().await;
@@ -247,7 +247,7 @@ async fn closing_ends_watchers_and_idle_connections_within_its_limit() {
 }
 
 #[tokio::test]
-async fn what_is_not_there_is_answered_with_a_sentence() {
+async fn what_is_not_there_is_answered_with_a_message() {
     let agent = Agent::start();
     let (code, response) = agent.send_request("GET /leader").await;
     assert!(code == 404 && response.contains("/leaderz"), "{response}");
@@ -264,7 +264,7 @@ async fn what_is_not_there_is_answered_with_a_sentence() {
 }
 
 #[tokio::test]
-async fn a_port_that_is_taken_is_refused_with_a_sentence() {
+async fn a_port_that_is_taken_is_refused_with_a_message() {
     let (_listener, taken) = bind("127.0.0.1:0".parse().unwrap()).unwrap();
     let message = bind(taken).unwrap_err().to_string();
     assert!(message.contains(&taken.to_string()) && message.contains("http.listen"), "{message}");

@@ -106,7 +106,7 @@ fn json_stays_json_with_its_order_and_indentation() {
 }
 
 #[test]
-fn what_is_no_manifest_is_refused_with_its_place_and_without_its_text() {
+fn what_is_not_a_manifest_is_refused_with_its_place_and_without_its_text() {
     let refusal = |text: &str| inject(text, &[], &settings()).unwrap_err();
     assert_eq!(refusal("# nothing\n---\n"), Error::Empty);
     assert_eq!(refusal("NAME      READY\nbilling   3/3\n"), Error::NoManifest);

@@ -56,7 +56,7 @@ fn a_voter_taken_later_does_not_count_for_what_came_before() {
 }
 
 #[test]
-fn a_struck_voter_comes_back_from_the_receipt_of_its_next_confirm() {
+fn a_removed_voter_comes_back_from_the_receipt_of_its_next_confirm() {
     let mut ledger = elected_at(100);
     ledger.remove_entry(0, at(150));
     ledger.confirmed(0, at(200), at(210));
@@ -64,7 +64,7 @@ fn a_struck_voter_comes_back_from_the_receipt_of_its_next_confirm() {
 }
 
 #[test]
-fn what_was_sent_before_a_voter_was_struck_does_not_bring_it_back() {
+fn what_was_sent_before_a_voter_was_removed_does_not_bring_it_back() {
     let mut ledger = elected_at(100);
     ledger.remove_entry(0, at(150));
     ledger.confirmed(0, at(140), at(210));

@@ -42,7 +42,7 @@ fn if_that_one_is_gone_another_leads_when_its_wait_is_over() {
 }
 
 #[test]
-fn whoever_defers_for_ever_does_not_lead_but_helps_voters_until_told_otherwise() {
+fn a_candidate_that_defers_for_ever_does_not_lead_but_helps_voters_until_told_otherwise() {
     let mut lab = Lab::with_leader(3, 1, Mutation::none());
     defer(&mut lab, 0, Duration::MAX);
     lab.pass(TTL);

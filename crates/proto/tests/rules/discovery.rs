@@ -79,7 +79,7 @@ fn a_sentinel_speaks_for_unreachable_peers_only_while_it_hears_from_them() {
 }
 
 #[test]
-fn a_sentinel_that_has_lost_its_file_is_no_majority_for_a_minute() {
+fn a_sentinel_that_has_lost_its_file_is_not_a_majority_for_a_minute() {
     let alone = [report('4', "", "")];
     only_with(Bug::ForgetsSentinelCount, |bug| Process::that_has_reached_three(bug).finds_primary(&alone));
     let mut process = Process::that_has_reached_three(Mutation::none());

@@ -97,7 +97,7 @@ fn voters_that_disagree_about_the_term_are_raised_before_they_are_verified() {
 }
 
 #[test]
-fn a_voter_lost_between_grant_and_verify_makes_the_attempt_fail_and_everything_is_given_back() {
+fn a_voter_lost_between_grant_and_verify_makes_the_attempt_fail_and_everything_is_released() {
     let leads = |planted| {
         let mut lab = Lab::with_standby(3, planted);
         lab.cut(1, 0..3, Link::AnswersHeld);
@@ -169,7 +169,7 @@ fn each_attempt_has_a_ballot_of_its_own() {
 }
 
 #[test]
-fn whoever_finds_its_own_dead_ballot_releases_it_again() {
+fn a_candidate_that_finds_its_own_dead_ballot_releases_it_again() {
     let mut lab = Lab::with_leader(3, 2, Mutation::none());
     let ballot = lab.observe(0).seen.holder.unwrap();
     lab.cut(0, [0], Link::Cut);
@@ -201,7 +201,7 @@ fn an_answer_to_an_earlier_attempt_does_not_count_for_this_one() {
 }
 
 #[test]
-fn half_of_the_voters_are_no_quorum() {
+fn half_of_the_voters_are_not_a_quorum() {
     only_with(Bug::QuorumOfHalf, |planted| {
         let mut lab = Lab::with_leader(3, 2, Mutation::none());
         lab.start_with(1, quorate_proto::CandidateSettings { planted, ..lab.settings() });

@@ -106,7 +106,7 @@ fn of_several_times_to_stand_back_the_longest_counts() {
 }
 
 #[test]
-fn a_candidate_that_withdrew_only_looks_until_it_is_told_to_campaign_again() {
+fn a_candidate_that_withdrew_only_polls_until_it_is_told_to_campaign_again() {
     let mut lab = Lab::with_leader(3, 1, Mutation::none());
     lab.resign(0, Cooldown::ForGood);
     let since = lab.now();

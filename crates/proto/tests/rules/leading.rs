@@ -169,7 +169,7 @@ fn a_leader_whose_own_clock_stood_still_finds_out_from_the_voters() {
 }
 
 #[test]
-fn one_voter_whose_clock_steps_is_no_reason_to_step_down() {
+fn one_voter_whose_clock_steps_is_not_a_reason_to_step_down() {
     let mut lab = Lab::with_leader(3, 1, Mutation::none());
     lab.servers[1].time_us += 60_000_000;
     lab.pass(3 * TTL);
@@ -189,7 +189,7 @@ fn a_voter_whose_last_acknowledgement_has_lapsed_holds_nothing() {
 
 /// Each of two voters loses its data, denies a renewal, and is adopted before that response arrives.
 #[test]
-fn what_voters_denied_before_they_confirmed_again_is_no_loss() {
+fn what_voters_denied_before_they_confirmed_again_is_not_a_loss() {
     let mut lab = Lab::with_leader(3, 1, Mutation::none());
     for voter in [0, 1] {
         lab.restart_empty(voter);
@@ -221,7 +221,7 @@ fn what_a_voter_confirmed_to_an_earlier_ballot_does_not_make_it_this_one_s() {
 }
 
 #[test]
-fn a_grant_is_no_confirm_where_confirms_are_counted() {
+fn a_grant_is_not_a_confirm_where_confirms_are_counted() {
     let mut lab = Lab::with_leader(5, 1, Mutation::none());
     lab.cut(0, [4], Link::OnlyObserve);
     lab.restart_empty(4);

@@ -44,7 +44,7 @@ fn a_new_name_is_led_within_three_round_trips() {
 }
 
 #[test]
-fn whoever_knows_the_voters_leads_a_new_name_within_two_round_trips_and_holds_a_quorum() {
+fn a_candidate_that_knows_the_voters_leads_a_new_name_within_two_round_trips_and_holds_a_quorum() {
     for has_removed in [false, true] {
         let mut lab = Lab::with_leader(5, 2, Mutation::none());
         if has_removed {
@@ -80,7 +80,7 @@ fn a_lock_outlasts_voters_that_die_right_after_they_granted_it() {
 }
 
 #[test]
-fn whoever_expects_wrongly_that_nobody_leads_takes_no_voter_and_is_next() {
+fn a_candidate_that_expects_wrongly_that_nobody_leads_takes_no_voter_and_is_next() {
     let mut lab = Lab::with_leader(5, 2, Mutation::none());
     lab.start_expecting_free(1, super::lab::ELECTION);
     lab.pass(TTL);

@@ -22,7 +22,7 @@ fn invented(lab: &mut Lab, voter: usize) -> Event {
 }
 
 #[test]
-fn a_hint_that_tells_what_was_released_saves_the_observation() {
+fn a_notification_that_tells_what_was_released_saves_the_observation() {
     let mut lab = Lab::with_standby(5, Mutation::none());
     let since = lab.now();
     lab.resign(0, Cooldown::ForGood);
@@ -33,7 +33,7 @@ fn a_hint_that_tells_what_was_released_saves_the_observation() {
 }
 
 #[test]
-fn an_invented_hint_costs_an_attempt_and_never_the_leadership() {
+fn an_invented_notification_costs_an_attempt_and_never_the_leadership() {
     let mut lab = Lab::with_standby(5, Mutation::none());
     let term = lab.terms(0)[0];
     let since = lab.now();
@@ -70,7 +70,7 @@ fn a_false_notification_of_the_present_version_takes_no_voter_whose_lease_key_is
 }
 
 #[test]
-fn a_hint_about_what_has_been_seen_already_predicts_nothing() {
+fn a_notification_about_what_has_been_seen_already_predicts_nothing() {
     let mut lab = Lab::with_standby(5, Mutation::none());
     let since = lab.now();
     for voter in 0..5 {
@@ -84,7 +84,7 @@ fn a_hint_about_what_has_been_seen_already_predicts_nothing() {
 
 /// A leader adopts a voter only over a version that it received itself before q fresh confirms (rule 7).
 #[test]
-fn a_leader_adopts_nothing_on_the_word_of_a_hint() {
+fn a_leader_adopts_nothing_on_the_word_of_a_notification() {
     let mut lab = Lab::with_standby(5, Mutation::none());
     let seen = lab.observe(4).seen;
     let grant = Operation::Grant {
@@ -172,7 +172,7 @@ fn grants_after_notification(lab: &mut Lab, voter: usize) -> usize {
 }
 
 #[test]
-fn a_hint_about_a_voter_that_forgot_is_not_believed() {
+fn a_notification_about_a_voter_that_lost_its_data_is_not_believed() {
     let mut lab = Lab::with_standby(5, Mutation::none());
     assert_eq!(grants_after_notification(&mut lab, 0), 1);
     lab.pass(TTL);
@@ -183,7 +183,7 @@ fn a_hint_about_a_voter_that_forgot_is_not_believed() {
 }
 
 #[test]
-fn a_hint_about_a_voter_with_a_foreign_key_is_not_believed() {
+fn a_notification_about_a_voter_with_a_foreign_key_is_not_believed() {
     let mut lab = Lab::with_standby(5, Mutation::none());
     lab.voters[0].drop_keys();
     lab.take_foreign(0, 3 * TTL);
@@ -193,7 +193,7 @@ fn a_hint_about_a_voter_with_a_foreign_key_is_not_believed() {
 }
 
 #[test]
-fn a_hint_is_forgotten_once_a_later_look_has_not_shown_it() {
+fn a_notification_is_forgotten_once_a_later_poll_has_not_shown_it() {
     let believed_after = |pause| {
         let mut lab = Lab::with_standby(5, Mutation::none());
         let since = lab.now();

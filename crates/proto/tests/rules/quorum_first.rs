@@ -96,7 +96,7 @@ fn voters_that_say_no_are_replaced_when_all_have_answered() {
 }
 
 #[test]
-fn where_no_quorum_can_come_together_the_attempt_ends_with_the_last_answer() {
+fn if_no_quorum_can_come_together_the_attempt_ends_with_the_last_answer() {
     let mut lab = Lab::with_standby(5, Mutation::none());
     lab.cut(1, 0..3, Link::WritesFail);
     let since = lab.now();
@@ -108,7 +108,7 @@ fn where_no_quorum_can_come_together_the_attempt_ends_with_the_last_answer() {
 }
 
 #[test]
-fn nothing_is_given_back_where_it_was_refused() {
+fn nothing_is_released_where_it_was_refused() {
     let mut lab = Lab::with_standby(5, Mutation::none());
     let since = lab.now();
     mislead(&mut lab);
@@ -121,7 +121,7 @@ fn nothing_is_given_back_where_it_was_refused() {
 }
 
 #[test]
-fn whoever_lost_leaves_the_voters_alone_for_eight_round_trips() {
+fn a_candidate_that_lost_leaves_the_voters_alone_for_eight_round_trips() {
     for trial in 0..20 {
         let mut lab = Lab::with_standby(5, Mutation::none());
         lab.pass(trial * Duration::from_millis(7));
@@ -155,7 +155,7 @@ fn of_those_who_hear_of_a_release_only_one_asks_more_than_the_first_voter() {
 }
 
 #[test]
-fn where_the_first_voter_dies_with_its_hint_the_next_one_decides() {
+fn if_the_first_voter_dies_with_its_notification_the_next_one_decides() {
     let mut lab = Lab::with_standbys(5, 3, Mutation::none());
     lab.resign(0, Cooldown::ForGood);
     lab.pass(ONE_WAY * 3 / 2);
@@ -165,7 +165,7 @@ fn where_the_first_voter_dies_with_its_hint_the_next_one_decides() {
 }
 
 #[test]
-fn where_only_the_first_hint_arrives_the_other_voters_are_looked_at() {
+fn if_only_the_first_notification_arrives_the_other_voters_are_polled() {
     let mut lab = Lab::with_standby(5, Mutation::none());
     let seen = lab.observe(0).seen;
     let holder = seen.holder.unwrap();
@@ -228,7 +228,7 @@ fn two_that_split_the_vote_do_not_wait_out_the_step_for_a_voter_that_says_nothin
 
 /// Each holds voters that others need. The one with the first voter goes on, and takes those that others release.
 #[test]
-fn where_the_vote_is_split_one_goes_on() {
+fn if_the_vote_is_split_one_goes_on() {
     for voters in [3, 5, 7] {
         let mut lab = Lab::with_standbys(voters, 3, Mutation::none());
         find_slow(&mut lab, 2, 0);
@@ -256,7 +256,7 @@ fn what_was_free_before_the_leader_took_it_is_not_asked_for_a_grant() {
 }
 
 #[test]
-fn a_hint_of_a_release_outdates_what_was_observed_before() {
+fn a_notification_of_a_release_outdates_what_was_observed_before() {
     let mut lab = Lab::with_standby(5, Mutation::none());
     free_for_a_moment(&mut lab, 0);
     let since = lab.now();
@@ -274,7 +274,7 @@ fn one_of_two_is_elected_at_once(lab: &mut Lab) -> bool {
 }
 
 #[test]
-fn whoever_is_beaten_gives_back_before_the_other_gives_up() {
+fn a_candidate_that_is_beaten_releases_before_the_other_gives_up() {
     let mut lab = Lab::with_standbys(3, 2, Mutation::none());
     find_slow(&mut lab, 2, 0);
     lab.resign(0, Cooldown::ForGood);
@@ -284,7 +284,7 @@ fn whoever_is_beaten_gives_back_before_the_other_gives_up() {
 }
 
 #[test]
-fn whoever_has_the_first_voter_waits_for_what_another_gives_back() {
+fn a_candidate_that_has_the_first_voter_waits_for_what_another_releases() {
     let mut lab = Lab::with_standbys(3, 2, Mutation::none());
     lab.cut_for_all([2], Link::Cut);
     find_slow(&mut lab, 2, 0);

@@ -83,7 +83,7 @@ fn a_voter_whose_adoption_was_never_answered_is_renewed_once_it_is_seen_to_be_he
 /// A node is drained that runs the leader and one voter. The leader's release reaches another voter late, and the voter
 /// that ends is one of the two that elected the next leader.
 #[test]
-fn whoever_is_elected_by_a_bare_quorum_makes_sure_of_the_rest_before_it_loses_one_of_it() {
+fn a_candidate_that_is_elected_by_a_bare_quorum_makes_sure_of_the_rest_before_it_loses_one_of_it() {
     let mut lab = Lab::with_standby(3, Mutation::none());
     let Some(holder) = lab.observe(2).seen.holder else { panic!("nobody leads") };
     lab.cut(0, [2], Link::Cut);
@@ -121,7 +121,7 @@ fn a_new_leader_takes_each_of_the_rest_as_soon_as_it_hears_of_its_release() {
 /// The loser polls again just when the driver releases the remaining voters (5 ms later), and one voter has not
 /// responded yet. What that one showed before is no sign that it is being released, too.
 #[test]
-fn whoever_lost_an_election_does_not_take_the_last_voter_from_the_new_leader() {
+fn a_candidate_that_lost_an_election_does_not_take_the_last_voter_from_the_new_leader() {
     let mut lab = Lab::with_standbys(3, 2, Mutation::none());
     // Voter 1 is slow for candidate 2.
     lab.cut(2, [1], Link::AnswersHeld);

@@ -87,7 +87,7 @@ fn a_ttl_kept_as_a_hint_by_a_voter_that_restarted_with_data_counts() {
 }
 
 #[test]
-fn a_voter_that_was_rolled_back_is_found_out_by_whoever_saw_it_further() {
+fn a_voter_that_was_rolled_back_is_found_out_by_a_candidate_that_saw_it_further() {
     let mut lab = Lab::with_leader(3, 1, Mutation::none());
     let before = lab.voters[1].clone();
     lab.pass(TTL);
@@ -200,12 +200,12 @@ fn led_twice_after_one_loss(planted: Mutation, is_one_dead: bool) -> bool {
 }
 
 #[test]
-fn whoever_lets_a_voter_vote_again_tells_it_the_longest_ttl_that_the_others_know() {
+fn a_candidate_that_lets_a_voter_vote_again_tells_it_the_longest_ttl_that_the_others_know() {
     only_with(Bug::LongestTtlNotPassedOn, |planted| led_twice_after_one_loss(planted, false));
 }
 
 #[test]
-fn where_too_few_can_be_read_somebody_may_have_any_ttl() {
+fn if_too_few_can_be_read_somebody_may_have_any_ttl() {
     only_with(Bug::UnreadableTtlIgnored, |planted| led_twice_after_one_loss(planted, true));
 }
 

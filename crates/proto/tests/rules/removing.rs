@@ -9,7 +9,7 @@ use super::names::{come_and_go, grant, other_names};
 use super::{only_with, only_without};
 
 #[test]
-fn a_released_name_leaves_no_record_and_is_no_loss_of_data() {
+fn a_released_name_leaves_no_record_and_is_not_a_loss_of_data() {
     let instance_stays = |planted| {
         let mut lab = Lab::with_standby(3, planted);
         lab.pass(10 * TTL);
@@ -97,7 +97,7 @@ fn what_is_left_of_another_name_costs_no_round_trip() {
 }
 
 #[test]
-fn a_memory_is_as_large_as_the_names_that_are_held_whoever_crashed_or_came_when_it_was_young() {
+fn a_memory_is_as_large_as_the_names_that_are_held_no_matter_who_crashed_or_came_when_it_was_young() {
     only_without(Bug::ClearedUpUnseen, |planted| {
         let mut lab = Lab::with_leader(3, 2, planted);
         lab.restart_empty(0);

@@ -8,7 +8,7 @@ use super::lab::{Lab, Link, TTL};
 use super::only_with;
 
 #[test]
-fn a_quorum_that_forgot_at_once_begins_a_new_epoch_with_larger_terms() {
+fn a_quorum_that_lost_its_data_at_once_begins_a_new_epoch_with_larger_terms() {
     let mut lab = Lab::with_leader(3, 1, Mutation::none());
     (0..3).for_each(|voter| lab.restart_empty(voter));
     lab.pass(3 * TTL);
@@ -28,7 +28,7 @@ fn one_voter_keeps_everybody_from_leading_until_o_has_passed_after_its_restart()
 }
 
 #[test]
-fn a_voter_dead_and_another_forgetful_are_overcome_after_twice_the_wait() {
+fn a_voter_dead_and_another_without_data_are_overcome_after_twice_the_wait() {
     let reset = |planted, wait| {
         let mut lab = Lab::with_standby(3, planted);
         lab.crash(0);
@@ -109,7 +109,7 @@ fn a_halt_lasts_although_another_election_begins_anew_on_the_same_voters() {
 }
 
 #[test]
-fn voters_that_forgot_one_after_the_other_are_no_quorum_that_forgot_at_once() {
+fn voters_that_lost_their_data_one_after_the_other_are_not_a_quorum_that_lost_its_data_at_once() {
     let mut lab = Lab::with_standby(3, Mutation::none());
     lab.crash(0);
     lab.restart_empty(0);
@@ -126,7 +126,7 @@ fn voters_that_forgot_one_after_the_other_are_no_quorum_that_forgot_at_once() {
 }
 
 #[test]
-fn where_fewer_than_a_quorum_answer_nothing_is_reset() {
+fn if_fewer_than_a_quorum_answer_nothing_is_reset() {
     let mut lab = Lab::with_standby(3, Mutation::none());
     lab.crash(0);
     lab.cut(1, [0, 2], Link::Cut);

@@ -87,7 +87,7 @@ fn a_first_epoch_whose_founder_died_half_way_is_completed_without_an_alarm() {
 }
 
 #[test]
-fn a_second_halt_is_told_too() {
+fn a_second_halt_is_reported_too() {
     let mut lab = Lab::new(3, 1, Mutation::none());
     let settings = CandidateSettings { on_epoch_reset: ResetPolicy::Halt, ..lab.settings() };
     lab.start_with(0, settings);
@@ -142,7 +142,7 @@ fn a_poll_that_was_lost_says_nothing_against_a_later_one_that_was_answered() {
 }
 
 #[test]
-fn lost_polls_before_a_sleep_and_after_it_are_no_long_silence() {
+fn lost_polls_before_a_sleep_and_after_it_are_not_a_long_silence() {
     let mut lab = Lab::with_standby(5, Mutation::none());
     // Only candidate 1 reaches voter 4, which lost its data. It loses two others briefly, before and after a sleep.
     lab.cut(0, [4], Link::Cut);
@@ -188,7 +188,7 @@ fn work_that_was_not_asked_to_stop_is_not_taken_for_stopped() {
 }
 
 #[test]
-fn two_first_starts_at_once_are_no_forgetting() {
+fn two_first_starts_at_once_are_not_a_forgetting() {
     let mut lab = Lab::new(3, 2, Mutation::none());
     let settings = CandidateSettings { on_epoch_reset: ResetPolicy::Halt, ..lab.settings() };
     lab.start_with(0, settings);
@@ -204,7 +204,7 @@ fn two_first_starts_at_once_are_no_forgetting() {
 }
 
 #[test]
-fn a_first_start_that_was_slept_through_is_no_forgetting() {
+fn a_first_start_that_was_slept_through_is_not_a_forgetting() {
     let mut lab = Lab::new(3, 2, Mutation::none());
     let settings = CandidateSettings { on_epoch_reset: ResetPolicy::Halt, ..lab.settings() };
     lab.cut(1, 0..3, Link::OnlyObserve);

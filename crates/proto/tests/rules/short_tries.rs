@@ -197,7 +197,7 @@ fn the_ttl_of_a_holder_stays_when_the_assumed_one_goes() {
 }
 
 #[test]
-fn the_ttl_of_a_crashed_holder_is_reported_if_it_is_too_far_from_the_own() {
+fn the_ttl_of_a_crashed_holder_is_reported_if_it_is_too_far_from_its_own() {
     let mut lab = Lab::with_leader(3, 1, Mutation::none());
     lab.crash(0);
     lab.pass(4 * TTL);

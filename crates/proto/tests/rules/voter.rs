@@ -242,7 +242,7 @@ fn a_lease_key_that_outlived_a_clock_step_is_cut_to_the_ttl() {
 }
 
 #[test]
-fn only_a_release_that_changes_something_publishes_the_hint() {
+fn only_a_release_that_changes_something_publishes_the_notification() {
     let mut bench = Bench::joined(Mutation::none());
     bench.take(1);
     let release = Operation::Release { ballot: Ballot(1) };

@@ -112,7 +112,7 @@ fn a_foreign_lease_key_keeps_everybody_from_leading_until_it_ends() {
 }
 
 #[test]
-fn a_holder_s_ttl_of_more_than_twice_the_own_makes_inert_and_says_both() {
+fn a_holder_s_ttl_of_more_than_twice_its_own_makes_inert_and_says_both() {
     let mut lab = Lab::new(3, 2, Mutation::none());
     lab.start_with_ttl(0, 3 * TTL);
     lab.pass(4 * TTL);
@@ -199,7 +199,7 @@ fn two_names_for_one_server_count_as_none() {
 }
 
 #[test]
-fn a_flood_of_hints_does_not_become_a_flood_of_questions() {
+fn a_flood_of_notifications_does_not_become_a_flood_of_requests() {
     let mut lab = Lab::with_standby(3, Mutation::none());
     let since = lab.now();
     for _ in 0..10_000 {
@@ -211,7 +211,7 @@ fn a_flood_of_hints_does_not_become_a_flood_of_questions() {
 }
 
 #[test]
-fn a_holder_s_ttl_of_less_than_half_the_own_makes_inert_as_well() {
+fn a_holder_s_ttl_of_less_than_half_its_own_makes_inert_as_well() {
     let mut lab = Lab::with_leader(3, 2, Mutation::none());
     lab.start_with_ttl(1, 3 * TTL);
     lab.pass(TTL / 10);
@@ -273,7 +273,7 @@ fn a_candidate_that_is_elected_when_it_starts_looks_once() {
 }
 
 #[test]
-fn a_record_that_was_left_at_one_voter_is_no_crash_while_another_voter_is_renewed() {
+fn a_record_that_was_left_at_one_voter_is_not_a_crash_while_another_voter_is_renewed() {
     let mut lab = Lab::with_leader(3, 2, Mutation::none());
     lab.cut(0, [2], Link::Cut);
     lab.start_lock(1, TTL);

@@ -136,7 +136,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_command_that_a_server_echoes_is_not_told() {
+    fn a_command_that_a_server_echoes_is_not_reported() {
         let echo = "unknown command `HELLO`, with args beginning with: `3`, `AUTH`, `default`, `s3cret`, ";
         let error = VoterError::from_server_error("ERR", echo);
         assert!(!error.to_string().contains("s3cret"), "{error}");
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_right_is_told_as_the_command_that_grants_it() {
+    fn a_missing_right_is_reported_as_the_command_that_grants_it() {
         for message in [
             "this user has no permissions to run the 'select' command or its subcommand",
             "User orders has no permissions to run the 'select' command",

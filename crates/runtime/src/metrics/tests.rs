@@ -102,7 +102,7 @@ fn facts_are_counted_under_their_own_label() {
 }
 
 #[test]
-fn a_leader_whose_validity_ended_is_no_leader_at_the_scrape_even_if_nobody_said_so() {
+fn a_leader_whose_validity_ended_is_not_a_leader_at_the_scrape_even_if_nobody_said_so() {
     let (metrics, [handle]) = one();
     let now = clock::now();
     handle.elected(now, 7, now.at.plus(Duration::from_secs(5)), ElectionReason::Vacant);

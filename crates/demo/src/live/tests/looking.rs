@@ -77,7 +77,7 @@ fn without_a_majority_it_says_that_nobody_can_lead_and_what_to_press() {
 }
 
 #[test]
-fn a_voter_restarted_with_its_data_is_told_to_be_forgetful_and_why_and_when_it_votes_again() {
+fn a_voter_restarted_with_its_data_is_shown_to_have_lost_data_and_why_and_when_it_votes_again() {
     let mut rehearsal = Rehearsal::led();
     rehearsal.press('1');
     rehearsal.done(Actor::Voter(0), Act::StartWithData);
@@ -110,7 +110,7 @@ fn two_leaders_at_once_are_shouted() {
 }
 
 #[test]
-fn a_window_that_is_too_small_gets_a_sentence_and_the_smallest_shows_everything() {
+fn a_window_that_is_too_small_gets_a_message_and_the_smallest_shows_everything() {
     let mut rehearsal = Rehearsal::new();
     let (width, height) = SMALLEST;
     let page = rehearsal.seen(width, height, true).to_string();
