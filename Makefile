@@ -70,7 +70,7 @@ test: ## core, voters, agent, exec, inject and library on this machine's redis-s
 	@scripts/left-out.sh
 
 # What `make test-all` and .ci/run run after `make test`. In CI the first ones mostly wait, while what later ones need is compiled.
-# The last two run beside the tests on the cluster.
+# The last two run alongside the tests on the cluster.
 SUITES = test-servers test-gates test-chart test-go test-more test-python test-release test-cluster test-proof spin
 
 .PHONY: test-all
@@ -136,7 +136,7 @@ WHEELS = target/wheels
 PACKAGE = target/python/package
 python_with = PYTHONPATH=$(CURDIR)/$(PACKAGE):$(CURDIR)/.tools/$(1):$(CURDIR)/.tools/python .tools/$(2)
 PYTHON = $(call python_with,python-tests,python-tests/python)
-# The oldest Python that the package is for, where there is one.
+# The oldest Python that the package is for, if there is one.
 OLDEST = $(call python_with,python-39/packages,python-39/bin/python)
 PYTEST = -m pytest --config-file python/pyproject.toml python/tests $(if $(TESTS),-k '$(TESTS)')
 NOT_FROM_SOURCE = --deselect 'tests/test_install.py::test_it_is_installed_from[its source]'

@@ -339,7 +339,7 @@ components:
 
   responses:
     Text:
-      description: A sentence for people.
+      description: A message for people.
       content: { text/plain: { schema: { type: string } } }
     WhichElection:
       description: The candidate takes part in several elections, and the request must name exactly one.
@@ -432,14 +432,14 @@ components:
       type: object
       required: [error, code]
       properties:
-        error: { type: string, description: "A sentence for people, with the remedy." }
+        error: { type: string, description: "A message for people, with the remedy." }
         code: { type: string, description: A word for programs. Each response names its words. }
 
     NotTaken:
       type: object
       required: [error, code]
       properties:
-        error: { type: string, description: A sentence for people. }
+        error: { type: string, description: A message for people. }
         code:
           description: A campaign can get only the last three.
           type: string

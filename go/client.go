@@ -106,7 +106,7 @@ func (c *Client) call(ctx context.Context, method, path string, body, reply any)
 	}
 	refusal := &Error{Status: response.StatusCode}
 	if json.Unmarshal(received, refusal) != nil || refusal.Message == "" {
-		refusal.Message = "this is no response of `quorate agent`; `quorate run` and `quorate exec` hold no leases"
+		refusal.Message = "this is not a response of `quorate agent`; `quorate run` and `quorate exec` hold no leases"
 	}
 	return refusal
 }

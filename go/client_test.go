@@ -199,7 +199,7 @@ func TestAfterALongWaitWorkBeginsWithAFreshPromise(t *testing.T) {
 		first.Release()
 	}()
 	next := held(t)(client.Campaign(ctx, name))
-	// Without the keep, it would give this lease back as too old, and win another.
+	// Without the keep, it would release this lease as too old, and win another.
 	if count := agent.Metric(t, `quorate_lease_wait_seconds_count{kind="campaign"}`); next.Err() != nil || count != "1" {
 		t.Fatal(next.Err(), count)
 	}

@@ -55,7 +55,7 @@ func hold(name string) {
 	time.Sleep(time.Hour)
 }
 
-// begin returns a context with the tests' patience, and a name that no other test has.
+// begin returns a context with the tests' timeout, and a name that no other test has.
 func begin(t *testing.T) (context.Context, string) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(context.Background(), testbed.WaitTimeout)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs a program in roots without a library that it could use: an empty one, and ones that look up names as Alpine, Debian and
-# Fedora do, with modules that end whoever loads them. Does it start, install itself, and find names as a pod has them?
+# Fedora do, with modules that end any program that loads them. Does it start, install itself, and find names as a pod has them?
 #
 # usage: scripts/alone.sh PROGRAM          as root, or where a user may make namespaces
 set -euo pipefail
@@ -14,7 +14,7 @@ fi
 
 program=$2 scratch=$3
 
-# A name service that knows one name in the cluster, and says of all others that they are none.
+# A name service that knows one name in the cluster, and says of all others that they do not exist.
 ip link set lo up
 python3 - "$scratch/listens" <<'SCRIPT' &
 import socket, sys

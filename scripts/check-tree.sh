@@ -5,7 +5,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 failed=0
-refuse() { # sentence, pattern, paths…
+refuse() { # message, pattern, paths…
     local message=$1 pattern=$2
     shift 2
     if git grep -nIE -e "$pattern" -- "$@"; then

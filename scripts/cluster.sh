@@ -11,7 +11,7 @@
 #   stop PART, start PART   etcd, apiserver, controllers, scheduler, dns; kubelet-1, containerd-1, proxy-1 and -2
 #   cut NODE, repair NODE   1 or 2: nothing that it sends or is sent arrives, or does again
 #   on NODE COMMAND…        a command in the namespaces of a node
-#   remains                 what there is of it; fails where there is anything
+#   remains                 what there is of it; fails if there is anything
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

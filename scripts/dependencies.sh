@@ -2,7 +2,7 @@
 # Shares cargo's compiled dependencies between checkouts, through the cache.
 #
 # Only packages of the registry: cargo knows them by version, features and profile, wherever the checkout is. What is compiled from
-# the checkout itself stays out, because cargo judges those files by their age, which means nothing in another checkout.
+# the checkout itself stays out, because cargo compares those files by their age, which means nothing in another checkout.
 #
 # usage: scripts/dependencies.sh get [FOLDER]    before the first build in a checkout; later it does nothing
 #        scripts/dependencies.sh put             after a build; does nothing if the cache has them all

@@ -6,7 +6,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-# The tool writes beside the manifest of each package of the workspace, whichever is asked for: it gets a copy.
+# The tool writes next to the manifest of each package of the workspace, whichever is asked for: it gets a copy.
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 git ls-files -z -- '*.rs' '*Cargo.toml' Cargo.lock | tar --create --null --files-from=- | tar --extract --directory "$scratch"

@@ -149,7 +149,7 @@ has_notices() { # file, program, more that it says…
     [ -s "$scratch/crates" ] || die "$2 has no paths of crates"
     missing=$(awk '{ sub(/,$/, "", $2); print $1 "-" $2 }' "$file" | sort | comm -13 - "$scratch/crates")
     [ -z "$missing" ] || die "$file lacks $missing"
-    # Beside Rust's own: a crate that only the standard library uses, a crate's notice, and one from a folder of a crate.
+    # Next to Rust's own: a crate that only the standard library uses, a crate's notice, and one from a folder of a crate.
     for words in 'The Rust Standard Library' 'miniz_oxide' 'Tokio Contributors' 'fiat-crypto' "${@:3}"; do
         grep --quiet --fixed-strings "$words" "$file" || die "$file does not say: $words"
     done

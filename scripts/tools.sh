@@ -33,7 +33,7 @@
 #   nodes       containerd, etcd, and the tools of a network                    (what the test cluster needs)
 #   cluster     those, and Kubernetes                                           (what the test cluster needs)
 #   apiserver   etcd, and the API server of that Kubernetes                     (what the Go operator needs)
-#   golang      a Go, where there is none                                       (what the Go modules need)
+#   golang      a Go, if there is none                                       (what the Go modules need)
 #   maturin     maturin                                                         (what building the wheel needs)
 #   python      mypy, ruff, pytest, and other people's packages                 (what the Python package needs)
 #   oldest      Python 3.9 with the tests' packages, if there is a micromamba   (what the Python package needs)
@@ -110,7 +110,7 @@ die_without_apt() {
     die "missing: $* (by Debian's names). Run 'sudo dnf install ${names[*]}', then run make again"
 }
 
-# Debian packages by name, or the sentence that says what to do where that is not possible.
+# Debian packages by name, or the message that says what to do if that is not possible.
 debian() { locked apt install_debian "$@"; }
 
 install_debian() {
@@ -410,7 +410,7 @@ apiserver() {
     locked kubernetes kubernetes
 }
 
-# Python packages with pinned hashes, in a folder beside the Python that they are for, so that nobody has to find it again.
+# Python packages with pinned hashes, in a folder next to the Python that they are for, so that nobody has to find it again.
 pinned() { # list, what for
     local wanted=scripts/$1.txt packages=$tools/$1 python
     if cmp --silent "$wanted" "$packages/installed.txt"; then
@@ -486,7 +486,7 @@ compile_sbom() { # version, folder
     CARGO_PROFILE_DEV_DEBUG=false cargo install --quiet --debug --locked --root "$2" cargo-cyclonedx --version "$1"
 }
 
-# Beside the system's own, so that nothing here starts a service: a package as Debian packs it, unpacked.
+# Next to the system's own, so that nothing here starts a service: a package as Debian packs it, unpacked.
 unpacked() { locked apt unpack "$@"; }
 
 unpack() { # package, where to

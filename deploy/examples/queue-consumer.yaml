@@ -73,7 +73,7 @@ spec:
         fsGroup: 65532
         seccompProfile: {type: RuntimeDefault}
       initContainers:
-        # A native sidecar: starts before the worker, and gives the lease back after the worker has ended.
+        # A native sidecar: starts before the worker, and releases the lease after the worker has ended.
         - name: quorate
           image: quorate:0.2.0
           args: [run]

@@ -1,5 +1,5 @@
 #!/bin/sh
-# A hash in Redis that refuses older terms. REDIS_PORT and REDIS_HOST say where it is; it is no voter.
+# A hash in Redis that refuses older terms. REDIS_PORT and REDIS_HOST say where it is; it is not a voter.
 #
 # usage: redis.sh claim | write VALUE | read
 set -eu

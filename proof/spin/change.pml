@@ -183,7 +183,7 @@ inline adopt(c, v, is_high) { take(c, v); store(v, is_high); acks(c) = 0; forget
        printf("candidate %d adopts %c with the outside floor\n", c, 'a' + v); PUT(adopted, v); \
        adopt(c, v, (picked > 0)); tidy() }
 
-/* An empty voter takes the list of whoever writes first. C3 moves it on from there, in the script of a request;
+/* An empty voter takes the list of the first writer. C3 moves it on from there, in the script of a request;
  * here that is a step of its own. */
 #define MOVES(k, l) (IN(OLD_OF(k) | NEW_OF(k), v) && (MOVES_ON(k, list[v], l) || \
                      WITHOUT == OWN_LISTS_ONLY && l == BOTH(k) && list[v] != l))

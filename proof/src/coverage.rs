@@ -113,7 +113,7 @@ counters! {
     /// A grant was refused because the record had changed.
     GrantChanged => "grants refused because the record had changed",
     /// A voter was taken although its lease key had not expired.
-    KeyUnchanged => "voters taken whose key stood still",
+    KeyUnchanged => "voters taken whose key stayed unchanged",
     /// A grant was refused because of a foreign key.
     ForeignRefused => "grants refused because of a foreign key",
     /// A candidate became inert.

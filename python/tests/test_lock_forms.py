@@ -97,9 +97,9 @@ def test_a_decorator_refuses_what_would_run_without_the_lock() -> None:
             voters.lock("unfit")(generator)
     with pytest.raises(TypeError, match="has returned a coroutine"):
         voters.lock("unfit")(functools.wraps(work)(lambda: work(1)))()  # type: ignore[unused-coroutine]
-    with pytest.raises(quorate.SettingError, match=r"\{id\} .* no parameter .* one of these: order"):
+    with pytest.raises(quorate.SettingError, match=r"\{id\} .* not a parameter .* one of these: order"):
         voters.lock("order-{id}")(work)
-    with pytest.raises(quorate.SettingError, match="no template"):
+    with pytest.raises(quorate.SettingError, match="not a template"):
         voters.lock("order-{order")(work)
     for value in object(), {"a", "b"}:
         with pytest.raises(quorate.SettingError, match="differs between processes"):

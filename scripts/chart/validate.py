@@ -15,7 +15,7 @@ import yaml
 # Else it reads some megabytes of definitions again for each object.
 for reading in ["all_versions", "schema_contents"]:
     setattr(kubernetes_validate.utils, reading, functools.cache(getattr(kubernetes_validate.utils, reading)))
-# The reader in C, where there is one.
+# The reader in C, if there is one.
 Loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 VERSIONS = sys.argv[1:] or sys.exit(__doc__)
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Prints a Go that is new enough for scripts/cluster/programs. Any Go since 1.21 fetches the pinned toolchain by itself; an
-# older one fetches it as the module that it is; where there is none, Debian's serves for that.
+# older one fetches it as the module that it is; if there is none, Debian's serves for that.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -26,7 +26,7 @@ toolchain_from_module() { # go
     (cd / && GOFLAGS=-modcacherw "$1" mod download "$module") >&2 ||
         die "Go could not fetch $module: install Go ${wanted#go} and put it into PATH"
     folder=$("$1" env GOMODCACHE)/$module
-    # A module's files are no programs until somebody says so.
+    # A module's files are not programs until somebody says so.
     find "$folder/bin" "$folder/pkg/tool" -type f -exec chmod +x {} +
     printf '%s/bin/go\n' "$folder"
 }

@@ -21,6 +21,6 @@ mount --no-mtab --move /mnt /run
 ip link set lo up
 : >"/run/cluster/state/held"
 
-# Whoever is orphaned in here becomes our child, and a shell that waits reaps them all.
+# Every orphan in here becomes our child, and a shell that waits reaps them all.
 sleep infinity &
 wait

@@ -71,7 +71,7 @@ pub(super) fn execute(
     quorate_agent::serve_leases(&config, stops, limits)
 }
 
-/// A file may be shared with `run`, so keys for that are no error.
+/// A file may be shared with `run`, so keys for that are not an error.
 fn ignored(config: &Config) -> impl Iterator<Item = String> + use<> {
     let keys = [
         ("statusFile", config.status_file.is_some()),

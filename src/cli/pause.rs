@@ -44,7 +44,7 @@ pub(super) struct CommonArguments {
     /// Say what would happen, and change nothing
     #[arg(long)]
     dry_run: bool,
-    /// Sentences for people, or JSON for programs
+    /// Messages for people, or JSON for programs
     #[arg(short, long, value_enum, default_value_t = OutputFormat::Text)]
     output: OutputFormat,
     #[command(flatten)]

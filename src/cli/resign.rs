@@ -33,7 +33,7 @@ pub(super) struct ResignArguments {
     /// The file with the agent's token, to ask from another host [default, for the agent of this host: http.resignTokenFile]
     #[arg(long, value_name = "FILE")]
     token_file: Option<PathBuf>,
-    /// Sentences for people, or JSON for programs
+    /// Messages for people, or JSON for programs
     #[arg(short, long, value_enum, default_value_t = OutputFormat::Text)]
     output: OutputFormat,
     #[arg(

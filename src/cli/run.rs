@@ -41,7 +41,7 @@ Examples:
   # lead only while the worker next to it is healthy
   quorate run --config quorate.yaml --health-http http://localhost:8080/healthz
 
-  # what would it do? (64 and a sentence where something is wrong)
+  # what would it do? (64 and a message if something is wrong)
   quorate run --config quorate.yaml --print-config
 
   # who may act now?

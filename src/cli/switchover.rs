@@ -24,7 +24,7 @@ pub(super) struct SwitchoverArguments {
     /// How long to wait until the work of the new leader is ready
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", default_value = "10m", value_parser = positive)]
     ready_timeout: Duration,
-    /// Sentences for people, or JSON for programs
+    /// Messages for people, or JSON for programs
     #[arg(short, long, value_enum, default_value_t = OutputFormat::Text)]
     output: OutputFormat,
     #[command(flatten)]

@@ -34,7 +34,7 @@ fn next_term(agents: &[&Agent], former: u64) -> u64 {
     leading().unwrap_or_else(|| panic!("it lost the leadership at once"))
 }
 
-/// Nobody says yes in a later term before whoever led may have stopped to believe.
+/// Nobody says yes in a later term before the former leader may have stopped to believe.
 fn nobody_led_before(seen: &[Yes], forgotten: Duration, former: u64) {
     let later: Vec<_> = seen.iter().filter(|yes| yes.term.is_some_and(|term| term > former)).collect();
     assert!(!later.is_empty(), "nobody was seen to lead again");
@@ -74,7 +74,7 @@ fn a_voter_that_was_flushed_has_no_leader_for_as_long() {
     after(|voter| drop(voter.command(&["FLUSHALL"]).unwrap()));
 }
 
-/// The leader knows nothing of it: only the wait keeps the other one from leading beside it.
+/// The leader knows nothing of it: only the wait keeps the other one from leading alongside it.
 #[test]
 fn a_leader_that_is_cut_off_while_the_voter_is_flushed_is_alone_until_it_has_stopped() {
     let voters = Voters::experienced(1, TTL);
@@ -154,7 +154,7 @@ fn a_fail_over_there_and_back_is_forgotten_twice_and_shared_never() {
     nobody_led_before(&onlookers.finish(), forgotten, second);
 }
 
-/// The same process again, without the leadership that it had written down: nobody spoke with the replica, and whoever
+/// The same process again, without the leadership that it had written down: nobody spoke with the replica, and anyone who
 /// comes now has seen nothing before. Only its history is another.
 #[test]
 fn a_fail_over_there_and_back_that_nobody_saw_gives_a_newcomer_no_lease_that_somebody_believes_in() {

@@ -70,7 +70,7 @@ next_to_every_lock! {
     fn their_lock_keeps_quorate_from_leading_until_it_is_released(kind) {
         let voters = Voters::experienced(kind.voters(), TTL);
         let mut lock = Lock::of(kind, &voters);
-        // For longer than this test may wait: it ends because it is given back.
+        // For longer than this test may wait: it ends because it is released.
         assert!(lock.take(Some(Duration::from_mins(10))));
         let agent = start_and_see_the_lock(&voters);
         let term = field(&voters.servers[0], ":highest");
@@ -93,7 +93,7 @@ next_to_every_lock! {
         // A quorum elects; the others are taken right after.
         eventually("it holds all", || agent.holds(kind.voters()));
 
-        // Theirs is over, and giving it back late takes nothing from us.
+        // Theirs is over, and releasing it late takes nothing from us.
         lock.release();
         assert!(voters.servers.iter().all(has_lease));
         eventually("all are renewed", || agent.holds(kind.voters()));
@@ -129,7 +129,7 @@ fn a_voter_that_lost_its_data_while_quorate_leads_gives_redlock_py_no_majority_a
     for server in 0..3 {
         voters.servers[server].restart(RestartData::Empty).unwrap();
         assert!(!lock.take(Some(TTL)), "a second holder");
-        eventually("it is healed", || has_lease(&voters.servers[server]) && agent.holds(3));
+        eventually("it is readmitted", || has_lease(&voters.servers[server]) && agent.holds(3));
     }
     assert_eq!((agent.term(), count(&agent.log(), "lost")), (term, 0));
 }

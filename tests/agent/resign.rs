@@ -160,7 +160,7 @@ fn a_standby_that_is_asked_says_who_leads_and_stands_back_too() {
     );
     assert_eq!(code, Some(0));
     eventually("it stands back", || standby.status()["phase"] == "resigned");
-    // Whoever asks for less takes nothing from whoever asked for more.
+    // Anyone who asks for less takes nothing from anyone who asked for more.
     let (code, out, _) = resign(&["--address", &standby.address.to_string(), "--for=1s"]);
     assert_eq!(code, Some(0), "{out}");
     assert_eq!(leader.end().0, Some(0));
@@ -322,7 +322,7 @@ fn what_cannot_be_asked_gets_a_message() {
     assert!(code == Some(1) && err.contains(&format!("no agent answers at {place} (not in time)")), "{err}");
     assert!(since(asked) < TEST_TIMEOUT * 2, "{:?}", since(asked));
 
-    // Without an address, the configuration tells where the own agent is; nothing else of it is looked at.
+    // Without an address, the configuration tells where the local agent is; nothing else of it is read.
     let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join("quorate.yaml");
     let config = ["--config", file.to_str().unwrap()];

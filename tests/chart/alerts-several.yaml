@@ -32,7 +32,7 @@ tests:
               description: No candidate of n/l sees a leader for each election. One has had none for 1m 45s.
       - {eval_time: 6m, alertname: QuorateNoLeader}
 
-  - name: a handover between two scrapes is no split brain, and what stays is
+  - name: a handover between two scrapes is not a split brain, and what stays is
     interval: 15s
     input_series:
       - {series: 'quorate_set_size{namespace="n",election="l",pod="a"}', values: '64x60'}
@@ -89,7 +89,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateLeaseChurn"}', value: 1}
 
-  - name: an installation of a set and a rollout are no churn
+  - name: an installation of a set and a rollout are not churn
     interval: 15s
     input_series:
       - {series: 'quorate_set_size{namespace="n",election="l",pod="x"}', values: '_x8 64x20'}

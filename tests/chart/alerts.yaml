@@ -89,7 +89,7 @@ tests:
     alert_rule_test:
       - {eval_time: 10m, alertname: QuorateNoLeader}
 
-  - name: a clean handover between two scrapes shows two leaders and is no split brain
+  - name: a clean handover between two scrapes shows two leaders and is not a split brain
     interval: 5s
     input_series:
       # a is scraped at 0, 30, 60, releases at 32; b is scraped at 10, 40, 70 and leads since 33.
@@ -142,7 +142,7 @@ tests:
               summary: Leadership changes hands too often.
               description: The leader of n/l changed 4 times in 15 minutes, not counting rollouts.
 
-  - name: a clean rolling restart of three candidates is no churn
+  - name: a clean rolling restart of three candidates is not churn
     interval: 15s
     input_series:
       - {series: 'quorate_elections_total{result="won",namespace="n",election="l",pod="a"}', values: '1x80 stale'}
@@ -191,7 +191,7 @@ tests:
     alert_rule_test:
       - {eval_time: 16m, alertname: QuorateQuorumMarginLow}
 
-  - name: one candidate that is cut off is no loss of the quorum
+  - name: one candidate that is cut off is not a loss of the quorum
     interval: 15s
     input_series:
       - {series: 'quorate_quorum{namespace="n",election="l",pod="a"}', values: '1x80'}
@@ -324,7 +324,7 @@ tests:
               description: a leads n/l, but its work has been unready for 3m 0s.
       - {eval_time: 5m, alertname: QuorateWorkNotReady}
 
-  - name: a long drain, and then a start of 90 s, are no work that is not ready
+  - name: a long drain, and then a start of 90 s, are not work that is not ready
     interval: 15s
     input_series:
       - {series: 'quorate_work_state{namespace="n",election="l",pod="a",state="stopping"}', values: '1x20 stale'}

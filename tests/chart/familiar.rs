@@ -129,7 +129,7 @@ fn numbers_in_the_environment_become_text() {
     }
 }
 
-/// The schemas of Kubernetes judge the types.
+/// The schemas of Kubernetes validate the types.
 #[test]
 fn numbers_become_text_wherever_kubernetes_takes_text_only() {
     let container =

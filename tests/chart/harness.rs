@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 /// What is promised: the oldest with native sidecars, one between, the newest.
 pub const VERSIONS: [&str; 3] = ["1.29", "1.33", "1.36"];
 pub const HELMS: [&str; 2] = ["helm-3", "helm-4"];
-/// A release that renders with nothing but voters in the box.
+/// A release that renders with nothing but bundled voters.
 pub const BUNDLED_VOTERS: [&str; 2] = ["--set", "bundledVoters.enabled=true"];
 
 pub fn package() -> &'static Path {

@@ -68,7 +68,7 @@ impl Deployment {
         }
     }
 
-    /// If the others stand still for a second, the next term is the same Pod's. That counts as a change, too.
+    /// If the others stall for a second, the next term is the same Pod's. That counts as a change, too.
     fn resign(&self) {
         let mut led = None;
         eventually("somebody leads", || {
@@ -101,7 +101,7 @@ fn churn_reaches_a_webhook_and_nothing_else_does() {
     assert_eq!(monitoring.fired(), [""; 0], "a clean rolling restart");
     assert!(monitoring.heard().is_empty());
 
-    // The threshold is four. Three replaced pods excuse three changes, of which the restart took one, and the first election is none.
+    // The threshold is four. Three replaced pods excuse three changes, of which the restart took one, and the first election does not count.
     (0..6).for_each(|_| deployment.resign());
     eventually("the alert arrives", || !monitoring.heard().is_empty());
     let heard = monitoring.heard();

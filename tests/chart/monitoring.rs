@@ -37,9 +37,9 @@ impl Program {
         Self { process: Process(child), log }
     }
 
-    /// Waits until it takes questions.
+    /// Waits until it takes requests.
     fn is_ready(&mut self, address: SocketAddr) {
-        eventually("it takes questions", || {
+        eventually("it takes requests", || {
             let ended = self.process.try_wait().unwrap();
             assert!(ended.is_none(), "{ended:?}: {}", fs::read_to_string(&self.log).unwrap());
             ureq::get(format!("http://{address}/-/ready")).call().is_ok()

@@ -53,7 +53,7 @@ fn on_openshift_no_pod_asks_for_a_user_or_a_group() {
     assert_eq!(asked(&[&known[..], &["--set", "openshift=false"]].concat()), 9);
 }
 
-/// Elsewhere whoever installs the chart may not have this right, and so could not give it.
+/// Elsewhere anyone who installs the chart may not have this right, and so could not give it.
 #[test]
 fn on_openshift_the_leader_may_write_the_address_of_a_pod() {
     let rights = |openshift: &str| {
@@ -188,7 +188,7 @@ fn the_example_with_a_sidecar_leaves_its_user_to_openshift() {
     assert_eq!((user("false"), user("true")), (json!(1000), Value::Null));
 }
 
-/// Where a host has no IPv6, a candidate takes this for all addresses of IPv4.
+/// If a host has no IPv6, a candidate takes this for all addresses of IPv4.
 #[test]
 fn candidates_listen_on_all_addresses_whatever_the_port() {
     let all = in_the_box("helm-4", &["--set", "service.port=8080"]);

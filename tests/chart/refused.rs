@@ -2,7 +2,7 @@
 
 use super::harness::{BUNDLED_VOTERS, HELMS, chart, template};
 
-/// Values besides [`BUNDLED_VOTERS`], and words that the sentence must have.
+/// Values besides [`BUNDLED_VOTERS`], and words that the message must have.
 const WITH_BUNDLED_VOTERS: &[(&[&str], &[&str])] = &[
     (&["extraArgs={--election,other}"], &["extraArgs has --election", "set election"]),
     (&["extraArgs[0]=--ttl=100ms"], &["extraArgs has --ttl", "set timing.ttl"]),

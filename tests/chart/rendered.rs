@@ -48,7 +48,7 @@ fn the_check_of_validity_refuses_what_it_does_not_know() {
     }
 }
 
-/// The fields of monitors that are rendered; the rule's are promtool's to judge.
+/// The fields of monitors that are rendered; the rule's are for promtool to check.
 #[test]
 fn monitors_have_known_fields_only_and_select_each_candidate_once() {
     let keys = |value: &Value| value.as_object().unwrap().keys().cloned().collect::<Vec<_>>();
@@ -263,7 +263,7 @@ fn voters_let_in_their_own_candidates_and_whom_they_are_told_to() {
     assert_eq!(more[1]["from"][0]["podSelector"]["matchLabels"], json!({"app": "orders"}));
 }
 
-/// Where a namespace allows nothing by default, a Pod without a policy reaches no voter.
+/// If a namespace allows nothing by default, a Pod without a policy reaches no voter.
 #[test]
 fn the_check_may_reach_what_candidates_reach() {
     let all = in_the_box("helm-4", &[]);

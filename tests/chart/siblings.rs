@@ -83,7 +83,7 @@ fn two_that_would_share_an_election_by_default_are_refused() {
 
 #[test]
 fn two_that_would_make_the_same_objects_are_refused() {
-    // Rendered twice, as for a checksum: a chart is no sibling of itself.
+    // Rendered twice, as for a checksum: a chart is not a sibling of itself.
     let own = "{{ include \"quorate-sidecar.configMap\" .Subcharts.quorate }}\n\
                {{- $_ := include \"quorate-sidecar.configMap\" .Subcharts.quorate }}\n";
     for helm in HELMS {

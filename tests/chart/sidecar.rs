@@ -231,7 +231,7 @@ fn an_upgrade_that_would_make_two_leaders_is_refused() {
     }
 }
 
-/// What a parent chart may say to each of its charts is no unknown key.
+/// What a parent chart may say to each of its charts is not an unknown key.
 #[test]
 fn global_values_and_a_condition_are_taken() {
     let change = |chart: &Path| {

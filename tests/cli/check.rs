@@ -21,7 +21,7 @@ const LEASE: &str = "quorate:{orders}:lease";
 
 fn command(urls: &[String], more: &[&str]) -> Command {
     let mut command = quorate(&["check", "--election=orders"], LETTERS.iter().zip(urls));
-    // As patient as the ladder allows: the machine may be busy.
+    // The longest timeout that the timing allows: the machine may be busy.
     command.env("QUORATE_TIMING_VOTER_TIMEOUT", "2s").args(more);
     command
 }
@@ -198,7 +198,7 @@ fn another_list_of_voters_under_the_prefix_is_found_before_it_is_in_the_way() {
     (1..=7).for_each(|number| record(&format!("stock-{number}"), "1 a,x,y"));
     let listed = "1 a,x,y, that nobody holds: stock-1, stock-2, stock-3, stock-4, stock-5 and 2 more";
 
-    // Records stay for ever, so one that nobody holds is no failure: without a lease key, with another client's, or released.
+    // Records stay for ever, so one that nobody holds is not a failure: without a lease key, with another client's, or released.
     let lease = |election: &str, value: &str| {
         let key = format!("quorate:{{{election}}}:lease");
         trio.servers[0].command(&["SET", &key, value, "PX", "600000"]).unwrap();

@@ -63,7 +63,7 @@ impl Trio {
 
     fn command(&self, more: &[&str]) -> Command {
         let mut command = quorate(&["status", "--election=orders"], VOTERS.iter().zip(&self.urls));
-        // As patient as the ladder allows: the machine may be busy.
+        // The longest timeout that the timing allows: the machine may be busy.
         command.env("QUORATE_TIMING_VOTER_TIMEOUT", "2s").args(more);
         command
     }

@@ -19,7 +19,7 @@ fn labelled(space: &Space) -> Vec<String> {
     space.pods("quorate.dev/role=leader").iter().map(name).collect()
 }
 
-/// What the deletion cost is for: whoever goes first is not the leader.
+/// What the deletion cost is for: the pod that goes first is not the leader.
 #[test]
 fn the_leader_alone_wears_the_label_and_stays_when_its_deployment_shrinks() {
     let space = Space::new("label");

@@ -122,7 +122,7 @@ fn by_the_page_a_deployment_becomes_a_singleton_and_its_churn_is_an_alert() {
     for pod in space.pods(BILLING) {
         assert_eq!(pod["status"]["containerStatuses"][0]["restartCount"], 0, "no probe kills a standby");
     }
-    assert_eq!(prometheus.firing(CHURN), [""; 0], "an installation and a rollout are no churn");
+    assert_eq!(prometheus.firing(CHURN), [""; 0], "an installation and a rollout are not churn");
 
     start_crash_loop(&terminal, &space);
     prometheus.discover();

@@ -9,7 +9,7 @@ use quorate_testkit::alone::Alone;
 
 use super::kubernetes::{package, said};
 
-/// What `scripts/cluster.sh` does, where the cluster is one of ours.
+/// What `scripts/cluster.sh` does, if the cluster is one of ours.
 pub struct Ours {
     name: String,
     _alone: Option<Alone>,
@@ -25,7 +25,7 @@ impl Ours {
         ours
     }
 
-    /// The same for a test that strikes a node or the control plane.
+    /// The same for a test that breaks a node or the control plane.
     pub fn alone_or_not_tested(what: &str) -> Option<Self> {
         Self::or_not_tested(what).map(|ours| Self { _alone: Some(Alone::new()), ..ours })
     }

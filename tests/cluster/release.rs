@@ -9,7 +9,7 @@ use super::kubernetes::{Space, TEST_TIMEOUT, eventually, package, said, words};
 use super::watch::CANDIDATES;
 
 pub const HELMS: [&str; 2] = ["helm-3", "helm-4"];
-/// Voters in the box, from the image that the cluster has. A voter may take as long as the ttl has room for: the nodes share
+/// Bundled voters, from the image that the cluster has. A voter may take as long as the ttl has room for: the nodes share
 /// one machine with everything else.
 pub const VALUES: [&str; 4] = [
     "--set=bundledVoters.enabled=true,bundledVoters.image.program=redis",
@@ -18,7 +18,7 @@ pub const VALUES: [&str; 4] = [
     "--set=timing.preset=fast,timing.voterTimeout=1s",
 ];
 
-/// Three candidates over three voters in the box.
+/// Three candidates over three bundled voters.
 pub struct Release<'a> {
     pub space: &'a Space,
     helm: &'static str,

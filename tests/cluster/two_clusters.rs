@@ -35,7 +35,7 @@ impl Drop for CutOff<'_> {
     }
 }
 
-/// Candidates over voters outside, with a Service that leads to whoever leads.
+/// Candidates over voters outside, with a Service that leads to the leader.
 fn install<'a>(space: &'a Space, voters: &[Reached]) -> Release<'a> {
     let mut values = vec![
         "--set=election=orders,timing.preset=fast,timing.voterTimeout=1s,replicas=2".to_owned(),

@@ -16,9 +16,9 @@ use serde_json::Value;
 use super::kubernetes::{Space, kubectl, name};
 
 pub const CANDIDATES: &str = "app.kubernetes.io/component=candidate";
-/// Between two questions to the same candidate.
+/// Between two requests to the same candidate.
 const PACE: Duration = Duration::from_millis(20);
-/// A pod that is gone does not answer; whoever asks goes on.
+/// A pod that is gone does not answer; anyone who asks goes on.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
 
 /// `kubectl proxy`: a plain way to the API server, and through it to pods.
@@ -48,7 +48,7 @@ fn get(port: u16, path: &str) -> Option<Value> {
     serde_json::from_str(response.split_once("\r\n\r\n")?.1).ok()
 }
 
-/// An answer of a candidate that says it leads; true at some time between the question and the answer.
+/// An answer of a candidate that says it leads; true at some time between the request and the response.
 #[derive(Debug)]
 struct Yes {
     asked: Duration,
@@ -178,7 +178,7 @@ impl Watched {
         terms.iter().map(|all| (all[0].pod.clone(), all[0].reason.clone())).collect()
     }
 
-    /// The longest time for which nobody may have led; the truth is up to two questions shorter.
+    /// The longest time for which nobody may have led; the truth is up to two requests shorter.
     pub fn longest_without(&self) -> Duration {
         let gaps = self.seen.windows(2).map(|pair| pair[1].answered.saturating_sub(pair[0].asked));
         gaps.max().unwrap_or_else(|| panic!("nobody was seen to lead"))

@@ -13,7 +13,7 @@ use super::kubernetes::{Space, TEST_TIMEOUT, eventually, name};
 use super::ours::Ours;
 use super::watch::elected_for;
 
-/// Where the freezer of control groups of version 1 is mounted.
+/// If the freezer of control groups of version 1 is mounted.
 const FREEZER_V1: &str = "/sys/fs/cgroup/freezer";
 
 /// One line of the sink.
@@ -125,7 +125,7 @@ impl Container {
     fn processes(&self) -> Vec<Pid> {
         let (state, _) = self.freezer();
         let listed = fs::read_to_string(state.with_file_name("cgroup.procs")).unwrap();
-        // 0 stands for whoever cannot be seen from here, and for `kill` it would be ourselves.
+        // 0 stands for anyone who cannot be seen from here, and for `kill` it would be ourselves.
         let seen = listed.lines().map(|line| line.parse().unwrap()).filter(|&pid| pid > 0);
         let mut processes: Vec<_> = seen.map(Pid::from_raw).collect();
         processes.sort_by_key(|&pid| began(pid));

@@ -16,7 +16,7 @@ fn package() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// Files below these folders, and those beside them, by their paths from the package's root.
+/// Files below these folders, and those next to them, by their paths from the package's root.
 fn texts(folders: &[&str]) -> BTreeMap<PathBuf, String> {
     let mut found = BTreeMap::new();
     let mut open: Vec<PathBuf> = folders.iter().map(|folder| package().join(folder)).collect();

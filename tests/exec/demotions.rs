@@ -8,7 +8,7 @@ use quorate_testkit::candidate::{Agent, Launch, count, eventually, throughout};
 use crate::harness::{Stage, elector, send, shelters};
 use crate::{STEADY, TTL};
 
-/// Notes a step of this candidate in the file `steps`.
+/// Records a step of this candidate in the file `steps`.
 fn note(stage: &Stage, step: &str) -> String {
     format!("echo $QUORATE_IDENTITY {step} >> {}", stage.file("steps"))
 }

@@ -102,7 +102,7 @@ fn a_job_that_would_rather_not_run_than_wait_gives_up() {
         let ttl_us = i64::try_from(ENDLESS.as_micros()).unwrap();
         assert!(why[0]["leader"] == "leader" && left_us > 0 && left_us <= ttl_us, "{why:?}");
     }
-    assert!(leader.leads(), "whoever gives up disturbs nobody");
+    assert!(leader.leads(), "anyone who gives up disturbs nobody");
     assert_eq!(leader.end().0, Some(128 + 15));
     let job = stage.exec("job", &["--acquire-timeout", "0", "--on-exit", "exit"], "touch job-ran");
     assert_eq!(job.ended().0, Some(0), "what is released can be taken by one attempt");
@@ -250,8 +250,8 @@ fn a_command_that_dies_of_a_signal_that_was_handed_on_ends_us_as_well() {
 #[test]
 fn a_signal_that_was_handed_on_long_ago_is_not_what_a_command_ends_by() {
     let stage = Stage::new(STEADY);
-    let line = "echo $QUORATE_TERM >> terms; test -e again && exec sleep 60; trap 'touch heeded' HUP; touch ready; \
-                while test ! -e heeded; do sleep 0.05; done; sleep 2; touch again; exit 129";
+    let line = "echo $QUORATE_TERM >> terms; test -e again && exec sleep 60; trap 'touch handled' HUP; touch ready; \
+                while test ! -e handled; do sleep 0.05; done; sleep 2; touch again; exit 129";
     let agent = stage.launch("one", &[], line).environment("QUORATE_TIMING_DRAIN_TIMEOUT", "200ms").start();
     stage.settled("ready");
     agent.signal(Signal::SIGHUP);
@@ -276,7 +276,7 @@ fn a_second_signal_ends_at_once_with_the_command() {
     }
 }
 
-/// The exports of one `exec` are no orders for another inside (ADR 0009).
+/// The exports of one `exec` are not orders for another inside (ADR 0009).
 #[test]
 fn a_candidate_inside_a_command_follows_its_own_file() {
     let stage = Stage::new(STEADY);
@@ -307,7 +307,7 @@ fn a_candidate_inside_a_command_follows_its_own_file() {
 #[test]
 fn a_new_candidate_is_not_ready_before_its_command_has_worked() {
     let stage = Stage::new(STEADY);
-    let line = "test -e mended && exec sleep 60; while test -e wait; do sleep 0.05; done; exit 3";
+    let line = "test -e repaired && exec sleep 60; while test -e wait; do sleep 0.05; done; exit 3";
     let agent = stage.exec("one", &[], line);
     let is_not_ready = |reason: &str| {
         eventually(reason, || {
@@ -324,7 +324,7 @@ fn a_new_candidate_is_not_ready_before_its_command_has_worked() {
     is_not_ready("the command failed");
     let reported = agent.logged("the command failed");
     assert_eq!((&reported[0]["level"], &reported[0]["code"]), (&"WARN".into(), &3.into()), "{reported:?}");
-    std::fs::write(stage.path("mended"), "").unwrap();
+    std::fs::write(stage.path("repaired"), "").unwrap();
     eventually("it works", || agent.code("/readyz") == 200 && agent.leads());
 }
 
@@ -375,7 +375,7 @@ fn a_command_that_ends_well_or_was_asked_to_is_not_a_failure() {
 /// Runs a command once.
 const JOB: [&str; 4] = ["exec", "--election=x", "--listen=127.0.0.1:0", "--on-exit=exit"];
 
-/// Whoever reads a pipe a second time finds nothing in it, and would lead under the default key prefix.
+/// Anyone who reads a pipe a second time finds nothing in it, and would lead under the default key prefix.
 #[test]
 fn a_configuration_from_a_pipe_counts_wherever_it_is_named() {
     let stage = Stage::new(STEADY);

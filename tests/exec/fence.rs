@@ -174,7 +174,7 @@ fn everybody(family: &Family) -> Vec<Pid> {
     work.chain(all_of_us(family)).collect()
 }
 
-/// A family of which these have been frozen just after a renewal; nothing where there is no such freezer.
+/// A family of which these have been frozen just after a renewal; nothing if there is no such freezer.
 fn frozen(
     version: Version,
     name: &str,

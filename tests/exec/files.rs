@@ -81,7 +81,7 @@ fn the_lease_is_released_only_after_the_file_has_ceased_to_say_leader() {
     assert_eq!(agent.ended().0, Some(0));
 }
 
-/// Why a reader looks at the deadline: who is stopped cannot take its word back.
+/// Why a reader checks the deadline: who is stopped cannot take its word back.
 #[test]
 fn what_a_stopped_process_left_says_leader_for_ever_and_only_the_deadline_tells() {
     let stage = Stage::new(TTL);

@@ -23,7 +23,7 @@ pub struct Freezer {
 }
 
 impl Freezer {
-    /// Nothing where there is no such control group to be made, which is told.
+    /// Nothing if there is no such control group to be made, which is told.
     pub fn new(version: Version, name: &str) -> Option<Self> {
         let mounts = fs::read_to_string("/proc/mounts").unwrap();
         let is_it = |line: &&str| {

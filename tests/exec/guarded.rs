@@ -25,7 +25,7 @@ fn the_command_inherits_no_descriptor_of_ours() {
     }
 }
 
-/// Before it listens, before it has handlers: nothing has begun that would have to be told from a failure.
+/// Before it listens, before it has handlers: nothing has begun that would have to be distinguished from a failure.
 #[test]
 fn a_standby_that_is_told_to_end_at_once_ends_well() {
     for (shelter, signal) in
@@ -103,7 +103,7 @@ fn how_a_command_ended_is_known_also_if_the_parent_ignores_the_end_of_children()
     }
 }
 
-/// The elector is no foreground process of the terminal that it logs to.
+/// The elector is not a foreground process of the terminal that it logs to.
 #[test]
 fn a_terminal_that_stops_what_writes_from_the_background_does_not_stop_an_election() {
     let stage = Stage::new(STEADY);
@@ -112,7 +112,7 @@ fn a_terminal_that_stops_what_writes_from_the_background_does_not_stop_an_electi
     let launch = stage.launch("one", &GROUP, "touch ready; sleep 60");
     let mut child = Process(launch.under("python3", &["-c", terminal, &stage.file(ERRORS)]).spawn());
     stage.settled("ready");
-    // The terminal is gone with whoever made it, and so are all who were started in it.
+    // The terminal is gone with the process that made it, and so are all who were started in it.
     child.kill().unwrap();
     child.wait().unwrap();
     eventually("nothing is left", || stage.work("one").is_empty());

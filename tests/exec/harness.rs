@@ -160,7 +160,7 @@ impl Stage {
         status["bootDeadlineNs"].as_u64().map(Duration::from_nanos)
     }
 
-    /// Waits for a renewal to be written down, so that none comes for most of an interval: whoever is stopped now has
+    /// Waits for a renewal to be written down, so that none comes for most of an interval: anyone who is stopped now has
     /// told its last `until`.
     pub fn renewed(&self, identity: &str) {
         let before = self.until(identity);

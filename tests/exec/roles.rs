@@ -206,7 +206,7 @@ fn a_command_that_ends_by_itself_is_started_again_and_nobody_leads_without_one()
     eventually("it runs again", || {
         starts(&stage, &standby.identity) > ended && standby.code("/readyz") == 200
     });
-    assert!(leader.leads(), "which is no matter of the leader");
+    assert!(leader.leads(), "which does not concern the leader");
     end_of(&leader.identity);
     eventually("the other is promoted", || promoted(&stage, &standby.identity).is_some());
     eventually("it runs again", || starts(&stage, &leader.identity) == 2);

@@ -131,7 +131,7 @@ fn with_on_exit_exit_the_first_command_that_ends_ends_all_with_its_code() {
     let stage = Stage::new(STEADY);
     let agent = start(&stage, "one", &["--on-exit=exit"]);
     both_run(&stage);
-    // A handover is no exit.
+    // A handover is not an exit.
     agent.resign(&["--election=shard-0"]);
     eventually("it runs again", || runs(&stage, "shard-0") == 2);
     end(&stage, "shard-1", 7);

@@ -25,7 +25,7 @@ const WORK: &str = r#"
     echo "$QUORATE_TERM" > "$own"
     while :; do sleep 0.1; done"#;
 
-/// Writes down when it last acted, and does not heed SIGTERM.
+/// Writes down when it last acted, and does not handle SIGTERM.
 const STUBBORN: &str = r#"mkdir "$1" && cd "$1" && exec python3 "$BEATER""#;
 
 struct Stage {
@@ -225,7 +225,7 @@ fn names_in_a_file_are_read_again() {
 fn what_is_for_one_election_is_refused_for_several() {
     let stage = Stage::new();
     for (options, expected) in [
-        (&["--acquire-timeout", "0"][..], "not being elected is no reason to give up"),
+        (&["--acquire-timeout", "0"][..], "not being elected is not a reason to give up"),
         (
             &["--election-file", "/nowhere"],
             "electionFile = \"/nowhere\" (--election-file) cannot be given next to",

@@ -19,7 +19,7 @@ fn family(pid: Pid) -> Vec<Pid> {
     all
 }
 
-/// The work had its time, and the lease was given back.
+/// The work had its time, and the lease was released.
 fn ended_well(stage: &Stage, agent: Agent) {
     // Work that was signalled first must not have ended before `exec` gets its signal.
     assert_eq!(agent.logged("stopping the work")[0]["reason"], "resigned");

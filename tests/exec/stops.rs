@@ -32,7 +32,7 @@ fn whatever_the_work_does_to_survive_it_is_dead_before_until() {
 fn work_that_was_stopped_by_a_signal_is_dead_as_well() {
     for shelter in shelters() {
         let stage = Stage::for_killing();
-        // Stopped again whenever it goes on: SIGCONT alone does not make it heed SIGTERM.
+        // Stopped again whenever it goes on: SIGCONT alone does not make it handle SIGTERM.
         let agent = stage.exec("one", &shelter, &beater("stop"));
         stage.settled("ready");
         stage.voters.stop(0..2);

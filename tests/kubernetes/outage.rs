@@ -47,7 +47,7 @@ fn leading_goes_on_without_an_api_server_and_is_shown_once_it_is_back() {
     assert_eq!(first.metric(r#"quorate_renewals_total{result="failed"}"#), 0.0);
     let failing = r#"quorate_gate_failing{gate="lease_mirror"}"#;
     eventually("it is counted", || first.metric(failing) == 1.0);
-    // A handover without an API server: the lease is given back, and the label is left.
+    // A handover without an API server: the lease is released, and the label is left.
     let (code, log) = first.end();
     assert_eq!((code, count(&log, "released")), (Some(0), 1), "{log}");
     eventually("the second leads", || second.leads());

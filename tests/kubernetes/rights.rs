@@ -104,7 +104,7 @@ fn tier(name: &'static str, gates: &[(&str, &str)], works: impl Fn(&Space) -> bo
     image_is_out_of_reach(&space, &account);
 }
 
-/// The status is no way to what runs.
+/// The status is not a way to what runs.
 fn image_is_out_of_reach(space: &Space, account: &Path) {
     let pods: Api<Pod> = Api::namespaced(space.client_of(account), &space.name);
     let image = json!({"spec": {"containers": [{"name": "quorate", "image": "evil"}]}});

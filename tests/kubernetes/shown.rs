@@ -216,7 +216,7 @@ fn what_somebody_takes_away_is_shown_again() {
             &kube::api::Patch::Merge(patch),
         ))
         .unwrap();
-    // Looked at every ten seconds.
+    // Polled every ten seconds.
     eventually("all is shown again", || space.is_shown("a"));
 }
 

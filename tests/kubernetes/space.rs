@@ -81,7 +81,7 @@ impl Space {
         self.runtime.block_on(future)
     }
 
-    /// Beside everything else, until the test ends.
+    /// Alongside everything else, until the test ends.
     pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         drop(self.runtime.spawn(task));
     }

@@ -96,7 +96,7 @@ fn a_watcher_sees_label_and_slice_after_every_hand_over() {
         let took = |seen: SystemTime| seen.duration_since(at).unwrap_or_default();
         labels.push(took(seen(&labelled, &new.identity)));
         slices.push(took(seen(&routed, &new.identity)));
-        // So that whoever resigned is a candidate again.
+        // So that the one that resigned is a candidate again.
         std::thread::sleep(Duration::from_millis(1100).saturating_sub(since(begun)));
     }
     for (what, mut took) in [("label", labels), ("slice", slices)] {

@@ -109,7 +109,7 @@ fn when_renewals_fail_the_work_is_told_while_there_is_time_and_the_leadership_do
         let is_answered = async { while leadership.holds() && !leadership.verify().await {} };
         soon(is_answered).await;
         assert_ne!(election.status().phase, Phase::Leading, "renewals land again, and bring nothing back");
-        assert_eq!(soon(leadership.wait()).await, EndReason::Lapsed, "told again to whoever asks late");
+        assert_eq!(soon(leadership.wait()).await, EndReason::Lapsed, "told again to anyone who asks late");
         let term = leadership.term();
         drop(leadership);
         assert!(elected(&mut election).await.term() > term);
@@ -163,7 +163,7 @@ fn a_campaign_that_nobody_waits_for_is_given_up_at_whatever_point() {
     block_on(async {
         let mut fickle = candidate("fickle").start(&connect(&servers)).unwrap();
         let mut won = 0;
-        // Down to a patience that nobody is elected in, so that the last thing is to give up.
+        // Down to a timeout that nobody is elected in, so that the last thing is to give up.
         for timeout in (0..40).rev().map(|step| Duration::from_micros(step * 150)) {
             if let Ok(leadership) = tokio::time::timeout(timeout, fickle.campaign()).await {
                 won += 1;

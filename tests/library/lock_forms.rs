@@ -44,7 +44,7 @@ fn work_that_hangs_is_told_and_loses_its_lock_after_all_that_it_was_promised() {
         assert_eq!(soon(hung.lost()).await, EndReason::HeldTooLong);
         drop(part);
         soon(hung.release()).await;
-        // A late release is not that of the next holder. On a busy machine a question may time out.
+        // A late release is not that of the next holder. On a busy machine a request may time out.
         until(async || next.verify().await).await;
 
         let endless = soon(one.lock("other").ttl(TTL).hold_at_most(Duration::MAX).take()).await.unwrap();
@@ -72,7 +72,7 @@ fn a_limit_admits_so_many_and_a_waiter_gets_the_slot_that_is_released() {
     block_on(async {
         let voters = connect(&servers);
         let export = |who: &str| lock(&voters, "export", who).limit(3);
-        // The plain lock is slot 0, and a user's name is no slot.
+        // The plain lock is slot 0, and a user's name is not a slot.
         let plain = soon(lock(&voters, "export", "a").take()).await.unwrap();
         let _alike = soon(lock(&voters, "export #1", "x").try_take()).await.unwrap();
         let second = soon(export("b").try_take()).await.unwrap();

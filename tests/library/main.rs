@@ -44,7 +44,7 @@ fn candidate(identity: &str) -> ElectionBuilder {
     Election::builder("orders").ttl(TTL).voter_timeout(VOTER_TIMEOUT).identity(identity)
 }
 
-/// Keeps its lease and its voters on a machine that stands still for seconds, and still polls each second.
+/// Keeps its lease and its voters on a machine that stalls for seconds, and still polls each second.
 fn with_long_timeouts(election: ElectionBuilder) -> ElectionBuilder {
     election.ttl(Duration::from_secs(20)).voter_timeout(Duration::from_secs(4))
 }

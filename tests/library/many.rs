@@ -77,7 +77,7 @@ fn twelve_elections_share_one_connection_to_each_voter_and_nothing_else() {
         assert!(kept.iter().all(|(_, (_, leadership))| leadership.holds()), "the others are not disturbed");
         assert!(still.iter().all(|(_, campaign)| !campaign.is_finished()));
 
-        // A voter that forgot all of them is healed by each, over the one new connection.
+        // A voter that lost all of them is readmitted by each, over the one new connection.
         servers.servers[0].restart(RestartData::Empty).unwrap();
         eventually("all elections hold it again", || {
             (0..ELECTIONS).all(|number| has_record(&servers.servers[0], number))

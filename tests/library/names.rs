@@ -33,7 +33,7 @@ fn watched() -> Servers {
     servers
 }
 
-/// Three round trips make a leader: a majority is asked these questions first, and no others. On a busy machine a response may be
+/// Three round trips make a leader: a majority gets these requests first, and no others. On a busy machine a response may be
 /// so late that a voter is polled again before the grant, so this has to be seen in one of several elections.
 fn is_elected_at_once(elect: impl Fn(&Servers)) {
     let tries: Vec<_> = (0..5).map_while(|_| requests_of(&elect).err()).collect();

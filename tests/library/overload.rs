@@ -69,7 +69,7 @@ fn a_burst_of_tries_gets_its_locks_with_one_attempt_each_and_no_lease_is_lost() 
         };
         let refusals: Vec<_> = at_once(BURST, one).await.into_iter().filter_map(Result::err).collect();
         assert!(!refusals.iter().any(|error| matches!(error, Error::Locked { .. })), "{refusals:?}");
-        // A machine that stands still for seconds fails the tries that are under way.
+        // A machine that stalls for seconds fails the tries that are under way.
         assert!(refusals.len() < BURST / 10, "{} such as {}", refusals.len(), refusals[0]);
         // Each grant is released, and an attempt asks at most each voter.
         assert!(calls(&servers, "publish") <= BURST * 3 + MANY, "{}", calls(&servers, "publish"));

@@ -1,4 +1,4 @@
-//! Each invalid setting gets one sentence, and no password is ever shown.
+//! Each invalid setting gets one message, and no password is ever shown.
 
 use std::time::Duration;
 
@@ -70,7 +70,7 @@ fn elections_that_cannot_be_are_refused_with_what_to_do() {
     assert_eq!(builder().start(&voters).unwrap_err(), Error::NoRuntime);
 }
 
-/// The election's task lives where it was started, whoever asks it later.
+/// The election's task lives where it was started, no matter who asks it later.
 #[test]
 fn an_election_whose_runtime_is_gone_says_so() {
     let urls = [1, 2, 3].map(|port| (format!("v{port}"), format!("redis://127.0.0.1:{port}")));
@@ -95,5 +95,5 @@ fn no_password_is_shown() {
             .to_string(),
     ];
     assert!(shown[..5].iter().all(|text| !text.contains(SECRET)), "{shown:?}");
-    assert!(shown[5].contains(SECRET), "a name is no secret");
+    assert!(shown[5].contains(SECRET), "a name is not a secret");
 }

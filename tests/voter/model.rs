@@ -26,7 +26,7 @@ use quorate_testkit::{Rig, TEST_TIMEOUT, Version, WHO};
 
 /// So long that no key ends during a test.
 const TTLS: [Duration; 3] = [Duration::from_secs(200), Duration::from_mins(5), Duration::from_mins(10)];
-/// What the test itself may take between setting a key and looking at it.
+/// What the test itself may take between setting a key and reading it.
 const SLACK: Duration = Duration::from_secs(30);
 /// By how much a wall clock steps, in seconds: so that no sum of some of them is a ttl.
 const WALL_STEPS: [i64; 4] = [45, -45, 365, -365];
@@ -148,7 +148,7 @@ impl Pair {
                     self.model.flush();
                 }
                 self.run = run_of(&self.rig);
-                // The first question may be the one that finds the old connection dead.
+                // The first request may be the one that finds the old connection dead.
                 self.send_request(&scope, Operation::Release { ballot: Ballot(99) }.into(), true).await;
             }
             89..=92 if self.primary => self.ask_together(step).await,
@@ -234,7 +234,7 @@ impl Pair {
         self.model.take_foreign(scope.election(), &server, (!is_lasting).then_some(TTLS[0]));
     }
 
-    /// More questions at a time than go alone: those that wait for the first go in one request, in the same order.
+    /// More requests at a time than go alone: those that wait for the first go in one request, in the same order.
     async fn ask_together(&mut self, step: Step) {
         self.time_us = time_of(&self.rig);
         let request = |number: u8| {

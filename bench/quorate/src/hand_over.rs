@@ -43,8 +43,8 @@ pub fn measure(urls: &[String]) -> Result<()> {
     if round_trip_ms() > 0 {
         return figure.print();
     }
-    report_figure("clean hand-over, p50", figure.p50_ms, 3.0)?;
-    report_figure("clean hand-over, p99", figure.p99_ms, 10.0)?;
-    Figure::of("how late this machine wakes a sleeper, between hand-overs", &late)?.print()?;
+    report_figure("clean handover, p50", figure.p50_ms, 3.0)?;
+    report_figure("clean handover, p99", figure.p99_ms, 10.0)?;
+    Figure::of("how late this machine wakes a sleeper, between handovers", &late)?.print()?;
     figure.print()
 }

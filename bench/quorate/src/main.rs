@@ -2,7 +2,7 @@
 //!
 //! Every command is one part and prints the JSON lines of `bench/rivals/src/figure.rs`. `BENCH_PORTS` and `BENCH_PIDS`
 //! name five Redis servers; parts that stop or kill servers start their own. Processes run `target/release/quorate`, or
-//! the program in `QUORATE_BIN`. A figure that misses its target is printed, and is no failure; a leader past the end
+//! the program in `QUORATE_BIN`. A figure that misses its target is printed, and is not a failure; a leader past the end
 //! of its validity is.
 
 mod agent;

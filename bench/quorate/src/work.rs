@@ -23,7 +23,7 @@ pub fn boot() -> Result<Duration> {
 /// The command line of this program as work.
 pub fn command(kind: &str, file: &Path) -> Result<Vec<String>> {
     let this = env::current_exe()?;
-    let text = |path: &Path| path.to_str().map(str::to_owned).context("a path that is no text");
+    let text = |path: &Path| path.to_str().map(str::to_owned).context("a path that is not text");
     Ok(vec![text(&this)?, "work".to_owned(), kind.to_owned(), text(file)?])
 }
 

@@ -13,9 +13,9 @@ const SLICES: usize = 5;
 /// The figure of locks on as many servers as etcd has members.
 pub const OUR_THREE_SERVERS: &str = "Quorate, three servers";
 /// The figures of handovers, which the table compares.
-pub const OUR_HAND_OVER: &str = "Quorate hand-over, 3 standbys";
+pub const OUR_HAND_OVER: &str = "Quorate handover, 3 standbys";
 #[allow(dead_code, reason = "only one of the two programs measures etcd")]
-pub const ETCD_HAND_OVER: &str = "etcd election hand-over, 3 standbys";
+pub const ETCD_HAND_OVER: &str = "etcd election handover, 3 standbys";
 
 /// One line for machines.
 #[derive(Debug, Serialize, Deserialize)]
@@ -26,7 +26,7 @@ pub enum Line {
     Waiters(WaiterFigure),
     CutOff(CutOff),
     Verdict(Verdict),
-    /// A sentence for people.
+    /// A message for people.
     Note(String),
 }
 

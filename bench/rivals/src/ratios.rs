@@ -26,7 +26,7 @@ pub fn print_ratios(figures: &[Figure], locks: &[LockFigure], waiters: &[WaiterF
     print_ratio("locks a second, 64,000 tasks, to 64", rate("Quorate", 64_000), ours, &Target::AtLeast(0.7));
 
     let p99 = |what: &str| figures.iter().find(|figure| figure.what == what).map(|figure| figure.p99_ms);
-    print_ratio("hand-over p99, to etcd's", p99(OUR_HAND_OVER), p99(ETCD_HAND_OVER), &Target::AtMost(1.0));
+    print_ratio("handover p99, to etcd's", p99(OUR_HAND_OVER), p99(ETCD_HAND_OVER), &Target::AtMost(1.0));
 
     let gap = waiters.iter().find(|one| one.who == "Quorate" && one.round_trip_ms == FAR_MS);
     let gap = gap.map(|one| one.gap_p50_ms);

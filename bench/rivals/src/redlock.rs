@@ -31,8 +31,8 @@ const TUNED_RETRY_DELAY_MS: u64 = 5;
 
 pub fn measure(ports: &[u16]) -> Result<()> {
     locks(ports)?;
-    hand_overs("rslock hand-over, 3 contenders, its default retry", DEFAULT_RETRY_DELAY_MS)?;
-    hand_overs("rslock hand-over, 3 contenders, retry within 5 ms", TUNED_RETRY_DELAY_MS)
+    hand_overs("rslock handover, 3 contenders, its default retry", DEFAULT_RETRY_DELAY_MS)?;
+    hand_overs("rslock handover, 3 contenders, retry within 5 ms", TUNED_RETRY_DELAY_MS)
 }
 
 fn manager(ports: &[u16]) -> LockManager {

@@ -11,7 +11,7 @@
 # $scope       the matchers of the election, of the set, or of the injected pods
 # $perPod      a series that each candidate has once
 # $window      also in $words, in $seconds, and a minute $longer
-# $patience    a minute in seconds, or three ttls if they are longer
+# $gracePeriod a minute in seconds, or three ttls if they are longer
 # $outage      300 s more, the longest that Kubernetes waits before it restarts a container; $outages has the unit
 # $increase(COUNTER[$window])    an increase() that is exact also if processes restart: see the template "increase"
 - alert: NoLeader
@@ -37,7 +37,7 @@
   several:
     # The seconds begin at 0 in each process. So the second half is for crash loops: no scrape has shown a leader for each election.
     expr: |
-      min by (namespace, election) (quorate_set_leaderless_seconds{$scope}) > $patience
+      min by (namespace, election) (quorate_set_leaderless_seconds{$scope}) > $gracePeriod
       or
       (
           $outage * sgn(min by (namespace, election) (min_over_time(quorate_set_leaderless{$scope}[$outages]))) > 0
@@ -122,7 +122,7 @@
   description: The leader of {{ $labels.namespace }}/{{ $labels.election }} changed {{ $value | humanize }} times in $words, not counting rollouts.
   # The changes of leader, less one for each pod that a rollout replaced. Leases that expired, and failures of the work, always count.
   # Changes are counted in two ways, and the larger count is taken: the winners' counters miss a leader that is killed before it
-  # is scraped, and the terms that any candidate has seen miss a leadership between two scrapes. The first election is no change.
+  # is scraped, and the terms that any candidate has seen miss a leadership between two scrapes. The first election is not a change.
   figure:
     name: quorate:lease_churn
     expr: |
@@ -279,7 +279,7 @@
   summary: Renewals take long.
   description: The p99 of renewals of {{ $labels.namespace }}/{{ $labels.election }} is {{ $value | humanizeDuration }}, more than $threshold of the ttl.
 - alert: VoterAmnesia
-  # The first value of a candidate that does not export its start may be from the first start of the voters, which is no loss.
+  # The first value of a candidate that does not export its start may be from the first start of the voters, which is not a loss.
   expr: |
     max by (namespace, election, voter) (
         $increase(quorate_voter_amnesia_total{$scope}[$window])

@@ -538,7 +538,7 @@ to its values. */}}
 {{- $addresses := dict -}}
 {{- range $voter := . -}}
 {{- if regexMatch "^[a-z+]+://[^/@]*@|[?&](sentinel_)?(user(name)?|pass(word)?)=" .url -}}
-{{- fail (printf "quorate: the URL of voter %s has a user or a password in it, and values are no place for secrets: put the password into a Secret and name it in auth.existingSecret, or for Sentinels in sentinelAuth.existingSecret of the voter" .name) -}}
+{{- fail (printf "quorate: the URL of voter %s has a user or a password in it, and values are not a place for secrets: put the password into a Secret and name it in auth.existingSecret, or for Sentinels in sentinelAuth.existingSecret of the voter" .name) -}}
 {{- end -}}
 {{/* A password with a slash in it may have come this far: the URL is not shown. */}}
 {{- if not (include "quorate-sidecar.isUrl" .url) -}}
@@ -858,8 +858,8 @@ ${1})[$$window:5s])
 {{- $text = $text | replace "$window" . | replace "$seconds" (toString $seconds) | replace "$longer" (printf "%ds" (add $seconds 60)) -}}
 {{- $text = $text | replace "$words" (printf "%s %s%s" $number $unit (eq $number "1" | ternary "" "s")) -}}
 {{- end -}}
-{{- $patience := max 60 (div (mul 3 $group.ttl) 1000) -}}
-{{- $text = $text | replace "$patience" (toString $patience) | replace "$outage" (add $patience 300 | toString) -}}
+{{- $gracePeriod := max 60 (div (mul 3 $group.ttl) 1000) -}}
+{{- $text = $text | replace "$gracePeriod" (toString $gracePeriod) | replace "$outage" (add $gracePeriod 300 | toString) -}}
 {{- $text = $text | replace "$perPod" (eq $group.variant "several" | ternary "quorate_set_size" "quorate_is_leader") -}}
 {{/* The scope last: the name of an election may look like a placeholder. */}}
 {{- $text | replace "$threshold" (toString $rule.threshold) | replace "$scope" $group.scope | trim -}}

@@ -89,7 +89,7 @@ quorate.dev/{{ include "quorate-sidecar.alias" . }}-configuration: {{ include "q
     {{- with .Values.extraArgs }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
-  # A native sidecar: starts before the worker and ends after it, so the lease is given back when the work has stopped.
+  # A native sidecar: starts before the worker and ends after it, so the lease is released when the work has stopped.
   restartPolicy: Always
   env:
     - name: POD_NAME

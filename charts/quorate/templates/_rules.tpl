@@ -41,8 +41,8 @@ ${1})[$$window:5s])
 {{- $text = $text | replace "$window" . | replace "$seconds" (toString $seconds) | replace "$longer" (printf "%ds" (add $seconds 60)) -}}
 {{- $text = $text | replace "$words" (printf "%s %s%s" $number $unit (eq $number "1" | ternary "" "s")) -}}
 {{- end -}}
-{{- $patience := max 60 (div (mul 3 $group.ttl) 1000) -}}
-{{- $text = $text | replace "$patience" (toString $patience) | replace "$outage" (add $patience 300 | toString) -}}
+{{- $gracePeriod := max 60 (div (mul 3 $group.ttl) 1000) -}}
+{{- $text = $text | replace "$gracePeriod" (toString $gracePeriod) | replace "$outage" (add $gracePeriod 300 | toString) -}}
 {{- $text = $text | replace "$perPod" (eq $group.variant "several" | ternary "quorate_set_size" "quorate_is_leader") -}}
 {{/* The scope last: the name of an election may look like a placeholder. */}}
 {{- $text | replace "$threshold" (toString $rule.threshold) | replace "$scope" $group.scope | trim -}}

@@ -175,7 +175,7 @@ spec:
         - maxSkew: 1
           topologyKey: {{ $key }}
           whenUnsatisfiable: {{ $whenUnsatisfiable }}
-          # A node that is being drained is no place to balance against, and neither are Pods on their way out.
+          # A node that is being drained is not a place to balance against, and neither are Pods on their way out.
           nodeTaintsPolicy: Honor
           matchLabelKeys: [pod-template-hash]
           labelSelector:

@@ -157,7 +157,7 @@ fn report_plan(client: &ChangeClient, progress: &mut Progress<'_>) -> Result<(),
     progress.explain_assumed_ttl(client)
 }
 
-/// Reads until every voter that is needed has answered, and none gives a reason to refuse.
+/// Reads until every voter that is needed has responded, and none gives a reason to refuse.
 async fn reach_all(client: &mut ChangeClient, progress: &mut Progress<'_>) -> Result<(), ChangeError> {
     loop {
         client.look().await?;
@@ -178,7 +178,7 @@ async fn until_ready(
     let mut holders = Holders::new(config);
     while client.stage() == ListStage::Former {
         let waits = [text::obstacles(client), holders.waits(client).await].concat();
-        // What was read before the question to the user may be old.
+        // What was read before the prompt may be old.
         if waits.is_empty() && holders.has_polled_twice() {
             let joined = client.names(client.list().present().without(client.list().former()));
             return progress.notify(ChangeEvent::Ready { joined: &joined, holders: holders.count() });

@@ -165,7 +165,7 @@ pub async fn pause(
     })
 }
 
-/// Ends a pause. For one election it waits until somebody leads, for a limited time. It is no error if there is no pause.
+/// Ends a pause. For one election it waits until somebody leads, for a limited time. It is not an error if there is no pause.
 ///
 /// # Errors
 ///

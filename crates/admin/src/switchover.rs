@@ -86,7 +86,7 @@ pub enum SwitchoverFailure {
     },
 }
 
-/// Hands the configured election over. It is no error if the chosen candidate leads already.
+/// Hands the configured election over. It is not an error if the chosen candidate leads already.
 ///
 /// # Errors
 ///

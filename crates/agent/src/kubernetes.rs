@@ -69,7 +69,7 @@ impl Cluster {
     ///
     /// # Errors
     ///
-    /// The system gives no thread or timer. An API server that cannot be reached is no error.
+    /// The system gives no thread or timer. An API server that cannot be reached is not an error.
     pub fn start(config: &Config, directory: &Directory) -> io::Result<Option<Self>> {
         let gates = config.gates.clone();
         let Some(pod) = config.pod.clone().filter(|_| gates.is_any()) else { return Ok(None) };
@@ -77,7 +77,7 @@ impl Cluster {
         let single = directory.all().pop().filter(|_| !directory.is_set()).map(|entry| entry.handle.clone());
         let (recorder, queue) = EventRecorder::new(Arc::clone(&metrics_sink), gates.events);
         let (commands, received) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
-        // The objects are hints: an outdated one is no reason to keep the lease.
+        // The objects are hints: an outdated one is not a reason to keep the lease.
         let close_limit = Some((info.ttl / CLOSE_SHARE).min(MAX_CLOSE_TIME));
         let send = move |command| drop(commands.try_send(command));
         let gate = single.is_some().then(|| threaded(GateKind::Kubernetes, send, close_limit));

@@ -21,7 +21,7 @@ use crate::{
     stop_signals, supervision,
 };
 
-/// The options of `run` that are no keys of the configuration.
+/// The options of `run` that are not keys of the configuration.
 #[derive(Clone, Debug)]
 pub struct SidecarSettings {
     /// The health check of the worker.

@@ -143,7 +143,7 @@ impl Writer {
         self.shown.borrow().is_broken
     }
 
-    /// Notes whether the last write has failed. Returns whether that is a change.
+    /// Records whether the last write has failed. Returns whether that is a change.
     fn set_broken(&self, is_broken: bool) -> bool {
         self.shown.send_if_modified(|shown| std::mem::replace(&mut shown.is_broken, is_broken) != is_broken)
     }

@@ -40,7 +40,7 @@ pub(crate) struct LocalLeadership {
 pub(crate) struct AllElections(pub(crate) Directory);
 
 impl LocalElection {
-    /// Notes that the election runs this command. To be called before the election begins.
+    /// Records that the election runs this command. To be called before the election begins.
     pub(crate) fn expect_command(&self, plan: &CommandPlan) {
         self.handle.expect_work();
         plan.first_reports().for_each(|report| self.report(report));

@@ -45,7 +45,7 @@ pub struct ElectionSet {
 pub struct ElectionNames {
     /// The names; none if the file has only comments.
     pub names: BTreeSet<String>,
-    /// Sentences about lines that look like a mistake, with the path and the line's number.
+    /// Messages about lines that look like a mistake, with the path and the line's number.
     pub warnings: Vec<String>,
 }
 

@@ -5,7 +5,7 @@
 //! Unknown names that begin with `QUORATE_` cause a warning, because they may belong to another version. Those that
 //! Kubernetes injects for a Service called quorate, or `quorate exec` passes to its command, cause none.
 //!
-//! Inside that command, three of these variables describe the outer election and are no settings: election and identity
+//! Inside that command, three of these variables describe the outer election and are not settings: election and identity
 //! are weaker than the file, and the status file is ignored (ADR 0009).
 
 use std::collections::BTreeMap;

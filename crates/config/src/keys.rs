@@ -230,7 +230,7 @@ pub const VOTER_KEYS: &[&str] = &[
     "tls.serverName",
 ];
 
-/// The variable that names the file. It is no key of the file.
+/// The variable that names the file. It is not a key of the file.
 pub const CONFIG_ENVIRONMENT: &str = "QUORATE_CONFIG";
 
 /// The variable of a key: words are split at capitals, levels are joined by `_`.

@@ -1,6 +1,6 @@
 //! Configuration: a YAML file, then the environment, then flags, become a [`Config`], which is always valid.
 //!
-//! Each error is a sentence with key, value, origin, what is allowed and what to do ([`ConfigError`]). All errors are
+//! Each error is a message with key, value, origin, what is allowed and what to do ([`ConfigError`]). All errors are
 //! reported together. Files that are named here could be read when the configuration was loaded; the servers are
 //! checked at run time. Keys, defaults and ranges: docs/configuration.md. Rules that the libraries have, too, are in
 //! [`quorate_settings`].
@@ -212,7 +212,9 @@ pub fn load_with(
             });
             Ok(Loaded { config, file, warnings, shows_password })
         }
-        None => Err(Problem::new("the configuration", "could not be judged", "report this as a bug").into()),
+        None => {
+            Err(Problem::new("the configuration", "could not be validated", "report this as a bug").into())
+        }
     }
 }
 
@@ -239,7 +241,7 @@ pub fn load_own_agent(flags: &Flags, environment: &Environment) -> Result<OwnAge
     let elections = elections.map(names).unwrap_or_default();
     let identity = fields::display_name(&mut validator, "identity").unwrap_or_default();
     problems.into_result()?;
-    let http = http.ok_or_else(|| Problem::new("http", "could not be judged", "report this as a bug"))?;
+    let http = http.ok_or_else(|| Problem::new("http", "could not be validated", "report this as a bug"))?;
     Ok(OwnAgent { http, elections, identity })
 }
 

@@ -1,4 +1,4 @@
-//! Why a configuration is refused. Each problem is a sentence with key, value, origin, what is allowed and what to do.
+//! Why a configuration is refused. Each problem is a message with key, value, origin, what is allowed and what to do.
 //! What may be a password in a value is masked.
 
 use std::fmt;
@@ -73,7 +73,7 @@ struct ProblemDetails {
 }
 
 impl Problem {
-    /// `key … {rule}: {remedy}`; `rule` continues the sentence, as "must be …" or "is not …".
+    /// `key … {rule}: {remedy}`; `rule` continues the error message, as "must be …" or "is not …".
     pub(crate) fn new(key: impl Into<String>, rule: impl Into<String>, remedy: impl Into<String>) -> Self {
         let (rule, remedy) = (rule.into(), remedy.into());
         Self(Box::new(ProblemDetails { key: shown(&key.into()), value: None, origin: None, rule, remedy }))

@@ -35,7 +35,7 @@ impl<'a> Validator<'a> {
         self.problems.record(result)
     }
 
-    /// Notes that the value of a key breaks a rule.
+    /// Records that the value of a key breaks a rule.
     pub(super) fn refuse(&mut self, key: &str, rule: impl Into<String>, remedy: impl Into<String>) {
         let problem = Problem::new(key, rule, remedy);
         self.problems.push(match self.written(key) {

@@ -46,7 +46,7 @@ async fn follow([mut int, mut term, mut hangup]: [Signal; 3], reported: &AtomicB
             _ = term.recv() => SignalKind::terminate().as_raw_value(),
             _ = hangup.recv() => SignalKind::hangup().as_raw_value(),
         };
-        // A terminal that closes may send two hangups, the shell's and the kernel's: nobody is impatient.
+        // A terminal that closes may send two hangups, the shell's and the kernel's: nobody has signalled twice.
         if reported.swap(true, Ordering::Relaxed) && number != SignalKind::hangup().as_raw_value() {
             stop_signal();
             // Servers and candidates are killed by their watchers.

@@ -1,4 +1,4 @@
-//! The output of the scripted demo: headings, sentences, ticks, and a line that moves during a wait.
+//! The output of the scripted demo: headings, messages, ticks, and a line that moves during a wait.
 //!
 //! The moving line needs a terminal. So do colours, unless `NO_COLOR` is set (<https://no-color.org>).
 

@@ -22,10 +22,10 @@ pub const FILE_LIMIT_BYTES: u64 = 1024 * 1024;
 /// Marks a key in PEM that needs a passphrase.
 const ENCRYPTED: &[u8] = b"ENCRYPTED";
 
-/// Why a file cannot be used; continues a sentence that begins with the file.
+/// Why a file cannot be used; continues a error message that begins with the file.
 #[derive(Debug, thiserror::Error)]
 pub enum FileError {
-    /// It does not exist, is no regular file, is too long, or may not be read.
+    /// It does not exist, is not a regular file, is too long, or may not be read.
     #[error("cannot be read, {0}")]
     Unreadable(#[source] io::Error),
     /// A pipe can be read only once, and these files are read at every connection.

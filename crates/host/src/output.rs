@@ -1,4 +1,4 @@
-//! Standard output and standard error. It is no error if their reader has gone.
+//! Standard output and standard error. It is not an error if their reader has gone.
 
 use std::io::{self, Write};
 use std::os::fd::AsFd;

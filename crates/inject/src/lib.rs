@@ -53,7 +53,7 @@ pub enum Error {
         problem: String,
     },
     /// A document is a text or a number.
-    #[error("the input has text that is no manifest: if it comes from kubectl get, add `-o yaml`")]
+    #[error("the input has text that is not a manifest: if it comes from kubectl get, add `-o yaml`")]
     NoManifest,
     /// A workload cannot be changed as asked.
     #[error("{workload}: {problem}")]
@@ -72,7 +72,7 @@ pub enum Error {
 ///
 /// # Errors
 ///
-/// The input is no manifests, or a flag is missing or does not fit.
+/// The input is not a list of manifests, or a flag is missing or does not fit.
 pub fn inject(manifests: &str, only: &[String], settings: &Settings) -> Result<Output, Error> {
     let mut containers = Vec::new();
     let mut given_command = None;
@@ -125,7 +125,7 @@ pub fn inject(manifests: &str, only: &[String], settings: &Settings) -> Result<O
 ///
 /// # Errors
 ///
-/// The input is no manifests, or what was injected has been changed beyond recognition.
+/// The input is not a list of manifests, or what was injected has been changed beyond recognition.
 pub fn remove(manifests: &str, only: &[String]) -> Result<Output, Error> {
     change(manifests, only, |workload, object, report| {
         match Record::undo(workload, object)? {

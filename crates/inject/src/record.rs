@@ -1,6 +1,6 @@
 //! What an injection added and replaced, and how to undo it.
 //!
-//! The record is an annotation of the pod template, so `kubectl rollout undo` takes it along. It is no copy of the
+//! The record is an annotation of the pod template, so `kubectl rollout undo` takes it along. It is not a copy of the
 //! workload: what its owner changes later, such as the image or the arguments, stays.
 
 use serde::{Deserialize, Serialize};

@@ -70,7 +70,7 @@ impl Workload {
         }
     }
 
-    /// How kubectl is told of it.
+    /// How kubectl names it.
     pub(crate) fn for_kubectl(&self) -> String {
         format!("{self}{}", self.namespace_flag())
     }

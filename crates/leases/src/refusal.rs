@@ -1,4 +1,4 @@
-//! Why a request about a lease is refused, as JSON: a sentence for people and a code for programs.
+//! Why a request about a lease is refused, as JSON: a message for people and a code for programs.
 
 use axum::Json;
 use axum::http::header::{CACHE_CONTROL, RETRY_AFTER};

@@ -24,7 +24,7 @@ pub enum Error {
         setting: String,
         /// Its value, unless that may be a secret.
         value: Option<String>,
-        /// What it must be; continues a sentence that begins with the setting.
+        /// What it must be; continues a error message that begins with the setting.
         rule: String,
         /// What to do.
         remedy: String,

@@ -141,7 +141,7 @@ impl Leadership {
         Arc::clone(&self.guard.inner)
     }
 
-    /// Notes that the work has stopped: the lease can be released as soon as the last clone is dropped.
+    /// Records that the work has stopped: the lease can be released as soon as the last clone is dropped.
     pub(super) fn has_stopped(&self) {
         self.set_stopped(true);
     }

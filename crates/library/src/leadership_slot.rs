@@ -67,7 +67,7 @@ impl LeadershipSlot {
         taken
     }
 
-    /// Notes that the last clone is dropped.
+    /// Records that the last clone is dropped.
     pub(super) fn let_go(&self, until: Option<Moment>) {
         self.state.send_replace(SlotState::Gone { until });
     }

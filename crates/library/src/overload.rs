@@ -21,7 +21,7 @@ pub(super) fn name_overload(node: &Node, refused: NotAcquired, waited: Duration)
     }
 }
 
-/// The voters, if the queue stands still because they are silent. Else this process.
+/// The voters, if the queue does not move because they are silent. Else this process.
 pub(super) fn why_not_admitted(node: &Node, lock: String, waited: Duration) -> Error {
     if let Some(missing) = node.missing_voters() {
         return Error::VotersMissing { lock, missing };

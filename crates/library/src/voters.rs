@@ -24,7 +24,7 @@ use super::lock::{HeldLocks, WaitingRooms, WatchedNames};
 /// The independent Redis servers that grant leases, and one connection to each.
 ///
 /// Clones share the connections, and any number of elections may use them. Nothing is connected before the first
-/// election needs it, and a server that is down at the start is no error.
+/// election needs it, and a server that is down at the start is not an error.
 #[derive(Clone)]
 pub struct Voters {
     all: Arc<[Voter]>,

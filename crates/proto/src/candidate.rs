@@ -133,7 +133,7 @@ impl Candidate {
     }
 
     /// Promises that nobody else leads from `now` on, and returns for how long: for `at_most`, or until `fence_margin`
-    /// before the end of the validity. Call it after [`Action::Verified`], and before anybody gets the answer.
+    /// before the end of the validity. Call it after [`Action::Verified`], and before anybody gets the response.
     ///
     /// `None` unless it leads `term`. A leader that is stopping promises nothing, or callers could keep it for ever.
     pub fn promise(

@@ -75,7 +75,7 @@ pub enum WaitReason {
         /// The holder's term.
         term: Term,
     },
-    /// No leader is seen, but the eligible voters are no quorum.
+    /// No leader is seen, but the eligible voters are not a quorum.
     TooFewEligible(VoterCensus),
     /// Others are ahead in the queue for a lock.
     Queued,

@@ -78,7 +78,7 @@ impl CandidateSettings {
 #[derive(Clone, Copy, Debug)]
 #[expect(
     clippy::large_enum_variant,
-    reason = "answers are the most frequent event; all variants are plain copies"
+    reason = "responses are the most frequent event; all variants are plain copies"
 )]
 pub enum Event {
     /// Time has passed.
@@ -204,7 +204,7 @@ pub enum Mismatch {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[expect(
     clippy::large_enum_variant,
-    reason = "questions are the most frequent action; all variants are plain copies"
+    reason = "requests are the most frequent action; all variants are plain copies"
 )]
 pub enum Action {
     /// Send a request to a voter, at once and once. It counts as sent at the `now` of the `handle` that produced it.

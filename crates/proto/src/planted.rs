@@ -28,7 +28,7 @@ bugs! {
     BlindDelete,
     /// Leadership kept as a flag that only an event takes away.
     LeadershipIsAFlag,
-    /// An answer to a question of an earlier attempt is accepted.
+    /// A response to a request of an earlier attempt is accepted.
     StaleReplyAccepted,
     /// A quorum of ⌊N/2⌋.
     QuorumOfHalf,
@@ -200,7 +200,7 @@ bugs! {
     LaterListMovedBack,
     /// A voter takes the caller's list of voters although its own belongs to another change.
     AnyListMoved,
-    /// A candidate with both lists resets former voters before the present ones have answered.
+    /// A candidate with both lists resets former voters before the present ones have responded.
     ResetWithoutPresentVoters,
     /// A change of voters marks majorities, and not all.
     MajorityMarked,
@@ -222,7 +222,7 @@ bugs! {
     LeaderGoesBackToFormer,
     /// Before a change of voters, a candidate with both lists leads by the former one alone.
     FormerListAloneAtFirst,
-    /// A candidate with both lists reseeds a voter before the present ones have answered.
+    /// A candidate with both lists reseeds a voter before the present ones have responded.
     ReseedWithoutPresentVoters,
     /// A candidate with both lists gives no floor while one present voter is silent.
     FloorNeedsAllPresentVoters,

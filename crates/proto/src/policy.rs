@@ -1,4 +1,4 @@
-//! Everything that a lock does differently from an election. Other code asks these questions, not which of the two it is.
+//! Everything that a lock does differently from an election. Other code calls these methods, not which of the two it is.
 
 /// What a lease is taken for. Both follow the same protocol, and can compete for one name.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -239,7 +239,7 @@ pub enum Refusal {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[expect(
     clippy::large_enum_variant,
-    reason = "observations are the most frequent answer; all variants are plain copies"
+    reason = "observations are the most frequent response; all variants are plain copies"
 )]
 pub enum VoterResponse {
     /// To `observe`.

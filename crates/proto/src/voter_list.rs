@@ -123,7 +123,7 @@ impl VoterList {
         first + second - one.among(other).len().min(first).min(second)
     }
 
-    /// How many of these voters may fail, whichever they are, before the rest is no quorum; `None` if they are none.
+    /// How many of these voters may fail, whichever they are, before the rest is not a quorum; `None` if they already are not one.
     #[must_use]
     pub fn spare(self, voters: VoterSet) -> Option<usize> {
         let [one, other] = self.lists().map(|list| voters.among(list).len().checked_sub(self.majority(list)));

@@ -1,6 +1,6 @@
 //! Which server is a voter's primary, by what its witnesses say: Sentinels, or nodes of a cluster (protocol.md §12).
 //!
-//! A request counts only if a majority names its server in answer to a question that was sent no earlier than the
+//! A request counts only if a majority names its server in response to a query that was sent no earlier than the
 //! request. Two majorities share a witness, and a witness only moves forward. So every lease at an old primary counts from
 //! before the first use of the new one.
 
@@ -25,7 +25,7 @@ pub struct Primary<Id> {
     pub epoch: u64,
 }
 
-/// The answer of one witness.
+/// The response of one witness.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WitnessReport<Id> {
     /// The identifier that the witness gives itself. Two addresses may lead to one witness.
@@ -69,7 +69,7 @@ impl Witnesses {
         self.highest_epoch
     }
 
-    /// The primary, by the answers to one question so far. To be called after each answer, also after a verdict.
+    /// The primary, by the responses to one query so far. To be called after each response, also after a verdict.
     ///
     /// A witness that has lost its state names an old primary, so an epoch below the highest does not count. If all
     /// witnesses name it, or none has named the highest for a while, they have begun anew.

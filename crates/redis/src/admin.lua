@@ -1,4 +1,4 @@
--- What a voter stores for a key prefix, whoever wrote it. Unlike rules.lua it judges nothing but the server's role. The
+-- What a voter stores for a key prefix, no matter who wrote it. Unlike rules.lua it validates nothing but the server's role. The
 -- records in the memory are not read here: there may be many, and HSCAN lists them page by page.
 -- KEYS: the memory; then, for each election, its old key (format_1.lua) and its lease key.
 -- ARGV[1]: '1' if the caller may not list everything: then each write to the server counts as a change.
@@ -50,7 +50,7 @@ end
 local memory = redis.call('HMGET', MEMORY, ':format', ':voters', ':voter', ':floor', ':highest', ':told', ':waited',
   ':instance', ':run')
 local memory_stamp = stamp_of(memory)
--- The layout of the keys, as in prelude.lua. It is no part of the format that the caller sees.
+-- The layout of the keys, as in prelude.lua. It is not part of the format that the caller sees.
 local format, is_sharded = string.gsub(memory[1], '%-sharded$', '')
 if is_sharded > 0 and KEYS[3] and not string.find(KEYS[3], '}:(', 1, true) then
   return nil, {err = 'CROSSSLOT the memory has the keys of a sharded server'}

@@ -203,7 +203,7 @@ impl InFlightPermit {
     }
 
     async fn take(mut self, batch: Vec<QueuedRequest>, unsent: Unsent) {
-        // No caller waits for longer, and a server that does not answer must not keep the connection.
+        // No caller waits for longer, and a server that does not respond must not keep the connection.
         let limit = batch.iter().map(|waiting| waiting.timeout).max().unwrap_or_default();
         let go_alone = batch.first().is_some_and(|waiting| waiting.is_unbatched);
         let (asked, askers): (Vec<_>, Vec<_>) =
@@ -238,7 +238,7 @@ impl InFlightPermit {
 
     async fn responses(&self, asked: &[ScopedRequest], limit: Duration) -> Vec<ScriptReply> {
         let (connection, sent) = (&self.queue.connection, clock::now().at);
-        // The server answers in order: while it answers earlier commands, this one has not had its turn.
+        // The server responds in order: while it answers earlier commands, this one has not had its turn.
         let wait_in_queue = || self.queue.lock().rest_since_answer(limit);
         let responses = timeout::within(sent, limit, pin!(connection.request(asked)), wait_in_queue).await;
         let received = clock::now().at;

@@ -15,12 +15,12 @@ pub(super) struct VoterCache {
     pub(super) failure: Option<VoterError>,
     responded: Option<Moment>,
     polls: SharedPolls,
-    /// This process has seen a floor here, so a server without one is no newcomer's: it replaces another.
+    /// This process has seen a floor here, so a server without one is not a newcomer's: it replaces another.
     pub(super) has_seen_floor: bool,
 }
 
 impl VoterCache {
-    /// Notes what a response shows.
+    /// Records what a response shows.
     pub(super) fn responded(
         &mut self,
         scope: &Scope,
@@ -40,7 +40,7 @@ impl VoterCache {
         }
     }
 
-    /// Notes the failure of a request that `began` then. A timeout says nothing if others were answered meanwhile.
+    /// Records the failure of a request that `began` then. A timeout says nothing if others were answered meanwhile.
     pub(super) fn failed(&mut self, failure: &VoterError, began: Moment) {
         let has_responded = self.responded.is_some_and(|responded| began.is_before(responded));
         if failure.kind != VoterErrorKind::Timeout || !has_responded {

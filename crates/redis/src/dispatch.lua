@@ -19,7 +19,7 @@ local places, record_fields, marks_fields, ARGUMENTS = voter.places, voter.recor
 --   A handler that returns nil or fails has changed nothing, and the rules answer instead.
 --   So `text + 0` may fail. It takes half the time of `tonumber`.
 --   The old key is looked for only if the memory has no holder: the two never count at the same time.
---   A handler may keep fields of the memory that no other handler changes. It is made anew after the rules have answered.
+--   A handler may keep fields of the memory that no other handler changes. It is made anew after the rules have responded.
 local is_ours = not voter.is_lost and memory[':format'] == voter.STORED_FORMAT and memory[':voters'] == voter.OUR_VOTERS
   and memory[':voter'] == voter.OUR_VOTER and (not voter.PRIMARY or memory[':primary'])
 local handlers = {}

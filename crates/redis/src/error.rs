@@ -14,7 +14,7 @@ use std::fmt;
 pub(super) use self::server::is_cross_slot;
 use super::tls;
 
-/// Why a response was silence, *replica* or *mismatch*. Displays as a sentence: the problem and the remedy.
+/// Why a response was silence, *replica* or *mismatch*. Displays as a message: the problem and the remedy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VoterError {
     /// The kind of error, for a metric's label and to notice changes.

@@ -18,7 +18,7 @@ const MAX_CONCURRENT_READS: usize = 16;
 /// program forked meanwhile, the child would find it locked forever.
 static IN_FLIGHT: Mutex<BTreeMap<PathBuf, Weak<()>>> = Mutex::new(BTreeMap::new());
 
-/// Reads a file on a thread of its own. An error is a sentence that begins with the path.
+/// Reads a file on a thread of its own. An error is a message that begins with the path.
 pub(super) async fn read<T: Send + 'static>(
     file: &Path,
     how: fn(&Path) -> Result<T, FileError>,

@@ -1,6 +1,6 @@
 //! Finds the primary of a voter that is under Sentinel or in a cluster, and lets witnesses confirm it.
 //!
-//! Each request waits for a question that is sent after it has begun. Requests of the same moment share one, such as the
+//! Each request waits for a query that is sent after it has begun. Requests of the same moment share one, such as the
 //! renewals of all elections of a process. The rule itself is [`quorate_proto::Witnesses`].
 
 mod cluster_nodes;
@@ -26,12 +26,12 @@ use super::kind::no_node;
 use super::settings::{Address, Credentials, Endpoint, Group, VoterSettings};
 use super::{Kind, Voter, lock};
 
-/// How long a question waits for the verdict on the one before. It limits the questions of a process to 200 a second
+/// How long a query waits for the verdict on the one before. It limits the queries of a process to 200 a second
 /// where witnesses are slow.
 const MAX_QUEUE_TIME: Duration = Duration::from_millis(5);
 /// How many nodes of a cluster without witnesses are asked next to the configured ones.
 const MAX_OTHER_NODES: usize = 6;
-/// How long such nodes may answer after the first. A node that is cut off may be the quickest.
+/// How long such nodes may respond after the first. A node that is cut off may be the quickest.
 const GRACE: Duration = Duration::from_millis(50);
 
 /// What all members say, for people.
@@ -39,9 +39,9 @@ const GRACE: Duration = Duration::from_millis(50);
 pub struct GroupSurvey {
     /// The members. For an ordinary URL that leads to a cluster, that node.
     pub group: Group,
-    /// The answer of each, and then of each other Sentinel that was discovered.
+    /// The response of each, and then of each other Sentinel that was discovered.
     pub answers: Vec<(Address, Result<MemberInfo, VoterError>)>,
-    /// The answer that counts.
+    /// The response that counts.
     pub verdict: Result<MemberInfo, VoterError>,
     /// The number of witnesses, of which a majority is needed.
     pub witnesses: usize,
@@ -60,9 +60,9 @@ pub(super) struct Members {
     credentials: Credentials,
     configured: Vec<Voter>,
     rule: Mutex<Rule>,
-    /// The question that is not sent yet, and the longest timeout of those who wait for it.
+    /// The query that is not sent yet, and the longest timeout of those who wait for it.
     next: Mutex<Option<(watch::Receiver<Option<Verdict>>, Duration)>>,
-    /// Held from the sending of a question to its verdict.
+    /// Held from the sending of a query to its verdict.
     turn: tokio::sync::Mutex<()>,
     /// What a cluster without witnesses has said last, for its other nodes.
     last: Mutex<Option<Arc<MemberInfo>>>,
@@ -148,11 +148,11 @@ impl Members {
         if let Rule::Discovered(discovered) = &*lock(&self.rule) { discovered.hidden.clone() } else { None }
     }
 
-    /// The verdict on a question that is sent after this call has begun.
+    /// The verdict on a query that is sent after this call has begun.
     async fn query(self: &Arc<Self>, timeout: Duration) -> Verdict {
         let mut verdict = {
             let mut next = lock(&self.next);
-            // A question whose sender is gone has ended with its runtime.
+            // A query whose sender is gone has ended with its runtime.
             next.take_if(|(verdict, _)| verdict.has_changed().is_err());
             let (verdict, longest) = next.get_or_insert_with(|| {
                 let (sender, verdict) = watch::channel(None);
@@ -166,7 +166,7 @@ impl Members {
         verdict.unwrap_or_else(|| Err(VoterError::new(VoterErrorKind::Witnesses)))
     }
 
-    /// Sends the verdict as soon as there is one. Later answers may still raise the epoch.
+    /// Sends the verdict as soon as there is one. Later responses may still raise the epoch.
     async fn query_all(self: Arc<Self>, verdict: watch::Sender<Option<Verdict>>) {
         tokio::task::yield_now().await;
         let mut turn = tokio::time::timeout(MAX_QUEUE_TIME, self.turn.lock()).await.ok();
@@ -225,7 +225,7 @@ impl Members {
     }
 
     /// A remembered address may now be of another cluster. So such a node counts only if it has another node in common
-    /// with a configured one, or, if none of those answers, with the last answer.
+    /// with a configured one, or, if none of those responds, with the last response.
     fn newest_of_cluster<'a>(
         &self,
         answers: &'a [Answer],
@@ -261,7 +261,7 @@ impl Members {
         })
     }
 
-    /// Why these answers name no primary.
+    /// Why these responses name no primary.
     fn failure(&self, answers: &[Answer]) -> VoterError {
         let mut answers: Vec<(String, _)> =
             answers.iter().map(|response| (response.address.server(), &response.result)).collect();
@@ -303,7 +303,7 @@ impl Members {
         failure.with_problem(&problem).with_remedy(&remedy)
     }
 
-    /// Waits for the answer of each member.
+    /// Waits for the response of each member.
     pub(super) async fn survey(&self, timeout: Duration) -> GroupSurvey {
         let (answers, named) = if self.group.has_witnesses() {
             let mut query = WitnessQuery::send(self, timeout);

@@ -78,15 +78,15 @@ impl Naming {
     }
 }
 
-/// A node of a cluster was expected, and a standalone server answers.
+/// A node of a cluster was expected, and a standalone server responds.
 pub(super) fn no_node() -> VoterError {
     VoterError::new(VoterErrorKind::Cluster)
-        .with_problem("it is no node of a cluster")
+        .with_problem("it is not a node of a cluster")
         .with_remedy("write redis:// for this server alone")
 }
 
 impl ConnectedVoter {
-    /// A connection that is ready for what this kind is asked. Members have `timeout` to answer.
+    /// A connection that is ready for what this kind is asked. Members have `timeout` to respond.
     pub(super) async fn connect(
         self: &Arc<Self>,
         timeout: Duration,
@@ -155,7 +155,7 @@ impl ConnectedVoter {
                 ("it is a node of a cluster", "name three nodes: redis+cluster://n1:6379,n2:6379,n3:6379")
             }
             _ if matches!(self.kind, Kind::Sentinel) => (
-                "it is no Sentinel",
+                "it is not a Sentinel",
                 "name the Sentinels, whose usual port is 26379, or write redis:// for this server alone",
             ),
             "standalone" => return no_node(),

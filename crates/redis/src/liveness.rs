@@ -1,4 +1,4 @@
-//! Tells a connection that may be dead from a timeout that is too short for its voter.
+//! Distinguishes a connection that may be dead from a timeout that is too short for its voter.
 //!
 //! A connection is suspect if a request has timed out and nothing has been answered for several round trips. Any response
 //! ends that, also a late one. This module only keeps the times.
@@ -33,7 +33,7 @@ struct Times {
 }
 
 impl Liveness {
-    /// Notes the response to a command that was sent at `sent`.
+    /// Records the response to a command that was sent at `sent`.
     pub(super) fn record_response(&self, sent: Moment) {
         let now = clock::now().at;
         let (mut times, took) = (lock(&self.times), now.leader_elapsed(sent));
@@ -44,7 +44,7 @@ impl Liveness {
         }
     }
 
-    /// Notes the timeout of a request that was sent at `sent`. Returns whether the caller must start [`Self::probe`].
+    /// Records the timeout of a request that was sent at `sent`. Returns whether the caller must start [`Self::probe`].
     pub(super) fn record_timeout(&self, sent: Moment) -> bool {
         let mut times = lock(&self.times);
         // If other requests were answered meanwhile, the server is only slow.

@@ -62,7 +62,7 @@ function marking.mark_memory(request, asks_marks)
   end
 end
 
--- What is known about this version of a record: `VERSION HOLDER NOTE` and the list of the observers' marks. `-` is none.
+-- What is known about this version of a record: `VERSION HOLDER NOTE` and the list of the observers' marks. `-` stands for none.
 function marking.marks_of(request, version)
   local marked, holder, note, observers = string.match(memory['~' .. request.election] or '', '^(%d+) (%S+) (%S+)(.*)$')
   if tonumber(marked or '') ~= version then

@@ -20,7 +20,7 @@ const MAX_DISPLAY_NAME_LENGTH: usize = 253;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{rule}: {remedy}")]
 pub struct InvalidText {
-    /// The rule; continues a sentence that begins with the setting.
+    /// The rule; continues a error message that begins with the setting.
     pub rule: String,
     /// The remedy.
     pub remedy: &'static str,

@@ -10,7 +10,7 @@ numbers.MAX_AHEAD = 500
 function numbers.parse(text, what)
   local number = (text == '0' or string.find(text, '^[1-9]%d*$')) and tonumber(text)
   if not number or number >= numbers.LIMIT then
-    error('quorate: ' .. what .. ' is no whole number below 2^53', 0)
+    error('quorate: ' .. what .. ' is not a whole number below 2^53', 0)
   end
   return number
 end

@@ -148,7 +148,7 @@ function operations.grant(request, record, key, ballot, ttl, reason, term, insta
       or math.max(math.min(term, math.floor(voter.time_us() / 1000) + numbers.MAX_AHEAD), record.term + 1,
         (memory[':floor'] or -1) + 1)
     if record.term >= numbers.LIMIT then
-      error('quorate: the next term is no whole number below 2^53', 0)
+      error('quorate: the next term is not a whole number below 2^53', 0)
     end
     binding.bind_voter_list()
   end

@@ -83,7 +83,7 @@ elseif ACTION == 'look' or ACTION == 'wait' then
   end
 end
 
--- A waiter that has moved up to the second place gets ready. The caller learns its place from the answer.
+-- A waiter that has moved up to the second place gets ready. The caller learns its place from the response.
 if second() ~= former_second and second() ~= '' and second() ~= TICKET then
   publish(second(), ' second')
 end

@@ -1,6 +1,6 @@
 //! Tickets in the queue that a voter keeps for a lock (`queue.lua`). A queue decides who asks, never who holds.
 //!
-//! A process hears of all its turns on one channel. An error here is no reason to replace the connection: the voter may
+//! A process hears of all its turns on one channel. An error here is not a reason to replace the connection: the voter may
 //! still vote.
 
 use std::sync::Arc;

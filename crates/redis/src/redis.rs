@@ -230,7 +230,7 @@ impl VoterConnection {
         &self.version
     }
 
-    /// Notes the timeout of a request that was sent at `sent`, and finds out whether the connection lives.
+    /// Records the timeout of a request that was sent at `sent`, and finds out whether the connection lives.
     pub(super) fn record_timeout(&self, sent: Moment) {
         if !self.liveness.record_timeout(sent) {
             return;

@@ -35,7 +35,7 @@ struct Call<'a> {
     began: Moment,
     /// The connection that it uses, and since when.
     connection: Option<(Arc<VoterConnection>, Moment)>,
-    /// It is a poll that asks whether the server is unused, and the answer is known to be no.
+    /// It is a poll that asks whether the server is unused, and the response is known to be no.
     is_server_used: bool,
 }
 

@@ -1,4 +1,4 @@
--- The complete rules, for requests that the fast path does not answer. They are included only then, because creating their
+-- The complete rules, for requests that the fast path does not handle. They are included only then, because creating their
 -- closures takes longer than most requests do. Returns the function that answers a request by its number.
 local voter = ...
 local memory = voter.memory

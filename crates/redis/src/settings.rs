@@ -238,8 +238,8 @@ impl Credentials {
     }
 
     /// Reads the passwords to try; if there are none, the login has no password. If the file can no longer be read, the
-    /// `last` known password is used. The error is [`VoterErrorKind::Credentials`]; a missing previous password is
-    /// none.
+    /// `last` known password is used. The error is [`VoterErrorKind::Credentials`]; a missing previous password
+    /// counts as absent.
     pub(super) async fn passwords(&self, last: Option<Secret>) -> Result<Passwords, VoterError> {
         let mut unreadable = None;
         let Self { password, previous_password_file, .. } = self;

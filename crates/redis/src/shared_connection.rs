@@ -127,7 +127,7 @@ impl ConnectedVoter {
         Box::pin(next_connection(suspect, attempt, timeout)).await
     }
 
-    /// Notes that a request with this timeout, which was sent at `sent`, has failed.
+    /// Records that a request with this timeout, which was sent at `sent`, has failed.
     pub(super) fn record_error(
         self: &Arc<Self>,
         connection: &Arc<VoterConnection>,

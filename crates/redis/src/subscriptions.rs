@@ -55,7 +55,7 @@ pub(super) struct ChangedChannels {
 impl Voter {
     /// From now on sends `listener` a notification whenever this voter publishes a release of the scope's election, on
     /// this connection and all later ones. A notification for a full listener is dropped; the next poll makes up for
-    /// it. If there is a connection already, returns a future that ends when the server has answered or its time has
+    /// it. If there is a connection already, returns a future that ends when the server has responded or its time has
     /// passed. The subscription does not depend on that future.
     #[expect(clippy::must_use_candidate, reason = "few need to wait for it")]
     pub fn listen(

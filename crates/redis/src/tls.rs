@@ -62,7 +62,7 @@ pub(super) async fn client_config(settings: &TlsSettings) -> Result<Arc<ClientCo
 pub(super) fn server_name(settings: &TlsSettings, host: &str) -> Result<ServerName<'static>, VoterError> {
     let name = settings.server_name.as_deref().unwrap_or(host);
     ServerName::try_from(name.to_owned())
-        .map_err(|_| tls_error(format!("{name:?} is no name for a certificate")))
+        .map_err(|_| tls_error(format!("{name:?} is not a name for a certificate")))
 }
 
 /// Why a handshake failed, and the remedy.
@@ -99,7 +99,7 @@ async fn certified_key(
         Err(error @ Error::InconsistentKeys(InconsistentKeys::KeyMismatch)) => {
             Err(refused(&error).and(&format!("{} and {}", cert_file.display(), key_file.display())))
         }
-        // The server judges this certificate, and may accept one that webpki cannot read, such as X.509 version 1.
+        // The server checks this certificate, and may accept one that webpki cannot read, such as X.509 version 1.
         _ => Ok(certified),
     }
 }

@@ -39,7 +39,7 @@ impl Endpoint {
     ///
     /// # Errors
     ///
-    /// If the text is no such URL.
+    /// If the text is not such a URL.
     pub fn parse(text: &str) -> Result<(Self, Credentials), InvalidText> {
         let text = foreign_syntax::unwrapped(text);
         Self::parse_native(text).map_err(|error| foreign_syntax::advice(text).unwrap_or(error))
@@ -65,7 +65,7 @@ impl Endpoint {
             }
             Err(ParseError::InvalidPort) => {
                 return complaint(
-                    "has a port that is none",
+                    "has an invalid port",
                     "give a number from 1 to 65535, and percent-encode `:`, `/`, `?`, `#` and `@` in a password",
                 );
             }

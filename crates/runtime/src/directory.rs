@@ -238,7 +238,7 @@ impl Directory {
         self.shared.roster.send_replace(roster);
     }
 
-    /// Notes that the process runs a command. To be called before it joins any election.
+    /// Records that the process runs a command. To be called before it joins any election.
     pub fn set_work_policy(&self, policy: WorkPolicy) {
         self.shared.work_policy.get_or_init(|| policy);
     }

@@ -1,6 +1,6 @@
 //! The requests on their way to voters.
 //!
-//! All of them are polled together, so that no voter delays another, and dropped with their owner. They are no tasks:
+//! All of them are polled together, so that no voter delays another, and dropped with their owner. They are not tasks:
 //! to start and to join one took longer than to write the request. So a panic in one would end the election.
 
 use std::future::poll_fn;

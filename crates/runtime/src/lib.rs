@@ -208,7 +208,7 @@ impl ElectionTask {
     ///
     /// # Errors
     ///
-    /// If the operating system gives no timer or no random bits. A failing voter is no error.
+    /// If the operating system gives no timer or no random bits. A failing voter is not an error.
     pub fn run<V: VoterPort + ?Sized, W: Work>(
         self,
         dependencies: Dependencies<V, W>,

@@ -65,7 +65,7 @@ impl Node {
         &self.shared.admission
     }
 
-    /// Each voter whose last request has failed, and why, if the others are no quorum.
+    /// Each voter whose last request has failed, and why, if the others are not a quorum.
     #[must_use]
     pub fn missing_voters(&self) -> Option<BTreeMap<String, String>> {
         let (voters, list) = (&self.shared.voters, self.lists().list().for_leases());
@@ -125,7 +125,7 @@ impl Node {
         Ok(Candidacy::start(self, &settings, preference, directory, &names)?.join(settings))
     }
 
-    /// Takes part in the election for a lock. Locks ignore pauses: they are held for a moment, and a pause is no reason
+    /// Takes part in the election for a lock. Locks ignore pauses: they are held for a moment, and a pause is not a reason
     /// to interrupt what they protect. A lock that `takes_turns` respects the queue of its waiters.
     #[must_use]
     pub fn lock(

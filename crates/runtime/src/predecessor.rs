@@ -98,12 +98,12 @@ impl Predecessor {
         Self { voters, ttl, seen: None, notified: None, own: VecDeque::new() }
     }
 
-    /// Notes a release notification: if it proves true, the leadership was released now.
+    /// Records a release notification: if it proves true, the leadership was released now.
     pub(super) fn notified(&mut self, now: Moment) {
         self.notified.get_or_insert(now);
     }
 
-    /// Notes the ballot of a new attempt to be elected.
+    /// Records the ballot of a new attempt to be elected.
     pub(super) fn attempted(&mut self, own: Ballot) {
         if self.own.len() == MAX_OWN_BALLOTS {
             self.own.pop_front();
@@ -116,14 +116,14 @@ impl Predecessor {
         self.own.contains(&ballot)
     }
 
-    /// Notes that a voter granted the lease after a release by `holder`, which proves that release.
+    /// Records that a voter granted the lease after a release by `holder`, which proves that release.
     pub(super) fn taken_over(&mut self, holder: Ballot, voter: VoterIndex, received: Moment) {
         if self.seen.as_ref().is_some_and(|seen| seen.ballot == holder) {
             self.released(voter, received);
         }
     }
 
-    /// Notes that the leader that was seen last has released a voter.
+    /// Records that the leader that was seen last has released a voter.
     fn released(&mut self, voter: VoterIndex, received: Moment) {
         let Some(PreviousLeader { end, .. }) = self.seen.as_deref_mut() else { return };
         let End::Open { released, by } = end else { return };
@@ -134,7 +134,7 @@ impl Predecessor {
         }
     }
 
-    /// Notes the end of this candidate's own leadership.
+    /// Records the end of this candidate's own leadership.
     pub(super) fn was_ourselves(&mut self, ballot: Ballot, now: Moment, is_released: bool) {
         let end = if is_released { End::Released(now) } else { End::Lapsed };
         let ourselves = PreviousLeader::new(ballot, self.ttl, now, end);
@@ -142,7 +142,7 @@ impl Predecessor {
         self.notified = None;
     }
 
-    /// Notes the record that a voter showed.
+    /// Records the record that a voter showed.
     pub(super) fn observed(&mut self, leader: Option<Ballot>, poll: ObservedRecord<'_>) {
         let ObservedRecord { voter, observation, received, renewed } = poll;
         if let Some(ballot) =
@@ -184,7 +184,7 @@ impl Predecessor {
         }
     }
 
-    /// Notes that this leader last renewed at `latest` or before. A mark may prove that of a time before the first poll.
+    /// Records that this leader last renewed at `latest` or before. A mark may prove that of a time before the first poll.
     pub(super) fn renewed_by(&mut self, ballot: Ballot, latest: Moment) {
         if let Some(seen) = self.seen.as_mut().filter(|seen| seen.ballot == ballot) {
             seen.last_seen_alive = seen.last_seen_alive.earliest(latest);

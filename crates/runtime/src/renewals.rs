@@ -16,17 +16,17 @@ impl Renewals {
         Self { ttl, open: None }
     }
 
-    /// Notes that a leader sent confirms to at least a quorum. Returns whether the round before has failed.
+    /// Records that a leader sent confirms to at least a quorum. Returns whether the round before has failed.
     pub(super) fn sent(&mut self, at: Moment) -> bool {
         self.open.replace(at).is_some()
     }
 
-    /// Notes the end of the leadership. Returns whether a round was under way.
+    /// Records the end of the leadership. Returns whether a round was under way.
     pub(super) fn ended(&mut self) -> bool {
         self.open.take().is_some()
     }
 
-    /// Notes that the validity was extended. If that completes the round under way, returns how long the renewal took,
+    /// Records that the validity was extended. If that completes the round under way, returns how long the renewal took,
     /// and how much of the validity before was left, as a share of the ttl. Later responses may extend the validity a
     /// little more, but a round counts once. (`until` is D after the deciding request was sent.)
     pub(super) fn on_acknowledged(

@@ -94,7 +94,7 @@ words! {
 }
 
 impl InertReason {
-    /// The reason as a sentence, for people.
+    /// The reason as a message, for people.
     #[must_use]
     pub fn message(self) -> &'static str {
         match self {

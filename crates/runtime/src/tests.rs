@@ -17,7 +17,7 @@ use super::*;
 
 /// Long enough for a busy machine to renew in, short enough to wait for a lapse.
 const TTL: Duration = Duration::from_secs(3);
-/// For tests in which something must happen between soft and hard: a busy machine stands still for less.
+/// For tests in which something must happen between soft and hard: a busy machine stalls for less.
 const WIDE_TTL: Duration = Duration::from_secs(6);
 /// For tests that wait for no part of a ttl.
 const LONG_TTL: Duration = Duration::from_mins(1);
@@ -228,7 +228,7 @@ async fn without_a_quorum_leadership_ends_in_time_and_comes_back_with_the_voters
     set_up(&voters, true);
     let logged = candidate.logged(ElectionEventKind::Elected).await;
     assert!(logged.last().unwrap().term.unwrap() > term);
-    // Its late release is no handover, and its old ballot is no other leader.
+    // Its late release is not a handover, and its old ballot is not another leader.
     assert_eq!(logged.last().unwrap().reason, Some("expired"));
     let is_told_of_itself =
         |events: &ElectionEvent| events.kind == ElectionEventKind::LeaderChanged && events.leader.is_some();

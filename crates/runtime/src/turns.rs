@@ -118,7 +118,7 @@ impl Turns {
         }
     }
 
-    /// Notes that this process holds the name, or has until now.
+    /// Records that this process holds the name, or has until now.
     pub(crate) fn record_held(&self, name: &str) {
         let (slot, hash) = self.queues.slot(name);
         slot.store(hash, Ordering::Relaxed);
@@ -139,7 +139,7 @@ impl Turns {
         self.waiter.is_none().then(|| self.enter(QueueVisit::Wait))
     }
 
-    /// Notes the latest term if the polls show the lease free. A waiter takes the turn once that has stayed the same
+    /// Records the latest term if the polls show the lease free. A waiter takes the turn once that has stayed the same
     /// for `limit`: the queue's voter cannot see that, if it has a lease key that the others have not.
     pub(crate) fn record_free(&mut self, term: Option<Term>, limit: Duration) {
         let now = clock::now().at;

@@ -1,7 +1,7 @@
 //! Verifies the leadership by quorum rounds, which simultaneous callers share.
 //!
 //! At most one round is under way. Calls during a round wait for the next one: a result must rest on requests that were
-//! sent after the call. The core records each caller's promise before that caller gets its answer.
+//! sent after the call. The core records each caller's promise before that caller gets its response.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use tokio::sync::oneshot;
 
 use super::inbox::Inbox;
 
-/// The answer to a caller that asks for a promise.
+/// The response to a caller that asks for a promise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verification {
     /// q voters confirmed the term after the call, and nobody else leads for this long, counted from the call.

@@ -161,7 +161,7 @@ impl VoterHealth {
         completed.reply.response == VoterResponse::Silent && !list.present().contains(voter) && !is_denied()
     }
 
-    /// Notes how a request ended. Returns whether an observation showed that the holder had changed the record.
+    /// Records how a request ended. Returns whether an observation showed that the holder had changed the record.
     pub(super) fn record(
         &mut self,
         now: Now,
@@ -212,7 +212,7 @@ impl VoterHealth {
         stored.find(|stored| ***stored == *text).map_or_else(|| Arc::from(text), Arc::clone)
     }
 
-    /// Notes the warnings about a voter, and logs changes.
+    /// Records the warnings about a voter, and logs changes.
     pub(super) fn record_warnings(
         &mut self,
         now: Now,

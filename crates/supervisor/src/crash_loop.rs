@@ -54,7 +54,7 @@ impl CrashLoop {
         }
     }
 
-    /// Notes how this process ends.
+    /// Records how this process ends.
     pub fn save(&self, has_failed: bool) {
         let is_soon = clock::now().at.is_before(self.begun.plus(self.first_pause() + STAY_UP));
         let crashes = self.crashes.saturating_add(1);

@@ -4,7 +4,7 @@
 //! guardian   never has threads; the entry point; forwards signals, reaps, and kills what is left when the elector ends
 //! │          or has not lowered the fence in time
 //! └ elector  campaigns, starts and stops the work; at the fence a timer of its own kills it
-//!   └ work   a group of its own, killed by the kernel when the elector dies; or, where a PID namespace can be made:
+//!   └ work   a group of its own, killed by the kernel when the elector dies; or, if a PID namespace can be made:
 //!   └ keeper └ init (PID 1 of it) └ work     all of which the kernel kills when the elector dies
 //! ```
 //!

@@ -183,7 +183,7 @@ fn among_all(own: i32) -> io::Result<Vec<i32>> {
         let Some(name) = name.to_str().filter(|name| name.bytes().all(|byte| byte.is_ascii_digit())) else {
             continue;
         };
-        // A process that is gone or hidden is no descendant.
+        // A process that is gone or hidden is not a descendant.
         rows.extend(Row::of(name).ok().flatten());
     }
     let mut found = vec![own];

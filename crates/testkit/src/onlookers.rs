@@ -104,7 +104,7 @@ impl Onlookers {
                     let is_last = is_over.load(Ordering::SeqCst);
                     for asked in Asked::ALL {
                         let sent = boot();
-                        // A candidate that has ended or is stopped does not respond, which is no yes.
+                        // A candidate that has ended or is stopped does not respond, which is not a yes.
                         let Ok((code, response)) = send_request(address, asked.path()) else { continue };
                         let received = boot();
                         if asked.is_yes(code, &response) {

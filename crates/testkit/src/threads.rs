@@ -66,7 +66,7 @@ pub(crate) fn wait_until_stopped(process: Pid) {
     });
 }
 
-/// For a process that is no child of this one.
+/// For a process that is not a child of this one.
 pub(crate) fn wait_until_dead(process: Pid) {
     eventually("the process ends", || of(process).iter().all(|thread| thread.state == 'Z'));
 }

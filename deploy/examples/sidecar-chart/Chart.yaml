@@ -1,6 +1,6 @@
 apiVersion: v2
 name: orders
-description: A worker of one's own with Quorate beside it
+description: A worker of one's own with Quorate alongside it
 type: application
 version: 1.0.0
 kubeVersion: ">=1.29.0-0"

@@ -19,7 +19,7 @@ import (
 // The largest term that has worked on a ConfigMap.
 const termAnnotation = "example.quorate.dev/term"
 
-// The counter's own writes are no reason to reconcile.
+// The counter's own writes are not a reason to reconcile.
 var onlyNew = predicate.Funcs{UpdateFunc: func(event.UpdateEvent) bool { return false }}
 
 type counter struct {

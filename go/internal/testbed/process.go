@@ -19,7 +19,7 @@ import (
 	"time"
 )
 
-// Patience is how long anything may take that has to happen. No test needs a quiet machine.
+// WaitTimeout is how long anything may take that has to happen. No test needs a quiet machine.
 const WaitTimeout = 2 * time.Minute
 
 // T is the part of testing.T that TestMain can offer too.

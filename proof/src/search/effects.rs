@@ -190,7 +190,7 @@ impl Rules {
             .map(|(promise, _)| promise)
     }
 
-    /// Notes the terms and ttls that voters show now.
+    /// Records the terms and ttls that voters show now.
     fn record_told(&self, state: &mut State) {
         let tells = [0, 1, 2].map(|voter| self.view(state, voter).tells);
         for (voter, told) in state.told.iter_mut().enumerate() {

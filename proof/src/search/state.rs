@@ -428,7 +428,7 @@ pub(super) fn set(is_in: impl Fn(usize) -> bool) -> Bits {
     (0..VOTERS).filter(|&voter| is_in(voter)).fold(0, |bits, voter| bits | 1 << voter)
 }
 
-/// How a state names a voter: 0 is none.
+/// How a state names a voter: 0 stands for none.
 pub(super) fn name(voter: usize) -> u8 {
     u8::try_from(voter + 1).unwrap_or_default()
 }

@@ -112,7 +112,7 @@ impl Simulation {
         !lists.list().at(version).is_quorum(lists.voters(members.collect()))
     }
 
-    /// For a reset, or a join that is no reseed: after a wrong wall clock the floor may be below earlier terms.
+    /// For a reset, or a join that is not a reseed: after a wrong wall clock the floor may be below earlier terms.
     fn watch_floor(&mut self, floor: Term) {
         if !self.lied {
             return;

@@ -279,7 +279,7 @@ impl Simulation {
         Some(Client::of_command(Command::new(settings, is_hasty, change.rng.fork()), lists))
     }
 
-    /// Notes how far a command has come, or that a leader has met another list. `before` is the stage of its lists
+    /// Records how far a command has come, or that a leader has met another list. `before` is the stage of its lists
     /// before the event.
     pub(super) fn watch_change(&mut self, host: usize, client: &Client, before: Option<ListStage>) {
         let Some(change) = &mut self.change else { return };

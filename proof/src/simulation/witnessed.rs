@@ -180,7 +180,7 @@ impl Simulation {
         Some(sent_ns)
     }
 
-    /// The epoch that a majority names in answer to a question, and when the host knows that.
+    /// The epoch that a majority names in response to a query, and when the host knows that.
     fn verdict(&mut self, host: usize, sent_ns: u64) -> Option<(usize, u64)> {
         let delays = [(); WITNESSES].map(|()| [self.delay_ns(), self.delay_ns()]);
         let (now, pair) = (self.hosts[host].moment(self.now_ns), self.pair.as_mut()?);

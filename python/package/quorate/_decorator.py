@@ -111,14 +111,16 @@ class _Templates(string.Formatter):
         except ValueError as error:
             remedy = "write {{ and }} for braces that belong to the name"
             raise SettingError(
-                f"the name of the lock of {_called(function)} is no template ({error}): {remedy}"
+                f"the name of the lock of {_called(function)} is not a template ({error}): {remedy}"
             ) from None
         self._signature = inspect.signature(function) if fields else None
         parameters = self._signature.parameters if self._signature else {}
         for field in fields:
             if re.split(r"[.\[]", field)[0] not in parameters:
                 remedy = f"use one of these: {', '.join(parameters)}" if parameters else "remove the field"
-                raise SettingError(f"{{{field}}} in the lock's name is no parameter of {_called(function)}: {remedy}")
+                raise SettingError(
+                    f"{{{field}}} in the lock's name is not a parameter of {_called(function)}: {remedy}"
+                )
 
     def __call__(self, /, *arguments: Any, **named: Any) -> list[str]:
         values: dict[str, Any] = {}

@@ -30,7 +30,7 @@ class Election(_native.CandidateBlock):
     ...     break
     working
 
-    Where a framework has the main loop, `start()` campaigns in the background, and `leadership` is asked before each
+    If a framework has the main loop, `start()` campaigns in the background, and `leadership` is asked before each
     act.
     """
 

@@ -55,7 +55,7 @@ def limit(setting: str, duration: Duration | None) -> int | None:
 
 
 def texts(**settings: object) -> None:
-    """Refuses what is no text. It may be a password, so it is not shown."""
+    """Refuses what is not text. It may be a password, so it is not shown."""
     for setting, given in settings.items():
         if not isinstance(given, str):
             raise SettingError(f"{setting} must be a str, not {type(given).__name__}")

@@ -76,7 +76,7 @@ class Redlock:
         self.retry_delay = retry_delay or self.default_retry_delay
         # By the keys of their locks. No lock of Python's guards it: the child of a fork could find that one locked.
         self._leases: dict[bytes, _native.Lease] = {}
-        # In the keys, so that another object's lock can be told from one that has ended.
+        # In the keys, so that another object's lock can be distinguished from one that has ended.
         self._id = os.urandom(8).hex().encode()
 
     def lock(self, resource: str | bytes, ttl: int) -> Lock | Literal[False]:

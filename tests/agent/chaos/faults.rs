@@ -207,7 +207,7 @@ pub fn storm(world: &mut World, rng: &mut Rng, lasts: Duration, count: &mut Coun
             let fault = rng.fault(losing_data);
             let ends = planned + rng.duration(TTL / 20, 2 * TTL);
             next_fault += rng.duration(TTL / 20, TTL / 2);
-            // The command of a change is no candidate that a reset would see.
+            // The command of a change is not a candidate that a reset would see.
             let is_allowed = world.former == 0 || !matches!(fault, Fault::ResetTried { .. });
             if is_allowed && going_on.iter().all(|(_, other)| other.victim() != fault.victim()) {
                 fault.begin(world, count);

@@ -15,7 +15,7 @@ use crate::chaos::readiness::{self, Loss};
 use crate::chaos::resource::{Act, Resource};
 use crate::chaos::world::TTL;
 
-/// A watch is begun anew after so long: its first event is computed between question and answer.
+/// A watch is begun anew after so long: its first event is computed between request and response.
 const WATCH: Duration = Duration::from_millis(500);
 /// How long a watch waits for a line before it looks whether it is over.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -26,7 +26,7 @@ const LATE_ONE_OF: usize = 16;
 /// … by so much.
 const LATE: Duration = TTL.saturating_mul(2);
 
-/// Looks at all candidates from all sides.
+/// Polls all candidates from all sides.
 pub struct Observer {
     onlookers: Onlookers,
     watchers: Vec<JoinHandle<Vec<Yes>>>,
@@ -38,7 +38,7 @@ pub struct Observer {
 }
 
 impl Observer {
-    /// Of whoever is, or will be, at these addresses.
+    /// Of the candidates that are, or will be, at these addresses.
     pub fn at(candidates: &[(String, SocketAddr)], resource: &Arc<Resource>) -> Self {
         let is_over = Arc::new(AtomicBool::new(false));
         let events = Arc::new(AtomicUsize::new(0));

@@ -12,7 +12,7 @@ use quorate_testkit::candidate::boot;
 pub struct Act {
     pub identity: String,
     pub term: u64,
-    /// When the question was sent whose answer allowed it.
+    /// When the request was sent whose answer allowed it.
     pub asked: Duration,
 }
 
@@ -37,7 +37,7 @@ pub struct Resource(Mutex<Taken>);
 impl Resource {
     /// An act arrives.
     ///
-    /// It is refused where a larger term was claimed. That is right, if it came late: whoever was asked when the larger
+    /// It is refused where a larger term was claimed. That is right, if it came late: the one that was asked when the larger
     /// term had been claimed already must not have said that it leads.
     pub fn take(&self, act: &Act) {
         let mut taken = self.0.lock().unwrap();
@@ -74,6 +74,6 @@ fn who_leads_is_not_refused_and_what_comes_late_is() {
     let (early, later) = (boot(), boot() + Duration::from_hours(1));
     let [first, second] = [act("a", 1, early), act("b", 2, early)];
     assert_eq!(after(&[first.clone(), second.clone()], &first), Some((2, 1)), "a late act");
-    assert_eq!(after(&[second], &act("a", 1, later)), None, "one that led beside a newer leader");
+    assert_eq!(after(&[second], &act("a", 1, later)), None, "one that led alongside a newer leader");
     assert_eq!(after(&[first], &act("b", 1, early)), None, "a term that came twice");
 }

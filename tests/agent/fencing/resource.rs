@@ -180,7 +180,7 @@ impl Resource for Postgres {
     }
 }
 
-/// A Redis that is no voter.
+/// A Redis that is not a voter.
 pub struct Redis(LocalServer);
 
 impl Redis {

@@ -80,7 +80,7 @@ fn a_slice_that_somebody_else_made_in_between_is_read_and_left_to_a_newer_term()
         "{}",
         write.path
     );
-    assert_eq!(write.body["endpoints"], json!([]), "it takes nothing from whoever was quicker");
+    assert_eq!(write.body["endpoints"], json!([]), "it takes nothing from the one that was quicker");
 }
 
 /// Somebody's lock, made between our look and our making.

@@ -1,4 +1,4 @@
-//! Elections with names that are no valid names of Kubernetes objects.
+//! Elections with names that are not valid names of Kubernetes objects.
 
 use std::time::Duration;
 

@@ -159,11 +159,11 @@ fn serve(
         asked.lock().unwrap().push(request);
         drop(behaviour);
         let Some((code, text)) = response else {
-            // Until whoever asked has given up.
+            // Until the process that asked has given up.
             return reader.read_to_end(&mut Vec::new()).map(drop);
         };
         let mut stream = stream;
-        // As a real API server under load: the pause is in a header, and the body is no JSON.
+        // As a real API server under load: the pause is in a header, and the body is not JSON.
         let header = if text == OVERLOADED {
             format!("retry-after: {RETRY_AFTER_SECONDS}\r\n")
         } else {

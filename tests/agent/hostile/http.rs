@@ -95,7 +95,7 @@ fn two_thousand_clients_that_do_not_go_on_cost_the_election_nothing() {
     let begun = boot();
     while since(begun) < SIEGE {
         for client in &mut clients {
-            // One byte now and then, as whoever wants to be waited for.
+            // One byte now and then, as anyone who wants to be waited for.
             let _ = client.write_all(b"a");
         }
         thread::sleep(Duration::from_millis(200));

@@ -20,7 +20,7 @@ const CASES: u32 = 300;
 const LIMIT: Duration = Duration::from_millis(300);
 const TTL: Duration = Duration::from_secs(4);
 
-/// How a false server treats whoever connects.
+/// How a false server treats anyone who connects.
 #[derive(Clone, Copy, Debug)]
 enum Manner {
     /// Answers every request with the same bytes.

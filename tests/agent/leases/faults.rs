@@ -148,7 +148,7 @@ fn an_idle_agent_logs_and_counts_once_that_voters_have_lost_their_data() {
     // One poll may have been under way.
     let before = polls();
     eventually("it has seen the new memory", || polls() > before + 1.0);
-    assert_eq!(losses(), ["1", "1", "0"], "a new memory is no second loss");
+    assert_eq!(losses(), ["1", "1", "0"], "a new memory is not a second loss");
     let lines = a.agent.logged("voter lost its data");
     let mut named: Vec<_> = lines.iter().map(|line| line["voter"].as_str().unwrap()).collect();
     named.sort_unstable();

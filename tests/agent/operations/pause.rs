@@ -65,7 +65,7 @@ fn in_a_pause_the_work_stops_in_all_clusters_and_everybody_sees_why_until_it_end
         );
     }
 
-    // Whoever starts a job now is told why it does not run.
+    // Anyone who starts a job now is told why it does not run.
     let job = quorate_job(&voters);
     assert!(job.0 == Some(75) && job.1.contains("not elected: paused by ann@"), "{job:?}");
 

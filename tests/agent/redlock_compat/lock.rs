@@ -40,7 +40,7 @@ impl Kind {
     }
 }
 
-/// A process that takes and gives back; ended with its value.
+/// A process that takes and releases; ended with its value.
 pub struct Lock {
     _process: Process,
     orders: ChildStdin,

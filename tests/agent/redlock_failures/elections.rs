@@ -42,7 +42,7 @@ fn of_twenty_handovers_among_three_standbys_none_waits_for_the_ttl() {
     assert!(took[HAND_OVERS - 1] < TTL / 2, "{took:?}");
 }
 
-/// An unconditional write lets two win: kube-leader-election (Rust). Whoever is started at once races here.
+/// An unconditional write lets two win: kube-leader-election (Rust). Candidates that start at once race here.
 #[test]
 fn of_candidates_that_start_at_once_exactly_one_is_elected() {
     let voters = Voters::experienced(5, LONG_TTL);

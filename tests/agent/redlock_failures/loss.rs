@@ -128,7 +128,7 @@ fn a_leader_that_was_stopped_past_its_ttl_says_no_with_its_first_answer() {
     assert!(since(stopped) > TTL / 2, "a lease is not taken from a leader that may still believe");
     let verify = format!("/verify?term={term}");
     let paths = ["/leaderz", "/readyz?role=leader", "/status", "/metrics", &verify];
-    // The kernel takes the questions, so that the answers are the first that the process gives.
+    // The kernel takes the requests, so that the answers are the first that the process gives.
     let asked: Vec<_> = paths.iter().map(|path| send(leader.address, path).unwrap()).collect();
     leader.signal(Signal::SIGCONT);
     let responses: Vec<_> = asked.into_iter().map(|stream| response(stream).unwrap()).collect();
@@ -161,7 +161,7 @@ fn a_failing_renewal_never_releases_the_lease_before_it_lapsed() {
         if is_released {
             break boot();
         }
-        assert!(since(cut) < TEST_TIMEOUT, "what lapsed is given back");
+        assert!(since(cut) < TEST_TIMEOUT, "what lapsed is released");
         assert!(voters.servers[3..].iter().all(has_lease) || since(cut) > TTL / 2);
         unreleased += 1;
         std::thread::sleep(Duration::from_millis(2));

@@ -15,7 +15,7 @@ fn the_same_server_under_two_names_counts_as_none_and_is_logged_once() {
     let voters = Voters::new(2);
     // By its address alone it is another server.
     let duplicate = Forwarder::to(voters.servers[0].port());
-    // Not before the twin was seen: with two servers there would be a quorum.
+    // Not before the duplicate was seen: with two servers there would be a quorum.
     let other = Forwarder::to(voters.servers[1].port());
     other.cut();
     let urls = [("a", voters.servers[0].url()), ("b", other.url()), ("c", duplicate.url())];
@@ -24,7 +24,7 @@ fn the_same_server_under_two_names_counts_as_none_and_is_logged_once() {
     other.heal();
     let onlookers = Onlookers::watch(&[&only]);
     std::thread::sleep(TTL * 2);
-    assert_eq!(onlookers.finish().len(), 0, "one server and its twin are no quorum of three");
+    assert_eq!(onlookers.finish().len(), 0, "one server and its duplicate are not a quorum of three");
     let reported = lines(&only.log(), "two configured voters are the same server");
     assert_eq!(reported.len(), 1, "{reported:?}");
     let mut names = [reported[0]["voter"].as_str().unwrap(), reported[0]["other"].as_str().unwrap()];
@@ -47,7 +47,7 @@ fn the_same_server_under_two_names_counts_as_none_and_is_logged_once() {
     assert_eq!(reported.last().unwrap()["event"], "no-quorum", "{reported:?}");
 }
 
-/// Two sets of voters are two worlds: whoever reads a record of the other keeps still.
+/// Two sets of voters are two separate elections: anyone who reads a record of the other keeps still.
 #[test]
 fn a_candidate_with_other_voters_is_inert_and_says_both_electorates_once() {
     let voters = Voters::experienced(3, TTL);
@@ -79,7 +79,7 @@ fn a_candidate_with_other_voters_is_inert_and_says_both_electorates_once() {
     assert_eq!(field(&another, ":floor"), "", "not even the voter that only it knows may vote");
 }
 
-/// Whoever cannot read a record must not write one.
+/// Anyone who cannot read a record must not write one.
 #[test]
 fn a_candidate_of_another_format_is_inert_and_says_so() {
     let voters = Voters::experienced(3, TTL);

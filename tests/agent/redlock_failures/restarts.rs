@@ -33,7 +33,7 @@ fn five_voters_restarted_empty_one_after_another_cost_neither_leader_nor_term() 
     assert_eq!((count(&leader.log(), "lost"), count(&standby.log(), "elected")), (0, 0));
 }
 
-/// Lost keys are never healed: redsync#147 and #149, rslock.
+/// Lost keys are never restored: redsync#147 and #149, rslock.
 #[test]
 fn spaced_restarts_with_and_without_memory_are_survived_each_time() {
     let mut voters = Voters::experienced(3, TTL);
@@ -52,7 +52,7 @@ fn spaced_restarts_with_and_without_memory_are_survived_each_time() {
     assert_eq!(count(&leader.log(), "lost"), 0);
 }
 
-/// A cached identity is no leadership: client-go's `IsLeader()` compares identities only.
+/// A cached identity is not leadership: client-go's `IsLeader()` compares identities only.
 #[test]
 fn a_candidate_restarted_after_a_crash_under_the_same_name_does_not_inherit_the_lease() {
     /// The next process starts and is asked within it.
@@ -94,7 +94,7 @@ fn a_leader_that_returns_does_not_take_leadership_back() {
     assert_eq!(count(&first.log(), "elected"), 0);
 }
 
-/// The policy is for a world that was forgotten: it must neither prevent a first start nor be passed over later.
+/// The policy is for an election whose data was lost: it must neither prevent a first start nor be passed over later.
 #[test]
 fn with_halt_nobody_leads_after_all_voters_lost_their_data_until_an_operator_decides() {
     let mut voters = Voters::new(3);
@@ -103,7 +103,7 @@ fn with_halt_nobody_leads_after_all_voters_lost_their_data_until_an_operator_dec
         launch.environment("QUORATE_ON_EPOCH_RESET", "halt").start()
     };
     let (one, two) = (start("one"), start("two"));
-    eventually("a first start is no reset, and both know it", || one.sees("two") || two.sees("one"));
+    eventually("a first start is not a reset, and both know it", || one.sees("two") || two.sees("one"));
     let onlookers = Onlookers::watch(&[&one, &two]);
     // All gone before the first is back, or a leader that remembers might take it back.
     voters.servers.iter_mut().for_each(LocalServer::kill);

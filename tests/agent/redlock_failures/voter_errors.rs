@@ -27,7 +27,7 @@ fn leader_over(well: &Voters, others: [String; 4]) -> (Agent, Duration) {
     (leader, started)
 }
 
-/// Each voter from `f` on is in this trouble: counted, told once, and nobody else cares.
+/// Each voter from `f` on is failing in this way: counted, told once, and nobody else cares.
 fn logged_once_and_counted(leader: &Agent, started: Duration, term: Option<u64>, errors: [&str; 4]) {
     for (voter, kind) in LETTERS[WELL..].iter().zip(errors) {
         let series = format!("quorate_voter_errors_total{{voter=\"{voter}\",kind=\"{kind}\"}}");

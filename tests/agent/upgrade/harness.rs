@@ -209,7 +209,7 @@ impl Rollout {
     }
 }
 
-/// An upgrade is no loss of data.
+/// An upgrade is not a loss of data.
 fn raised_no_alarm(log: &str) {
     for alarm in ["epoch reset", "halted", "inert"] {
         assert_eq!(lines(log, alarm), Vec::<Value>::new());

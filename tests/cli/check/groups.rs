@@ -113,7 +113,7 @@ fn sentinels_behind_one_address_are_shown_and_it_is_a_failure_if_they_cannot_be_
     set_quorum("1");
     says(
         &about_witnesses(&alone(&url, &[]).0),
-        "warning: the Sentinels' quorum is 1, which is no majority of 3",
+        "warning: the Sentinels' quorum is 1, which is not a majority of 3",
     );
     set_quorum("2");
 

@@ -40,7 +40,7 @@ impl Setting {
         setting
     }
 
-    /// One more file beside it; answers its path.
+    /// One more file next to it; answers its path.
     pub fn write(&self, name: &str, bytes: &[u8]) -> PathBuf {
         let path = self.directory.path().join(name);
         std::fs::write(&path, bytes).unwrap();
@@ -109,7 +109,7 @@ impl Printed {
         printed
     }
 
-    /// Refused as a configuration, in sentences with all these fragments, and nothing on standard output.
+    /// Refused as a configuration, in messages with all these fragments, and nothing on standard output.
     pub fn refused_with(&self, fragments: &[&str]) {
         assert_eq!(self.code, Some(64), "{self:?}");
         assert_eq!(self.out, "");

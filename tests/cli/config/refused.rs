@@ -76,7 +76,7 @@ fn a_url_that_leads_nowhere_is_refused() {
         ("host", "is not a URL"),
         ("redis://", "names no host"),
         ("redis:host", "names no host"),
-        ("redis://host:99999", "has a port that is none"),
+        ("redis://host:99999", "has an invalid port"),
         ("redis://u:***@host", "has `***` in place of its password"),
         ("redis://host:0", "port 0"),
         ("redis://host/name", "number from 0 to"),

@@ -34,7 +34,7 @@ impl Place {
         let own = PathBuf::from(format!("/proc/{demo}"));
         let has_mark = |process: &PathBuf| {
             // Candidates have the directory in their arguments, servers work in it, watchers have it from their
-            // environment. A process may end while it is looked at.
+            // environment. A process may end while it is read.
             let read = |name| fs::read(process.join(name)).unwrap_or_default();
             let has = |bytes: &[u8]| bytes.windows(mark.len()).any(|window| window == mark);
             has(&read("cmdline")) || has(&read("environ")) || self.works_here(process)

@@ -81,7 +81,7 @@ impl Terminal {
         }
     }
 
-    /// Waits until it ends, and until it is seen to have given the screen back.
+    /// Waits until it ends, and until it is seen to have restored the screen.
     pub fn ends(&mut self) -> ExitStatus {
         let deadline = Instant::now() + LIMIT;
         let status = loop {

@@ -137,7 +137,7 @@ on_every_server! {
 
 on_every_server! {
     async fn a_password_comes_from_the_environment_or_from_files_that_are_read_again(version) {
-        // Cargo sets this one for every test; setting one of our own would be unsafe beside other threads.
+        // Cargo sets this one for every test; setting one of our own would be unsafe alongside other threads.
         let in_environment = std::env::var("CARGO_PKG_NAME").unwrap();
         let server = start(version.options().line(format!("requirepass {in_environment}")));
         let voter = with(settings(&server.url()), password(PasswordSource::Env("CARGO_PKG_NAME".to_owned())));

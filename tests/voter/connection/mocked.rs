@@ -13,7 +13,7 @@ use tokio::sync::mpsc;
 
 use super::{SHORT, error, look, repeat_until};
 
-/// For tests that wait for the limit of a subscription, which a patient request would raise.
+/// For tests that wait for the limit of a subscription, which a request with a long timeout would raise.
 async fn reach_within(voter: &Voter, timeout: Duration) {
     repeat_until("an answer", async || look(voter, timeout).await.response == VoterResponse::Amnesia).await;
 }
@@ -54,7 +54,7 @@ async fn a_server_that_cannot_vote_is_named() {
     assert_eq!(reply.error.unwrap().kind, VoterErrorKind::Timeout);
 }
 
-/// The first connection confirms no subscription and answers no question.
+/// The first connection confirms no subscription and answers no request.
 #[tokio::test]
 async fn a_subscription_that_nobody_confirms_ends_and_tells_nothing_of_the_next_connection() {
     let mock = Mock::new(|connection, words| match words[0].as_str() {

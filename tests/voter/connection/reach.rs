@@ -54,7 +54,7 @@ on_every_server! {
         let reply = look(&voter, TEST_TIMEOUT).await;
         assert!(answered(&reply), "{:?}", reply.error);
         let opened = received() - before;
-        assert!(opened <= 8, "{opened} connections for 250 questions");
+        assert!(opened <= 8, "{opened} connections for 250 requests");
     }
 }
 
@@ -96,11 +96,11 @@ on_every_server! {
     }
 }
 
-/// The server has no connection for questions any more, and our side had the time to see the end of the stream.
+/// The server has no connection for requests any more, and our side had the time to see the end of the stream.
 async fn has_closed(server: &LocalServer) {
     eventually("it is closed", || !server.command(&["CLIENT", "LIST"]).unwrap().contains("cmd=evalsha"))
         .await;
-    // Each sleep lets the other tasks run once. A single one may end before them, if this thread has stood still.
+    // Each sleep lets the other tasks run once. A single one may end before them, if this thread has stalled.
     for _ in 0..5 {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }

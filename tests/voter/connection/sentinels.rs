@@ -104,8 +104,8 @@ on_every_server! {
         for (url, remedy) in [
             (group.url().replace("/main", "/other"), "watches no primary \"other\""),
             (group.sentinels[0].url(), "redis+sentinel://"),
-            (format!("redis+sentinel://127.0.0.1:{}/main", group.servers[0].port()), "it is no Sentinel"),
-            (format!("redis+cluster://127.0.0.1:{}", group.servers[0].port()), "no node of a cluster"),
+            (format!("redis+sentinel://127.0.0.1:{}/main", group.servers[0].port()), "it is not a Sentinel"),
+            (format!("redis+cluster://127.0.0.1:{}", group.servers[0].port()), "not a node of a cluster"),
         ] {
             let reported = reported(url).await;
             assert!(reported.contains(remedy), "{reported}");

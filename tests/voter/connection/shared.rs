@@ -43,7 +43,7 @@ fn keep_polling(voter: &Voter, timeout: Duration) -> JoinSet<()> {
     }])
 }
 
-/// If this thread stands still, a response may be read before the timeout is noticed.
+/// If this thread stalls, a response may be read before the timeout is noticed.
 async fn time_out_often(voter: &Voter) {
     let times_out =
         async || look(voter, HASTY).await.error.is_some_and(|error| error.kind == VoterErrorKind::Timeout);
@@ -89,7 +89,7 @@ async fn a_connection_that_was_silent_for_a_short_timeout_still_serves_a_long_on
     .await;
     let before = address.accepted();
     let (reply, ()) = tokio::join!(look(&voter, TEST_TIMEOUT), async {
-        eventually("the patient one has tried, too", || address.accepted() > before).await;
+        eventually("the one with the long timeout has tried, too", || address.accepted() > before).await;
         server.resume().unwrap();
     });
     assert!(answered(&reply), "{:?}", reply.error);
@@ -116,7 +116,7 @@ async fn an_attempt_to_connect_that_hangs_for_a_long_timeout_delays_no_other() {
     address.cut();
     let (long_wait, ()) =
         tokio::join!(tokio::time::timeout(TEST_TIMEOUT * 3, look(&voter, ENDLESS)), async {
-            eventually("the patient one connects", || address.accepted() == 1).await;
+            eventually("the one with the long timeout connects", || address.accepted() == 1).await;
             address.forget_connections();
             address.heal();
             repeat_until("the other one is answered", async || answered(&look(&voter, USUAL).await)).await;

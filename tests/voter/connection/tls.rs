@@ -83,7 +83,7 @@ async fn a_server_is_known_by_its_certificate_and_only_the_given_authority_is_tr
     for (ca, name, expected) in [
         ("other.crt", Some("redis.test"), "UnknownIssuer"),
         ("ca.crt", None, "not valid for name"),
-        ("ca.crt", Some("no name"), "no name for a certificate"),
+        ("ca.crt", Some("no name"), "not a name for a certificate"),
         ("missing.crt", None, "missing.crt"),
         ("server.key", None, "no certificate"),
     ] {

@@ -177,7 +177,7 @@ on_every_server! {
         assert_eq!(rig.confirm(1, 101).await, VoterResponse::Lost);
         rig.redis(&["DEL", rig.scope.lease_key()]);
         let response = rig.grant(3, 0, rig.observe().await.seen).await;
-        assert_eq!(response, VoterResponse::Granted { term: 103, version: 3 }, "a key that ended is no bar");
+        assert_eq!(response, VoterResponse::Granted { term: 103, version: 3 }, "a key that ended is not a bar");
     }
 }
 

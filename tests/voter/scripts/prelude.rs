@@ -102,7 +102,7 @@ on_every_server! {
         let held = rig.taken_by(1).await.seen;
         let observe = Operation::observe(Some(9));
         let same = observation(rig.put(observe, Some(above(held.instance, held.version))).await.response);
-        assert_eq!(same.seen, held, "the version itself is no rollback");
+        assert_eq!(same.seen, held, "the version itself is not a rollback");
         let mut other = held.instance;
         other.proposal = 77;
         let unrelated = observation(rig.put(observe, Some(above(other, 1000))).await.response);

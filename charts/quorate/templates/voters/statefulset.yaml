@@ -4,12 +4,12 @@
 {{- $name := include "quorate.voterName" . }}
 {{- $forgottenAfter := mulf (include "quorate.ttl" . | float64) 0.00102 | ceil | int64 | add1 }}
 {{- /* A voter that rejoins needs a ttl and the time of its start. */}}
-{{- $patience := mul 2 $forgottenAfter }}
+{{- $stopTimeout := mul 2 $forgottenAfter }}
 {{- $servers := list }}
 {{- /* The former list until it is removed: another one would restart the voters in the middle of the change. */}}
 {{- range until ($voters.formerReplicas | default $voters.replicas | int) }}{{ $servers = append $servers (printf "%s-%d.%s-voters:6379" $name . $full) }}{{ end }}
 {{- $environment := dict "PROGRAM" $voters.image.program "SECRETS" "/etc/quorate-secrets" "KEY_PREFIX" .Values.keyPrefix "PORT" "6379"
-    "FORGOTTEN_AFTER" $forgottenAfter "PATIENCE" $patience "VOTERS" (join " " $servers) }}
+    "FORGOTTEN_AFTER" $forgottenAfter "PATIENCE" $stopTimeout "VOTERS" (join " " $servers) }}
 # Independent servers, each a primary of its own without replicas: a voter forgets with its Pod, and is let in again.
 apiVersion: apps/v1
 kind: StatefulSet
@@ -45,7 +45,7 @@ spec:
       enableServiceLinks: false
       # A probe that times out leaves orphans. A server as process 1 would not reap them; the Pod's sandbox does.
       shareProcessNamespace: true
-      terminationGracePeriodSeconds: {{ add $patience 10 }}
+      terminationGracePeriodSeconds: {{ add $stopTimeout 10 }}
       {{- with include "quorate.everyPod" . }}
       {{- . | trim | nindent 6 }}
       {{- end }}

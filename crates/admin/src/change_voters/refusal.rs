@@ -83,7 +83,7 @@ pub(super) fn of_gone(lists: &VoterLists, names: &[String]) -> Result<VoterSet, 
     Ok(gone)
 }
 
-/// Judges what the voters store.
+/// Checks what the voters store.
 pub(super) fn of_surveys(client: &ChangeClient) -> Result<(), ChangeError> {
     let why = same_server(client)
         .or_else(|| gone_answers(client))
@@ -94,7 +94,7 @@ pub(super) fn of_surveys(client: &ChangeClient) -> Result<(), ChangeError> {
     why.map_or(Ok(()), |why| Err(refused(client, &why)))
 }
 
-/// Judges the obstacles that no waiting removes.
+/// Checks the obstacles that no waiting removes.
 pub(super) fn of_round(client: &ChangeClient) -> Result<(), ChangeError> {
     let why = client.obstacles().find_map(|(voter, obstacle)| match obstacle {
         ChangeObstacle::Odd => Some(odd(client, voter)),

@@ -140,7 +140,7 @@ fn low_quorum(survey: &GroupSurvey, findings: &mut Findings<'_>) {
     if let Some(quorum) = lowest.filter(|&quorum| quorum < needed && all >= ENOUGH) {
         findings.warning(
             Topic::Witnesses,
-            format!("the Sentinels' quorum is {quorum}, which is no majority of {all}"),
+            format!("the Sentinels' quorum is {quorum}, which is not a majority of {all}"),
             "Sentinels that have been silent for a minute are taken for dead, so a longer partition may make two leaders",
             &format!("run `SENTINEL SET {name} quorum {needed}` at each Sentinel, or name all in the url"),
         );

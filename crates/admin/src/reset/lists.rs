@@ -92,7 +92,7 @@ pub(super) fn remembered(
 }
 
 /// A leader needs a quorum of the voters in its own list. So enough of *those* must be read, or be gone for good, that
-/// the others are no quorum.
+/// the others are not a quorum.
 pub(super) fn refuse_hidden_leader(
     electorate: &[String],
     stored: &StoredList,

@@ -69,7 +69,7 @@ pub(super) async fn stays_unchanged(
     }
 }
 
-/// The shortest pause, so that the end of the wait is no busy loop.
+/// The shortest pause, so that the end of the wait is not a busy loop.
 const MOMENT: Duration = Duration::from_millis(2);
 
 /// The refusal if the data of this voter has changed.

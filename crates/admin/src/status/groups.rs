@@ -35,7 +35,7 @@ pub struct MemberReport {
     pub error: Option<String>,
 }
 
-/// Whether this answer names the primary that counts.
+/// Whether this response names the primary that counts.
 pub(crate) fn agrees(survey: &GroupSurvey, answer: &MemberInfo) -> bool {
     survey
         .verdict

@@ -1,11 +1,11 @@
-//! Sentences about voters that need attention, and what to do.
+//! Messages about voters that need attention, and what to do.
 
 use quorate_proto::{LeaseKey, TrustServers, whole_ms};
 
 use super::change::remedy_for_other_list;
 use super::voter::{Condition, PollResult, same_server};
 
-/// Each sentence begins with the voter's name.
+/// Each message begins with the voter's name.
 pub(super) fn notes(polls: &[PollResult], conditions: &[Condition]) -> Vec<String> {
     let notes_of = |(poll, condition): (&PollResult, &Condition)| {
         let mut notes = Vec::new();

@@ -57,7 +57,7 @@ impl LeaderReport {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Margin {
-    /// Members that may fail before the others are no quorum; null if they are none already.
+    /// Members that may fail before the others are not a quorum; null if they already are not one.
     pub may_fail: Option<usize>,
     /// Voters that hold the leader beyond the quorum; null without a leader.
     pub spare: Option<usize>,

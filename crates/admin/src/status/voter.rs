@@ -24,7 +24,7 @@ pub(crate) struct PollResult {
     pub(crate) trust: TrustServers,
     pub(crate) response: VoterResponse,
     pub(crate) details: Option<Details>,
-    /// Why it did not respond as a voter, as a sentence.
+    /// Why it did not respond as a voter, as a message.
     pub(crate) error: Option<String>,
     /// The same in two parts: what is wrong, and what to do.
     pub(crate) advice: Option<(String, Option<String>)>,
@@ -52,7 +52,7 @@ pub enum Condition {
     Amnesia,
     /// What it stores belongs to other voters.
     Mismatch,
-    /// It is no primary.
+    /// It is not a primary.
     Replica,
     /// It is the same server as another voter: neither counts.
     Duplicate,
@@ -169,7 +169,7 @@ pub(super) fn condition(voter: usize, polls: &[PollResult], list: VoterList) -> 
     }
 }
 
-/// The other voters whose response came from the same server process, as candidates judge it.
+/// The other voters whose response came from the same server process, as candidates see it.
 pub(super) fn same_server<'a>(poll: &PollResult, polls: &'a [PollResult]) -> Vec<&'a str> {
     let asked = poll.lists.list().asked().iter().filter_map(|voter| polls.get(voter));
     duplicates(

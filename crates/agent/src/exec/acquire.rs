@@ -125,7 +125,7 @@ fn explain(handle: &ElectionHandle, wait: Option<Wait>, begun_wall_us: u64, hold
 /// How long before this process the leader was elected, if that is too long for the same run of a job.
 ///
 /// A term is about its leader's Unix time in milliseconds. Each host starts a job by its own clock, so a difference
-/// between the clocks cancels out. Without a hold the command is no periodic job, and a long holder is nothing special.
+/// between the clocks cancels out. Without a hold the command is not a periodic job, and a long holder is nothing special.
 fn age_of_earlier_run(term: Term, begun_wall_us: u64, hold: Duration) -> Option<Duration> {
     let age = Duration::from_micros(begun_wall_us).checked_sub(Duration::from_millis(term))?;
     (!hold.is_zero() && age > (hold / 2).min(MAX_TERM_AGE_IN_RUN)).then_some(age)

@@ -81,7 +81,7 @@ impl SingleCommand {
         let (started, is_started) = oneshot::channel();
         let mut unstarted = Some((plan, shutdown.clone(), deadline_sender, started));
         let gates = Box::new(move |election| {
-            let gate = builder.add(election).context("an election is no slot")?;
+            let gate = builder.add(election).context("an election is not a slot")?;
             if let Some(slots) = builder.complete() {
                 let (plan, shutdown, deadline_sender, started) =
                     unstarted.take().context("a slot has begun twice")?;

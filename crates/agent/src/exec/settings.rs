@@ -21,7 +21,7 @@ const TRIAL_MARGIN: Duration = Duration::from_mins(2);
 /// In `--state-dir`.
 const LEDGER_FILE: &str = "revisions.json";
 
-/// The options of `exec` that are no keys of the configuration. docs/exec.md explains them.
+/// The options of `exec` that are not keys of the configuration. docs/exec.md explains them.
 #[derive(Clone, Debug)]
 pub struct ExecSettings {
     /// The command with its arguments.
@@ -128,7 +128,7 @@ impl ExecSettings {
     /// For steering.
     pub(super) fn work_policy(&self, config: &Config) -> WorkPolicy {
         let Self { rollout, lifecycle, .. } = self;
-        // A command with roles runs in every pod, and a job is no rollout.
+        // A command with roles runs in every pod, and a job is not a rollout.
         let has_trials = self.roles.is_none() && self.acquire_timeout.is_none();
         let name = rollout.revision.clone().filter(|name| has_trials && !name.is_empty());
         let revision = name.zip(rollout.workload.clone()).map(|(name, workload)| Revision {

@@ -192,7 +192,7 @@ fn is_held(handle: &ElectionHandle, now: Moment) -> bool {
 }
 
 impl SlotsBuilder {
-    /// Adds the election of a slot before it begins, and returns its gate. `None`: it is no slot of this name.
+    /// Adds the election of a slot before it begins, and returns its gate. `None`: it is not a slot of this name.
     pub(super) fn add(&mut self, election: LocalElection) -> Option<Box<dyn Gate>> {
         let name = &election.handle.candidate_info().election;
         let slot = (0..self.elections.len()).find(|slot| slot_name(&self.name, *slot) == *name)?;

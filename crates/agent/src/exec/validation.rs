@@ -42,7 +42,7 @@ pub fn validate(
 fn set_conflict(settings: &ExecSettings, config: &Config) -> Option<&'static str> {
     (config.election_set.is_some() && settings.acquire_timeout.is_some()).then_some(
         "--acquire-timeout: it is for one election, and several are given. A process of a set leaves the elections \
-         outside of its share to others, so not being elected is no reason to give up. Start one exec for each job",
+         outside of its share to others, so not being elected is not a reason to give up. Start one exec for each job",
     )
 }
 

@@ -87,7 +87,7 @@ async fn name_methods(request: Request, next: Next) -> Response {
     response
 }
 
-/// A response with a sentence for people.
+/// A response with a message for people.
 pub(super) fn text_response(code: StatusCode, message: impl Into<String>) -> Response {
     (code, [(CACHE_CONTROL, "no-store")], message.into() + "\n").into_response()
 }
@@ -174,7 +174,7 @@ pub(super) fn ready(
         }
         (Some("any"), _) | (None, Readiness::Candidate) => (is_able, "able to take part"),
         (Some(other), _) => {
-            let text = format!("role={other:?} is none; ask for role=leader, role=standby or role=any");
+            let text = format!("role={other:?} is not a role; ask for role=leader, role=standby or role=any");
             return Ok((StatusCode::BAD_REQUEST, text));
         }
     };
@@ -223,7 +223,7 @@ async fn leaderz(
     }
     let other = leader.as_ref().and_then(|leader| leader.identity.as_deref());
     let (code, message) = match (&claim, other) {
-        // Anyone may ask, also through a Service that leads to any candidate: the answer is about this one.
+        // Anyone may ask, also through a Service that leads to any candidate: the response is about this one.
         (Some(claim), name) if claim.leads_before_soft(now) => {
             let name = name.unwrap_or("unknown");
             let term = claim.term;

@@ -11,7 +11,7 @@ use url::form_urlencoded;
 use super::Endpoints;
 use super::answers::text_response;
 
-/// A status code and a sentence, in place of the requested response.
+/// A status code and a message, in place of the requested response.
 pub(super) struct ErrorResponse(StatusCode, String);
 
 impl IntoResponse for ErrorResponse {

@@ -100,7 +100,7 @@ pub(super) async fn resign(
     Ok(text_response(StatusCode::OK, format!("{who}; it does not campaign for {seconds} s")))
 }
 
-/// How long this candidate is not to campaign, or a sentence about what is wrong with the query.
+/// How long this candidate is not to campaign, or a message about what is wrong with the query.
 fn stand_back(query: Option<&str>) -> Result<Duration, String> {
     let pairs = || query.into_iter().flat_map(|query| query.split('&')).filter(|pair| !pair.is_empty());
     let times = || pairs().filter_map(|pair| pair.strip_prefix("forMs="));
@@ -114,7 +114,7 @@ fn stand_back(query: Option<&str>) -> Result<Duration, String> {
     let stand_back = asked.parse().ok().map(Duration::from_millis);
     stand_back.filter(|asked| (shortest..=longest).contains(asked)).ok_or_else(|| {
         format!(
-            "forMs={asked:?} is no time to stand back for; give whole milliseconds from {} to {}",
+            "forMs={asked:?} is not a time to stand back for; give whole milliseconds from {} to {}",
             shortest.as_millis(),
             longest.as_millis()
         )
@@ -196,7 +196,7 @@ pub(super) fn log_refusal(endpoints: &Endpoints, connection: &Connection, wanted
     }
 }
 
-/// An error is a sentence that says why the request is not allowed.
+/// An error is a message that says why the request is not allowed.
 pub(super) async fn allowed(
     endpoints: &Endpoints,
     connection: &Connection,

@@ -255,7 +255,7 @@ mod tests {
             () = hold_back(vec![tries], wanted.clone(), wanted, later) => {}
             () = test => return,
         }
-        panic!("it ends only with whoever wants something");
+        panic!("it ends only with anyone who wants something");
     }
 
     /// Withdrawn, shown again, and withdrawn: the result of the first withdrawal does not count for the last.
@@ -274,6 +274,6 @@ mod tests {
             () = follow(Unanswered, "orders".to_owned(), Arc::new(Deaf), wanted, sender) => {}
             () = test => return,
         }
-        panic!("it ends only with whoever wants something");
+        panic!("it ends only with anyone who wants something");
     }
 }

@@ -66,7 +66,7 @@ impl Mirror {
             acquire_time: if is_new { now.clone() } else { before.acquire_time },
             holder_identity: holder,
             lease_duration_seconds: Some(i32::try_from(ttl.as_secs().max(1)).unwrap_or(i32::MAX)),
-            // The first holder of a new Lease is no transition.
+            // The first holder of a new Lease is not a transition.
             lease_transitions: Some(transitions + i32::from(is_new && written.is_some())),
             renew_time: now,
             ..LeaseSpec::default()

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use quorate_supervisor::gate::Backoff;
 
-/// By then a conflict or a short interruption is over, and requests at this pace are no load for an API server.
+/// By then a conflict or a short interruption is over, and requests at this pace are not a load for an API server.
 const MIN_PAUSE: Duration = Duration::from_millis(200);
-/// The longest delay of an update after the API server is back. Three candidates that try so often are no load either.
+/// The longest delay of an update after the API server is back. Three candidates that try so often are not a load either.
 const MAX_PAUSE: Duration = Duration::from_secs(10);
 
 /// A pause that doubles with each failure in a row.

@@ -18,7 +18,7 @@ const RANGE_MARKS: [char; 6] = ['-', '–', ':', '.', '…', '~'];
 /// A kind of mistake.
 struct Typo {
     is_in: fn(&str) -> bool,
-    /// Continues a sentence that begins with the name.
+    /// Continues a error message that begins with the name.
     warning: &'static str,
 }
 
@@ -48,7 +48,7 @@ const TYPOS: [Typo; 6] = [
     },
 ];
 
-/// A sentence for each text that looks like a mistake. Each text comes with the place where it was written.
+/// A message for each text that looks like a mistake. Each text comes with the place where it was written.
 pub(super) fn warnings<'a>(written: impl Iterator<Item = (impl Display, &'a str)>) -> Vec<String> {
     let mut found = written.filter_map(|(place, text)| Some((place, text, typo(text)?)));
     let message = |(place, text, warning)| format!("the election \"{}\" ({place}) {warning}", shown(text));
@@ -59,7 +59,7 @@ pub(super) fn warnings<'a>(written: impl Iterator<Item = (impl Display, &'a str)
     warnings
 }
 
-/// Judges the first name that the text stands for, so that correct ranges do not count.
+/// Checks the first name that the text stands for, so that correct ranges do not count.
 pub(super) fn typo(text: &str) -> Option<&'static str> {
     let name = Pattern::parse(text).names().next()?;
     TYPOS.iter().find(|typo| (typo.is_in)(&name)).map(|typo| typo.warning)

@@ -1,4 +1,4 @@
-//! One sentence about the present state, and its reason.
+//! One message about the present state, and its reason.
 
 use std::time::Duration;
 

@@ -133,7 +133,7 @@ impl Campaign {
         }
     }
 
-    /// Notes a cooldown for [`Campaign::begin_cooldown`]. Of several the longest counts.
+    /// Records a cooldown for [`Campaign::begin_cooldown`]. Of several the longest counts.
     pub(super) fn resign(&mut self, cooldown: Cooldown) {
         match cooldown {
             Cooldown::For(duration) => self.cooldown = self.cooldown.max(duration),

@@ -240,7 +240,7 @@ impl Engine {
         is_news || matters_to_leader || cx.voters.any_lacks_floor()
     }
 
-    /// Rule C2: a voter has done nothing, because it has a later version. That is no loss: a leader keeps its term.
+    /// Rule C2: a voter has done nothing, because it has a later version. That is not a loss: a leader keeps its term.
     fn on_later_list(&mut self, cx: &mut Context<'_>, request: &PendingRequest, version: ListVersion) {
         let now = cx.now();
         if version.number > cx.voters.list().version().number {

@@ -120,7 +120,7 @@ pub(super) fn double_collect(voters: &Voters, joining: VoterSet) -> Option<(Vote
     collects.max_by_key(|(at_once, _)| at_once.len())
 }
 
-/// Whether the other voters' floors have been unreadable for so long that waiting is no use: q voters respond, but
+/// Whether the other voters' floors have been unreadable for so long that waiting is useless: q voters respond, but
 /// for O(T) fewer than q others have responded with a floor. A lock relies on the age of the memory: during that time
 /// no other candidate could read them either.
 pub(super) fn is_unreadable(voters: &Voters, voter: VoterIndex, now: Moment) -> bool {

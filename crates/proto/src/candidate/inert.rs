@@ -51,7 +51,7 @@ impl Inertness {
 
     pub(super) fn update(&mut self, voters: &mut Voters, outbox: &mut Outbox, now: Moment) {
         let mismatch = other_electorate(voters, now).or_else(|| self.other_ttl(voters, outbox, now));
-        // The same ttl at another voter is no news.
+        // The same ttl at another voter is not new.
         let is_news = match (mismatch, self.mismatch) {
             (Some(Mismatch::Ttl { theirs, .. }), Some(Mismatch::Ttl { theirs: before, .. })) => {
                 theirs != before

@@ -47,7 +47,7 @@ impl KnownVoter {
         Self { memory, waited_since, run, round_trip, reading }
     }
 
-    /// Notes what the response to another request than a poll says about the memory. A short lock may be over before
+    /// Records what the response to another request than a poll says about the memory. A short lock may be over before
     /// a poll would show it.
     pub fn record_response(&mut self, operation: &Operation, response: &VoterResponse, received: Moment) {
         let memory = &mut self.memory;

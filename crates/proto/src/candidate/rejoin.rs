@@ -67,7 +67,7 @@ impl Rejoin {
             .reset_reported
             .is_some_and(|reported| cx.now().observer_elapsed(reported) < floor::quarantine(cx.voters));
         if kind != ResetKind::First && cx.voters.settings().on_epoch_reset == ResetPolicy::Halt {
-            // If two candidates begin the first epoch at once, the other one's term is no sign of lost data.
+            // If two candidates begin the first epoch at once, the other one's term is not a sign of lost data.
             if !has_begun && !std::mem::replace(&mut self.is_halt_reported, true) {
                 self.is_halted |= kind == ResetKind::Forgotten;
                 cx.report(Action::Halted { kind });

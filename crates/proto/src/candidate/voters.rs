@@ -254,7 +254,7 @@ impl Voters {
         }
     }
 
-    /// Notes a term that a voter has for this election.
+    /// Records a term that a voter has for this election.
     fn record_term(&mut self, term: Term) {
         self.largest_term_of_name = self.largest_term_of_name.max(term);
         self.largest_term = self.largest_term.max(term);

@@ -21,7 +21,7 @@ fn validity_counts_from_the_qth_latest_acknowledged_sending() {
     assert_eq!(ledger.renewed_at(), Some(at(100)));
     ledger.confirmed(0, at(200), at(201));
     ledger.confirmed(1, at(300), at(301));
-    assert_eq!(ledger.renewed_at(), Some(at(100)), "two of five are no quorum");
+    assert_eq!(ledger.renewed_at(), Some(at(100)), "two of five are not a quorum");
     ledger.confirmed(2, at(250), at(251));
     assert_eq!(ledger.renewed_at(), Some(at(200)));
 }
@@ -71,5 +71,5 @@ fn what_was_sent_before_a_voter_was_removed_does_not_bring_it_back() {
     ledger.taken(0, at(130), at(211));
     assert_eq!(ledger.entry(0), None);
     ledger.taken(0, at(150), at(220));
-    assert_eq!(ledger.entry(0), Some(Entry { sent: at(150), taken: at(220) }), "the adopt that struck it");
+    assert_eq!(ledger.entry(0), Some(Entry { sent: at(150), taken: at(220) }), "the adopt that removed it");
 }

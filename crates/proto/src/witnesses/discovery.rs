@@ -128,14 +128,14 @@ impl<Id: Clone + Ord> Discovery<Id> {
         self.known.get(id).is_some_and(|known| !known.is_replaced)
     }
 
-    /// Notes how a request to a Sentinel's own address has ended.
+    /// Records how a request to a Sentinel's own address has ended.
     pub fn record_contact(&mut self, id: &Id, has_responded: bool) {
         if let Some(known) = self.known.get_mut(id).filter(|known| known.contact != Contact::Reached) {
             known.contact = if has_responded { Contact::Reached } else { Contact::NeverReached };
         }
     }
 
-    /// The primary, by the responses to one question so far. To be called after each response and each failure.
+    /// The primary, by the responses to one query so far. To be called after each response and each failure.
     ///
     /// A majority of the configured addresses must name it, too: older programs ask only those.
     pub fn verdict(&mut self, now: Moment, reports: &[SentinelReport<Id>]) -> Option<Primary<Id>> {

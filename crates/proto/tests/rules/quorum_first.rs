@@ -104,7 +104,7 @@ fn if_no_quorum_can_come_together_the_attempt_ends_with_the_last_answer() {
     lab.pass_slowly(1, TTL / 10);
     assert_eq!(lab.leaders(), [] as [usize; 0]);
     let released = lab.count_asked(since, |who, _, op| who == 1 && matches!(op, Operation::Release { .. }));
-    assert!(released > 0, "silence may have been a yes: it is given back");
+    assert!(released > 0, "silence may have been a yes: it is released");
 }
 
 #[test]

@@ -119,7 +119,7 @@ fn a_new_leader_takes_each_of_the_rest_as_soon_as_it_hears_of_its_release() {
 }
 
 /// The loser polls again just when the driver releases the remaining voters (5 ms later), and one voter has not
-/// responded yet. What that one showed before is no sign that it is being released, too.
+/// responded yet. What that one showed before is not a sign that it is being released, too.
 #[test]
 fn a_candidate_that_lost_an_election_does_not_take_the_last_voter_from_the_new_leader() {
     let mut lab = Lab::with_standbys(3, 2, Mutation::none());

@@ -82,7 +82,7 @@ fn halt_waits_for_an_operator_but_never_at_the_first_start() {
     let settings = CandidateSettings { on_epoch_reset: ResetPolicy::Halt, ..lab.settings() };
     lab.start_with(0, settings);
     lab.pass(2 * TTL);
-    assert!(lab.leads(0), "a first start is no loss");
+    assert!(lab.leads(0), "a first start is not a loss");
     (0..3).for_each(|voter| lab.restart_empty(voter));
     lab.pass(10 * TTL);
     assert!(!lab.leads(0));
@@ -149,5 +149,5 @@ fn the_floor_of_a_reset_is_not_below_the_clocks_of_most_voters() {
     // Voters were read up to one interval before the candidate's own clock.
     let far = first_floor(0) + u64::try_from((hour - TTL / 10).as_millis()).unwrap();
     assert!(first_floor(2) > far, "the candidate's own clock is behind");
-    assert!(first_floor(1) < far, "one voter's clock is no reason");
+    assert!(first_floor(1) < far, "one voter's clock is not a reason");
 }

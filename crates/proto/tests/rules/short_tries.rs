@@ -123,7 +123,7 @@ fn a_refused_adopt_does_not_make_a_name_free_in_a_young_memory() {
     });
 }
 
-/// A grant may follow a notification, for which no candidate has judged the age of the memory.
+/// A grant may follow a notification, for which no candidate has checked the age of the memory.
 #[test]
 fn a_voter_grants_no_free_name_while_a_leader_with_a_longer_ttl_may_rely_on_it() {
     only_without(Bug::LostTtlNotChecked, |planted| {

@@ -207,7 +207,7 @@ fn a_flood_of_notifications_does_not_become_a_flood_of_requests() {
         lab.pass(Duration::from_micros(50));
     }
     let asked = lab.count_asked(since, |who, voter, _| (who, voter) == (1, 0));
-    assert!(asked <= 64, "{asked} questions in half a second");
+    assert!(asked <= 64, "{asked} requests in half a second");
 }
 
 #[test]

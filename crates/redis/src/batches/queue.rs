@@ -36,9 +36,9 @@ pub(super) struct Queue {
     pub(super) timed_out: Option<Moment>,
     /// When a request last found more waiting than fit into a command.
     pub(super) last_backlog: Option<Moment>,
-    /// The last answer took long, so more commands at a time would only wait at the server, and renewals behind them.
+    /// The last response took long, so more commands at a time would only wait at the server, and renewals behind them.
     pub(super) is_slow: bool,
-    /// The last command had several requests, and the server is near. Then waiting for an answer costs less than the
+    /// The last command had several requests, and the server is near. Then waiting for a response costs less than the
     /// smaller commands that would be sent meanwhile.
     pub(super) is_busy_and_near: bool,
     /// How many commands with several requests are under way.

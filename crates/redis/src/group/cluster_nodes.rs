@@ -44,7 +44,7 @@ impl<'a> Node<'a> {
         !["fail", "handshake", "noaddr"].iter().any(|flag| self.has_flag(flag))
     }
 
-    /// A slot that is being moved is listed once more in brackets, which are no range.
+    /// A slot that is being moved is listed once more in brackets, which are not a range.
     pub(super) fn owns(&self, slot: u16) -> bool {
         self.slots.iter().any(|range| {
             let (first, last) = range.split_once('-').unwrap_or((range, range));

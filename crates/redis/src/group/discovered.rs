@@ -35,7 +35,7 @@ impl Discovered {
         self.peers.iter().map(|(id, peer)| (id.clone(), peer.voter.clone())).collect()
     }
 
-    /// Notes the newest of the answers to one question, and returns the primary by all of them.
+    /// Records the newest of the responses to one query, and returns the primary by all of them.
     pub(super) fn verdict(
         &mut self,
         answers: &[Answer],

@@ -1,4 +1,4 @@
-//! One question to the witnesses of a voter: to those of its URL, and to the Sentinels that these list.
+//! One query to the witnesses of a voter: to those of its URL, and to the Sentinels that these list.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -19,7 +19,7 @@ pub(super) struct WitnessQuery<'a> {
     /// The ids of the discovered Sentinels that were asked.
     asked: BTreeSet<String>,
     pub(super) answers: Vec<Answer>,
-    /// By the answers so far.
+    /// By the responses so far.
     primary: Option<Primary<String>>,
 }
 
@@ -36,7 +36,7 @@ impl<'a> WitnessQuery<'a> {
         query
     }
 
-    /// Waits for the next answer. Returns `false` if all have answered or failed.
+    /// Waits for the next response. Returns `false` if all have responded or failed.
     pub(super) async fn advance(&mut self) -> bool {
         let Some(response) = self.asking.next().await else { return false };
         self.answers.push(response);
@@ -46,14 +46,14 @@ impl<'a> WitnessQuery<'a> {
         true
     }
 
-    /// An answer that names the primary; if there is a choice, one with its `run_id`.
+    /// A response that names the primary; if there is a choice, one with its `run_id`.
     pub(super) fn named(&self) -> Option<&MemberInfo> {
         let naming =
             self.given().filter(|response| Some(&response.witness_report.primary) == self.primary.as_ref());
         naming.min_by_key(|response| response.run_id.is_none())
     }
 
-    /// The answers in the order of the URL, then by address. A Sentinel that was also asked at its own address is there once.
+    /// The responses in the order of the URL, then by address. A Sentinel that was also asked at its own address is there once.
     pub(super) fn into_distinct_responses(self) -> Vec<Answer> {
         let Self { members, mut answers, .. } = self;
         let configured = answers.iter().filter(|response| response.peer.is_none());

@@ -22,7 +22,7 @@ const SLOW: Duration = Duration::from_millis(150);
 /// What listens at an address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Peer {
-    /// It answers in the Redis protocol, without TLS, after this time.
+    /// It responds in the Redis protocol, without TLS, after this time.
     Plain(Duration),
     /// It answers `PING`, and hangs up at `HELLO`, as twemproxy does.
     Proxy,

@@ -14,7 +14,7 @@ use ring::digest::{SHA256, digest};
 
 use super::InvalidText;
 
-/// In bytes. An Event of Kubernetes has at most 1024, and this leaves room for the sentence around the name.
+/// In bytes. An Event of Kubernetes has at most 1024, and this leaves room for the message around the name.
 const ELECTION_LIMIT: usize = 200;
 /// The longest DNS label, and the longest value of a label in Kubernetes.
 const LABEL_LIMIT: usize = 63;
@@ -87,7 +87,7 @@ fn character_problem(character: char) -> Option<(String, &'static str)> {
         }
         // A later version of Unicode may define them, and change their normalization.
         GeneralCategory::Unassigned | GeneralCategory::PrivateUse | GeneralCategory::Surrogate => Some((
-            format!("must be printable text, and has {}, which is no character of Unicode", number()),
+            format!("must be printable text, and has {}, which is not a character of Unicode", number()),
             "remove it, or choose another character",
         )),
         category if category == GeneralCategory::Format || is_ignorable() => Some((

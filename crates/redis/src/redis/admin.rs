@@ -1,4 +1,4 @@
-//! Scripts and commands that are no part of an election, over the same connection.
+//! Scripts and commands that are not part of an election, over the same connection.
 
 use futures_util::future::try_join_all;
 use redis::{Cmd, ToRedisArgs, Value, cmd};

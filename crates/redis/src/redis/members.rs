@@ -1,4 +1,4 @@
-//! The questions to a Sentinel and to a node of a cluster.
+//! The queries to a Sentinel and to a node of a cluster.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use redis::{Value, cmd};
 use super::{VoterConnection, fact, text};
 use crate::error::{VoterError, VoterErrorKind};
 
-/// A Sentinel sends the next ping at least 100 ms after the last, so a shorter distance is none.
+/// A Sentinel sends the next ping at least 100 ms after the last, so a shorter distance does not count.
 const SAME_INSTANT_MS: u64 = 5;
 
 /// What a Sentinel says of a primary.

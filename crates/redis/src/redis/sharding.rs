@@ -32,7 +32,7 @@ impl VoterConnection {
         }
     }
 
-    /// Notes if this reply shows that the server is sharded. It has then not executed the command.
+    /// Records if this reply shows that the server is sharded. It has then not executed the command.
     pub(super) fn finds_sharding(&self, reply: &Value) -> bool {
         let is_refused = matches!(reply, Value::ServerError(error) if is_cross_slot(error.code(), error.details().unwrap_or_default()));
         // A cluster has a layout of its own.

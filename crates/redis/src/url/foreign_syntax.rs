@@ -15,7 +15,7 @@ pub(super) fn unwrapped(text: &str) -> &str {
     inside('"').or_else(|| inside('\'')).map_or(text, str::trim)
 }
 
-/// What to write instead of a text that is no voter's URL, if it is known from another client.
+/// What to write instead of a text that is not a voter's URL, if it is known from another client.
 pub(super) fn advice(text: &str) -> Option<InvalidText> {
     if text.is_empty() || text.len() > LIMIT_BYTES {
         return None;
@@ -49,7 +49,7 @@ pub(super) fn advice(text: &str) -> Option<InvalidText> {
     })
 }
 
-/// Whether the last `@` comes after the place at which a URL's host ends, and is no part of an option's value.
+/// Whether the last `@` comes after the place at which a URL's host ends, and is not part of an option's value.
 fn has_raw_password(rest: &str) -> bool {
     rest.rsplit_once('@').is_some_and(|(before, _)| {
         let is_in_option = before.split_once('?').is_some_and(|(_, query)| query.contains('='));

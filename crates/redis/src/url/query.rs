@@ -61,7 +61,7 @@ enum Verdict {
 }
 
 impl Options {
-    /// Reads `name=value&…`. As in redis-py, `+` is a blank, and an empty value is none.
+    /// Reads `name=value&…`. As in redis-py, `+` is a blank, and an empty value counts as absent.
     pub(super) fn parse(query: &str, is_tls: bool) -> Result<Self, InvalidText> {
         let mut used = BTreeMap::new();
         // A password with a raw `?` before the `@`, or with a raw `&` in the query, looks like options.

@@ -32,7 +32,7 @@ impl Default for Pace {
 }
 
 impl Pace {
-    /// Notes that a lock was won.
+    /// Records that a lock was won.
     #[must_use]
     pub fn won(&self) -> Untaken {
         self.0.untaken.send_if_modified(|untaken| {

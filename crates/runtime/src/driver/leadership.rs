@@ -129,7 +129,7 @@ impl<W: Work> Leadership<W> {
             took_ms = milliseconds(took), validity_ms = whole_ms(until.observer_elapsed(now.at)), "elected");
     }
 
-    /// Notes that a quorum of voters was asked to confirm. Does nothing during an attempt.
+    /// Records that a quorum of voters was asked to confirm. Does nothing during an attempt.
     pub(super) fn record_renewal_sent(&mut self, now: Moment, reporter: &Reporter) {
         if self.is_leading() && self.renewals.sent(now) {
             reporter.count(MetricEvent::RenewalFailed);
@@ -157,7 +157,7 @@ impl<W: Work> Leadership<W> {
         None
     }
 
-    /// Notes a request to resign. Of several cooldowns the longest counts.
+    /// Records a request to resign. Of several cooldowns the longest counts.
     pub(super) fn begin_resigning(&mut self, cooldown: Cooldown) {
         self.resigning = self.resigning.max(Some(cooldown));
     }
@@ -167,7 +167,7 @@ impl<W: Work> Leadership<W> {
         self.resigning = self.resigning.map(|_| NO_COOLDOWN);
     }
 
-    /// Notes that the coming resignation is no choice: `soft` has passed.
+    /// Records that the coming resignation is not a choice: `soft` has passed.
     pub(super) fn record_ran_out(&mut self) {
         self.ran_out = true;
     }

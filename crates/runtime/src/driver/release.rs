@@ -31,7 +31,7 @@ impl Releasing {
         Self { term, ballot, asked: VoterSet::EMPTY, heard: VoterSet::EMPTY }
     }
 
-    /// Notes a request that is about to be sent. Returns a delay for a release if enough others are under way to elect the
+    /// Records a request that is about to be sent. Returns a delay for a release if enough others are under way to elect the
     /// next leader.
     pub(super) fn record_request(
         &mut self,
@@ -59,7 +59,7 @@ impl Releasing {
             .then_some(REMAINING_RELEASES_DELAY)
     }
 
-    /// Notes the end of a request. It may be the release after which another candidate can be elected.
+    /// Records the end of a request. It may be the release after which another candidate can be elected.
     ///
     /// Only voters that had `granted` count. The process may end as soon as it is told, and its other releases may then be
     /// lost. So any other voter may still be held by a process that has ended in this way.

@@ -159,7 +159,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         self.desired.campaign && self.shutdown.is_none()
     }
 
-    /// Gives the permit back once a quorum has responded, so that a voter that hangs does not keep it.
+    /// Releases the permit once a quorum has responded, so that a voter that hangs does not keep it.
     ///
     /// While no quorum responds, the permit is kept until the requests time out. The silence may be due to this process's
     /// own load, and polls without a limit would keep that load up.

@@ -37,7 +37,7 @@ impl WaitReport {
         wait_estimate
     }
 
-    /// Logs each wait once. A holder that renews its lease is no news.
+    /// Logs each wait once. A holder that renews its lease is not new.
     pub(super) fn log(
         &mut self,
         now: Moment,

@@ -22,7 +22,7 @@ pub(crate) enum LeaderChange {
 }
 
 impl ElectionHandle {
-    /// Notes that the task of this handle runs, for [`is_alive`](Self::is_alive).
+    /// Records that the task of this handle runs, for [`is_alive`](Self::is_alive).
     pub fn stepped(&self, now: Moment) {
         self.shared.stepped_boot_ns.store(now.boot_ns(), Ordering::Relaxed);
     }
@@ -49,7 +49,7 @@ impl ElectionHandle {
         self.notify_deadlines();
     }
 
-    /// Notes a renewal. Returns the new claim.
+    /// Records a renewal. Returns the new claim.
     #[expect(clippy::must_use_candidate, reason = "it is called for its effect")]
     pub fn extended(&self, now: Now, until: Moment) -> Option<Claim> {
         let mut observations = self.observations();
@@ -104,7 +104,7 @@ impl ElectionHandle {
         }
     }
 
-    /// Removes the claim, then tells the watchers. Returns the old claim.
+    /// Removes the claim, then notifies the watchers. Returns the old claim.
     #[expect(clippy::must_use_candidate, reason = "it is called for its effect")]
     pub fn withdraw(&self, now: Now, reason: EndReason) -> Option<Arc<Claim>> {
         self.record_end(now, reason);
@@ -159,7 +159,7 @@ impl ElectionHandle {
         self.observations().wait = wait.map(Box::new);
     }
 
-    /// Notes a change that is no event of `/watch`.
+    /// Records a change that is not an event of `/watch`.
     pub(crate) fn remember(&self, now: Now, event: &'static str, term: Option<Term>, reason: &'static str) {
         self.observations().remember(now, event, term, Some(reason));
     }

@@ -115,7 +115,7 @@ impl ElectionHandle {
         }
     }
 
-    /// Notes for the history how the job of this term ended. To be called before the lease is released.
+    /// Records for the history how the job of this term ended. To be called before the lease is released.
     pub fn job_ended(&self, term: Term, end: JobEnd) {
         self.observations().operator_state.job = Some((term, end));
     }

@@ -65,7 +65,7 @@ impl ElectionHandle {
         self.shared.draining.load(Ordering::Relaxed)
     }
 
-    /// Notes that the process is ending: see [`Self::is_ending`].
+    /// Records that the process is ending: see [`Self::is_ending`].
     pub fn drain(&self) {
         self.shared.draining.store(true, Ordering::Relaxed);
     }
@@ -113,23 +113,23 @@ impl ElectionHandle {
         since.boot_ns() < self.shared.failed_until_boot_ns.load(Ordering::Relaxed)
     }
 
-    /// Notes that the command of this term has failed.
+    /// Records that the command of this term has failed.
     pub fn term_failed(&self, term: quorate_proto::Term) {
         self.shared.failed_term.store(term, Ordering::Relaxed);
     }
 
-    /// Notes that the work failed, and is not tried again here before `until`.
+    /// Records that the work failed, and is not tried again here before `until`.
     pub fn work_failed(&self, until: Moment) {
         self.shared.failed_until_boot_ns.store(until.boot_ns(), Ordering::Relaxed);
     }
 
-    /// Notes that this candidate runs a command while it leads.
+    /// Records that this candidate runs a command while it leads.
     pub fn expect_work(&self) {
         self.observations().work.get_or_insert_with(|| Box::new(WorkRecord::new()));
         self.shared.is_work_untried.store(true, Ordering::Relaxed);
     }
 
-    /// Notes that the command has ended well.
+    /// Records that the command has ended well.
     pub fn work_succeeded(&self) {
         self.shared.is_work_untried.store(false, Ordering::Relaxed);
     }

@@ -1,4 +1,4 @@
-//! Tells watchers what changes: events, and the instants `soft` and `hard`.
+//! Notifies watchers of what changes: events, and the instants `soft` and `hard`.
 
 use quorate_proto::{Moment, Now, Term, whole_ms};
 use tokio::sync::{broadcast, watch};

@@ -43,7 +43,7 @@ impl WorkRecord {
 }
 
 impl ElectionHandle {
-    /// Notes the state of the work of a term. [`WorkState::Failed`] is final for that term.
+    /// Records the state of the work of a term. [`WorkState::Failed`] is final for that term.
     pub fn set_work_state(&self, term: Term, state: WorkState) {
         let mut observations = self.observations();
         let Some(work) = observations.work.as_deref_mut() else { return };
@@ -60,7 +60,7 @@ impl ElectionHandle {
         self.notify_deadlines();
     }
 
-    /// Notes that the command of this term has ended by itself with 0.
+    /// Records that the command of this term has ended by itself with 0.
     pub fn work_completed(&self, term: Term) {
         if let Some(work) = self.observations().work.as_deref_mut().filter(|work| work.term == term) {
             work.is_completed = true;

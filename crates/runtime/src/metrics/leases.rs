@@ -1,4 +1,4 @@
-//! The series of the leases that an agent holds for its clients. Names are no labels: there may be any number of them.
+//! The series of the leases that an agent holds for its clients. Names are not labels: there may be any number of them.
 
 use std::sync::Arc;
 use std::time::Duration;

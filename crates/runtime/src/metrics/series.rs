@@ -127,7 +127,7 @@ impl Series {
         })
     }
 
-    /// Sets the series that are no counters; for several elections, to the worst value.
+    /// Sets the series that are not counters; for several elections, to the worst value.
     pub(super) fn read(&self, elections: &[ElectionHandle], now: Now) {
         self.work.read(elections, now.at);
         self.voter_count.set(count_value(self.info.voters.list().asked().len()));

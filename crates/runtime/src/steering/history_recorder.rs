@@ -306,7 +306,7 @@ impl BucketRecorder {
         self.reads += 1;
         let max_rereads = if bucket == Bucket::Singles { MAX_REREADS } else { MAX_REREADS_OF_SETS };
         let is_late = self.show(history, &elected) && has_room && self.reads <= max_rereads;
-        // The leader gives voters back what they have lost; in a pause, everybody does.
+        // The leader restores what voters have lost; in a pause, everybody does.
         let is_keeper =
             !self.leads.is_empty() || self.elections.values().flatten().any(ElectionHandle::is_paused);
         let review =

@@ -7,7 +7,7 @@ use quorate_redis::{Note, without_slot};
 
 use super::operator_requests::{OperatorRequests, Pause};
 
-/// The requests, with the answers that each of thousands of elections needs.
+/// The requests, with the responses that each of thousands of elections needs.
 #[derive(Default)]
 pub(super) struct KnownRequests {
     all: OperatorRequests,

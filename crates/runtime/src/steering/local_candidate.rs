@@ -95,7 +95,7 @@ impl LocalCandidate {
         self.note(lasts)
     }
 
-    /// Notes that it hands all elections over, and ends.
+    /// Records that it hands all elections over, and ends.
     pub(super) fn withdraw(&mut self) {
         self.is_withdrawn = true;
     }

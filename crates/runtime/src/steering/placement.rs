@@ -189,7 +189,7 @@ impl SteeringEntries {
         pending_actions
     }
 
-    /// Notes an event. Returns whether to read the notes at once.
+    /// Records an event. Returns whether to read the notes at once.
     pub(super) fn on_event(
         &mut self,
         handle: &ElectionHandle,

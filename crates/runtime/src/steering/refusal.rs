@@ -39,7 +39,7 @@ pub enum SwitchoverError {
     Unknown {
         /// The name that was given.
         wanted: String,
-        /// The names of the candidates, as a sentence.
+        /// The names of the candidates, as a message.
         known: String,
     },
     /// Several candidates have this name.
@@ -50,7 +50,7 @@ pub enum SwitchoverError {
     Unable {
         /// Its name.
         identity: String,
-        /// Why, as a sentence.
+        /// Why, as a message.
         why: String,
     },
 }

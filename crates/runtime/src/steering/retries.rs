@@ -25,7 +25,7 @@ impl Retries {
         self.next.is_at_or_before(now)
     }
 
-    /// Notes a try. Returns the wait before the next one.
+    /// Records a try. Returns the wait before the next one.
     pub(super) fn begin(&mut self, now: Moment, ttl: Duration) -> Duration {
         self.wait = ttl * TTLS_BETWEEN * (1 << self.in_a_row.min(MAX_DOUBLINGS));
         self.next = now.plus(self.wait);
@@ -33,7 +33,7 @@ impl Retries {
         self.wait
     }
 
-    /// Notes whether the work runs there from now on.
+    /// Records whether the work runs there from now on.
     pub(super) fn record_success(&mut self, now: Moment, runs: bool) {
         let since = std::mem::replace(&mut self.running_since, runs.then_some(now));
         if since.is_some_and(|since| now.observer_elapsed(since) > self.wait) {

@@ -30,7 +30,7 @@ pub struct CandidateStatus {
     /// A candidate with a higher priority leads if it is able to.
     #[serde(default)]
     pub priority: u16,
-    /// Why it could not lead now: a sentence without a full stop.
+    /// Why it could not lead now: a message without a full stop.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unable: Option<String>,
     /// It has been able to lead for so long that it takes over from a leader with a lower priority.

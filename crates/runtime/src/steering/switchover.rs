@@ -78,7 +78,7 @@ pub struct SwitchoverOutcome {
 }
 
 impl Succession<'_> {
-    /// Judges a switchover by what was seen.
+    /// The outcome of a switchover, from what was seen.
     #[must_use]
     pub fn outcome(&self, plan: &SwitchoverPlan) -> SwitchoverOutcome {
         let SwitchoverPlan { from, to } = plan;

@@ -35,7 +35,7 @@ pub(super) struct WorkSteering {
     /// This candidate has changed the ledger, and the others have to read it.
     has_update: bool,
     results: WorkResults,
-    /// The last answer of [`Self::awaits_leader`].
+    /// The last response of [`Self::awaits_leader`].
     awaits_leader: bool,
 }
 
@@ -140,7 +140,7 @@ impl WorkSteering {
         awaits
     }
 
-    /// Notes for the next step how the work of an election has ended.
+    /// Records for the next step how the work of an election has ended.
     pub(super) fn collect_results(&mut self, entry: &SteeringEntry) {
         let results = entry.handle.take_work_results();
         self.results.has_failed |= results.has_failed;

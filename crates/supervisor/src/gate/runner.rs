@@ -75,7 +75,7 @@ pub enum Obstacle {
     Holder,
     /// The `exec` whose command has started this one holds the lease, so the wait would never end.
     Itself,
-    /// Fewer than a quorum of voters answer.
+    /// Fewer than a quorum of voters respond.
     NoQuorum,
     /// Anything else, such as a pause: nobody is known to do the work.
     Other,
@@ -182,7 +182,7 @@ impl Runner {
                 () = self.children.changed() => drop(self.children.reap()),
                 signal = self.forwards.next() => if stops_standby(signal) { self.end_without_command(signal) },
                 obstacle = &mut given_up, if is_campaigning => {
-                    // After a start here, the leader is no proof that another host does this run.
+                    // After a start here, the leader is not proof that another host does this run.
                     let is_first = !self.has_started || obstacle != Obstacle::Holder;
                     self.end(ExecOutcome::NotElected(if is_first { obstacle } else { Obstacle::Other }));
                 }

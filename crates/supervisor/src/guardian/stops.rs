@@ -9,8 +9,8 @@
 //! that the elector got itself, and the next stop would look like the missing copy.
 //!
 //! A container runtime stops a container by the STOPSIGNAL of its image, which may be one that is otherwise forwarded.
-//! It is told by its sender, which is outside of the container's PID namespace. After that, signals from inside are no
-//! second stop: a `preStop` hook with `kill 1` or `pkill -f` means the work.
+//! It is recognised by its sender, which is outside of the container's PID namespace. After that, signals from inside are not
+//! a second stop: a `preStop` hook with `kill 1` or `pkill -f` means the work.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -44,7 +44,7 @@ pub(crate) fn container_stop_signal() -> Option<Signal> {
 /// The signals that end an elector in an orderly way.
 #[derive(Clone, Copy, Debug)]
 pub struct StopSignals<'a> {
-    /// These, whoever sends them.
+    /// These, no matter who sends them.
     pub kinds: &'a [Signal],
     /// These, if they come from outside of the PID namespace. They stop the container.
     pub from_runtime: &'a [Signal],
@@ -101,7 +101,7 @@ impl Received {
     }
 }
 
-/// Tells a new stop from another copy of an earlier one.
+/// Distinguishes a new stop from another copy of an earlier one.
 #[derive(Debug, Default)]
 struct StopCounter(BTreeMap<Signal, [u32; SignalRoute::COUNT]>);
 

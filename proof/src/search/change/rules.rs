@@ -290,7 +290,7 @@ impl Rules {
         Some(())
     }
 
-    /// Looks at an attempt that has just been elected.
+    /// Checks an attempt that has just been elected.
     fn broken(&self, before: &State, after: &State) -> Option<Invariant> {
         let index = (0..2)
             .find(|&index| after.attempts[index].was_elected() && !before.attempts[index].was_elected())?;

@@ -1,4 +1,4 @@
-//! The entries of the log: what happened, and why. Most sentences fit into two lines of a narrow terminal.
+//! The entries of the log: what happened, and why. Most messages fit into two lines of a narrow terminal.
 
 use std::time::Duration;
 

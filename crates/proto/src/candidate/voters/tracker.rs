@@ -242,7 +242,7 @@ impl VoterTracker {
         self.adopt_sent = Some(now);
     }
 
-    /// Notes a release notification, if it is news and the voter could then grant.
+    /// Records a release notification, if it is news and the voter could then grant.
     pub fn record_release(&mut self, now: Moment, ReleasedRecord { holder, version }: ReleasedRecord) {
         let Some(known) = self.observation().map(|shown| shown.seen) else { return };
         if self.may_grant_after_release() && version > known.version {

@@ -77,8 +77,8 @@ fn what_nobody_sees_is_refused_with_its_number_and_what_to_do() {
         ("a\u{ad}b", "invisible character U+00AD", "remove"),
         ("a\u{fe0f}", "invisible character U+FE0F", "remove"),
         ("\u{3164}", "invisible character U+3164", "remove"),
-        ("\u{e000}", "U+E000, which is no character", "remove"),
-        ("\u{378}", "U+0378, which is no character", "remove"),
+        ("\u{e000}", "U+E000, which is not a character", "remove"),
+        ("\u{378}", "U+0378, which is not a character", "remove"),
         (&"a".repeat(201), "at most 200 bytes long, and has 201", "shorter"),
         (&"я".repeat(101), "at most 200 bytes long, and has 202", "shorter"),
     ] {

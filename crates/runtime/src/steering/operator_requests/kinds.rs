@@ -30,7 +30,7 @@ impl Pause {
         Self { by, reason, since: rfc3339(wall_us), until: rfc3339(wall_us.saturating_add(lasts_us)) }
     }
 
-    /// The pause as a sentence, for people.
+    /// The pause as a message, for people.
     #[must_use]
     pub fn sentence(&self) -> String {
         format!("paused {}", self.details())

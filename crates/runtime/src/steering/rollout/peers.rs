@@ -65,7 +65,7 @@ pub(super) enum Relation {
     Foreign,
 }
 
-/// Answers questions about other candidates.
+/// Classifies other candidates.
 #[derive(Clone, Copy)]
 pub(super) struct Peers<'a> {
     pub(super) pod_owner: &'a PodOwner,
@@ -73,7 +73,7 @@ pub(super) struct Peers<'a> {
 }
 
 impl Peers<'_> {
-    /// A candidate without a revision, such as a released program, can only be told by its name.
+    /// A candidate without a revision, such as a released program, can only be recognised by its name.
     pub(super) fn relation(self, candidate: &CandidateStatus) -> Relation {
         match self.pod_owner.revision_of(candidate) {
             Some(note) if note.id() == self.pod_owner.revision => Relation::SameRevision,

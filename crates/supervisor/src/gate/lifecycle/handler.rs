@@ -101,7 +101,7 @@ impl Handlers {
                     Err(HelperError::NotRun(why)) => Verdict::Unknown(why),
                 };
             }
-            Action::Sleep(_) => return Verdict::Unknown("sleep is no probe".to_owned()),
+            Action::Sleep(_) => return Verdict::Unknown("sleep is not a probe".to_owned()),
             Action::HttpGet(request) => {
                 let host = self.host(request.host.as_deref());
                 let response = match http::probe(request, host).await {

@@ -34,7 +34,7 @@ pub(super) struct Cleanup {
 }
 
 impl Cleanup {
-    /// Notes a command from the election for the time after the demotion.
+    /// Records a command from the election for the time after the demotion.
     pub(super) fn apply_command(&mut self, order: Option<GateCommand>) {
         self.elected = None;
         match (order, &mut self.closing) {

@@ -76,7 +76,7 @@ impl Runner {
         ending
     }
 
-    /// Reports for the history how a command ended that is not run again. A service that was stopped is no news.
+    /// Reports for the history how a command ended that is not run again. A service that was stopped is not new.
     fn report_job(&self, term: Term, ending: &CommandExit, is_overdue: bool) {
         let code = ending.ended.code;
         if is_overdue {

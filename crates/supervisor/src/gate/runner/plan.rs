@@ -42,7 +42,7 @@ pub enum OnLost {
 pub enum Acquire {
     /// As long as it takes.
     Forever,
-    /// For this long, and then until another candidate is seen to lead, or fewer than a quorum of voters answer after
+    /// For this long, and then until another candidate is seen to lead, or fewer than a quorum of voters respond after
     /// half a ttl. Voters that were just started, and the lease of a crashed leader, get more time: otherwise a nightly
     /// job would be skipped although nobody runs it.
     Within(Duration),
