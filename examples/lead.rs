@@ -24,7 +24,8 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let mut election =
         Election::builder(name).ttl(Duration::from_secs(2)).identity(identity).start(&voters)?;
 
-    let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
+    let mut terminate = signal(SignalKind::terminate())?;
+    let mut interrupt = signal(SignalKind::interrupt())?;
     loop {
         let leadership = tokio::select! {
             elected = election.campaign() => elected?,

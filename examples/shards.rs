@@ -22,11 +22,13 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let voters = Voters::new(voters.ok_or("a voter is NAME=URL")?)?;
     let names = (0..SHARDS).map(|number| format!("{name}-{number}"));
     // With so short a ttl, the default timeout is too short for a busy machine.
-    let (ttl, timeout) = (Duration::from_secs(3), Duration::from_millis(700));
+    let ttl = Duration::from_secs(3);
+    let timeout = Duration::from_millis(700);
     let mut elections =
         Elections::builder(names).each(|election| election.ttl(ttl).voter_timeout(timeout)).start(&voters)?;
 
-    let (mut work, mut end) = (JoinSet::new(), signal(SignalKind::terminate())?);
+    let mut work = JoinSet::new();
+    let mut end = signal(SignalKind::terminate())?;
     loop {
         tokio::select! {
             assignment = elections.next() => if let Assignment::Lead(leadership) = assignment? {

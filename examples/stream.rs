@@ -52,12 +52,14 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let voters = Voters::new(voters.ok_or("a voter is NAME=URL")?)?;
     let shards = (0..SHARDS).map(|number| format!("{name}-{number}"));
     // With so short a ttl, the default timeout is too short for a busy machine.
-    let (ttl, timeout) = (Duration::from_secs(3), Duration::from_millis(700));
+    let ttl = Duration::from_secs(3);
+    let timeout = Duration::from_millis(700);
     let mut elections = Elections::builder(shards)
         .each(|election| election.ttl(ttl).voter_timeout(timeout))
         .start(&voters)?;
 
-    let (mut work, mut end) = (JoinSet::new(), signal(SignalKind::terminate())?);
+    let mut work = JoinSet::new();
+    let mut end = signal(SignalKind::terminate())?;
     loop {
         tokio::select! {
             assignment = elections.next() => if let Assignment::Lead(leadership) = assignment? {
@@ -88,7 +90,8 @@ async fn read(leadership: &Leadership, stream: &Client) -> RedisResult<Infallibl
     let limit = Some(Duration::from_secs(5));
     let config = AsyncConnectionConfig::new().set_connection_timeout(limit).set_response_timeout(limit);
     let mut connection = stream.get_multiplexed_async_connection_with_config(&config).await?;
-    let (shard, script) = (leadership.election(), Script::new(STEP));
+    let shard = leadership.election();
+    let script = Script::new(STEP);
     // The first step claims the shard: from then on nobody older can change it.
     let mut handled = None;
     loop {

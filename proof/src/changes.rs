@@ -34,7 +34,8 @@ impl Changes {
 
     /// The same with a rule left out.
     pub fn run_planted(seeds: Range<u64>, planted: Mutation, is_over: impl Fn(&Self) -> bool) -> Self {
-        let (kinds, mut changes) = (ChangeKind::ALL.len() as u64, Self::default());
+        let kinds = ChangeKind::ALL.len() as u64;
+        let mut changes = Self::default();
         let kind = |number: u64| ChangeKind::ALL[usize::try_from(number % kinds).unwrap_or_default()];
         for_each_seed(
             seeds.start.saturating_mul(kinds)..seeds.end.saturating_mul(kinds),

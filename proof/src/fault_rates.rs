@@ -160,7 +160,9 @@ impl FaultRates {
             }
         }
         let intensity = |rng: &mut Rng| if rng.happens(500) { rng.magnitude(1, 250) } else { 0 };
-        let (dropped, duplicated, slow) = (intensity(rng), intensity(rng), intensity(rng));
+        let dropped = intensity(rng);
+        let duplicated = intensity(rng);
+        let slow = intensity(rng);
         let usual_ns = rng.magnitude(200_000, ttl_ns / 60);
         Self {
             dropped,

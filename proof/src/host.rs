@@ -132,7 +132,8 @@ pub struct Host {
 impl Host {
     /// A host whose clocks are off by at most `bound_ppm` and whose candidate does not run yet.
     pub fn drawn(rng: &mut Rng, ttl: Duration, bound_ppm: i64) -> Self {
-        let (boot, raw) = (Clock::drawn(rng, bound_ppm), Clock::drawn(rng, bound_ppm));
+        let boot = Clock::drawn(rng, bound_ppm);
+        let raw = Clock::drawn(rng, bound_ppm);
         let machine = rng.bits();
         Self {
             client: None,
@@ -213,7 +214,8 @@ impl Host {
     pub fn set_wake(&mut self, true_ns: u64, wake: Option<Moment>) {
         self.wake = wake;
         self.wake_ns = wake.map_or(u64::MAX, |due| {
-            let (boot_ns, raw_ns) = (self.boot.when(due.boot_ns()), self.raw.when(due.raw_ns()));
+            let boot_ns = self.boot.when(due.boot_ns());
+            let raw_ns = self.raw.when(due.raw_ns());
             let first_ns = boot_ns.min(raw_ns);
             let reached_ns = if first_ns > true_ns { first_ns } else { boot_ns.max(raw_ns) };
             reached_ns.max(true_ns + 1).max(self.paused_until_ns)

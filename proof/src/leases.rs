@@ -164,7 +164,8 @@ impl World {
             events.add(rng.below(ttl_ns), Happening::ClientActs { client });
         }
         events.add(2 * ttl_ns, Happening::Fault);
-        let (faults, lost_per_mille) = (Fault::drawn(&mut rng), [0, 10, 100][rng.index(3)]);
+        let faults = Fault::drawn(&mut rng);
+        let lost_per_mille = [0, 10, 100][rng.index(3)];
         let outcome = Outcome { violation: None, met: BTreeMap::new(), trace: String::new() };
         Self {
             now_ns: 0,

@@ -175,7 +175,8 @@ impl<R: Randomness> RedlockClient<R> {
         let run = ServerLife { process: [0; 20], history: [0; 20] };
         let instance = Instance { proposal: 0, time_us: 0, run };
         let seen = RecordVersion { instance, holder: None, version: 0, released: true };
-        let (ttl, term) = (self.ttl, GrantTerm::Proposed(0));
+        let ttl = self.ttl;
+        let term = GrantTerm::Proposed(0);
         self.ask_all(now, ballot, Operation::Grant { ballot, ttl, seen, key_did_not_expire: false, term });
     }
 

@@ -17,7 +17,9 @@ pub fn for_each_seed<T: Send>(
     let (results, collected) = mpsc::sync_channel(64);
     thread::scope(|scope| {
         for _ in 0..threads {
-            let (next, work, results) = (&next, &work, results.clone());
+            let next = &next;
+            let work = &work;
+            let results = results.clone();
             scope.spawn(move || {
                 loop {
                     let seed = next.fetch_add(1, Ordering::Relaxed);

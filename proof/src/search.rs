@@ -118,7 +118,9 @@ pub struct SearchResult {
 
 impl fmt::Display for SearchResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (states, seconds, megabytes) = (self.states, self.took.as_secs_f64(), self.bytes >> 20);
+        let states = self.states;
+        let seconds = self.took.as_secs_f64();
+        let megabytes = self.bytes >> 20;
         write!(
             f,
             "{states} states in {seconds:.1} s and {megabytes} MB, to a depth of {} steps: ",

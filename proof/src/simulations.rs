@@ -58,7 +58,8 @@ impl Simulations {
                 simulations.count += 1;
                 simulations.took = began.elapsed();
                 simulations.coverage[place(number)].add(&outcome.coverage);
-                let (voters, seed) = (SIZES[place(number)], number / sizes);
+                let voters = SIZES[place(number)];
+                let seed = number / sizes;
                 let broken = outcome.violations.into_iter().next();
                 simulations.failures.extend(broken.map(|broken| Failure { voters, seed, violation: broken }));
                 let is_over = simulations.took >= limit && simulations.count >= min.saturating_mul(sizes);

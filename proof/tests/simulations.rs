@@ -60,7 +60,8 @@ fn no_promise_breaks_in_simulations_and_every_situation_is_met() {
 
 /// Runs the first seeds of each size, changed by `change`, and returns what they have met.
 fn without_violations(change: impl Fn(Scenario) -> Scenario + Sync) -> Coverage {
-    let (sizes, mut all) = (SIZES.len() as u64, Coverage::default());
+    let sizes = SIZES.len() as u64;
+    let mut all = Coverage::default();
     for_each_seed(
         0..VARIANT_SEEDS * sizes,
         |number| {
@@ -146,8 +147,8 @@ fn worlds_that_broke_a_promise_once_do_not_any_more() {
 #[test]
 fn the_same_seed_is_the_same_world_to_the_last_message() {
     for (voters, seed) in [(1, 7), (3, 7), (5, 8), (7, 9)] {
-        let (first, second) =
-            (outcome(voters, seed, Trace::Everything), outcome(voters, seed, Trace::Everything));
+        let first = outcome(voters, seed, Trace::Everything);
+        let second = outcome(voters, seed, Trace::Everything);
         assert!(first.trace == second.trace, "N = {voters}, seed {seed}: two traces of one seed");
         assert!(first.coverage == second.coverage && first.trace.len() > 1000);
         let other = outcome(voters, seed + 1, Trace::Nothing).coverage;

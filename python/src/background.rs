@@ -39,8 +39,10 @@ impl Present {
 
 impl Background {
     pub fn start(candidate: Candidate, service: &'static Service) -> Self {
-        let (lease, ended) = (Present::default(), CancellationToken::new());
-        let (leads, ends) = (lease.clone(), ended.clone().drop_guard());
+        let lease = Present::default();
+        let ended = CancellationToken::new();
+        let leads = lease.clone();
+        let ends = ended.clone().drop_guard();
         let task = service.runtime.spawn(async move {
             let _ends = ends;
             if let Err(error) = lead(&candidate, &leads, service).await {

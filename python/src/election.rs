@@ -48,9 +48,11 @@ pub struct Candidate {
 
 impl Candidate {
     fn new(election: quorate::Election, service: &Service) -> Self {
-        let (onlooker, ending) = (election.onlooker(), service.candidate_token());
+        let onlooker = election.onlooker();
+        let ending = service.candidate_token();
         let election = Arc::new(Mutex::new(Some(election)));
-        let (last, ends) = (Arc::clone(&election), ending.clone());
+        let last = Arc::clone(&election);
+        let ends = ending.clone();
         service.spawn_candidate(async move {
             ends.cancelled().await;
             let election = last.lock().await.take();
@@ -95,7 +97,8 @@ impl Election {
     }
 
     fn candidate(&self, py: Python<'_>) -> PyResult<Candidate> {
-        let (voters, service) = (self.voters.get().connected(py)?, Service::current()?);
+        let voters = self.voters.get().connected(py)?;
+        let service = Service::current()?;
         // A function of `atexit` may use the election after this package has ended it.
         if runtime::is_closed()
             && self.candidate.made().is_some_and(|made| made.ending.token().is_cancelled())
@@ -114,9 +117,11 @@ impl Election {
 impl Election {
     /// Starts to campaign. The result is a `Lease`.
     fn campaign(&self, py: Python<'_>, wait: Option<u64>) -> PyResult<Pending> {
-        let (candidate, service) = (self.candidate(py)?, Service::current()?);
+        let candidate = self.candidate(py)?;
+        let service = Service::current()?;
         // A single try takes less than a quarter of the ttl.
-        let (wait, longest_try) = (wait.map(Duration::from_millis), self.settings.ttl() / 4);
+        let wait = wait.map(Duration::from_millis);
+        let longest_try = self.settings.ttl() / 4;
         let campaign = async move {
             let won = match wait {
                 None => candidate.campaign(None).await,
@@ -133,7 +138,8 @@ impl Election {
 
     /// Campaigns in the background from now on, for the work of others.
     fn start(&self, py: Python<'_>) -> PyResult<()> {
-        let (candidate, service) = (self.candidate(py)?, Service::current()?);
+        let candidate = self.candidate(py)?;
+        let service = Service::current()?;
         if self.background.made().is_some_and(|background| background.has_ended()) {
             self.background.take();
         }

@@ -77,16 +77,19 @@ impl Elections {
         is_balanced: bool,
         settings: &Settings,
     ) -> PyResult<Self> {
-        let (voters, service) = (voters.connected(py)?, Service::current()?);
+        let voters = voters.connected(py)?;
+        let service = Service::current()?;
         let balance = if is_balanced { Balance::Share } else { Balance::None };
         let builder = quorate::Elections::builder(names).name(name).weight(weight).balance(balance);
         let builder = builder.each(|each| settings.describe(each));
         let started = service.within_runtime(|| builder.start(&voters));
         let set = started.map_err(|error| errors::raised(py, error))?;
-        let ((requests, queue), inbox) = (mpsc::unbounded_channel(), watch::Sender::default());
-        let (stopping, ended) = (service.candidate_token(), CancellationToken::new());
-        let (task, ends) =
-            (take_part(set, queue, inbox.clone(), stopping.clone(), service), ended.clone().drop_guard());
+        let (requests, queue) = mpsc::unbounded_channel();
+        let inbox = watch::Sender::default();
+        let stopping = service.candidate_token();
+        let ended = CancellationToken::new();
+        let task = take_part(set, queue, inbox.clone(), stopping.clone(), service);
+        let ends = ended.clone().drop_guard();
         service.spawn_candidate(async move {
             let _ends = ends;
             task.await;
@@ -139,7 +142,8 @@ impl Elections {
     fn stop(&self) -> PyResult<Option<Pending>> {
         let Some(running) = self.running.get() else { return Ok(None) };
         running.stopping.token().cancel();
-        let (ended, ttl) = (running.ended.clone(), running.ttl);
+        let ended = running.ended.clone();
+        let ttl = running.ttl;
         let stop = async move {
             if tokio::time::timeout(ttl, ended.cancelled()).await.is_err() {
                 warn!(target: "quorate", "the elections were stopped, but a leadership is still held: use `with`, or call release()");
@@ -186,8 +190,8 @@ async fn take_part(
         };
         match assignment {
             Ok(Assignment::Lead(leadership)) => {
-                let (election, lease) =
-                    (leadership.election().to_owned(), Lease::for_election(leadership, service));
+                let election = leadership.election().to_owned();
+                let lease = Lease::for_election(leadership, service);
                 inbox.send_modify(|inbox| drop(inbox.leases.insert(election, lease)));
             }
             // Dropping a lease releases it. One that the program has taken turns false by itself.

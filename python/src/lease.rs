@@ -139,8 +139,8 @@ impl Lease {
         let terms: Vec<_> =
             held.leaderships.0.iter().map(|one| (one.election().to_owned(), one.term())).collect();
         let name = terms.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>().join(", ");
-        let (term, slot) =
-            (terms.first().map_or(0, |(_, term)| *term), held.locks.first().map_or(0, Lock::slot));
+        let term = terms.first().map_or(0, |(_, term)| *term);
+        let slot = held.locks.first().map_or(0, Lock::slot);
         let shared = Arc::new(Shared { held: Mutex::new(Some(held)), service });
         service.leases().insert(Arc::as_ptr(&shared).addr(), Arc::downgrade(&shared));
         let shared = ProcessLocal::new(shared);
@@ -179,7 +179,9 @@ impl Lease {
 impl Lease {
     /// The same lease, for one more reader. It is released when none is left.
     pub fn again(&self) -> Self {
-        let (shared, name, terms) = (self.shared.clone(), self.name.clone(), self.terms.clone());
+        let shared = self.shared.clone();
+        let name = self.name.clone();
+        let terms = self.terms.clone();
         Self {
             shared,
             is_shown: false,
@@ -286,7 +288,8 @@ impl Drop for Lease {
             }
             "was released"
         };
-        let (name, term) = (&self.name, self.term);
+        let name = &self.name;
+        let term = self.term;
         shared.service.queue.log(Record::warning(format!(
             "'{name}' (term {term}) {outcome} because nothing refers to its lease: use `with`, or keep it until release()"
         )));

@@ -97,7 +97,8 @@ impl Service {
     }
 
     fn start() -> Result<Self, io::Error> {
-        let ((calls, callbacks), (logs, records)) = (channel(), sync_channel(LOG_QUEUE_CAPACITY));
+        let (calls, callbacks) = channel();
+        let (logs, records) = sync_channel(LOG_QUEUE_CAPACITY);
         let waiting = Arc::<AtomicUsize>::default();
         let queue = Queue { calls, logs, waiting: Arc::clone(&waiting) };
         let for_logs = queue.clone();
@@ -222,7 +223,8 @@ thread_local! {
 #[pyfunction]
 pub fn before_fork(py: Python<'_>) {
     let Some(service) = CURRENT.made() else { return };
-    let ((holds, is_held), (go_on, may_go_on)) = (channel(), channel());
+    let (holds, is_held) = channel();
+    let (go_on, may_go_on) = channel();
     service.runtime.spawn(async move {
         // An error means that the fork has not waited, or is over.
         let _ = holds.send(());

@@ -90,8 +90,8 @@ impl Voters {
         let caller =
             if is_holder { Caller::Holder } else { pace.clone().map_or(Caller::Prompt, Caller::Paced) };
         let request = settings.request(&self.connected(py)?, names, caller);
-        let (only_if_free, hold_at_least) =
-            (settings.only_if_free, Duration::from_millis(settings.hold_at_least));
+        let only_if_free = settings.only_if_free;
+        let hold_at_least = Duration::from_millis(settings.hold_at_least);
         let service = Service::current()?;
         let take = async move {
             let locks = request.take(only_if_free).await;

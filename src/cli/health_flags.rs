@@ -43,7 +43,8 @@ pub(super) struct HealthFlags {
 
 impl HealthFlags {
     pub(super) fn check(&self) -> Option<Check> {
-        let (http, tcp) = (self.http.clone().map(Probe::Http), self.tcp.clone().map(Probe::Tcp));
+        let http = self.http.clone().map(Probe::Http);
+        let tcp = self.tcp.clone().map(Probe::Tcp);
         let probe = http.or(tcp).or_else(|| self.cmd.clone().map(Probe::Command))?;
         Some(Check {
             probe,

@@ -96,7 +96,8 @@ fn row(tenure: &Tenure, leading: &[Term]) -> [String; 8] {
 
 /// Rounded to seconds, or in milliseconds below one second; `None` if the end is before the beginning.
 fn lasted(from: &str, to: &str) -> Option<String> {
-    let (from, to): (Timestamp, Timestamp) = (from.parse().ok()?, to.parse().ok()?);
+    let from: Timestamp = from.parse().ok()?;
+    let to: Timestamp = to.parse().ok()?;
     let ms = u64::try_from(to.as_millisecond() - from.as_millisecond()).ok()?;
     Some(duration::format(if ms < 1000 {
         Duration::from_millis(ms)

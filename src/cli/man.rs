@@ -84,7 +84,9 @@ fn page(command: &clap::Command) -> io::Result<Vec<u8>> {
 }
 
 fn behind_the_options(after: &str) -> Roff {
-    let (mut examples, mut notes, mut exit) = (Roff::new(), Roff::new(), Roff::new());
+    let mut examples = Roff::new();
+    let mut notes = Roff::new();
+    let mut exit = Roff::new();
     for paragraph in after.split("\n\n") {
         if paragraph.starts_with("  ") || paragraph.starts_with("Examples:\n") {
             as_it_stands(&mut examples, paragraph.trim_start_matches("Examples:\n"));

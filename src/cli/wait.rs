@@ -64,7 +64,8 @@ async fn wait(config: &Config, wanted: Option<&str>, timeout: Option<Duration>) 
     let mut interrupt = signal(SignalKind::interrupt()).context("cannot listen for SIGINT")?;
     let mut terminate = signal(SignalKind::terminate()).context("cannot listen for SIGTERM")?;
     let elections = ElectionPoller::new(config);
-    let (mut has_quorum, mut present) = (false, "no voter has answered yet".to_owned());
+    let mut has_quorum = false;
+    let mut present = "no voter has answered yet".to_owned();
     let looked = Notify::new();
     let looking = async {
         let mut ticks = tokio::time::interval(config.timing.core.observe_interval);
@@ -132,7 +133,8 @@ fn situation(report: &Report) -> String {
 }
 
 fn situation_of_set(set: &SetReport) -> String {
-    let (all, without) = (set.elections.len(), set.without_leader.len());
+    let all = set.elections.len();
+    let without = set.without_leader.len();
     let is_paused = |report: &&Report| report.leader.is_none() && report.pause.is_some();
     let paused = match set.elections.iter().filter(is_paused).count() {
         0 => String::new(),

@@ -170,7 +170,8 @@ fn go_on_for(whole: Duration, seed: u64) {
     }
     let Totals { faults, responses, events, validities, quiet, slowest_recovery, slowest_failover } =
         run.totals;
-    let (injected, took) = (faults.values().sum::<usize>(), since(begun).as_secs());
+    let injected = faults.values().sum::<usize>();
+    let took = since(begun).as_secs();
     let (acts, refused) = run.resource.counts();
     println!(
         "{injected} faults in {storms} storms survived in {took} s, never two leaders by {responses} answers,"

@@ -74,7 +74,8 @@ fn the_client_of_the_page_never_works_next_to_another_whether_its_agent_hangs_is
         assert!(terms.is_sorted(), "an act came after one of a later term: {terms:?}");
         terms.len()
     };
-    let (one, two) = (agent("one"), agent("two"));
+    let one = agent("one");
+    let two = agent("two");
 
     let first = start(folder, program, "one");
     eventually("the first works", || terms() == 1);

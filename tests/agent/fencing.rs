@@ -14,7 +14,8 @@ const TTL: Duration = Duration::from_secs(10);
 
 /// A candidate whose work counts upwards in the resource.
 fn counter(voters: &Voters, identity: &str, resource: &dyn Resource) -> Agent {
-    let (worker, send_request) = (example("worker.sh"), example(resource.example()));
+    let worker = example("worker.sh");
+    let send_request = example(resource.example());
     let urls = voters.urls().into_iter().take(3);
     let mut launch = Launch::exec(identity, urls, TTL, &[], &[&worker, &send_request]);
     for (name, value) in resource.environment() {

@@ -134,8 +134,10 @@ impl Team {
         };
         let runtime =
             tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
-        let (led, end) = (Led::default(), CancellationToken::new());
-        let (voters, inside) = (quorate::Voters::new(self.voters.urls()).unwrap(), runtime.enter());
+        let led = Led::default();
+        let end = CancellationToken::new();
+        let voters = quorate::Voters::new(self.voters.urls()).unwrap();
+        let inside = runtime.enter();
         let task = if self.form.is_set {
             let elections = Elections::builder(NAMES).each(describe).start(&voters).unwrap();
             tokio::spawn(lead_set(elections, Arc::clone(&led), end.clone()))
@@ -403,7 +405,8 @@ fn a_switchover_outlasts_the_balance(form: Form) {
     let both = team.pair();
     await_equal_shares(&team, &both);
     // The last name is the first to be handed over by a member that has too many.
-    let (name, to) = (NAMES[3], usize::from(both[0].leads(NAMES[3])));
+    let name = NAMES[3];
+    let to = usize::from(both[0].leads(NAMES[3]));
     // A busy machine may miss a poll, and is refused then.
     eventually("it is done", || {
         team.command_about(name, &["switchover", ["--to=first", "--to=second"][to]]).is_ok()
@@ -465,7 +468,8 @@ fn run_refuses_a_health_check_for_each_name_and_says_why() {
 #[test]
 #[ignore = "takes long"]
 fn a_set_without_names_is_ready() {
-    let (voters, file) = (Voters::new(3), tempfile::NamedTempFile::new().unwrap());
+    let voters = Voters::new(3);
+    let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), "# none\n").unwrap();
     let launch = Launch::new("one", voters.urls(), TTL).without("--election=orders");
     let agent = launch.flag("--election-file", file.path().to_str().unwrap()).start();

@@ -79,7 +79,8 @@ impl Host {
 
     /// Returns when the agent has the request.
     fn rival(&self, wanted: &Value) -> Rival {
-        let (before, pending) = (self.waiting(), self.client.request(wanted));
+        let before = self.waiting();
+        let pending = self.client.request(wanted);
         let rival = Rival(thread::spawn(move || pending.response().unwrap()), self.client.clone());
         eventually("the request waits", || self.waiting() > before || rival.0.is_finished());
         rival
@@ -102,7 +103,8 @@ impl Rival {
     /// Checks that it gets the name with a larger term, and not before the work of that term has `ended`.
     #[track_caller]
     fn follows(self, term: u64, ended: Moment) -> Option<Lease> {
-        let (client, granted) = (self.1.clone(), self.response());
+        let client = self.1.clone();
+        let granted = self.response();
         assert!(granted.body["term"].as_u64() > Some(term), "{}", granted.text);
         assert!(ended.is_before(granted.arrived), "{:?} too early", ended.leader_elapsed(granted.arrived));
         client.begin(granted)

@@ -128,7 +128,8 @@ fn a_fail_over_that_loses_the_last_writes_gives_no_leader_too_early_and_no_small
 #[test]
 fn a_fail_over_there_and_back_is_forgotten_twice_and_shared_never() {
     let world = World::new(1, 1, TTL);
-    let (primary, replica) = (&world.voters.servers[0], &world.replicas[0]);
+    let primary = &world.voters.servers[0];
+    let replica = &world.replicas[0];
     let [leader, standby] = leader_and_standby(|name| alone(world.launch(name)));
     let agents = [&leader, &standby];
 

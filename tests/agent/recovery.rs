@@ -42,7 +42,8 @@ impl Deployment {
 
     /// The running candidate leads, and holds so many voters.
     fn recovers(&mut self, fault: &str, voters: usize) {
-        let (candidate, mut term) = (self.candidate.as_ref().unwrap(), None);
+        let candidate = self.candidate.as_ref().unwrap();
+        let mut term = None;
         eventually(&format!("a leader after {fault} ({}, {:?})", self.trust, self.hashing), || {
             term = candidate.term().filter(|_| candidate.holds(voters));
             term.is_some()
@@ -181,7 +182,8 @@ fn a_candidate_with_swapped_urls_takes_no_voter_even_between_two_uses() {
     let mut deployment = Deployment::new(3, KINDS[0]);
     deployment.candidate.take().map(Agent::end);
     let instances = || deployment.servers.iter().map(|one| field(one, ":instance")).collect::<Vec<_>>();
-    let (before, mut urls) = (instances(), deployment.urls.clone());
+    let before = instances();
+    let mut urls = deployment.urls.clone();
     (urls[0].0, urls[1].0) = ("b", "a");
     let misfit = deployment.launch(urls).start();
     eventually("it names the cause", || misfit.status()["voter"].to_string().contains("Crossed addresses"));

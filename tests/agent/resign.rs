@@ -130,7 +130,8 @@ fn programs_are_told_who_leads_next_or_that_nobody_does() {
     let leader = candidate("leader", &voters);
     eventually("a leader", || leader.leads());
     let term = leader.term().unwrap();
-    let (address, asked) = (leader.address.to_string(), boot());
+    let address = leader.address.to_string();
+    let asked = boot();
     let (code, out, err) = resign(&["--address", &address, "--for", "1m", "-o", "json"]);
     assert!(code == Some(0) && is_quiet(&err, asked), "{out}{err}");
     let report: serde_json::Value = serde_json::from_str(&out).unwrap();
@@ -177,7 +178,8 @@ fn an_agent_of_another_election_or_with_another_name_goes_on_leading() {
     let voters = Voters::experienced(3, TTL);
     let leader = candidate("leader", &voters);
     eventually("a leader", || leader.leads());
-    let (term, address) = (leader.term(), leader.address.to_string());
+    let term = leader.term();
+    let address = leader.address.to_string();
     let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join("quorate.yaml");
     let config =
@@ -317,7 +319,8 @@ fn what_cannot_be_asked_gets_a_message() {
     assert!(code == Some(1) && err.contains(&format!("no agent answers at {free}")), "{err}");
     // It takes the connection and says nothing.
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    let (asked, place) = (boot(), silent.local_addr().unwrap().to_string());
+    let asked = boot();
+    let place = silent.local_addr().unwrap().to_string();
     let (code, _, err) = resign(&["--address", &place]);
     assert!(code == Some(1) && err.contains(&format!("no agent answers at {place} (not in time)")), "{err}");
     assert!(since(asked) < TEST_TIMEOUT * 2, "{:?}", since(asked));

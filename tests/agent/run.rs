@@ -347,7 +347,8 @@ fn without_a_quorum_the_last_yes_comes_before_soft_and_readiness_stays() {
     let stopped = boot();
     eventually("it says no", || {
         // Before the request: a yes may be read long after it was given.
-        let (asked, leads) = (since(stopped), agent.leads());
+        let asked = since(stopped);
+        let leads = agent.leads();
         assert!(!leads || asked < TTL, "leads for longer than any lease that it can still have");
         !leads
     });

@@ -156,7 +156,8 @@ fn watchers_hear_of_all_elections_by_name_and_the_status_file_has_all() {
     let launch = Launch::new("one", voters.urls(), TTL).election(SHARDS);
     let agent = launch.flag("--status-file", path.to_str().unwrap()).start();
     eventually("it leads all", || led(&agent).len() == 6);
-    let (mut all, mut third) = (events(&agent, "/watch"), events(&agent, "/watch?election=shard-3"));
+    let mut all = events(&agent, "/watch");
+    let mut third = events(&agent, "/watch?election=shard-3");
     let mut first: Vec<_> = all.by_ref().take(6).collect();
     first.sort();
     let expected: Vec<_> = (0..6).map(|number| ("elected".to_owned(), format!("shard-{number}"))).collect();

@@ -167,7 +167,8 @@ fn a_promise_outlasts_a_second_signal_and_a_restart_on_the_same_host() {
 
 #[test]
 fn a_promise_outlasts_the_command_of_exec() {
-    let (voters, directory) = (Voters::experienced(3, TTL), TempDir::new().unwrap());
+    let voters = Voters::experienced(3, TTL);
+    let directory = TempDir::new().unwrap();
     let [leader, standby] = leader_and_standby(|identity| {
         let done = directory.path().join(identity);
         let work = ["sh", "-c", "until [ -e \"$0\" ]; do sleep 0.05; done", done.to_str().unwrap()];

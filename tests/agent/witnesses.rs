@@ -31,7 +31,9 @@ impl Lockers {
 
     fn add(&mut self, url: &str) {
         let voters = quorate::Voters::builder().voter("a", url).allow_single_voter().build().unwrap();
-        let (is_over, taken, held) = (self.is_over.clone(), self.taken.clone(), self.held.clone());
+        let is_over = self.is_over.clone();
+        let taken = self.taken.clone();
+        let held = self.held.clone();
         let locking = async move {
             while !is_over.load(SeqCst) {
                 let Ok(lock) = voters.lock("job").ttl(TTL * 2).wait(TTL).take().await else { continue };
@@ -213,7 +215,8 @@ fn a_candidate_that_may_not_list_the_sentinels_leads_with_a_warning_and_a_metric
 #[test]
 #[ignore = "takes long"]
 fn the_log_says_whether_a_server_takes_a_new_password() {
-    let (server, directory) = (Version::Redis70.start(), tempfile::tempdir().unwrap());
+    let server = Version::Redis70.start();
+    let directory = tempfile::tempdir().unwrap();
     server.command(&["ACL", "SETUSER", "default", ">first", ">second"]).unwrap();
     let file = directory.path().join("password");
     std::fs::write(&file, "first").unwrap();
@@ -232,8 +235,9 @@ fn the_log_says_whether_a_server_takes_a_new_password() {
 #[test]
 #[ignore = "takes long"]
 fn the_leader_keeps_its_term_if_one_of_three_voters_fails_over() {
-    let (group, cluster, plain) =
-        (Sentinels::new(Version::Valkey81), Cluster::new(Version::Redis70), Voters::new(1));
+    let group = Sentinels::new(Version::Valkey81);
+    let cluster = Cluster::new(Version::Redis70);
+    let plain = Voters::new(1);
     let list = format!("a={},b={},c={}", group.url(), cluster.url(), plain.servers[0].url());
     let none: [(&str, &str); 0] = [];
     let leader = Launch::new("leader", none, 3 * TTL).environment("QUORATE_VOTERS", &list).start();

@@ -20,7 +20,8 @@ const AGENT: &str = "--set=quorate.mode=agent,quorate.health.command=";
 /// The rendered arguments and configuration, with real voters.
 #[test]
 fn the_worker_gets_a_lease_at_the_socket_that_its_variable_names() {
-    let (voters, folder) = (Voters::experienced(3, Duration::from_secs(2)), tempfile::tempdir().unwrap());
+    let voters = Voters::experienced(3, Duration::from_secs(2));
+    let folder = tempfile::tempdir().unwrap();
     let urls: Vec<_> =
         voters.urls().into_iter().map(|(name, url)| json!({"name": name, "url": url})).collect();
     let values = json!({"voters": urls, "auth": {"existingSecret": "", "username": ""}, "timing": {"ttl": "2s", "drainTimeout": "10s"}});
@@ -28,7 +29,8 @@ fn the_worker_gets_a_lease_at_the_socket_that_its_variable_names() {
     validate(&text, &[]).unwrap();
     let all = objects(&text);
     let pod = &object(&all, "Deployment", "")["spec"]["template"]["spec"];
-    let (agent, worker) = (&pod["initContainers"][0], &pod["containers"][0]);
+    let agent = &pod["initContainers"][0];
+    let worker = &pod["containers"][0];
     let configuration = object(&all, "ConfigMap", "")["data"]["quorate.yaml"].as_str().unwrap();
     assert_restricted("agent", pod, &[]);
     assert_mounted(configuration, agent, pod);
@@ -38,7 +40,8 @@ fn the_worker_gets_a_lease_at_the_socket_that_its_variable_names() {
     let mount = json!({"name": "quorate-socket", "mountPath": "/run/quorate", "readOnly": true});
     assert_eq!(worker["volumeMounts"][0], mount);
 
-    let (file, socket) = (folder.path().join("quorate.yaml"), folder.path().join("agent.sock"));
+    let file = folder.path().join("quorate.yaml");
+    let socket = folder.path().join("agent.sock");
     fs::write(&file, configuration.replace("/run/quorate", folder.path().to_str().unwrap())).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
     command.args(agent["args"].as_array().unwrap().iter().filter_map(Value::as_str));
@@ -46,7 +49,8 @@ fn the_worker_gets_a_lease_at_the_socket_that_its_variable_names() {
     let _agent = Running(command.stderr(Stdio::null()).spawn().unwrap());
     eventually("the agent listens", || UnixStream::connect(&socket).is_ok());
     let send_request = |request: &str| {
-        let (mut stream, mut response) = (UnixStream::connect(&socket).unwrap(), String::new());
+        let mut stream = UnixStream::connect(&socket).unwrap();
+        let mut response = String::new();
         stream.write_all(request.as_bytes()).unwrap();
         stream.read_to_string(&mut response).unwrap();
         response

@@ -121,7 +121,9 @@ impl Workload {
     /// The work crashes as soon as it starts, and ends its container. No scrape sees a leader, or a counter above 0.
     pub fn crashing(mut self, times: usize) -> Self {
         for time in 0..times {
-            let (now, scrapes, count) = (self.now(), self.scrapes, self.pods.len());
+            let now = self.now();
+            let scrapes = self.scrapes;
+            let count = self.pods.len();
             let pod = &mut self.pods[time % count];
             (pod.started, pod.won, pod.down_until) = (now, 0, scrapes + 2);
             self.leaders[0].1 = 0;

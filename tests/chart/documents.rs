@@ -57,7 +57,8 @@ fn the_schema_and_the_values_have_the_same_keys() {
     fn compare(path: &str, values: &Value, schema: &Value) {
         let Some(values) = values.as_object() else { return };
         let Some(properties) = schema["properties"].as_object() else { return };
-        let (mut own, mut known): (Vec<_>, Vec<_>) = (values.keys().collect(), properties.keys().collect());
+        let mut own: Vec<_> = values.keys().collect();
+        let mut known: Vec<_> = properties.keys().collect();
         own.sort();
         known.sort();
         assert_eq!(own, known, "{path}");

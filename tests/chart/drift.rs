@@ -115,7 +115,8 @@ fn the_chart_and_inject_wrap_the_same_work_alike() {
         let both =
             [WorkRelease::new(&values).deployment(), injected(&container, &["--readiness", readiness])];
         let [chart, inject] = both.map(|deployment| {
-            let (pod, container) = (&deployment["template"]["spec"], candidate(&deployment));
+            let pod = &deployment["template"]["spec"];
+            let container = candidate(&deployment);
             let named = |list: &Value| list.as_array().unwrap().iter().find(|one| one["name"] == "quorate-state").cloned();
             json!({
                 "options": parsed_options(container),

@@ -198,7 +198,8 @@ impl Consumer {
     fn start(folder: &std::path::Path, queue: &str) -> Self {
         let all = example("queue-consumer.yaml");
         let text = object(&all, "ConfigMap", "")["data"]["consume.sh"].as_str().unwrap().to_owned();
-        let (file, reported) = (folder.join("consume.sh"), folder.join("told"));
+        let file = folder.join("consume.sh");
+        let reported = folder.join("told");
         fs::write(&file, text).unwrap();
         let script = Command::new("bash")
             .arg(file)
@@ -225,7 +226,8 @@ impl Consumer {
 
 #[test]
 fn the_consumer_takes_orders_while_its_candidate_leads_and_never_after_a_newer_one() {
-    let (voters, queue) = (Voters::experienced(3, TTL), Version::Redis70.start());
+    let voters = Voters::experienced(3, TTL);
+    let queue = Version::Redis70.start();
     let folder = tempfile::tempdir().unwrap();
     let status = folder.path().join("status");
     let agent =

@@ -21,10 +21,11 @@ fn injected_pods_get_the_image_and_the_pull_secrets_of_the_release() {
         json!({"image": {"tag": "latest"}}),
     ] {
         let all = WorkRelease::new(&values).objects();
-        let (own, injected) =
-            (&object(&all, "Deployment", "")["spec"]["template"]["spec"], injected_pod(&all));
+        let own = &object(&all, "Deployment", "")["spec"]["template"]["spec"];
+        let injected = injected_pod(&all);
         assert_eq!(injected["imagePullSecrets"], own["imagePullSecrets"], "{values}");
-        let (own, injected) = (&own["initContainers"][0], &injected["initContainers"][0]);
+        let own = &own["initContainers"][0];
+        let injected = &injected["initContainers"][0];
         assert_eq!(injected["image"], own["image"], "{values}");
         let default = if values["image"]["tag"] == "latest" { "Always" } else { "IfNotPresent" };
         assert_eq!(

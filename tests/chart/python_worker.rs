@@ -34,8 +34,8 @@ fn it_works_alongside_the_leader_alone_and_then_next_to_the_next_one() {
     eventually("it leads", || leader.leads());
     let standby = Launch::new("standby", voters.urls(), TTL).start();
     eventually("it is seen", || standby.sees("leader"));
-    let ((_first, told_first), (_second, told_second)) =
-        (work_next_to(&leader, folder.path()), work_next_to(&standby, folder.path()));
+    let (_first, told_first) = work_next_to(&leader, folder.path());
+    let (_second, told_second) = work_next_to(&standby, folder.path());
     let printed = |path: &PathBuf| fs::read_to_string(path).unwrap();
 
     let line = format!("term {}: one report more\n", leader.term().unwrap());

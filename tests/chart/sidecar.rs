@@ -65,8 +65,8 @@ fn the_example_is_linted_valid_restricted_and_the_same_in_both_helms() {
         all
     });
     assert_eq!(texts[0].len(), 3, "a Deployment, its budget and the sidecar's configuration");
-    let (workers, budget) =
-        (object(&texts[0], "Deployment", ""), object(&texts[0], "PodDisruptionBudget", ""));
+    let workers = object(&texts[0], "Deployment", "");
+    let budget = object(&texts[0], "PodDisruptionBudget", "");
     let spread = &workers["spec"]["template"]["spec"]["topologySpreadConstraints"][0];
     for selector in [&budget["spec"]["selector"], &spread["labelSelector"]] {
         assert_eq!(*selector, workers["spec"]["selector"]);
@@ -121,7 +121,8 @@ fn several_elections_may_change_without_a_restart() {
     });
     let data = |all| &object(all, "ConfigMap", "-quorate")["data"];
     let pods = |all| &object(all, "Deployment", "")["spec"]["template"];
-    let (text, pod) = (data(&all)["quorate.yaml"].as_str().unwrap(), &pods(&all)["spec"]);
+    let text = data(&all)["quorate.yaml"].as_str().unwrap();
+    let pod = &pods(&all)["spec"];
     assert_taken("several elections", text);
     assert_mounted(text, &pod["initContainers"][1], pod);
     assert!(text.contains("electionFile: /etc/quorate/elections\n"), "{text}");
@@ -137,7 +138,8 @@ fn bundled_voters_let_it_in() {
     let section = readme.split_once("\n## Bundled voters\n").unwrap().1;
     let mut blocks = section.split("```yaml\n").skip(1).map(|block| block.split_once("```").unwrap().0);
     let mut block = || serde_yaml::from_str::<Value>(blocks.next().unwrap()).unwrap();
-    let (voters, sidecar) = (with("helm-4", &block()), block());
+    let voters = with("helm-4", &block());
+    let sidecar = block();
     assert_eq!(object(&voters, "Deployment", "")["spec"]["replicas"], 0);
     let rules = &object(&voters, "NetworkPolicy", "-voters")["spec"]["ingress"];
     let wanted = rules[1]["from"][0]["podSelector"]["matchLabels"].as_object().unwrap();
@@ -150,7 +152,8 @@ fn bundled_voters_let_it_in() {
         let text = all.iter().find_map(|one| one["data"]["quorate.yaml"].as_str()).unwrap();
         serde_yaml::from_str(text).unwrap()
     };
-    let (own, theirs) = (configuration(&all), configuration(&voters));
+    let own = configuration(&all);
+    let theirs = configuration(&voters);
     assert_eq!((&own["voters"], &own["auth"]), (&theirs["voters"], &theirs["auth"]));
     let secrets = |pod: &Value| {
         let volumes = pod["volumes"].as_array().unwrap().iter();

@@ -24,7 +24,8 @@ fn first_containers(all: &[Value]) -> &[Value] {
 /// The arguments and the configuration of the example, with real voters. The test writes the worker's file.
 #[test]
 fn the_example_leads_only_while_its_worker_shows_signs_of_life() {
-    let (voters, folder) = (Voters::experienced(3, Duration::from_secs(2)), tempfile::tempdir().unwrap());
+    let voters = Voters::experienced(3, Duration::from_secs(2));
+    let folder = tempfile::tempdir().unwrap();
     let urls: Vec<_> =
         voters.urls().into_iter().map(|(name, url)| json!({"name": name, "url": url})).collect();
     let all = example(

@@ -77,7 +77,8 @@ fn candidates_injected_pods_and_the_hook_get_both_lists_and_their_secrets() {
 fn retired_pods_stay_and_no_voter_restarts_during_the_change() {
     let to_own = json!({"bundledVoters": {"formerReplicas": 3}, "voters": own("abc")});
     for (values, before, pods) in [(bundled(3, 5), 3, 5), (bundled(5, 3), 5, 5), (to_own, 3, 3)] {
-        let (before, during) = (with(&bundled(0, before)), with(&values));
+        let before = with(&bundled(0, before));
+        let during = with(&values);
         let [earlier, now] = [&before, &during].map(|all| &object(all, "StatefulSet", "")["spec"]);
         assert_eq!((&now["replicas"], &now["template"]), (&json!(pods), &earlier["template"]));
         for one in &before {
@@ -181,7 +182,8 @@ fn an_upgrade_takes_only_the_next_step_of_a_change() {
             "--set={bundled}.formerReplicas={from},{bundled}.replicas={to},quorate.voterChange.stage={stage}"
         )
     };
-    let (three, changing) = (set(0, 3, ""), set(3, 5, ""));
+    let three = set(0, 3, "");
+    let changing = set(3, 5, "");
     for (installed, wanted, words) in [
         (&three, set(3, 5, ""), None),
         (&three, set(0, 5, ""), Some("set bundledVoters.formerReplicas=3")),
@@ -206,7 +208,9 @@ fn an_upgrade_takes_only_the_next_step_of_a_change() {
 fn former_voters_stay_until_the_hook_of_this_change_has_succeeded_and_older_pods_are_gone() {
     let folder = tempfile::tempdir().unwrap();
     parent(folder.path(), "{{ include \"quorate.guardSeen\" (list .Subcharts.quorate .Values.seen) }}\n");
-    let (before, at, after) = ("2026-01-01T09:00:00Z", "2026-01-01T10:00:00Z", "2026-01-01T11:00:00Z");
+    let before = "2026-01-01T09:00:00Z";
+    let at = "2026-01-01T10:00:00Z";
+    let after = "2026-01-01T11:00:00Z";
     let refusal = |job: &Value, pod: Value| {
         let written = json!([{"time": at, "fieldsV1": {"f:data": {}}}, {"time": after, "fieldsV1": {"f:metadata": {}}}]);
         let seen =

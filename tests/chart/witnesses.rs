@@ -50,8 +50,8 @@ fn candidates_get_the_urls_the_trust_and_passwords_that_follow_their_secrets() {
         (object(&own, "ConfigMap", "-injected"), of_injected, "/containers/0"),
         (object(&beside, "ConfigMap", ""), pod_of(&beside), "/initContainers/1"),
     ] {
-        let (text, container) =
-            (map["data"]["quorate.yaml"].as_str().unwrap(), pod.pointer(container).unwrap());
+        let text = map["data"]["quorate.yaml"].as_str().unwrap();
+        let container = pod.pointer(container).unwrap();
         let mut config: Value = serde_yaml::from_str(text).unwrap();
         assert_mounted(text, container, &pod);
         assert_eq!(

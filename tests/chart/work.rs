@@ -209,7 +209,8 @@ fn the_volume_of_the_program_does_not_keep_its_node() {
 /// The rendered command line, expanded as by the kubelet, with real voters.
 #[test]
 fn the_program_runs_the_rendered_probes_and_hooks() {
-    let (voters, folder) = (Voters::experienced(3, Duration::from_mins(1)), tempfile::tempdir().unwrap());
+    let voters = Voters::experienced(3, Duration::from_mins(1));
+    let folder = tempfile::tempdir().unwrap();
     let urls: Vec<_> =
         voters.urls().into_iter().map(|(name, url)| json!({"name": name, "url": url})).collect();
     let touch = |name: &str| json!({"exec": {"command": ["sh", "-c", format!("touch \"$MARKS/{name}\"")]}});

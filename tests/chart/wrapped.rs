@@ -99,7 +99,8 @@ fn the_leader_s_service_leads_to_the_ports_of_the_work() {
 /// The installer's arguments and the work's command line, with real voters: the command runs, and ends with its Pod.
 #[test]
 fn what_is_rendered_runs_the_work() {
-    let (voters, folder) = (Voters::experienced(3, TTL), tempfile::tempdir().unwrap());
+    let voters = Voters::experienced(3, TTL);
+    let folder = tempfile::tempdir().unwrap();
     let seen = folder.path().join("seen");
     let urls = voters.urls().into_iter().map(|(name, url)| json!({"name": name, "url": url}));
     let work = json!({

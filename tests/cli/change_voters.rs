@@ -28,7 +28,8 @@ fn the_leader_keeps_its_term(former: &str, present: &str, gone: Option<&str>) ->
     let lists = servers.lists(former, present);
     let leader = lists.candidate("leader").start();
     eventually("it leads", || leader.leads());
-    let (term, standby) = (leader.term(), lists.candidate("standby").start());
+    let term = leader.term();
+    let standby = lists.candidate("standby").start();
     let onlookers = Onlookers::watch(&[&leader, &standby]);
     let said = lists.changed(&gone.iter().flat_map(|name| ["--gone", name]).collect::<Vec<_>>());
     says(&said, &["the one holder has both lists", "both lists decide now", "remove formerVoters"]);
@@ -115,7 +116,8 @@ fn locks_are_taken_all_the_while_by_one_at_a_time_with_growing_terms() {
 fn without_any_candidate_terms_and_a_pause_move_to_the_new_voters_and_back() {
     let servers = Servers::new("abc", "def", TTL);
     // The new voters get a floor before the term grows, so only the command can raise it.
-    let (there, back) = (servers.lists("abc", "def"), servers.lists("def", "abc"));
+    let there = servers.lists("abc", "def");
+    let back = servers.lists("def", "abc");
     let [leader, standby] = leader_and_standby(|identity| servers.lists("", "abc").candidate(identity));
     says(&there.run(&["--yes", "--timeout=1s"]).1, &["nothing was changed: gave up after 1s"]);
     drop((standby.end(), leader.end()));

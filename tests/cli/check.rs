@@ -280,8 +280,8 @@ fn a_leader_of_format_1_is_found_also_by_a_user_who_may_not_scan() {
     let mut urls = trio.urls.clone();
     urls[0] = urls[0].replace("://", "://quorate:secret@");
     let lead = |server: &LocalServer, election: &str| {
-        let (record, lease) =
-            (format!("quorate:{{{election}}}:record"), format!("quorate:{{{election}}}:lease"));
+        let record = format!("quorate:{{{election}}}:record");
+        let lease = format!("quorate:{{{election}}}:lease");
         server.command(&["HSET", &record, "format", "1", "electorate", "1 a,b,c", "released", "0"]).unwrap();
         server.command(&["SET", &lease, "quorate:00000000000000000000000000000001", "PX", "600000"]).unwrap();
     };

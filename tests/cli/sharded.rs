@@ -130,7 +130,8 @@ fn a_lease_outlasts_the_sharding_of_its_database() {
         eventually("it leads", || leader.leads());
         let standby = service.candidate("standby").start();
         eventually("the standby sees it", || standby.sees("leader"));
-        let (term, onlookers) = (leader.term(), Onlookers::watch(&[&leader, &standby]));
+        let term = leader.term();
+        let onlookers = Onlookers::watch(&[&leader, &standby]);
         service.endpoint.reshard(Hashing::LastTag);
         eventually("the lease is renewed under the new key", || service.has(LEASE));
         throughout(TTL / 10, || assert!(!standby.leads(), "{trust}"));

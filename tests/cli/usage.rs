@@ -136,7 +136,8 @@ fn on_a_terminal(arguments: &[&str], environment: &[(&str, &str)]) -> String {
     }
     let mut child = pair.slave.spawn_command(command).unwrap();
     drop(pair.slave);
-    let (mut written, mut bytes) = (Vec::new(), [0; 4096]);
+    let mut written = Vec::new();
+    let mut bytes = [0; 4096];
     let mut reader = pair.master.try_clone_reader().unwrap();
     // The end of a pseudo terminal is an error on Linux.
     while let Ok(count @ 1..) = reader.read(&mut bytes) {
@@ -155,7 +156,8 @@ fn colours_are_for_terminals_whose_owner_wants_them() {
         [["check"].as_slice(), &NOWHERE].concat(),
         [["status"].as_slice(), &NOWHERE].concat(),
     ] {
-        let (name, escape) = (arguments[0], "\x1b[");
+        let name = arguments[0];
+        let escape = "\x1b[";
         assert!(on_a_terminal(&arguments, &[]).contains(escape), "{name}: a terminal has colours");
         for environment in [[("NO_COLOR", "1")], [("TERM", "dumb")]] {
             let written = on_a_terminal(&arguments, &environment);

@@ -73,7 +73,8 @@ fn until_old_pods_are_gone(space: &Space, selector: &str) {
 fn start_crash_loop(terminal: &Terminal, space: &Space) {
     let mut crashing = workload("Deployment", "crashing");
     let billing: Value = serde_yaml::from_str(include_str!("billing.yaml")).unwrap();
-    let (pod, restricted) = (&mut crashing["spec"]["template"]["spec"], &billing["spec"]["template"]["spec"]);
+    let pod = &mut crashing["spec"]["template"]["spec"];
+    let restricted = &billing["spec"]["template"]["spec"];
     pod["securityContext"] = restricted["securityContext"].clone();
     pod["containers"][0]["securityContext"] = restricted["containers"][0]["securityContext"].clone();
     pod["containers"][0]["command"] = json!(["sh", "-c", "exit 3"]);
@@ -84,7 +85,8 @@ fn start_crash_loop(terminal: &Terminal, space: &Space) {
 #[test]
 fn by_the_page_a_deployment_becomes_a_singleton_and_its_churn_is_an_alert() {
     let space = Space::new("singleton");
-    let (terminal, acts) = (Terminal::new(&space), Acts::start(&space));
+    let terminal = Terminal::new(&space);
+    let acts = Acts::start(&space);
     prometheus::define_kinds(&space);
     terminal.run(&format!(
         "kubectl label namespace {} pod-security.kubernetes.io/enforce=restricted",

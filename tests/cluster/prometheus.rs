@@ -122,7 +122,9 @@ impl<'a> Prometheus<'a> {
         let target = |pod: &Value| {
             let mut ports = pod["spec"]["containers"][0]["ports"].as_array().unwrap().iter();
             let port = &ports.find(|port| port["name"] == endpoint["port"]).unwrap()["containerPort"];
-            let (space, pod_name, path) = (&self.space.name, name(pod), endpoint["path"].as_str().unwrap());
+            let space = &self.space.name;
+            let pod_name = name(pod);
+            let path = endpoint["path"].as_str().unwrap();
             let path = format!("/api/v1/namespaces/{space}/pods/{pod_name}:{port}/proxy{path}");
             let mut labels =
                 json!({"__metrics_path__": path, "namespace": space, "pod": pod_name, "instance": pod_name});

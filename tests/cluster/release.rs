@@ -74,14 +74,16 @@ impl<'a> Release<'a> {
 
     /// With one value changed; when it returns, all candidates are Ready.
     pub fn upgrade(&self, change: &str) {
-        let (chart, set) = (package().join("charts/quorate"), format!("--set={change}"));
+        let chart = package().join("charts/quorate");
+        let set = format!("--set={change}");
         let chart = chart.to_str().unwrap();
         self.helm(&["upgrade", "elector", chart, "--reuse-values", &set, "--wait", "--timeout=5m"]);
     }
 
     /// As a user upgrades, or installs, with a chart and an image of another version.
     pub fn become_version(&self, chart: &Path, tag: &str) {
-        let (chart, tag) = (chart.to_str().unwrap(), format!("--set-string=image.tag={tag}"));
+        let chart = chart.to_str().unwrap();
+        let tag = format!("--set-string=image.tag={tag}");
         let words = ["upgrade", "--install", "elector", chart, "--wait", "--timeout=5m", &tag];
         self.helm(&[&words[..], &VALUES].concat());
     }

@@ -14,7 +14,8 @@ const WORKERS: &str = "app.kubernetes.io/name=orders";
 fn install(space: &Space, more: &[&str]) {
     let folder = tempfile::tempdir().unwrap();
     for part in ["charts", "deploy/examples"] {
-        let (from, to) = (package().join(part), folder.path().join(part));
+        let from = package().join(part);
+        let to = folder.path().join(part);
         fs::create_dir_all(to.parent().unwrap()).unwrap();
         said(Command::new("cp").arg("--recursive").args([&from, &to]));
     }

@@ -67,7 +67,8 @@ pub struct Watch {
 
 impl Watch {
     pub fn over(space: &Space) -> Self {
-        let (ended, seen) = (Arc::new(AtomicBool::new(false)), Arc::default());
+        let ended = Arc::new(AtomicBool::new(false));
+        let seen = Arc::default();
         let asker = Asker { space: space.name.clone(), ended: Arc::clone(&ended), seen: Arc::clone(&seen) };
         Self { ended, seen, asking: Some(spawn(move || asker.ask_all())) }
     }
@@ -135,7 +136,8 @@ impl Asker {
                 return;
             }
             if status["role"] == "leader" {
-                let (answered, term) = (boot(), status["term"].as_u64().unwrap());
+                let answered = boot();
+                let term = status["term"].as_u64().unwrap();
                 let reason = elected_for(&status, term);
                 self.seen.lock().unwrap().push(Yes { asked, answered, pod: pod.to_owned(), term, reason });
             }

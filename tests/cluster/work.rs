@@ -113,7 +113,8 @@ impl Container {
     }
 
     fn freezer(&self) -> (PathBuf, [&'static str; 2]) {
-        let (v1, v2) = (Path::new(FREEZER_V1), Path::new("/sys/fs/cgroup"));
+        let v1 = Path::new(FREEZER_V1);
+        let v2 = Path::new("/sys/fs/cgroup");
         if v1.is_dir() {
             (self.cgroup(v1).unwrap().join("freezer.state"), ["THAWED", "FROZEN"])
         } else {

@@ -23,7 +23,8 @@ fn log_messages(sources: &str) -> Vec<(&str, String)> {
     for call in sources.split("tracing::") {
         let levels = ["error!(", "warn!(", "info!(", "debug!("];
         let Some(call) = levels.iter().find_map(|level| call.strip_prefix(level)) else { continue };
-        let (mut fields, mut pieces) = (String::new(), call.split('"'));
+        let mut fields = String::new();
+        let mut pieces = call.split('"');
         while let (Some(code), Some(text)) = (pieces.next(), pieces.next()) {
             fields.push_str(code);
             // Otherwise it belongs to a field, as in `join(",")`.

@@ -109,7 +109,8 @@ fn a_guardian_and_an_elector_that_are_killed_together_take_along_what_the_kernel
     for shelter in shelters() {
         let family = Family::start(&shelter, &[], None);
         let until = family.stage.until("one").unwrap();
-        let (guardian, elector) = (family.agent.pid(), elector(&family.agent));
+        let guardian = family.agent.pid();
+        let elector = elector(&family.agent);
         let killed = boot();
         send(guardian, Signal::SIGKILL);
         send(elector, Signal::SIGKILL);
@@ -162,7 +163,8 @@ fn namespaced(pid: Pid) -> String {
 
 /// Everybody of us: guardian, elector, and what stands before the work.
 fn all_of_us(family: &Family) -> Vec<Pid> {
-    let (guardian, elector) = (family.agent.pid(), elector(&family.agent));
+    let guardian = family.agent.pid();
+    let elector = elector(&family.agent);
     let work: Vec<_> = family.stage.work("one").into_iter().map(|process| process.pid).collect();
     let below = children(elector).into_iter().flat_map(|keeper| [vec![keeper], children(keeper)].concat());
     [guardian, elector].into_iter().chain(below.filter(|pid| !work.contains(pid))).collect()
@@ -263,7 +265,8 @@ fn if_all_of_us_and_the_work_are_frozen_by_version_1_all_of_it_dies_at_the_thaw(
         let Some((freezer, family)) = frozen(V1, "tree", shelter, everybody) else { return };
         let until = family.stage.until("one");
         eventually("the lease lapses", || Some(boot()) > until);
-        let (again, work) = (boot(), family.stage.work("one"));
+        let again = boot();
+        let work = family.stage.work("one");
         freezer.thaw();
         eventually("nothing is left", || work.iter().all(Process::is_dead));
         family.runs_again(again);

@@ -26,7 +26,8 @@ fn the_status_file_is_whole_at_any_instant_follows_renewals_and_goes_with_its_pr
     let stage = Stage::new(TTL);
     let agent = candidate(&stage, "one").flag("--status-file", &stage.file("status")).start();
     let is_over = Arc::new(AtomicBool::new(false));
-    let (path, over) = (stage.path("status"), Arc::clone(&is_over));
+    let path = stage.path("status");
+    let over = Arc::clone(&is_over);
     let reader = thread::spawn(move || {
         let mut deadlines = Vec::new();
         while !over.load(Ordering::SeqCst) {

@@ -45,7 +45,8 @@ fn a_failed_readiness_probe_takes_the_traffic_and_leaves_the_work() {
 #[test]
 fn liveness_waits_for_the_startup_probe_and_its_failure_ends_the_process_after_the_hook() {
     let stage = Stage::new(STEADY);
-    let (startup, liveness) = (needs(&stage, "started", 600), needs(&stage, "alive", 1));
+    let startup = needs(&stage, "started", 600);
+    let liveness = needs(&stage, "alive", 1);
     let pre_stop = hook(&stage, "echo hook >> events");
     let options = [
         "--startup-probe",
@@ -71,13 +72,15 @@ fn liveness_waits_for_the_startup_probe_and_its_failure_ends_the_process_after_t
 fn hooks_run_at_each_start_and_stop_and_never_on_a_standby() {
     let stage = Stage::new(STEADY);
     let note = |word: &str| hook(&stage, &format!("echo {word} $QUORATE_IDENTITY >> hooks"));
-    let (post_start, pre_stop) = (note("started"), note("stopping"));
+    let post_start = note("started");
+    let pre_stop = note("stopping");
     let options = ["--post-start", &post_start, "--pre-stop", &pre_stop];
     let [first, second] = leader_and_standby(|name| stage.launch(name, &options, WORK));
     eventually("the first serves", || serves(&first));
     first.resign(&[]);
     eventually("the second serves", || serves(&second));
-    let (one, two) = (first.identity.clone(), second.identity.clone());
+    let one = first.identity.clone();
+    let two = second.identity.clone();
     assert_eq!(first.end().0, Some(0));
     second.end();
     assert_eq!(
@@ -183,7 +186,9 @@ fn probes_and_hooks_run_where_there_is_no_shell() {
     }
     let stage = Stage::new(STEADY);
     let touch = |file| json!({"exec": {"command": ["touch", stage.file(file)]}}).to_string();
-    let (post_start, pre_stop, readiness) = (touch("started"), touch("stopped"), needs(&stage, "started", 1));
+    let post_start = touch("started");
+    let pre_stop = touch("stopped");
+    let readiness = needs(&stage, "started", 1);
     let options = ["--post-start", &post_start, "--readiness-probe", &readiness, "--pre-stop", &pre_stop];
     let voters = stage.voters.urls().into_iter().take(3);
     let hide = "mount --bind /dev/null /bin/bash && mount --bind /dev/null /bin/sh && exec \"$@\"";

@@ -185,7 +185,8 @@ fn a_failed_promotion_is_taken_back_and_another_candidate_gets_its_turn() {
 #[test]
 fn a_command_that_ends_by_itself_is_started_again_and_nobody_leads_without_one() {
     let stage = Stage::new(STEADY);
-    let (one, two) = (start(&stage, "one", &[], DEMOTE, NODE), start(&stage, "two", &[], DEMOTE, NODE));
+    let one = start(&stage, "one", &[], DEMOTE, NODE);
+    let two = start(&stage, "two", &[], DEMOTE, NODE);
     // While a process replaces its program, its environment cannot be read.
     let end_of = |identity: &str| {
         let kill = |process: &Process| send(process.pid, Signal::SIGKILL);

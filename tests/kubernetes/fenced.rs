@@ -39,7 +39,8 @@ impl<'a> Policy<'a> {
 
 impl Drop for Policy<'_> {
     fn drop(&mut self) {
-        let (client, params) = (self.0.client.clone(), DeleteParams::default());
+        let client = self.0.client.clone();
+        let params = DeleteParams::default();
         let _ = self
             .0
             .wait(Api::<ValidatingAdmissionPolicyBinding>::all(client.clone()).delete(&self.1, &params));

@@ -36,9 +36,11 @@ fn leading_goes_on_without_an_api_server_and_is_shown_once_it_is_back() {
         return;
     };
     let _alone = Alone::new();
-    let (voters, space) = (Voters::experienced(3, TTL), Space::new("outage"));
+    let voters = Voters::experienced(3, TTL);
+    let space = Space::new("outage");
     let (first, second) = space.pair(&voters);
-    let (term, lapses) = (first.term(), first.metric("quorate_overruns_total"));
+    let term = first.term();
+    let lapses = first.metric("quorate_overruns_total");
 
     let outage = Outage::begin(&cluster);
     std::thread::sleep(TTL * 3);

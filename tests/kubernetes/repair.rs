@@ -15,7 +15,8 @@ const NEWER: u64 = 9_007_199_254_740_000;
 
 #[test]
 fn the_next_leader_takes_the_label_of_a_crashed_one_and_dates_its_pod() {
-    let (voters, space) = (Voters::experienced(3, TTL), Space::new("crash"));
+    let voters = Voters::experienced(3, TTL);
+    let space = Space::new("crash");
     let (first, second) = space.pair(&voters);
     first.crash();
     eventually("the second is shown", || space.is_shown("b"));
@@ -29,7 +30,8 @@ fn the_next_leader_takes_the_label_of_a_crashed_one_and_dates_its_pod() {
 
 #[test]
 fn another_election_with_the_same_key_is_left_alone() {
-    let (voters, space) = (Voters::experienced(3, TTL), Space::new("other"));
+    let voters = Voters::experienced(3, TTL);
+    let space = Space::new("other");
     let label = space.account("label");
     let pods = ["a", "b"].map(|name| space.pod(name));
     let patch = json!({"metadata": {"labels": {ROLE: "leader"},
@@ -43,7 +45,8 @@ fn another_election_with_the_same_key_is_left_alone() {
 
 #[test]
 fn a_candidate_that_starts_again_in_its_pod_takes_away_what_it_left_there() {
-    let (voters, space) = (Voters::experienced(3, TTL), Space::new("restart"));
+    let voters = Voters::experienced(3, TTL);
+    let space = Space::new("restart");
     let full = space.account("full");
     let pod = space.pod("a");
     space.service("orders-leader");
@@ -60,7 +63,8 @@ fn a_candidate_that_starts_again_in_its_pod_takes_away_what_it_left_there() {
 
 #[test]
 fn a_leader_that_was_stopped_takes_nothing_back_when_it_wakes_up() {
-    let (voters, space) = (Voters::experienced(3, TTL), Space::new("stopped"));
+    let voters = Voters::experienced(3, TTL);
+    let space = Space::new("stopped");
     let (first, _second) = space.pair(&voters);
     first.signal(Signal::SIGSTOP);
     eventually("the second is shown", || space.is_shown("b"));
@@ -76,14 +80,16 @@ fn a_leader_that_was_stopped_takes_nothing_back_when_it_wakes_up() {
 
 #[test]
 fn what_a_newer_term_has_written_is_left_to_it() {
-    let (voters, space) = (Voters::experienced(3, TTL), Space::new("newer"));
+    let voters = Voters::experienced(3, TTL);
+    let space = Space::new("newer");
     let full = space.account("full");
     let pod = space.pod("a");
     space.service("orders-leader");
     let first = space.shown(&voters, &pod, &full);
     assert_eq!(first.end().0, Some(0));
     let newer = json!({"metadata": {"annotations": {"quorate.dev/term": NEWER.to_string(), "quorate.dev/role-term": NEWER.to_string()}}});
-    let (params, patch) = (PatchParams::default(), Patch::Merge(newer));
+    let params = PatchParams::default();
+    let patch = Patch::Merge(newer);
     space.wait(space.api::<EndpointSlice>().patch("orders-leader-ipv4", &params, &patch)).unwrap();
     space
         .wait(space.api::<k8s_openapi::api::coordination::v1::Lease>().patch(
@@ -107,7 +113,8 @@ fn what_a_newer_term_has_written_is_left_to_it() {
 
 #[test]
 fn a_lock_of_somebody_else_is_not_a_mirror() {
-    let (voters, space) = (Voters::experienced(3, TTL), Space::new("lock"));
+    let voters = Voters::experienced(3, TTL);
+    let space = Space::new("lock");
     let mirror = space.account("mirror");
     let pod = space.pod("a");
     let lock: k8s_openapi::api::coordination::v1::Lease =

@@ -15,9 +15,12 @@ use crate::space::{ALL, Space, TTL, annotation, object};
 
 /// What somebody with a token might try, and whether the API server let it.
 fn attempts(space: &Space, client: &Client) -> Vec<(&'static str, bool)> {
-    let (pods, leases) = (api::<Pod>(space, client), api::<Lease>(space, client));
-    let (slices, services) = (api::<EndpointSlice>(space, client), api::<Service>(space, client));
-    let (merge, params) = (|value: Value| Patch::Merge(value), PatchParams::default());
+    let pods = api::<Pod>(space, client);
+    let leases = api::<Lease>(space, client);
+    let slices = api::<EndpointSlice>(space, client);
+    let services = api::<Service>(space, client);
+    let merge = |value: Value| Patch::Merge(value);
+    let params = PatchParams::default();
     let apply = PatchParams::apply("somebody").force();
     let lease = |name: &str| {
         Patch::Apply(json!({"apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
@@ -88,7 +91,8 @@ fn allowed(attempts: &[(&'static str, bool)]) -> Vec<&'static str> {
 }
 
 fn tier(name: &'static str, gates: &[(&str, &str)], works: impl Fn(&Space) -> bool, may: &[&str]) {
-    let (voters, space) = (Voters::experienced(3, TTL), Space::new(name));
+    let voters = Voters::experienced(3, TTL);
+    let space = Space::new(name);
     let account = space.account(name);
     let pods = ["a", "b"].map(|name| space.pod(name));
     space.service("orders-leader");
@@ -179,7 +183,8 @@ fn all_of_it_is_the_sum_and_no_more() {
 
 #[test]
 fn what_is_not_granted_is_reported_with_what_to_grant_and_leading_goes_on() {
-    let (voters, space) = (Voters::experienced(3, TTL), Space::new("ungranted"));
+    let voters = Voters::experienced(3, TTL);
+    let space = Space::new("ungranted");
     let account = space.account("none");
     let pod = space.pod("a");
     let candidate = space.launch(&voters, &pod, &account, &ALL).start();

@@ -17,7 +17,8 @@ const COST: &str = "controller.kubernetes.io/pod-deletion-cost";
 
 #[test]
 fn every_gate_shows_the_leader_and_nobody_once_it_has_ended() {
-    let (voters, space) = (Voters::experienced(3, TTL), Space::new("shown"));
+    let voters = Voters::experienced(3, TTL);
+    let space = Space::new("shown");
     let full = space.account("full");
     let pod = space.pod("a");
     space.service("orders-leader");
@@ -72,8 +73,10 @@ fn every_gate_shows_the_leader_and_nobody_once_it_has_ended() {
 
 #[test]
 fn a_set_writes_events_that_the_api_server_accepts() {
-    let (voters, space) = (Voters::experienced(3, TTL), Space::new("set"));
-    let (account, pod) = (space.account("events"), space.pod("a"));
+    let voters = Voters::experienced(3, TTL);
+    let space = Space::new("set");
+    let account = space.account("events");
+    let pod = space.pod("a");
     let launch = space.launch(&voters, &pod, &account, &[("QUORATE_GATES_EVENTS_ENABLED", "true")]);
     let candidate = launch.election(&format!("{}{{00..39}}", "я".repeat(99))).start();
     let count = |reason: &str| space.events("a").iter().filter(|found| *found == reason).count();
@@ -92,7 +95,8 @@ fn time_limit(is_last: bool) -> Duration {
 /// Watched by the API server's own order of events.
 #[test]
 fn a_handover_never_shows_two_and_the_old_one_is_gone_before_the_new_one_comes() {
-    let (voters, space) = (Voters::experienced(3, TTL), Space::new("order"));
+    let voters = Voters::experienced(3, TTL);
+    let space = Space::new("order");
     let (first, _second) = space.pair(&voters);
 
     let version = space.pod_now("a").metadata.resource_version.unwrap();
@@ -103,7 +107,8 @@ fn a_handover_never_shows_two_and_the_old_one_is_gone_before_the_new_one_comes()
 
     let shown = space.wait(async {
         let mut events = space.api::<Pod>().watch(&WatchParams::default(), &version).await.unwrap().boxed();
-        let (mut labels, mut shown) = (vec!["a".to_owned()], Vec::new());
+        let mut labels = vec!["a".to_owned()];
+        let mut shown = Vec::new();
         while let Ok(Some(Ok(event))) = timeout(time_limit(labels == ["b"]), events.next()).await {
             let WatchEvent::Modified(pod) = event else { continue };
             let name = pod.metadata.name.clone().unwrap();
@@ -132,7 +137,8 @@ fn a_handover_never_shows_two_and_the_old_one_is_gone_before_the_new_one_comes()
 
 #[test]
 fn a_service_of_both_families_is_given_a_slice_of_each() {
-    let (voters, space) = (Voters::experienced(3, TTL), Space::new("dual"));
+    let voters = Voters::experienced(3, TTL);
+    let space = Space::new("dual");
     let full = space.account("full");
     let pod = space.pod("a");
     let service = space.try_create::<Service>(json!({"metadata": {"name": "orders-leader"}, "spec": {
@@ -158,7 +164,8 @@ fn a_service_of_both_families_is_given_a_slice_of_each() {
 /// The API server keeps who wrote which field, for every name that ever did.
 #[test]
 fn what_is_shown_does_not_grow_with_the_terms() {
-    let (voters, space) = (Voters::experienced(3, TTL), Space::new("growth"));
+    let voters = Voters::experienced(3, TTL);
+    let space = Space::new("growth");
     let full = space.account("full");
     let pod = space.pod("a");
     space.service("orders-leader");
@@ -173,7 +180,8 @@ fn what_is_shown_does_not_grow_with_the_terms() {
 
 #[test]
 fn at_rest_the_mirror_is_written_once_per_ttl_and_nothing_else_is_written_at_all() {
-    let (voters, space) = (Voters::experienced(3, TTL), Space::new("rest"));
+    let voters = Voters::experienced(3, TTL);
+    let space = Space::new("rest");
     let full = space.account("full");
     let pod = space.pod("a");
     space.service("orders-leader");
@@ -185,7 +193,8 @@ fn at_rest_the_mirror_is_written_once_per_ttl_and_nothing_else_is_written_at_all
     let versions =
         || (space.pod_now("a").metadata.resource_version, space.slice().unwrap().metadata.resource_version);
     std::thread::sleep(TTL);
-    let (before, seen) = (writes(), versions());
+    let before = writes();
+    let seen = versions();
     let ttls = 6;
     std::thread::sleep(TTL * ttls);
     let more: Vec<_> = writes().iter().zip(before).map(|(after, before)| after - before).collect();
@@ -200,7 +209,8 @@ fn at_rest_the_mirror_is_written_once_per_ttl_and_nothing_else_is_written_at_all
 
 #[test]
 fn what_somebody_takes_away_is_shown_again() {
-    let (voters, space) = (Voters::experienced(3, TTL), Space::new("level"));
+    let voters = Voters::experienced(3, TTL);
+    let space = Space::new("level");
     let full = space.account("full");
     let pod = space.pod("a");
     space.service("orders-leader");
@@ -222,7 +232,8 @@ fn what_somebody_takes_away_is_shown_again() {
 
 #[test]
 fn a_service_that_is_missing_is_said_and_used_once_it_is_there() {
-    let (voters, space) = (Voters::experienced(3, TTL), Space::new("missing"));
+    let voters = Voters::experienced(3, TTL);
+    let space = Space::new("missing");
     let slice = space.account("slice");
     let pod = space.pod("a");
     let candidate = space.launch(&voters, &pod, &slice, &ALL[1..3]).start();

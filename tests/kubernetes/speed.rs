@@ -29,8 +29,10 @@ fn now() -> SystemTime {
 fn watch(space: &Space) -> (mpsc::Receiver<Sight>, mpsc::Receiver<Sight>) {
     let (labels, labelled) = mpsc::channel();
     let (slices, routed) = mpsc::channel();
-    let (pods, endpoints) = (space.api::<Pod>(), space.api::<EndpointSlice>());
-    let (pod, slice) = (space.pod_now("a"), space.slice().unwrap());
+    let pods = space.api::<Pod>();
+    let endpoints = space.api::<EndpointSlice>();
+    let pod = space.pod_now("a");
+    let slice = space.slice().unwrap();
     space.spawn(async move {
         let version = pod.metadata.resource_version.unwrap();
         let mut events = pods.watch(&WatchParams::default(), &version).await.unwrap().boxed();
@@ -74,14 +76,16 @@ fn seen(what: &mpsc::Receiver<Sight>, who: &str) -> SystemTime {
 
 #[test]
 fn a_watcher_sees_label_and_slice_after_every_hand_over() {
-    let (voters, space) = (Voters::experienced(3, TTL), Space::new("speed"));
+    let voters = Voters::experienced(3, TTL);
+    let space = Space::new("speed");
     let full = space.account("full");
     let pods = ["a", "b"].map(|name| space.pod(name));
     space.service("orders-leader");
     let agents = pods.map(|pod| space.launch(&voters, &pod, &full, &ALL).start());
     eventually("somebody is shown", || space.routed().is_some());
     let (labelled, routed) = watch(&space);
-    let (mut labels, mut slices) = (Vec::new(), Vec::new());
+    let mut labels = Vec::new();
+    let mut slices = Vec::new();
     let rounds = std::env::var("ROUNDS").map_or(FEW, |rounds| rounds.parse().unwrap());
     for _ in 0..rounds {
         eventually("one leads and the other is ready", || {
@@ -101,7 +105,8 @@ fn a_watcher_sees_label_and_slice_after_every_hand_over() {
     }
     for (what, mut took) in [("label", labels), ("slice", slices)] {
         took.sort();
-        let (median, worst) = (took[took.len() / 2], took[took.len() * 99 / 100]);
+        let median = took[took.len() / 2];
+        let worst = took[took.len() * 99 / 100];
         let verdict = if worst <= ASKED_FOR { "pass" } else { "MISS" };
         println!(
             "measured: elected until a watcher sees the {what}: median {median:.1?}, p99 {worst:.1?} of {rounds}, \

@@ -13,7 +13,8 @@ const TTL: Duration = Duration::from_secs(10);
 
 #[test]
 fn label_and_slice_follow_the_readiness_of_the_work_within_one_term() {
-    let (voters, space) = (Voters::experienced(3, TTL), Space::new("unready"));
+    let voters = Voters::experienced(3, TTL);
+    let space = Space::new("unready");
     let full = space.account("full");
     let pod = space.pod("a");
     space.service("orders-leader");
@@ -41,7 +42,8 @@ fn label_and_slice_follow_the_readiness_of_the_work_within_one_term() {
 
 #[test]
 fn a_crashed_leader_loses_its_label_although_the_work_of_the_next_is_not_ready() {
-    let (voters, space) = (Voters::experienced(3, crate::space::TTL), Space::new("unready-next"));
+    let voters = Voters::experienced(3, crate::space::TTL);
+    let space = Space::new("unready-next");
     let full = space.account("full");
     space.service("orders-leader");
     space.shown(&voters, &space.pod("a"), &full).crash();

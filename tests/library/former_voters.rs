@@ -7,7 +7,8 @@ use crate::{TTL, WAIT_TIMEOUT, block_on, soon};
 
 #[test]
 fn locks_exclude_the_former_list_and_go_on_when_its_servers_are_off() {
-    let (mut old, new) = (Servers::experienced(1, TTL), Servers::new(3));
+    let mut old = Servers::experienced(1, TTL);
+    let new = Servers::new(3);
     let url = old.servers[0].url();
     let both = ["x", "y", "z"].into_iter().zip(&new.servers);
     let both = both.fold(Voters::builder(), |builder, (name, server)| builder.voter(name, server.url()));

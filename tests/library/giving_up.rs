@@ -37,7 +37,8 @@ fn the_lease_is_released_when_the_last_part_of_the_work_has_let_go_and_not_befor
     let servers = Servers::experienced(3, TTL);
     block_on(async {
         let Pair { servers, leadership, second, first } = Pair::new(servers).await;
-        let (term, part) = (leadership.term(), leadership.clone());
+        let term = leadership.term();
+        let part = leadership.clone();
         let resigning = tokio::spawn(leadership.resign());
         assert_eq!(soon(part.wait()).await, EndReason::Resigned);
 
@@ -203,7 +204,8 @@ fn a_record_that_is_not_ours_is_an_error_that_names_both() {
         let voters = quorate::Voters::new(urls).unwrap();
         let mut election = candidate("stranger").start(&voters).unwrap();
         let error = soon(election.campaign()).await.unwrap_err();
-        let (theirs, ours) = ("a,b,c".to_owned(), "x,y,z".to_owned());
+        let theirs = "a,b,c".to_owned();
+        let ours = "x,y,z".to_owned();
         assert_eq!(error, Error::OtherVoters { theirs, ours });
 
         for server in &servers.servers {

@@ -32,9 +32,11 @@ fn work_that_hangs_is_told_and_loses_its_lock_after_all_that_it_was_promised() {
     const MAX_HOLD: Duration = Duration::from_millis(200);
     let servers = Servers::experienced(3, TTL);
     block_on(async {
-        let (one, another) = (connect(&servers), connect(&servers));
+        let one = connect(&servers);
+        let another = connect(&servers);
         let hung = soon(one.lock("job").ttl(TTL).hold_at_most(MAX_HOLD).take()).await.unwrap();
-        let (asked, promised) = (boot(), hung.remaining());
+        let asked = boot();
+        let promised = hung.remaining();
         assert!(promised <= MAX_HOLD + TTL * 35 / 100, "{promised:?}");
         let part = hung.leadership();
 
@@ -83,7 +85,9 @@ fn a_limit_admits_so_many_and_a_waiter_gets_the_slot_that_is_released() {
         assert!(matches!(voters.lock(third.name()).take().await, Err(Error::Setting { .. })));
         assert!(export("").is_locked().await.unwrap());
 
-        let (a, b, c) = (plain.term(), second.term(), third.term());
+        let a = plain.term();
+        let b = second.term();
+        let c = third.term();
         let expected =
             format!("all 3 slots of export are locked, by a (term {a}), b (term {b}), c (term {c})");
         // Two voters may show different holders while one is still being granted.

@@ -32,7 +32,8 @@ fn a_lock_is_had_by_one_and_others_are_told_by_whom() {
     let servers = Servers::experienced(3, TTL);
     let lock = |voters: &Voters, who: &str| lock(voters, who).ttl(LONG_TTL);
     block_on(async {
-        let (one, another) = (connect(&servers), connect(&servers));
+        let one = connect(&servers);
+        let another = connect(&servers);
         let first = taken(lock(&one, "first")).await;
         assert!(first.holds() && !first.remaining().is_zero());
 
@@ -124,9 +125,11 @@ fn anyone_who_waits_has_the_lock_as_soon_as_it_is_released_or_its_guard_is_gone(
         let servers = Servers::experienced(3, TTL);
         let listeners = || servers.servers.iter().map(listeners).collect::<Vec<_>>();
         block_on(async {
-            let (one, another) = (connect(&servers), connect(&servers));
+            let one = connect(&servers);
+            let another = connect(&servers);
             let first = taken(lock(&one, "first")).await;
-            let (waiting, before) = (lock(&another, "second"), listeners());
+            let waiting = lock(&another, "second");
+            let before = listeners();
             let second = tokio::spawn(async move { (taken(waiting).await, boot()) });
             let is_one_more = || listeners().iter().zip(&before).all(|(now, before)| now > before);
             soon(async {
@@ -158,7 +161,8 @@ fn a_lock_that_nobody_waits_for_any_more_is_free() {
     let servers = Servers::experienced(3, TTL);
     let lock = |voters: &Voters, who: &str| lock(voters, who).ttl(TTL);
     block_on(async {
-        let (one, another) = (connect(&servers), connect(&servers));
+        let one = connect(&servers);
+        let another = connect(&servers);
         drop(taken(lock(&one, "first")).await);
         let mut has_given_up = false;
         for timeout in (0..20).map(|step| Duration::from_micros(step * 150)) {

@@ -158,7 +158,8 @@ async fn begin(voter: &Voter) -> Instance {
 }
 
 async fn take_and_release(voter: &Voter, number: usize, instance: Instance) {
-    let (scope, ballot) = (scope(&format!("invoice-{number}")), Ballot(number as u128));
+    let scope = scope(&format!("invoice-{number}"));
+    let ballot = Ballot(number as u128);
     // Without having looked: no version is as large as this.
     let seen = RecordVersion { instance, holder: None, version: TERM_LIMIT - 1, released: true };
     let granted = send_request(voter, &scope, grant(ballot.0, GrantTerm::Free(0), seen)).await;

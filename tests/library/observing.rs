@@ -60,7 +60,8 @@ fn a_program_has_the_series_of_an_agent() {
 fn elections_and_sets_share_metrics_that_have_each_series_once_and_none_of_what_has_ended() {
     let servers = Servers::experienced(3, TTL);
     block_on(async {
-        let (metrics, voters) = (Metrics::new(), connect(&servers));
+        let metrics = Metrics::new();
+        let voters = connect(&servers);
         let mut election = with_long_timeouts(candidate("first")).metrics(&metrics).start(&voters).unwrap();
         let standby = with_long_timeouts(candidate("second")).metrics(&metrics).start(&voters).unwrap();
         let leadership = elected(&mut election).await;
@@ -98,7 +99,8 @@ fn elections_and_sets_share_metrics_that_have_each_series_once_and_none_of_what_
 
 #[test]
 fn one_name_on_other_voters_is_refused_by_the_same_metrics() {
-    let (three, five) = (Servers::new(3), Servers::new(5));
+    let three = Servers::new(3);
+    let five = Servers::new(5);
     block_on(async {
         let metrics = Metrics::new();
         let _first = candidate("x").metrics(&metrics).start(&connect(&three)).unwrap();
@@ -117,7 +119,8 @@ fn events_begin_with_the_present_state_and_end_with_the_candidate() {
         let mut election = candidate("first").start(&connect(&servers)).unwrap();
         let standby = candidate("second").start(&connect(&servers)).unwrap();
         let onlooker = election.onlooker();
-        let (mut events, mut seen) = (onlooker.events(), standby.onlooker().events());
+        let mut events = onlooker.events();
+        let mut seen = standby.onlooker().events();
         let present = soon(events.next()).await.unwrap();
         assert_eq!(
             (&*present.election, present.kind, present.leader),

@@ -36,7 +36,8 @@ fn one_odd_voter_is_reported_and_stops_nobody() {
 #[test]
 fn a_lock_waits_while_the_odd_voter_shows_a_holder_of_its_name() {
     let servers = Servers::experienced(3, TTL);
-    let (odd, key) = (&servers.servers[0], "quorate:{orders}:lease");
+    let odd = &servers.servers[0];
+    let key = "quorate:{orders}:lease";
     store_list(odd, "1 a");
     odd.command(&["SET", key, "quorate2:1"]).unwrap();
     block_on(async {

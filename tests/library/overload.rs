@@ -81,7 +81,8 @@ fn a_burst_of_tries_gets_its_locks_with_one_attempt_each_and_no_lease_is_lost() 
 fn those_who_wait_for_a_holder_or_are_not_polled_keep_no_permit() {
     let servers = Servers::experienced(3, LONG_TTL);
     block_on(async {
-        let (voters, others) = (connect(&servers), connect(&servers));
+        let voters = connect(&servers);
+        let others = connect(&servers);
         let lock = |voters: &Voters, name: String| voters.lock(name).ttl(LONG_TTL).take();
         let held = at_once(MANY, |number| lock(&others, format!("held-{number}"))).await;
         let waiters: Vec<_> =
@@ -102,9 +103,11 @@ fn a_second_lock_passes_those_who_wait_for_their_first() {
     const TASKS: usize = 400;
     let servers = Servers::experienced(3, TTL);
     block_on(async {
-        let (voters, holding) = (connect(&servers), Arc::new(AtomicUsize::new(0)));
+        let voters = connect(&servers);
+        let holding = Arc::new(AtomicUsize::new(0));
         let one = |number| {
-            let (voters, holding) = (voters.clone(), Arc::clone(&holding));
+            let voters = voters.clone();
+            let holding = Arc::clone(&holding);
             async move {
                 let _first = voters.lock(format!("from-{number}")).take().await.unwrap();
                 let at_a_time = holding.fetch_add(1, Ordering::Relaxed);
@@ -123,7 +126,8 @@ fn a_wait_that_ends_in_the_queue_blames_this_process_unless_the_voters_are_silen
     let servers = Servers::experienced(3, TTL);
     block_on(async {
         let voters = connect(&servers);
-        let (metrics, _held) = (watched(&voters), in_the_end(voters.lock("held").take()).await.unwrap());
+        let metrics = watched(&voters);
+        let _held = in_the_end(voters.lock("held").take()).await.unwrap();
         let short_wait = |number| voters.lock(format!("a-{number}")).wait(Duration::from_millis(5)).take();
         let refusals: Vec<_> = at_once(BURST, short_wait).await.into_iter().filter_map(Result::err).collect();
         let overloaded: Vec<_> =
@@ -147,7 +151,8 @@ fn past_its_limit_a_name_is_refused_at_once_and_others_are_not() {
     block_on(async {
         let voters = connect(&servers);
         let lock = |name| voters.lock(name).ttl(LONG_TTL).identity("here").take();
-        let (metrics, _held) = (watched(&voters), in_the_end(lock("hot")).await.unwrap());
+        let metrics = watched(&voters);
+        let _held = in_the_end(lock("hot")).await.unwrap();
         assert!(
             size_of_val(&lock("hot")) < 2560,
             "a request that waits has {} bytes",
@@ -173,7 +178,8 @@ fn many_elections_are_won_and_handed_over_at_once_with_few_failed_attempts() {
             let mut election = Election::builder(format!("shard-{number}")).start(voters).unwrap();
             async move { election.campaign().await.unwrap() }
         };
-        let (first, second) = (connect(&servers), connect(&servers));
+        let first = connect(&servers);
+        let second = connect(&servers);
         let led = at_once(ELECTIONS, |number| campaign(&first, number)).await;
         let waiting: Vec<_> = (0..ELECTIONS).map(|number| tokio::spawn(campaign(&second, number))).collect();
         assert!(led.iter().all(Leadership::may_work));

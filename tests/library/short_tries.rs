@@ -33,7 +33,8 @@ fn has_other_host() -> bool {
 
 /// One try. It is repeated only if a busy machine made it time out, which shows nothing about the name.
 fn try_once(servers: &Servers, name: &str, ttl: Duration) -> Result<(), NotAcquired> {
-    let (begun, mut has_timed_out) = (boot(), false);
+    let begun = boot();
+    let mut has_timed_out = false;
     loop {
         let tried = block_on(async {
             let lock = connect(servers).lock(name).ttl(ttl).identity("try");

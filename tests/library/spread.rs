@@ -44,7 +44,8 @@ impl Program {
     fn start(servers: &Servers, described: ElectionsBuilder) -> Self {
         let runtime =
             tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
-        let (led, voters) = (Arc::new(Mutex::new(Led::default())), connect(servers));
+        let led = Arc::new(Mutex::new(Led::default()));
+        let voters = connect(servers);
         let (end, mut ending) = oneshot::channel::<oneshot::Sender<()>>();
         let shared = Arc::clone(&led);
         runtime.spawn(async move {

@@ -23,7 +23,8 @@ struct Stream {
 impl Stream {
     /// Writes so many more messages to each shard.
     fn write(&mut self, count: usize) {
-        let (first, last) = (self.written + 1, self.written + count);
+        let first = self.written + 1;
+        let last = self.written + count;
         self.server.command(&["EVAL", PRODUCE, "0", &first.to_string(), &last.to_string()]).unwrap();
         self.written = last;
     }
@@ -73,7 +74,8 @@ impl Consumer {
 }
 
 fn until_they_share(consumers: &mut [&mut Consumer]) {
-    let (min, max) = (SHARDS / consumers.len(), SHARDS.div_ceil(consumers.len()));
+    let min = SHARDS / consumers.len();
+    let max = SHARDS.div_ceil(consumers.len());
     eventually("all shards are served, and evenly", || {
         let served: Vec<_> = consumers.iter_mut().map(|consumer| consumer.serves()).collect();
         served.iter().sum::<usize>() == SHARDS && served.iter().all(|count| (min..=max).contains(count))
@@ -85,7 +87,8 @@ fn until_they_share(consumers: &mut [&mut Consumer]) {
 fn each_message_is_handled_once_and_in_order_whichever_program_is_killed_added_or_stopped() {
     let servers = Servers::experienced(3, TTL);
     let mut stream = Stream { server: Version::Redis70.start(), written: 0 };
-    let (url, network) = (stream.server.url(), Forwarder::to(stream.server.port()));
+    let url = stream.server.url();
+    let network = Forwarder::to(stream.server.port());
     stream.write(50);
     let mut killed = Consumer::start(&network.url(), &servers);
     let [mut stopped, mut stays] = [(); 2].map(|()| Consumer::start(&url, &servers));

@@ -62,8 +62,10 @@ async fn in_one_of_some_rounds(round: impl AsyncFn() -> bool) {
 
 async fn programs_take_turns(servers: &Servers, live: &[LocalServer]) {
     in_one_of_some_rounds(async || {
-        let (holder, others) = (connect(servers), [(); 7].map(|()| connect(servers)));
-        let (held, mut waiters) = (lock(&holder).take().await.unwrap(), Vec::new());
+        let holder = connect(servers);
+        let others = [(); 7].map(|()| connect(servers));
+        let held = lock(&holder).take().await.unwrap();
+        let mut waiters = Vec::new();
         for other in &others {
             waiters.push(waiter(lock(other)));
             until(|| queued(live) >= waiters.len()).await;
@@ -99,7 +101,8 @@ fn the_first_two_waiters_listen_for_releases_and_no_other() {
         counted.split_whitespace().last().unwrap().parse::<usize>().unwrap()
     };
     block_on(in_one_of_some_rounds(async || {
-        let (held, mut waiters) = (lock(&connect(&servers)).take().await.unwrap(), Vec::new());
+        let held = lock(&connect(&servers)).take().await.unwrap();
+        let mut waiters = Vec::new();
         for _ in 0..5 {
             waiters.push(waiter(lock(&connect(&servers))));
             until(|| queued(&servers.servers) >= waiters.len()).await;
@@ -150,7 +153,8 @@ fn tasks_of_one_program_wait_in_that_program_in_their_order_and_are_told_who_hol
             order.lock().unwrap().push(number);
             lock.release().await;
         };
-        let (mut tasks, given_up) = (Vec::new(), Box::pin(work(99)));
+        let mut tasks = Vec::new();
+        let given_up = Box::pin(work(99));
         for number in 0..50 {
             let mut task = Box::pin(work(number));
             assert!(task.as_mut().now_or_never().is_none());

@@ -167,7 +167,8 @@ impl Pair {
             }
             _ => {
                 let seen = self.seen[info];
-                let (operation, high_water) = (operation(step, seen), high_water(step, seen));
+                let operation = operation(step, seen);
+                let high_water = high_water(step, seen);
                 let sent = self.reading(step);
                 self.send_request(&scope, VoterRequest { operation, high_water, sent, list: None }, false)
                     .await;

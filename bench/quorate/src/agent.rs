@@ -86,7 +86,8 @@ impl Agent {
             .context("quorate does not start: `make bench` builds it")?;
         let log = child.stderr.take().context("no stderr")?;
         let (sender, reported) = channel();
-        let (address, kept) = (SocketAddr::from(([127, 0, 0, 1], 0)), Arc::default());
+        let address = SocketAddr::from(([127, 0, 0, 1], 0));
+        let kept = Arc::default();
         let mut agent = Self { child, address, log: reported, last_lines: Arc::clone(&kept) };
         let mut lines = BufReader::new(log).lines();
         loop {

@@ -102,7 +102,8 @@ struct Bench {
 
 impl Bench {
     async fn new(ports: &[u16]) -> Result<Self> {
-        let (mut voters, mut connections) = (Vec::new(), Vec::new());
+        let mut voters = Vec::new();
+        let mut connections = Vec::new();
         for (name, port) in NAMES.iter().zip(ports) {
             let (endpoint, credentials) = Endpoint::parse(&format!("redis://127.0.0.1:{port}"))?;
             let name = (*name).to_owned();
@@ -125,9 +126,11 @@ impl Bench {
 
     /// Bare rounds and elections, by turns.
     async fn rounds(&self, rounds: usize) -> Result<(Vec<Duration>, Vec<Duration>)> {
-        let (mut bare, mut elections) = (Vec::with_capacity(rounds), Vec::with_capacity(rounds));
+        let mut bare = Vec::with_capacity(rounds);
+        let mut elections = Vec::with_capacity(rounds);
         for round in 0..WARM_UP + rounds {
-            let (one, other) = (self.bare_round(round).await?, self.election().await?);
+            let one = self.bare_round(round).await?;
+            let other = self.election().await?;
             if round >= WARM_UP {
                 bare.push(one);
                 elections.push(other);

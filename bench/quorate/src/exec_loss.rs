@@ -43,9 +43,11 @@ struct Trial {
 }
 
 pub fn measure() -> Result<()> {
-    let (wanted, groups) = (samples(TRIALS.0, TRIALS.1), samples(GROUPS.0, GROUPS.1));
+    let wanted = samples(TRIALS.0, TRIALS.1);
+    let groups = samples(GROUPS.0, GROUPS.1);
     let scratch = Scratch::new("exec-loss")?;
-    let (begun, start) = (AtomicUsize::new(0), Instant::now());
+    let begun = AtomicUsize::new(0);
+    let start = Instant::now();
     let run = |group: usize| run_group(&scratch.file(&group.to_string()), wanted, &begun);
     let trials: Vec<_> = at_once(groups, run)?.into_iter().flatten().collect();
     let seconds = start.elapsed().as_secs();
@@ -62,7 +64,8 @@ fn print_results(trials: &[Trial]) -> Result<()> {
     let reaped: Vec<f64> = trials.iter().filter_map(|trial| trial.reaped_ms).collect();
     Figure::of_ms("Quorate exec, quorum lost: last act before until", &acted)?.print()?;
     Figure::of_ms("Quorate exec, quorum lost: reaped before until", &reaped)?.print()?;
-    let (low, lowest) = (quantile(&reaped, 0.01), reaped.iter().copied().fold(f64::INFINITY, f64::min));
+    let low = quantile(&reaped, 0.01);
+    let lowest = reaped.iter().copied().fold(f64::INFINITY, f64::min);
     let by_timer = trials.len() - reaped.len();
     Line::Note(format!(
         "reaped before until: 1 in 100 is below {low:.1} ms, the least {lowest:.1} ms; {by_timer} times the timer \
@@ -81,7 +84,8 @@ fn print_results(trials: &[Trial]) -> Result<()> {
 }
 
 fn run_group(place: &Path, wanted: usize, begun: &AtomicUsize) -> Result<Vec<Trial>> {
-    let (mut group, mut trials) = (Group::start(place)?, Vec::new());
+    let mut group = Group::start(place)?;
+    let mut trials = Vec::new();
     loop {
         let round = begun.fetch_add(1, Ordering::Relaxed);
         if round >= wanted {
@@ -117,7 +121,8 @@ impl Group {
             .map(|_| LocalServer::start(ServerOptions::new("redis-server")))
             .collect::<Result<Vec<_>, _>>()?;
         let urls: Vec<String> = servers.iter().map(LocalServer::url).collect();
-        let (beats, status) = (place.with_extension("beat"), place.with_extension("status"));
+        let beats = place.with_extension("beat");
+        let status = place.with_extension("status");
         let options = vec!["--status-file".to_owned(), status.to_str().context("no text")?.to_owned()];
         let work = Work { options, command: work::command("stubborn", &beats)? };
         Ok(Self { agent: start_agent(&urls, &work)?, servers, work, urls, beats, status })
@@ -132,7 +137,8 @@ impl Group {
     fn trial(&mut self, round: usize) -> Result<Trial> {
         let (term, mut until) = self.settled()?;
         thread::sleep(spread(round, TTL / 5));
-        let (count, first) = (2 + round % 2, round / 2);
+        let count = 2 + round % 2;
+        let first = round / 2;
         let stopped = |servers: &[LocalServer], act: fn(&LocalServer) -> Result<()>| {
             (0..count).map(|index| &servers[(first + index) % VOTERS]).try_for_each(act)
         };
@@ -156,7 +162,8 @@ impl Group {
         let last = work::last_act(&self.beats, term).context("it never acted")?;
         let acted_ms = ms_before(last, until);
         if acted_ms <= 0.0 {
-            let (activity, state) = (self.activity(term, until)?, self.describe());
+            let activity = self.activity(term, until)?;
+            let state = self.describe();
             eprintln!("trial {round}, the command of term {term}: {activity}\n{state}");
         }
         let Some(ended) = ended else {
@@ -183,7 +190,8 @@ impl Group {
     fn describe(&self) -> String {
         let file = std::fs::read_to_string(&self.status).unwrap_or_else(|error| error.to_string());
         let status = self.agent.status().map_or_else(|error| error.to_string(), |status| status.to_string());
-        let (threads, log) = (process::tree(self.agent.pid()), self.agent.last_lines());
+        let threads = process::tree(self.agent.pid());
+        let log = self.agent.last_lines();
         format!(
             "status file: {}\n/status: {status}\nthreads:\n{}\nthe last lines of the log:\n{}",
             file.trim(),

@@ -30,7 +30,8 @@ pub fn measure(urls: &[String]) -> Result<()> {
     let file = scratch.file("starts");
     let work = Work { options: Vec::new(), command: work::command("stay", &file)? };
     let mut team = Team::start_working("bench-exec-next", None, vec![urls.to_vec(); CANDIDATES], Some(work))?;
-    let (mut took, mut stops) = (Vec::new(), Vec::new());
+    let mut took = Vec::new();
+    let mut stops = Vec::new();
     for round in 0..samples(HAND_OVERS.0, HAND_OVERS.1) {
         let leader = team.settled()?;
         start(&file, round)?;

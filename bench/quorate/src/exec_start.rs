@@ -22,7 +22,8 @@ const JOB_AT_MOST_MS: f64 = 100.0;
 pub fn measure(urls: &[String]) -> Result<()> {
     let scratch = Scratch::new("exec-start")?;
     for (shelter, name) in [("never", "process group"), ("always", "PID namespace")] {
-        let (mut bare, mut under) = (Vec::new(), Vec::new());
+        let mut bare = Vec::new();
+        let mut under = Vec::new();
         for round in 0..samples(STARTS.0, STARTS.1) {
             let file = scratch.file(&format!("{shelter}-{round}"));
             bare.push(start_bare(&file.with_extension("bare"))?);
@@ -84,7 +85,8 @@ fn start_under(urls: &[String], shelter: &str, round: usize, file: &Path) -> Res
     let elected = agent.reported("elected")?;
     agent.reap()?;
     // The log has the wall clock, the work the boot clock: read both at one instant.
-    let (boot, wall) = (work::boot()?, std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH)?);
+    let boot = work::boot()?;
+    let wall = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH)?;
     let elected = time_of_day(elected["timestamp"].as_str().context("no timestamp")?)?;
     let day = Duration::from_hours(24);
     let ago = (wall.as_nanos() + day.as_nanos() - elected.as_nanos()) % day.as_nanos();

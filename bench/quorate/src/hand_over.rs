@@ -27,10 +27,12 @@ pub fn measure(urls: &[String]) -> Result<()> {
     let mut team = Team::start(&election, None, vec![urls.to_vec(); CANDIDATES])?;
     let (full, quick) = if round_trip_ms() == 0 { HAND_OVERS } else { DISTANT_HAND_OVERS };
     let rounds = samples(full, quick);
-    let (mut took, mut late) = (Vec::with_capacity(rounds), Vec::with_capacity(rounds));
+    let mut took = Vec::with_capacity(rounds);
+    let mut late = Vec::with_capacity(rounds);
     for round in 0..rounds {
         let leader = team.settled()?;
-        let (pause, asleep) = (Duration::from_millis(20) + spread(round, SPREAD), Instant::now());
+        let pause = Duration::from_millis(20) + spread(round, SPREAD);
+        let asleep = Instant::now();
         thread::sleep(pause);
         late.push(asleep.elapsed().saturating_sub(pause));
         let began = Instant::now();

@@ -97,7 +97,8 @@ fn first_ready(address: SocketAddr, began: Instant) -> Result<Instant> {
 
 /// The average at each server during `idle`.
 fn scripts_per_second(urls: &[String], idle: Duration) -> Result<f64> {
-    let (before, began) = (script_stat(urls, "calls")?, Instant::now());
+    let before = script_stat(urls, "calls")?;
+    let began = Instant::now();
     thread::sleep(idle);
     let after = script_stat(urls, "calls")?;
     #[expect(clippy::cast_precision_loss, reason = "a few thousand")]

@@ -25,7 +25,8 @@ pub fn measure() -> Result<()> {
         return Line::Note("idle elections: not compared, because BENCH_EARLIER is not set".to_owned())
             .print();
     };
-    let (count, ttl) = (samples(ELECTIONS.0, ELECTIONS.1), samples(TTL.0, TTL.1));
+    let count = samples(ELECTIONS.0, ELECTIONS.1);
+    let ttl = samples(TTL.0, TTL.1);
     let start = |_| Ok(LocalServer::start(ServerOptions::new("redis-server"))?);
     let servers: Vec<_> = (0..6).map(start).collect::<Result<_>>()?;
     let urls: Vec<_> = servers.iter().map(LocalServer::url).collect();
@@ -47,8 +48,10 @@ pub fn measure() -> Result<()> {
     let time = ttl * 2 / 5;
     thread::sleep(time);
     let percent = |pid, before| anyhow::Ok(cpu(pid)?.saturating_sub(before).div_duration_f64(time) * 100.0);
-    let (our_percent, their_percent) = (percent(ours.pid(), before.0)?, percent(theirs.pid(), before.1)?);
-    let (our_mb, their_mb) = (resident_mb(ours.pid())?, resident_mb(theirs.pid())?);
+    let our_percent = percent(ours.pid(), before.0)?;
+    let their_percent = percent(theirs.pid(), before.1)?;
+    let our_mb = resident_mb(ours.pid())?;
+    let their_mb = resident_mb(theirs.pid())?;
     Line::Note(format!(
         "{count} idle elections: {our_mb:.0} MB and {our_percent:.1} % of a core; earlier {their_mb:.0} MB and \
          {their_percent:.1} %"

@@ -51,7 +51,8 @@ fn measure_on(urls: &[String], socket: &Path) -> Result<()> {
 
 /// How long each lock took, through the library and through the agent.
 async fn in_turns(voters: Voters, mut client: LeaseClient) -> Result<(Vec<Duration>, Vec<Duration>)> {
-    let (mut library, mut leases) = (Vec::new(), Vec::new());
+    let mut library = Vec::new();
+    let mut leases = Vec::new();
     for number in 0..WARM_UP + samples(4000, 200) {
         let began = Instant::now();
         voters.lock(format!("library-{number}")).wait(START_LIMIT).take().await?.release().await;

@@ -30,8 +30,8 @@ pub fn measure(urls: &[String]) -> Result<()> {
         if round_trip_ms() > 0 {
             return Ok(());
         }
-        let (take, release) =
-            (ours[0].take_p50_ms / bare[0].take_p50_ms, ours[0].release_p50_ms / bare[0].release_p50_ms);
+        let take = ours[0].take_p50_ms / bare[0].take_p50_ms;
+        let release = ours[0].release_p50_ms / bare[0].release_p50_ms;
         report_figure_in("times", "one lock at a time: take, p50 over a bare round", take, 4.0)?;
         report_figure_in("times", "one lock at a time: release, p50 over a bare round", release, 1.5)
     })

@@ -113,7 +113,8 @@ fn at_once<T: Send>(groups: usize, run: impl Fn(usize) -> Result<T> + Sync) -> R
 }
 
 fn report_figure_in(unit: &str, what: &str, measured: f64, at_most: f64) -> Result<()> {
-    let (what, unit) = (what.to_owned(), unit.to_owned());
+    let what = what.to_owned();
+    let unit = unit.to_owned();
     Line::Verdict(Verdict { what, measured, at_most, unit }).print()
 }
 

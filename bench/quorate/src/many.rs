@@ -90,7 +90,9 @@ fn at_rest(count: usize, servers: &[LocalServer], urls: &[String]) -> Result<()>
     let pids: Vec<_> =
         servers.iter().map(|server| server.pid().context("no server")).collect::<Result<_>>()?;
     let at_voters = || pids.iter().map(|&pid| cpu(pid)).sum::<Result<Duration>>();
-    let (began, own, theirs) = (Instant::now(), cpu(member.pid())?, at_voters()?);
+    let began = Instant::now();
+    let own = cpu(member.pid())?;
+    let theirs = at_voters()?;
     let scripts = script_stat(urls, "calls")?;
     thread::sleep(Duration::from_secs(samples(SECONDS_AT_REST.0, SECONDS_AT_REST.1) as u64));
     let seconds = began.elapsed().as_secs_f64();

@@ -46,7 +46,8 @@ impl Member {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()?;
-        let (stdin, lines) = (child.stdin.take(), BufReader::new(child.stdout.take().context("no stdout")?));
+        let stdin = child.stdin.take();
+        let lines = BufReader::new(child.stdout.take().context("no stdout")?);
         let (sender, reported) = channel();
         thread::spawn(move || lines.lines().map_while(Result::ok).try_for_each(|line| sender.send(line)));
         Ok(Self { child, stdin, reported })
@@ -100,7 +101,8 @@ impl Drop for Member {
 /// What the process does.
 pub fn play(arguments: &[&str]) -> Result<()> {
     let [count, ttl_ms, urls @ ..] = arguments else { bail!("member COUNT TTL_MS URL…") };
-    let (count, ttl): (usize, _) = (count.parse()?, Duration::from_millis(ttl_ms.parse()?));
+    let count: usize = count.parse()?;
+    let ttl = Duration::from_millis(ttl_ms.parse()?);
     let (closed, mut end) = oneshot::channel();
     thread::spawn(move || {
         // An error ends the input, too.

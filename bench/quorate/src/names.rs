@@ -25,7 +25,8 @@ const START_LIMIT: Duration = Duration::from_secs(30);
 const SETTLES_WITHIN: Duration = Duration::from_secs(1);
 
 pub fn measure(urls: &[String]) -> Result<()> {
-    let (count, begun) = (samples(LOCKED.0, LOCKED.1), Instant::now());
+    let count = samples(LOCKED.0, LOCKED.1);
+    let begun = Instant::now();
     let runtime = Builder::new_multi_thread().enable_all().build()?;
     let _inside = runtime.enter();
     let voters = Voters::new(NAMES.into_iter().zip(urls))?;

@@ -13,7 +13,8 @@ pub fn resident_mb(pid: u32) -> Result<f64> {
 
 /// One line for each thread of a process and of its descendants: its name, its state, and where it waits in the kernel.
 pub fn tree(pid: u32) -> Vec<String> {
-    let (mut lines, mut children) = (Vec::new(), Vec::new());
+    let mut lines = Vec::new();
+    let mut children = Vec::new();
     // A process or a thread may end meanwhile.
     for thread in fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten() {
         let read = |name: &str| fs::read_to_string(thread.path().join(name)).unwrap_or_default();

@@ -117,7 +117,8 @@ impl Kind {
 fn run_group(runtime: &Runtime, group: usize, wanted: usize, begun: &[AtomicUsize; 3]) -> Result<Vec<Trial>> {
     let place = group % KINDS.len();
     let of_this_kind = wanted / KINDS.len() + usize::from(place < wanted % KINDS.len());
-    let (mut group, mut trials) = (Group::start(runtime, KINDS[place])?, Vec::new());
+    let mut group = Group::start(runtime, KINDS[place])?;
+    let mut trials = Vec::new();
     loop {
         let round = begun[place].fetch_add(1, Ordering::Relaxed);
         if round >= of_this_kind {
@@ -181,7 +182,8 @@ impl Group {
 
     fn break_it(&mut self, round: usize, leader: usize) -> Result<()> {
         // Three, four or five of the five, beginning with any of them.
-        let (count, first) = (3 + round % 3, round / 3);
+        let count = 3 + round % 3;
+        let first = round / 3;
         match self.kind {
             Kind::ServersStopped => {
                 (0..count).try_for_each(|index| self.servers[(first + index) % 5].suspend())?;

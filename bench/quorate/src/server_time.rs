@@ -112,7 +112,8 @@ impl Servers {
 
     /// The processor time in µs of all servers while `work` runs, without the `idle` µs that they use in a second anyway.
     fn used_while<T>(&mut self, work: impl FnOnce() -> Result<T>, idle: f64) -> Result<(T, f64)> {
-        let (before, begun) = (self.used()?, Instant::now());
+        let before = self.used()?;
+        let begun = Instant::now();
         let done = work()?;
         let took = begun.elapsed().as_secs_f64();
         Ok((done, self.used()? - before - idle * took))

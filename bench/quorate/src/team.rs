@@ -51,7 +51,8 @@ impl Team {
     fn fresh(&mut self, member: usize) -> Result<Agent> {
         self.starts += 1;
         let identity = format!("{member}-{}", self.starts);
-        let (urls, work) = (&self.urls[member], self.work.as_ref());
+        let urls = &self.urls[member];
+        let work = self.work.as_ref();
         let spec = Spec { election: &self.election, identity, ttl: self.ttl, urls, work };
         let agent = Agent::start(&spec)?;
         agent.watch(member, self.sender.clone())?;

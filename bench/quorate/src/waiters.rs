@@ -32,7 +32,8 @@ pub fn measure(urls: &[String]) -> Result<()> {
         for _ in 0..CLIENTS {
             clients.push(locks::connect(urls).await?);
         }
-        let (end, used) = (Instant::now() + samples(BEGIN_FOR.0, BEGIN_FOR.1), ProcessorTime::now()?);
+        let end = Instant::now() + samples(BEGIN_FOR.0, BEGIN_FOR.1);
+        let used = ProcessorTime::now()?;
         let start = |(client, voters)| tokio::spawn(take_turns(client, voters, end));
         let of_each = try_join_all(clients.into_iter().enumerate().map(start)).await?;
         let of_each: Vec<_> = of_each.into_iter().collect::<Result<_>>()?;

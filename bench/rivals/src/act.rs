@@ -24,7 +24,8 @@ pub fn seconds() -> Result<f64> {
 
 /// Replaces the times of the first and the last action in a file, until that is removed.
 pub fn act(path: &Path) -> Result<()> {
-    let (began, first) = (Instant::now(), seconds()?);
+    let began = Instant::now();
+    let first = seconds()?;
     let file = File::create(path)?;
     while path.exists() && began.elapsed() < LIFE {
         file.write_all_at(format!("{first:020.6} {:020.6}", seconds()?).as_bytes(), 0)?;

@@ -22,8 +22,11 @@ const START_POLL: Duration = Duration::from_millis(500);
 
 /// All traffic between the two goes through the relay, also their gossip.
 pub fn site(folder: &Path) -> Result<Site> {
-    let (server_http, agent_http) = (free_port()?, free_port()?);
-    let (rpc, server_gossip, agent_gossip) = (free_port()?, free_port()?, free_port()?);
+    let server_http = free_port()?;
+    let agent_http = free_port()?;
+    let rpc = free_port()?;
+    let server_gossip = free_port()?;
+    let agent_gossip = free_port()?;
     let way =
         |outside, port| (SocketAddr::from((outside, port)), SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
     let relay = Relay::start(&[way(SERVER, rpc), way(SERVER, server_gossip), way(AGENT, agent_gossip)])?;

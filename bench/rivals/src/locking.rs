@@ -59,10 +59,12 @@ pub async fn measure<L: Locker>(
     locker: L,
     tasks: &[usize],
 ) -> Result<Vec<LockFigure>> {
-    let (locker, mut figures) = (Arc::new(locker), Vec::new());
+    let locker = Arc::new(locker);
+    let mut figures = Vec::new();
     run(&locker, WARM_UP_TASKS, WARM_UP).await?;
     for &at_once in tasks {
-        let (began, used) = (Instant::now(), ProcessorTime::now()?);
+        let began = Instant::now();
+        let used = ProcessorTime::now()?;
         let Outcome { take_ms, release_ms, failed } =
             run(&locker, at_once, samples(BEGIN_FOR.0, BEGIN_FOR.1)).await?;
         let (client_cpu_ms, servers_cpu_ms) = used.since_for_each(take_ms.len())?;
@@ -88,10 +90,13 @@ pub async fn measure<L: Locker>(
 
 /// A task ends at its first error.
 async fn run<L: Locker>(locker: &Arc<L>, at_once: usize, begin_for: Duration) -> Result<Outcome> {
-    let (began, run) = (Instant::now(), SystemTime::now().duration_since(UNIX_EPOCH)?.as_nanos());
-    let (outcome, mut tasks) = (Arc::new(Mutex::new(Outcome::default())), JoinSet::new());
+    let began = Instant::now();
+    let run = SystemTime::now().duration_since(UNIX_EPOCH)?.as_nanos();
+    let outcome = Arc::new(Mutex::new(Outcome::default()));
+    let mut tasks = JoinSet::new();
     for task in 0..at_once {
-        let (locker, outcome) = (Arc::clone(locker), Arc::clone(&outcome));
+        let locker = Arc::clone(locker);
+        let outcome = Arc::clone(&outcome);
         tasks.spawn(async move {
             for number in 0_u64.. {
                 let took = take_and_release(&*locker, format!("lock-{run}-{task}-{number}")).await;

@@ -27,7 +27,8 @@ pub fn print_plot() -> Result<()> {
     let distances: BTreeSet<_> = bursts.map(|figure| figure.round_trip_ms).collect();
     ensure!(!distances.is_empty(), "the results have no bursts of locks: run `bench/run.sh deployed`");
 
-    let (width, height) = ((LEFT + WIDTH) * count(distances.len()) + LEFT / 2.0, TOP + HEIGHT + BOTTOM);
+    let width = (LEFT + WIDTH) * count(distances.len()) + LEFT / 2.0;
+    let height = TOP + HEIGHT + BOTTOM;
     println!(
         r#"<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" font-family="sans-serif" font-size="12">"#
     );
@@ -103,7 +104,8 @@ fn x_of(tasks: usize) -> f64 {
 }
 
 fn y_of(per_second: f64) -> f64 {
-    let (lowest, highest) = (f64::from(DECADES.0), f64::from(DECADES.1));
+    let lowest = f64::from(DECADES.0);
+    let highest = f64::from(DECADES.1);
     HEIGHT * (highest - per_second.log10().clamp(lowest, highest)) / (highest - lowest)
 }
 

@@ -98,7 +98,8 @@ fn hand_overs(what: &str, retry_delay_ms: u64) -> Result<()> {
         thread::sleep(Duration::from_millis(30 + (round as u64 * 37) % 60));
         writeln!(contenders[holder.contender].1, "release")?;
         // Two processes report through two pipes, so the later message may be read first.
-        let (first, second) = (events(&told)?, events(&told)?);
+        let first = events(&told)?;
+        let second = events(&told)?;
         let (released, next) = if first.acquired { (second, first) } else { (first, second) };
         if released.acquired || !next.acquired || released.contender != holder.contender {
             bail!("one release and one acquisition were due after contender {} was told", holder.contender);

@@ -29,7 +29,8 @@ impl ProcessorTime {
 
     /// The milliseconds that client and servers have used since, for each of so many locks.
     pub fn since_for_each(self, locks: usize) -> Result<(f64, f64)> {
-        let (now, locks) = (Self::now()?, f64::from(u32::try_from(locks.max(1))?));
+        let now = Self::now()?;
+        let locks = f64::from(u32::try_from(locks.max(1))?);
         let each = |now: Duration, before| now.saturating_sub(before).as_secs_f64() * 1000.0 / locks;
         Ok((each(now.client, self.client), each(now.servers, self.servers)))
     }

@@ -19,8 +19,12 @@ pub fn read_lines() -> Result<Vec<Line>> {
 
 /// Reads the parts' lines and prints the table for people: figures, then notes, then targets.
 pub fn print_table() -> Result<()> {
-    let (mut notes, mut locks, mut cuts, mut verdicts) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
-    let (mut figures, mut waiters) = (Vec::new(), Vec::new());
+    let mut notes = Vec::new();
+    let mut locks = Vec::new();
+    let mut cuts = Vec::new();
+    let mut verdicts = Vec::new();
+    let mut figures = Vec::new();
+    let mut waiters = Vec::new();
     println!(
         "{:<58} {:>7} {:>9} {:>9} {:>9} {:>9}   p50 of fifths",
         "", "samples", "min ms", "p50 ms", "p99 ms", "max ms"
@@ -151,7 +155,8 @@ fn print_cuts(cuts: &[CutOff]) {
             cut;
         let ends =
             |seconds: &Option<f64>| seconds.map_or("runs on".to_owned(), |seconds| format!("{seconds:.1}"));
-        let (first, wrapper) = (ends(first_ends_s), ends(wrapper_ends_s));
+        let first = ends(first_ends_s);
+        let wrapper = ends(wrapper_ends_s);
         let both = both_run_s.map_or(format!("> {watched_s}"), |seconds| format!("{seconds:.1}"));
         println!("{who:<24} {cut:>8} {trials:>7} {first:>10} {wrapper:>15} {next_begins_s:>14.1} {both:>12}");
     }

@@ -99,7 +99,8 @@ fn cut_off(wrapper: Wrapper, servers: &[String], signal: Signal, cut: &str) -> R
 fn trial(wrapper: Wrapper, servers: &[String], signal: Signal, lock: &str, round: usize) -> Result<Trial> {
     // Removed last: a command that outlives its wrapper ends when its file is removed.
     let scratch = tempfile::tempdir()?;
-    let (first, next) = (scratch.path().join("first"), scratch.path().join("next"));
+    let first = scratch.path().join("first");
+    let next = scratch.path().join("next");
     let site = match wrapper {
         Wrapper::Consul => consul::site(scratch.path())?,
         _ => Site::before(servers)?,

@@ -183,7 +183,9 @@ async fn next_leader(
     progress: &mut impl FnMut(SwitchoverEvent<'_>),
 ) -> Option<Leader> {
     let begun = clock::now().at;
-    let (mut led, mut is_reported, mut is_over) = (begun, false, false);
+    let mut led = begun;
+    let mut is_reported = false;
+    let mut is_over = false;
     loop {
         let mut requests = OperatorRequests::default();
         let (report, is_read) = tokio::join!(client.poll(), client.note_store.read(&mut requests));

@@ -46,7 +46,8 @@ pub struct Response<T> {
 
 /// Each voter with the election's scope there, in the order of the configuration. Connects to none of them.
 fn scoped(config: &Config) -> Vec<ScopedVoter> {
-    let (prefix, lists) = (&config.key_prefix, VoterLists::from_settings(&config.voters));
+    let prefix = &config.key_prefix;
+    let lists = VoterLists::from_settings(&config.voters);
     let scope = Scope::with_lists(prefix, &config.election, lists, "");
     let voters = config.voters.iter().cloned().map(Voter::new);
     voters

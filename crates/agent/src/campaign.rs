@@ -61,7 +61,8 @@ pub fn begin(loaded: Loaded) -> anyhow::Result<(Config, impl Drop)> {
     let pod = config.pod.as_ref();
     let namespace = pod.map(|pod| pod.namespace.as_str());
     let node = pod.and_then(|pod| pod.node.as_deref());
-    let (identity, cluster) = (&config.identity, config.cluster.as_deref());
+    let identity = &config.identity;
+    let cluster = config.cluster.as_deref();
     let elections = config.election_set.as_ref().map(|set| set.names.len());
     let election = config.named_election().filter(|_| elections.is_none());
     let trust_servers = config.trust_servers.word();
@@ -161,7 +162,8 @@ async fn run<'a>(
     extend: impl FnOnce(AgentContext) -> anyhow::Result<AgentExtension<'a>>,
 ) -> anyhow::Result<Exit> {
     let CampaignOptions { policy, work_policy } = options;
-    let (address, several) = (port.address, config.election_set.as_ref());
+    let address = port.address;
+    let several = config.election_set.as_ref();
     let mut settings = ElectionSettings { policy, ..settings(config, address) };
     let names = several.map_or_else(|| BTreeSet::from([config.election.clone()]), |set| set.names.clone());
     let mode = several.map_or(Mode::One, |set| Mode::Set { weight: set.is_balanced.then_some(set.weight) });
@@ -189,7 +191,8 @@ async fn run<'a>(
     let context = AgentContext { address, directory: directory.clone(), shutdown: shutdown.clone() };
     let AgentExtension { gates, companion, outlasts } = extend(context)?;
     let Ok(file) = StatusFileHandle::start(config, &directory) else { return Ok(Exit::Configuration) };
-    let (drain_timeout, running) = (config.timing.drain_timeout, JoinSet::new());
+    let drain_timeout = config.timing.drain_timeout;
+    let running = JoinSet::new();
     let mut agent = Agent { runtime, shutdown, gates, file, cluster, drain_timeout, running, http };
     if let Some((joined, removed)) = only {
         agent.start(joined, removed)?;
@@ -242,7 +245,8 @@ impl Agent<'_> {
         mut companion: CompanionTask,
         outlasts: bool,
     ) -> anyhow::Result<Exit> {
-        let (mut exit, mut failure) = (None, None);
+        let mut exit = None;
+        let mut failure = None;
         while exit.is_none() && failure.is_none() {
             tokio::select! {
                 biased;
@@ -271,7 +275,8 @@ impl Agent<'_> {
         }
         let Self { shutdown, gates, file, cluster, mut running, http, .. } = self;
         shutdown.cancel();
-        let (has_left, file_removed) = (set.end(), file.leave());
+        let has_left = set.end();
+        let file_removed = file.leave();
         drop(gates);
         while !running.is_empty() {
             tokio::select! {

@@ -44,7 +44,8 @@ struct Closing(Vec<(GateKind, BoxFuture<()>)>);
 impl Closing {
     /// Returns when all gates have closed. Marks the leadership as stuck for as long as they are late.
     async fn wait(mut self, handle: ElectionHandle, reason: EndReason, drain_timeout: Duration) {
-        let (begun, info) = (clock::now().at, handle.candidate_info());
+        let begun = clock::now().at;
+        let info = handle.candidate_info();
         let waited = || clock::now().at.observer_elapsed(begun);
         // After a loss the command has until `hard`, however short the drain timeout is.
         let to_stop = if reason == EndReason::Resigned { drain_timeout } else { drain_timeout.max(info.ttl) };
@@ -64,7 +65,8 @@ impl Closing {
             }
         }
         handle.set_stuck(true);
-        let (election, waited_ms) = (&info.election, whole_ms(waited()));
+        let election = &info.election;
+        let waited_ms = whole_ms(waited());
         for (kind, _) in &self.0 {
             tracing::error!(%election, waited_ms, cause = cause(*kind),
                 "stuck: the leadership has not ended in time; letting the lease expire, and not \

@@ -73,7 +73,8 @@ impl Cluster {
     pub fn start(config: &Config, directory: &Directory) -> io::Result<Option<Self>> {
         let gates = config.gates.clone();
         let Some(pod) = config.pod.clone().filter(|_| gates.is_any()) else { return Ok(None) };
-        let (info, metrics_sink) = (directory.candidate_info().clone(), directory.metrics_sink());
+        let info = directory.candidate_info().clone();
+        let metrics_sink = directory.metrics_sink();
         let single = directory.all().pop().filter(|_| !directory.is_set()).map(|entry| entry.handle.clone());
         let (recorder, queue) = EventRecorder::new(Arc::clone(&metrics_sink), gates.events);
         let (commands, received) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
@@ -81,11 +82,14 @@ impl Cluster {
         let close_limit = Some((info.ttl / CLOSE_SHARE).min(MAX_CLOSE_TIME));
         let send = move |command| drop(commands.try_send(command));
         let gate = single.is_some().then(|| threaded(GateKind::Kubernetes, send, close_limit));
-        let (end, (has_ended, ended)) = (CancellationToken::new(), oneshot::channel());
+        let end = CancellationToken::new();
+        let (has_ended, ended) = oneshot::channel();
         let cluster = Self { recorder: recorder.clone(), gate, end: end.clone().drop_guard(), ended };
         let revision = directory.revision();
         thread::start("quorate-kube", Alarm::new, move |runtime, alarm| {
-            let (server, election, identity) = (ApiClient::new(metrics_sink), info.election, info.identity);
+            let server = ApiClient::new(metrics_sink);
+            let election = info.election;
+            let identity = info.identity;
             let context = Rc::new(GateContext { server, pod, election, identity, ttl: info.ttl, recorder });
             let publishing =
                 single.map(|handle| publish(Rc::clone(&context), gates, handle, received, alarm));

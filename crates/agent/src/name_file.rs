@@ -68,7 +68,8 @@ impl NameFile {
                 return false;
             }
         };
-        let (added, removed) = (names.difference(&self.names).count(), self.names.difference(&names).count());
+        let added = names.difference(&self.names).count();
+        let removed = self.names.difference(&names).count();
         if before.is_some() || added + removed > 0 {
             tracing::info!(%file, elections = names.len(), added, removed, "electionFile was read again");
         }

@@ -44,7 +44,8 @@ pub(crate) fn bind(Socket { path, mode }: &Socket) -> Result<(UnixListener, Sock
     let bound = UnixListener::bind(path);
     umask(before);
     let listener = bound.map_err(refused)?;
-    let (identity, kept) = (identity(path).map_err(refused)?, listener.try_clone().map_err(refused)?);
+    let identity = identity(path).map_err(refused)?;
+    let kept = listener.try_clone().map_err(refused)?;
     let file = SocketFile { path: path.clone(), identity, _listener: kept };
     listener.set_nonblocking(true).map_err(refused)?;
     Ok((listener, file))

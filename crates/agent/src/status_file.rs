@@ -89,7 +89,8 @@ impl StatusFile {
     /// The gate that shows the leadership of this election. It must be opened within a runtime.
     #[must_use]
     pub fn gate(&self, election: &str) -> Box<dyn Gate> {
-        let (name, gate_commands) = (election.to_owned(), self.gate_commands.clone());
+        let name = election.to_owned();
+        let gate_commands = self.gate_commands.clone();
         let writer = threaded(
             GateKind::StatusFile,
             move |order| drop(gate_commands.send((name.clone(), order))),
@@ -154,7 +155,8 @@ impl Writer {
         mut changes: BoxStream<'static, ()>,
         mut alarm: Alarm,
     ) {
-        let (mut has_changed, mut written_at) = (false, clock::now().at);
+        let mut has_changed = false;
+        let mut written_at = clock::now().at;
         loop {
             let now = clock::now().at;
             let soft = self.next_soft(now);
@@ -250,7 +252,8 @@ impl Writer {
 
     fn write(&mut self) -> io::Result<()> {
         let now = clock::now();
-        let (mut documents, mut promises) = (Vec::new(), BTreeMap::new());
+        let mut documents = Vec::new();
+        let mut promises = BTreeMap::new();
         for entry in self.directory.all() {
             let handle = &entry.handle;
             let is_open = self.open.contains_key(&handle.candidate_info().election);

@@ -67,7 +67,8 @@ pub(super) fn elections(
     let is_balanced = validator.one_of("balance", true, &[("share", true), ("none", false)]);
     let weight = validator.number("weight", 1, WEIGHT);
     let several = |names: BTreeSet<String>, file| {
-        let (is_balanced, weight) = (is_balanced?, weight?);
+        let is_balanced = is_balanced?;
+        let weight = weight?;
         let first = names.first().cloned().unwrap_or_default();
         Some((first, Some(ElectionSet { names, file, is_balanced, weight })))
     };
@@ -169,7 +170,9 @@ pub fn names<'a>(written: impl Iterator<Item = &'a str>) -> Result<BTreeSet<Stri
 
 /// Parses each different text, and refuses those that stand for far too many names.
 fn patterns<'a>(written: impl Iterator<Item = &'a str>) -> Result<Vec<Pattern<'a>>, InvalidText> {
-    let (mut patterns, mut known, mut total) = (Vec::new(), BTreeSet::new(), 0_usize);
+    let mut patterns = Vec::new();
+    let mut known = BTreeSet::new();
+    let mut total = 0_usize;
     for text in written.filter(|text| known.insert(*text)) {
         let pattern = Pattern::parse(text);
         let count = pattern.count()?;

@@ -111,7 +111,8 @@ fn entries(list: &str) -> Vec<String> {
             (start.ends_with("sentinel") || start.ends_with("cluster")) && !rest.contains(['/', '?'])
         })
     };
-    let (mut entries, mut goes_on) = (Vec::<String>::new(), false);
+    let mut entries = Vec::<String>::new();
+    let mut goes_on = false;
     for piece in list.split(',') {
         match entries.last_mut() {
             // A connection string stays whole, so that its password is not taken for a voter and shown.
@@ -222,7 +223,8 @@ mod tests {
             ("QUORATE_STATUS_FILE", "/run/outer"),
         ];
         let election = |variables: &[(&str, &str)], from_file: Option<&str>| {
-            let (mut values, mut problems) = (Values::default(), Problems::default());
+            let mut values = Values::default();
+            let mut problems = Problems::default();
             let origin = Origin::File { path: "quorate.yaml".into(), line: 1, column: 1 };
             if let Some(name) = from_file {
                 values.set("election", name, origin);

@@ -78,7 +78,8 @@ pub(super) fn log(validator: &mut Validator<'_>) -> Option<Log> {
 pub(super) fn watchdog(
     validator: &mut Validator<'_>,
 ) -> Result<(&'static str, Option<Watchdog>), ProblemNoted> {
-    let (present, former) = (validator.written(WATCHDOG), validator.written(HARD_FENCE));
+    let present = validator.written(WATCHDOG);
+    let former = validator.written(HARD_FENCE);
     let is_later = |one: Option<&SourcedValue>, other: Option<&SourcedValue>| {
         one.zip(other).is_some_and(|(one, other)| one.origin.is_stronger_than(&other.origin))
     };
@@ -93,7 +94,8 @@ pub(super) fn watchdog(
     let by_former = read(HARD_FENCE, is_later(present, former));
     match (by_present?, by_former?, former) {
         (Some(kind), Some(other), Some(former)) if kind != other => {
-            let (word, origin) = (other.word(), &former.origin);
+            let word = other.word();
+            let origin = &former.origin;
             let rule = format!("contradicts {HARD_FENCE} = \"{word}\" ({origin}), its former name");
             validator.refuse(WATCHDOG, rule, "keep one of the two");
             Err(ProblemNoted)

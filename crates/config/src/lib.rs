@@ -308,7 +308,8 @@ fn validate(
 ) -> Option<Config> {
     let mut validator = Validator::new(values, problems);
     let (election, several) = elections::elections(&mut validator, name, warnings).unzip();
-    let (priority, failback) = (preference::priority(&mut validator), preference::failback(&mut validator));
+    let priority = preference::priority(&mut validator);
+    let failback = preference::failback(&mut validator);
     let key_prefix = fields::key_prefix(&mut validator);
     let default_identity = environment.text("POD_NAME").or(environment.host_name());
     let identity = fields::display_name(&mut validator, "identity");

@@ -75,7 +75,8 @@ struct ProblemDetails {
 impl Problem {
     /// `key … {rule}: {remedy}`; `rule` continues the error message, as "must be …" or "is not …".
     pub(crate) fn new(key: impl Into<String>, rule: impl Into<String>, remedy: impl Into<String>) -> Self {
-        let (rule, remedy) = (rule.into(), remedy.into());
+        let rule = rule.into();
+        let remedy = remedy.into();
         Self(Box::new(ProblemDetails { key: shown(&key.into()), value: None, origin: None, rule, remedy }))
     }
 

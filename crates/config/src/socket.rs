@@ -27,7 +27,8 @@ pub(super) fn validate(validator: &mut Validator<'_>) -> Result<Option<Socket>, 
         validator.refuse(SOCKET_MODE, "must be an octal mode that lets the owner read and write", remedy);
     }
     let Some(entry) = validator.text(SOCKET) else { return mode.map(|_| None).ok_or(ProblemNoted) };
-    let (text, path) = (&entry.value, PathBuf::from(&entry.value));
+    let text = &entry.value;
+    let path = PathBuf::from(&entry.value);
     let is_file = path.file_name().is_some() && !text.ends_with('/') && !text.contains("://");
     if !is_file || text.len() > MAX_PATH_BYTES || text.contains('\0') {
         let rule = format!("must be the path of a file, of at most {MAX_PATH_BYTES} bytes");

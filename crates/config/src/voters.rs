@@ -26,7 +26,8 @@ pub(super) fn validate(
     warnings: &mut Vec<String>,
 ) -> Option<Vec<VoterSettings>> {
     let place = AuthSection { label: "", entries: &values.entries, environment };
-    let (auth, tls) = (place.auth(problems), place.tls(problems));
+    let auth = place.auth(problems);
+    let tls = place.tls(problems);
     let Some(written) = values.lists.get(VOTERS) else {
         problems.push(Problem::new(
             VOTERS,
@@ -131,8 +132,12 @@ fn one(
     let place = AuthSection { label, entries: &written.entries, environment };
     let name = problems.record(name(written, label));
     let parsed = problems.record(url(written, label));
-    let (auth, tls) = (place.auth(problems), place.tls(problems));
-    let (name, (mut endpoint, from_url), own_auth, own_tls) = (name?, parsed?, auth?, tls?);
+    let auth = place.auth(problems);
+    let tls = place.tls(problems);
+    let name = name?;
+    let (mut endpoint, from_url) = parsed?;
+    let own_auth = auth?;
+    let own_tls = tls?;
     let joined = joined(from_url, own_auth, &common.auth, label, &written.origin);
     let credentials = problems.record(joined)?;
     if place.has("tls.") && endpoint.address.tls().is_none() {

@@ -118,7 +118,8 @@ impl<'a> Document<'a> {
     }
 
     fn origin(&self, span: &Span) -> Origin {
-        let (line, column) = (span.start.line(), span.start.col() + 1);
+        let line = span.start.line();
+        let column = span.start.col() + 1;
         Origin::File { path: self.path.to_path_buf(), line, column }
     }
 

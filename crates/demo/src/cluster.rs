@@ -127,7 +127,8 @@ impl Cluster {
             }
             voters.push(LocalServer::start(options.clone())?);
         }
-        let (candidates, directory) = ([const { None }; NAMES.len()], TemporaryDirectory::new()?);
+        let candidates = [const { None }; NAMES.len()];
+        let directory = TemporaryDirectory::new()?;
         let cluster = Self { candidates, voters, directory, start_pollers, interrupt };
         fs::write(cluster.config(), cluster.configuration()).context("cannot write the configuration")?;
         Ok(cluster)
@@ -225,7 +226,8 @@ impl Cluster {
         let voter =
             |(name, server): (&&str, &LocalServer)| format!("{{name: {name}, url: \"{}\"}}", server.url());
         let voters: Vec<String> = VOTERS.iter().zip(&self.voters).map(voter).collect();
-        let (voters, ttl) = (voters.join(", "), duration::format(TTL));
+        let voters = voters.join(", ");
+        let ttl = duration::format(TTL);
         let timeout = duration::format(VOTER_TIMEOUT);
         format!(
             "election: {ELECTION}\nvoters: [{voters}]\ntiming: {{ttl: {ttl}, voterTimeout: {timeout}}}\nhttp: {{listen: \"127.0.0.1:0\"}}\n"

@@ -128,8 +128,10 @@ impl LeadershipLog {
         let pairs =
             reigns.iter().enumerate().flat_map(|(n, first)| reigns[n + 1..].iter().map(move |b| (first, b)));
         for (first, second) in pairs {
-            let (a, b) = (NAMES[first.candidate], NAMES[second.candidate]);
-            let (term, later) = (first.term, second.term);
+            let a = NAMES[first.candidate];
+            let b = NAMES[second.candidate];
+            let term = first.term;
+            let later = second.term;
             let is_in_order = first.begun <= second.asked;
             let is_span = second.begun <= second.claimed;
             if second.begun < first.claimed && (is_in_order || is_span) {

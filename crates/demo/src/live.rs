@@ -101,7 +101,8 @@ fn conclude(model: &Model) -> anyhow::Result<Outcome> {
         output::print_error(&format!("not as promised: {violation}; this is a bug, please report it"));
         return Ok(Outcome::Failed);
     }
-    let (responses, terms) = (model.leaderships.total(), model.leaderships.reigns.len());
+    let responses = model.leaderships.total();
+    let terms = model.leaderships.reigns.len();
     let order = if terms > 1 { format!("; {terms} terms, each larger than the last") } else { String::new() };
     output::print(&format!(
         "{responses} answers, never two leaders at once{order}.\nServers, candidates and their files are gone. Yours next: \

@@ -92,7 +92,8 @@ fn summarise(demo: &mut ScriptedDemo, rows: &[Row]) -> std::io::Result<()> {
     let leaderships = demo.leaderships().clone();
     closing::timeline(&mut demo.printer, &leaderships)?;
     closing::table(&mut demo.printer, rows)?;
-    let (responses, leaderships) = (leaderships.total(), leaderships.reigns.len());
+    let responses = leaderships.total();
+    let leaderships = leaderships.reigns.len();
     let verdict = format!(
         "{responses} answers, never two leaders at once; {leaderships} terms, each larger than the last."
     );

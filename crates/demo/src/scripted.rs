@@ -42,7 +42,8 @@ impl SharedLog {
     /// Records the responses of a candidate's `/leaderz`.
     fn poll(&self, candidate: usize, address: SocketAddr) -> anyhow::Result<Poller> {
         self.lock().open(candidate, now());
-        let (log, mut connection) = (self.clone(), HttpConnection::new(address));
+        let log = self.clone();
+        let mut connection = HttpConnection::new(address);
         Poller::start(SAMPLE_INTERVAL, move || {
             let sent = now();
             match connection.get("/leaderz") {

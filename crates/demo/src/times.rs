@@ -59,7 +59,8 @@ pub(super) struct Times {
 impl Times {
     pub(super) fn derived() -> Self {
         let timing = ElectionTiming::from_ttl(TTL);
-        let (validity, watch) = (leader_validity(TTL), observer_wait(TTL));
+        let validity = leader_validity(TTL);
+        let watch = observer_wait(TTL);
         Self {
             validity,
             watch,

@@ -90,7 +90,8 @@ impl Drop for Alarm {
 /// How long to sleep: until the first of the two clocks reaches `instant`. If one has reached it and the task still
 /// waits, until the other does (their rates differ by up to 0.05 %).
 fn pause(instant: Moment, now: Moment) -> Duration {
-    let (first, second) = (instant.observer_elapsed(now), instant.leader_elapsed(now));
+    let first = instant.observer_elapsed(now);
+    let second = instant.leader_elapsed(now);
     if first.is_zero() { second.max(MIN_WAIT) } else { first.max(MIN_WAIT) }
 }
 

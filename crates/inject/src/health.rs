@@ -108,7 +108,8 @@ fn check(
     host: &str,
     mode: Mode,
 ) -> Result<(&'static str, String), &'static str> {
-    let (http, command) = (&probe["httpGet"], items(&probe["exec"]["command"]));
+    let http = &probe["httpGet"];
+    let command = items(&probe["exec"]["command"]);
     if http.is_object() {
         url(probe, work, host).map(|url| ("--health-http", url))
     } else if probe["grpc"].is_object() {
@@ -160,7 +161,8 @@ fn quoted(word: &Value) -> String {
 
 /// As long as Kubernetes would have let the work take to start.
 fn start_period(work: &Value, key: &str) -> u64 {
-    let (startup, delay) = (&work["startupProbe"], |probe| number(probe, "initialDelaySeconds", 0));
+    let startup = &work["startupProbe"];
+    let delay = |probe| number(probe, "initialDelaySeconds", 0);
     let of_startup = match (startup.is_object(), key) {
         (true, _) => delay(startup) + period(startup) * failures(startup),
         (false, "readinessProbe") => START_WITHOUT_LIMIT_SECONDS,

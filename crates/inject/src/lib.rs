@@ -148,7 +148,8 @@ fn change(
     only: &[String],
     mut edit: impl FnMut(&Workload, &mut Value, &mut Report) -> Result<(), String>,
 ) -> Result<Output, Error> {
-    let (mut reports, mut found) = (Vec::new(), Vec::new());
+    let mut reports = Vec::new();
+    let mut found = Vec::new();
     let mut each = |object: &mut Value| {
         let Some(workload) = Workload::of(object) else { return Ok(()) };
         let mut report = Report::about(&workload);

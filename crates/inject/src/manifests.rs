@@ -61,7 +61,8 @@ fn json_documents(text: &str) -> Option<Vec<(Range<usize>, Value)>> {
         return None;
     }
     let mut values = serde_json::Deserializer::from_str(text).into_iter::<Value>();
-    let (mut documents, mut end) = (Vec::new(), 0);
+    let mut documents = Vec::new();
+    let mut end = 0;
     while let Some(value) = values.next() {
         let start = text.len() - text[end..].trim_start().len();
         end = values.byte_offset();
@@ -73,7 +74,9 @@ fn json_documents(text: &str) -> Option<Vec<(Range<usize>, Value)>> {
 /// Each document with the number of its first line. As for kubectl, a line that begins with `---` starts a new one.
 fn yaml_documents(text: &str) -> Vec<(Range<usize>, usize)> {
     let mut documents = Vec::new();
-    let (mut start, mut first_line, mut at) = (0, 1, 0);
+    let mut start = 0;
+    let mut first_line = 1;
+    let mut at = 0;
     let mut follows_directive = false;
     for (index, line) in text.split_inclusive('\n').enumerate() {
         let rest = line.strip_prefix("---");

@@ -113,7 +113,8 @@ pub(crate) fn warn_of_old_pods(
         Some(former) if former.is_agent() && record.is_agent() => "pods that run already have other voters",
         Some(_) => "pods that run already are in another election",
     };
-    let (spec, named) = (&object["spec"], workload.for_kubectl());
+    let spec = &object["spec"];
+    let named = workload.for_kubectl();
     let remedy = match workload.kind {
         Kind::Job => return,
         _ if spec["strategy"]["type"] == "Recreate" => return,

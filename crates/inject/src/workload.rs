@@ -53,7 +53,8 @@ impl Workload {
             Kind::Job => "job",
             Kind::CronJob => "cj",
         };
-        let (kind, long) = (kind.split('.').next().unwrap_or(kind).to_lowercase(), self.kind.to_string());
+        let kind = kind.split('.').next().unwrap_or(kind).to_lowercase();
+        let long = self.kind.to_string();
         name == self.name && [short, &long, &format!("{long}s")].contains(&kind.as_str())
     }
 

@@ -90,7 +90,8 @@ impl Leases {
             limits,
             shutdown,
         } = context;
-        let (lock_sink, tasks) = (Arc::new(LockSink(directory.metrics_sink())), TaskTracker::new());
+        let lock_sink = Arc::new(LockSink(directory.metrics_sink()));
+        let tasks = TaskTracker::new();
         Self(Arc::new(Shared {
             ttl: settings.timing.ttl,
             drain_timeout: settings.drain_timeout,
@@ -165,7 +166,8 @@ impl Shared {
         received: Moment,
         place: OwnedSemaphorePermit,
     ) -> Result<Grant, Refusal> {
-        let (id, ttl) = (LeaseId::new().map_err(Refusal::internal)?, wanted.ttl.unwrap_or(self.ttl));
+        let id = LeaseId::new().map_err(Refusal::internal)?;
+        let ttl = wanted.ttl.unwrap_or(self.ttl);
         let elapsed = || clock::now().at.observer_elapsed(received);
         let mut wait = wanted.wait;
         loop {
@@ -227,7 +229,9 @@ impl Shared {
         let mut table = self.table();
         table.by_id.insert(held.id, Arc::clone(held));
         table.by_name.insert(held.name.clone(), Arc::clone(held));
-        let (shared, held, begun) = (Arc::clone(self), Arc::clone(held), clock::now().at);
+        let shared = Arc::clone(self);
+        let held = Arc::clone(held);
+        let begun = clock::now().at;
         self.tasks.spawn(async move {
             let Won { leadership, slot: _, turn } = won;
             let lease = held.hold(&leadership, &shared.shutdown).await;
@@ -248,7 +252,8 @@ impl Shared {
 
     /// Logs and counts an end that nobody had asked for.
     fn report(&self, held: &Held, lease: &Lease, kind: LeaseKind) {
-        let (election, term) = (&held.name, held.term);
+        let election = &held.name;
+        let term = held.term;
         let reason = lease.stop_reason().map(StopReason::word);
         if matches!(lease.stop_reason(), Some(StopReason::Ended(reason)) if reason != EndReason::Resigned) {
             self.metrics.failed(kind, LeaseFailure::Lost);

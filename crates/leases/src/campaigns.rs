@@ -39,7 +39,8 @@ pub(super) struct Candidate {
 impl Campaigns {
     /// Must be called within the runtime of the elections. `tasks` gets the ends of candidates.
     pub(super) fn new(directory: Directory, tasks: TaskTracker) -> Arc<Self> {
-        let (rooms, away) = (Mutex::default(), Mutex::default());
+        let rooms = Mutex::default();
+        let away = Mutex::default();
         Arc::new(Self { directory, tasks, runtime: Handle::current(), rooms, away })
     }
 
@@ -82,7 +83,8 @@ impl Campaigns {
 
     /// How long the agent must not campaign for this election, by a request to this candidate or an earlier one.
     fn away_for(&self, entry: &ElectionEntry) -> Option<Duration> {
-        let (name, now) = (&entry.handle.candidate_info().election, clock::now().at);
+        let name = &entry.handle.candidate_info().election;
+        let now = clock::now().at;
         let mut away = locked(&self.away);
         away.retain(|_, until| now.is_before(*until));
         let requested = entry.away_until().filter(|until| now.is_before(*until));

@@ -158,7 +158,8 @@ impl Held {
     /// Brings the lease up to date, and calls `act` with it, the time and the claim.
     fn decide<T>(&self, act: impl FnOnce(&mut Lease, Moment, Option<Deadlines>) -> T) -> T {
         let mut lease = self.lease.lock().unwrap_or_else(PoisonError::into_inner);
-        let (claim, now) = (self.view.deadlines(), clock::now().at);
+        let claim = self.view.deadlines();
+        let now = clock::now().at;
         if let Some(reason) = self.view.ending() {
             lease.stop(now, StopReason::Ended(reason));
         }

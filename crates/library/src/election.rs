@@ -78,8 +78,8 @@ impl Election {
             longest_try: voter_timeout * REQUESTS_OF_ONE_TRY,
             has_left: joined.candidacy_ended(),
         };
-        let (running, cause) =
-            (joined.run(inner.slot.clone(), inner.shutdown.clone()), Arc::clone(&inner.ended));
+        let running = joined.run(inner.slot.clone(), inner.shutdown.clone());
+        let cause = Arc::clone(&inner.ended);
         let run = async move {
             if let Err(failure) = running.await {
                 // Cannot fail: nothing else sets it.
@@ -179,7 +179,8 @@ impl Election {
         if let SlotState::Held { term, .. } = inner.slot.state() {
             return Err(Error::StillHeld { term });
         }
-        let (mut changes, mut progress) = (inner.slot.watch(), inner.control.progress());
+        let mut changes = inner.slot.watch();
+        let mut progress = inner.control.progress();
         let campaign = Campaign::begin(&inner.control);
         loop {
             if let Some(term) = inner.slot.take() {
@@ -234,7 +235,8 @@ impl Election {
     /// history, and nobody waits for it at a pause. Call it before the program exits, after the last [`Leadership`] is
     /// resigned or dropped.
     pub async fn end(self) {
-        let (mut progress, has_left) = (self.inner.control.progress(), self.inner.has_left.clone());
+        let mut progress = self.inner.control.progress();
+        let has_left = self.inner.has_left.clone();
         drop(self);
         // The error says that the election's task has ended.
         let _ = progress.wait_for(|_| false).await;
@@ -285,7 +287,8 @@ impl SharedElection {
         if let Some(foreign) = &self.control.progress().borrow().foreign {
             return self.in_vain(foreign).into();
         }
-        let (now, wait) = (clock::now(), self.handle.wait());
+        let now = clock::now();
+        let wait = self.handle.wait();
         let Snapshot { election: lock, leader, voter: voters, .. } = self.handle.snapshot(now);
         let retry_in = wait.as_ref().map(|wait| wait.left(now.at));
         let renewed_ago = wait.as_ref().and_then(|wait| wait.renewed_ago(now.at));

@@ -234,7 +234,8 @@ async fn take_part(
             (joined, removed) = set.next() => {
                 let (election, run) = Election::new(joined, timing.voter_timeout);
                 workers.spawn(run);
-                let (assignments, pause) = (assignments.clone(), timing.ttl / PAUSE_PART_OF_TTL);
+                let assignments = assignments.clone();
+                let pause = timing.ttl / PAUSE_PART_OF_TTL;
                 workers.spawn(ElectionWorker { election, removed, assignments, pause }.run());
             }
         }

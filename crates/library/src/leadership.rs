@@ -151,7 +151,8 @@ impl Leadership {
     }
 
     async fn release_lease(self, released_term: impl Fn(&ElectionProgress) -> Term) {
-        let (term, inner) = (self.guard.term, Arc::clone(&self.guard.inner));
+        let term = self.guard.term;
+        let inner = Arc::clone(&self.guard.inner);
         self.has_stopped();
         let mut progress = inner.control.progress();
         inner.give_up(term);
@@ -186,7 +187,8 @@ impl SharedElection {
 
     /// How long the work may go on without a renewal. Ends a lapsed leadership: a late renewal does not bring it back.
     fn time_to_work(&self, term: Term) -> Option<Duration> {
-        let (claim, now) = (self.claim_of(term)?, clock::now().at);
+        let claim = self.claim_of(term)?;
+        let now = clock::now().at;
         if claim.leads_before_soft(now) {
             return Some(claim.soft.observer_elapsed(now));
         }

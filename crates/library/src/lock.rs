@@ -219,8 +219,10 @@ impl LockBuilder {
         if_held: IfHeld,
         wait: Option<Duration>,
     ) -> Result<Leadership, NotAcquired> {
-        let (begun, is_one_try) = (clock::now().at, is_one_try(if_held, wait));
-        let (wait, waits_in_room) = (wait.filter(|_| !is_one_try), if_held == IfHeld::Wait && !is_one_try);
+        let begun = clock::now().at;
+        let is_one_try = is_one_try(if_held, wait);
+        let wait = wait.filter(|_| !is_one_try);
+        let waits_in_room = if_held == IfHeld::Wait && !is_one_try;
         let takes_turns = waits_in_room || if_held == IfHeld::Yield;
         let request = Box::new(self.candidate.for_lock(None, slot).lock_request(
             &self.voters,

@@ -137,7 +137,8 @@ impl Source {
 
 impl Drop for Registration {
     fn drop(&mut self) {
-        let (mut sources, name) = (self.metrics.sources(), &self.directory.candidate_info().election);
+        let mut sources = self.metrics.sources();
+        let name = &self.directory.candidate_info().election;
         let Some(source) = sources.get_mut(name) else { return };
         source.directories.retain(|directory| !Arc::ptr_eq(directory, &self.directory));
         if source.directories.is_empty() {

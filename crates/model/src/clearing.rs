@@ -52,7 +52,9 @@ impl RequestContext<'_> {
     /// Whether a held record has stayed unchanged for 2·O: twice as long as a candidate watches it, which would rather
     /// take it as it is. Notes its version if that is not known yet.
     fn is_abandoned(&mut self, election: &str, record: Record) -> bool {
-        let (planted, waited, ttl) = (self.planted, self.memory.waited, record.ttl.unwrap_or(MAX_TTL));
+        let planted = self.planted;
+        let waited = self.memory.waited;
+        let ttl = record.ttl.unwrap_or(MAX_TTL);
         let marks = self.memory.marks_of(election, record.version);
         let wait = if planted.has(Bug::ClearedUpTooSoon) { Duration::ZERO } else { 2 * observer_wait(ttl) };
         if marks.zip(self.clocks()).and_then(|(marks, now)| marks.prove(now, self.trust, planted))

@@ -235,7 +235,8 @@ impl VoterModel {
             self.begin_memory(server, proposal);
         }
         let Some(memory) = &mut self.memory else { return quietly(VoterResponse::Amnesia) };
-        let (planted, high_water) = (self.planted, request.high_water);
+        let planted = self.planted;
+        let high_water = request.high_water;
         let sent = request.sent.filter(|_| !planted.has(Bug::NoMarks));
         let trust = self.trust;
         let mut voter =

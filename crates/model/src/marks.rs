@@ -151,7 +151,8 @@ impl RequestContext<'_> {
     /// Sets the holder's mark for the record's new version. If the same ballot held the version before, a request that
     /// was sent later may have arrived earlier: the later reading stays, and without a known one there is no mark.
     pub(super) fn mark_holder(&mut self, version: u64, is_new_holder: bool) {
-        let (election, now) = (self.caller.election, self.clocks());
+        let election = self.caller.election;
+        let now = self.clocks();
         let before = self.memory.marks_of(election, version.saturating_sub(1)).and_then(|marks| marks.holder);
         let later = |now: Clocks| {
             let before = before.map(|mark| mark.at.sent).filter(|sent| sent.clock == now.sent.clock)?;

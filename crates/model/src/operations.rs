@@ -132,8 +132,8 @@ impl RequestContext<'_> {
     ) -> VoterResponse {
         self.mark_memory(false);
         let (place, mut record) = self.memory.recall(self.caller.election);
-        let (is_blank, is_instance_seen) =
-            (place == RecordLocation::Nowhere, seen.instance == self.memory.instance);
+        let is_blank = place == RecordLocation::Nowhere;
+        let is_instance_seen = seen.instance == self.memory.instance;
         let may_adopt = matches!(term, GrantTerm::Adopt(_)) && is_instance_seen;
         if is_blank && !self.memory.is_older_than(ttl, self.planted) && !may_adopt {
             return VoterResponse::Refused(Refusal::Joining);

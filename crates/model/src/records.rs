@@ -11,7 +11,8 @@ use super::{Record, RequestContext, StoredMemory, VoterListBinding, group_of};
 impl RequestContext<'_> {
     /// The memory belongs to the caller's voters from now on.
     pub(super) fn bind_voter_list(&mut self) {
-        let (caller, list) = (self.caller, self.list);
+        let caller = self.caller;
+        let list = self.list;
         let binding =
             || VoterListBinding { electorate: list.text(caller.lists).into(), voter: caller.voter.into() };
         self.memory.binding.get_or_insert_with(binding);

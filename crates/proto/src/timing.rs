@@ -140,7 +140,8 @@ mod tests {
 
     #[test]
     fn leaders_of_thousands_of_elections_renew_in_turns_and_never_later_than_others() {
-        let (timing, now) = (Timing::from_ttl(Duration::from_secs(10)), Moment::default());
+        let timing = Timing::from_ttl(Duration::from_secs(10));
+        let now = Moment::default();
         let first = |timing: Timing, ballot| timing.first_renewal(now, Ballot(ballot)).leader_elapsed(now);
         assert_eq!([0, 1, 2].map(|ballot| first(timing, ballot)), [timing.renew_interval; 3]);
         let of_many = [0, 1, 2, 3].map(|ballot| first(timing.of_many(10_000), ballot).as_millis());

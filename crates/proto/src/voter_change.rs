@@ -214,7 +214,8 @@ impl VoterChange {
     }
 
     fn obstacle_of(&self, voter: VoterIndex, response: &VoterResponse) -> Option<ChangeObstacle> {
-        let (planted, is_over) = (self.settings.planted, self.list.version().stage == ListStage::Present);
+        let planted = self.settings.planted;
+        let is_over = self.list.version().stage == ListStage::Present;
         match response {
             // Candidates that have the present list alone give no floor to a voter that is back with an earlier value.
             VoterResponse::Observed(_) | VoterResponse::Amnesia if is_over => None,

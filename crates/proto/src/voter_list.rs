@@ -119,7 +119,8 @@ impl VoterList {
     #[must_use]
     pub fn quorum_size(self) -> usize {
         let [one, other] = self.lists();
-        let (first, second) = (self.majority(one), self.majority(other));
+        let first = self.majority(one);
+        let second = self.majority(other);
         first + second - one.among(other).len().min(first).min(second)
     }
 

@@ -101,7 +101,8 @@ impl Voter {
         timeout: Duration,
         page: impl AsyncFn(&VoterConnection, &str) -> Result<(String, Vec<String>), VoterError>,
     ) -> Result<Vec<String>, VoterError> {
-        let (mut all, mut cursor) = (Vec::new(), "0".to_owned());
+        let mut all = Vec::new();
+        let mut cursor = "0".to_owned();
         loop {
             let (next, entries) =
                 self.with_connection(timeout, async |connection| page(connection, &cursor).await).await?;

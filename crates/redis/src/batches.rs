@@ -237,7 +237,8 @@ impl InFlightPermit {
     }
 
     async fn responses(&self, asked: &[ScopedRequest], limit: Duration) -> Vec<ScriptReply> {
-        let (connection, sent) = (&self.queue.connection, clock::now().at);
+        let connection = &self.queue.connection;
+        let sent = clock::now().at;
         // The server responds in order: while it answers earlier commands, this one has not had its turn.
         let wait_in_queue = || self.queue.lock().rest_since_answer(limit);
         let responses = timeout::within(sent, limit, pin!(connection.request(asked)), wait_in_queue).await;

@@ -118,7 +118,8 @@ impl Members {
 
     fn member(&self, address: Address) -> Voter {
         let kind = if self.key_prefix.is_some() { Kind::Node } else { Kind::Sentinel };
-        let (name, credentials) = (address.server(), self.credentials.clone());
+        let name = address.server();
+        let credentials = self.credentials.clone();
         // A witness runs no script.
         let trust = quorate_proto::TrustServers::None;
         Voter::with_kind(
@@ -199,7 +200,8 @@ impl Members {
         let last = lock(&self.last).clone();
         let others = last.iter().flat_map(|last| &last.nodes).take(MAX_OTHER_NODES);
         let others = others.map(|address| self.member(address.clone()));
-        let (limit, mut answers) = (timeout * 4 / 5, Vec::new());
+        let limit = timeout * 4 / 5;
+        let mut answers = Vec::new();
         let members = self.configured.iter().cloned().chain(others);
         let mut asking: FuturesUnordered<_> =
             members.map(|member| self.send_request(member, None, limit)).collect();

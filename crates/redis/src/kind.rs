@@ -178,7 +178,9 @@ impl ConnectedVoter {
             return Ok(());
         }
         connection.set_broken();
-        let (address, from, to) = (named.address.server(), primary.epoch, named.witness_report.primary.epoch);
+        let address = named.address.server();
+        let from = primary.epoch;
+        let to = named.witness_report.primary.epoch;
         Err(VoterError::with(VoterErrorKind::Witnesses, format!("from epoch {from} to {to}"))
             .with_problem(&format!("its witnesses report a failover or a resharding, and name {address}"))
             .with_remedy("nothing to do: that server is used from now on"))

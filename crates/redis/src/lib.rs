@@ -166,7 +166,8 @@ impl Voter {
 
     /// What has the connection for this key prefix.
     fn shared(&self) -> Arc<ConnectedVoter> {
-        let (root, prefix) = (&self.root, &self.key_prefix);
+        let root = &self.root;
+        let prefix = &self.key_prefix;
         if !self.is_cluster() {
             return Arc::clone(root);
         }

@@ -36,7 +36,8 @@ impl Liveness {
     /// Records the response to a command that was sent at `sent`.
     pub(super) fn record_response(&self, sent: Moment) {
         let now = clock::now().at;
-        let (mut times, took) = (lock(&self.times), now.leader_elapsed(sent));
+        let mut times = lock(&self.times);
+        let took = now.leader_elapsed(sent);
         times.responded = now;
         times.round_trip = Some(times.round_trip.map_or(took, |before| before.min(took)));
         if times.silent_since.take().is_some() {

@@ -83,7 +83,8 @@ struct PasswordFollower {
 impl PasswordFollower {
     /// Ends with the connection. A refused `AUTH` leaves the connection logged in as it was.
     async fn follow(self, connection: Weak<VoterConnection>, mut sent: Secret) {
-        let (mut pause, mut refused) = (RELOAD_INTERVAL, None);
+        let mut pause = RELOAD_INTERVAL;
+        let mut refused = None;
         while connection.strong_count() > 0 {
             tokio::time::sleep(std::mem::replace(&mut pause, RELOAD_INTERVAL)).await;
             let Some(password) = secret_in(&self.file).await.ok().filter(|password| *password != sent) else {
@@ -91,7 +92,8 @@ impl PasswordFollower {
             };
             *lock(&self.last_read) = Some(password.clone());
             let Some(connection) = connection.upgrade() else { return };
-            let (voter, file) = (&self.voter, self.file.display());
+            let voter = &self.voter;
+            let file = self.file.display();
             match tokio::time::timeout(self.command_timeout, connection.log_in_again(&self.user, &password))
                 .await
             {

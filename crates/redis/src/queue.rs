@@ -53,7 +53,8 @@ impl Voter {
     /// A ticket that is in no queue yet. `process` is random, and the same for all tickets that share the connection.
     #[must_use]
     pub fn ticket(&self, scope: &Scope, process: u64, number: u32) -> Ticket {
-        let (text, calls) = (format!("{process:016x}{number:08x}"), Arc::default());
+        let text = format!("{process:016x}{number:08x}");
+        let calls = Arc::default();
         lock(&self.root.tickets).insert(text.clone(), Arc::clone(&calls));
         Ticket { voter: self.clone(), scope: scope.clone(), text, calls }
     }

@@ -236,7 +236,8 @@ impl VoterConnection {
             return;
         }
         // The task does not keep the connection open, and ends with it.
-        let (liveness, connection) = (Arc::clone(&self.liveness), self.connection.clone());
+        let liveness = Arc::clone(&self.liveness);
+        let connection = self.connection.clone();
         let ping = move || {
             let mut connection = connection.clone();
             // An error reply, such as `NOPERM`, is a sign of life, too.

@@ -76,7 +76,8 @@ impl Scope {
 
     /// Whether one request may have both: they use the same memory with the same list of voters and voter name.
     pub(super) fn can_batch_with(&self, other: &Self) -> bool {
-        let (ours, theirs) = (&self.keys, &other.keys);
+        let ours = &self.keys;
+        let theirs = &other.keys;
         (&ours.memory, &ours.lists, &self.voter) == (&theirs.memory, &theirs.lists, &other.voter)
     }
 

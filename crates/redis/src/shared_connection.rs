@@ -168,11 +168,13 @@ impl ConnectedVoter {
         if let Some(attempt) = own.attempt.as_ref().filter(|attempt| attempt.has_changed().is_ok()) {
             return attempt.clone();
         }
-        let ((outcome_sender, attempt), limit) = (watch::channel(None), own.limit);
+        let (outcome_sender, attempt) = watch::channel(None);
+        let limit = own.limit;
         own.attempt = Some(attempt.clone());
         let command_timeout =
             state.lanes.iter().map(|lane| lane.limit).fold(MIN_COMMAND_TIMEOUT, Duration::max);
-        let (shared, mut opened) = (Arc::clone(self), state.opened.subscribe());
+        let shared = Arc::clone(self);
+        let mut opened = state.opened.subscribe();
         tokio::spawn(async move {
             let outcome = tokio::select! {
                 outcome = tokio::time::timeout(limit, shared.connect(limit / CONNECT_TIMEOUT_FACTOR, command_timeout)) => outcome.ok(),
@@ -190,7 +192,8 @@ impl ConnectedVoter {
     /// Passes on the outcome of an attempt, unless another attempt has won, and subscribes on a new connection.
     async fn end_attempt(&self, lane: Lane, outcome: Opened, outcome_sender: watch::Sender<Option<Opened>>) {
         let (new, _replaced) = {
-            let (mut state, now) = (lock(&self.state), clock::now().at);
+            let mut state = lock(&self.state);
+            let now = clock::now().at;
             let own = state.lanes.get_mut(lane);
             let is_own = |attempt: &mut Attempt| attempt.same_channel(&outcome_sender.subscribe());
             if own.attempt.take_if(is_own).is_none() {

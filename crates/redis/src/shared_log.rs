@@ -46,9 +46,11 @@ mod tests {
 
     #[test]
     fn each_message_is_logged_by_the_first_election_that_notices() {
-        let (log, interval) = (SharedLog::default(), Duration::from_secs(10));
+        let log = SharedLog::default();
+        let interval = Duration::from_secs(10);
         let at = |seconds| Moment::default().plus(Duration::from_secs(seconds));
-        let (refused, timeout) = (("error", "refused"), ("error", "timeout"));
+        let refused = ("error", "refused");
+        let timeout = ("error", "timeout");
         assert!(log.is_first("a", refused, at(0), interval));
         assert!(!log.is_first("b", refused, at(1), interval));
         assert!(log.is_first("b", timeout, at(1), interval));
@@ -58,7 +60,8 @@ mod tests {
 
     #[test]
     fn the_last_line_is_true() {
-        let (log, interval) = (SharedLog::default(), Duration::from_mins(1));
+        let log = SharedLog::default();
+        let interval = Duration::from_mins(1);
         let at = |seconds| Moment::default().plus(Duration::from_secs(seconds));
         for second in [0, 2] {
             assert!(log.is_first("a", ("error", "refused"), at(second), interval));

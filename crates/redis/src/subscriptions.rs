@@ -36,7 +36,8 @@ impl Notification {
     /// A notification without details: something may have been released.
     #[must_use]
     pub fn unknown(scope: &Scope) -> Self {
-        let (election, voter) = (Arc::clone(&scope.keys.election), Arc::clone(&scope.voter));
+        let election = Arc::clone(&scope.keys.election);
+        let voter = Arc::clone(&scope.voter);
         Self { election, voter, released: None }
     }
 }

@@ -44,8 +44,8 @@ impl VoterLists {
             voters.into_iter().map(|(name, listed)| (Arc::from(name), listed)).unzip();
         let all_but = |other: Listed| (0..names.len()).filter(|&voter| listed[voter] != other).collect();
         let list = VoterList::new(all_but(Listed::Present), all_but(Listed::Former));
-        let (former, present) =
-            (sorted(&names, list.former()).join(","), sorted(&names, list.present()).join(","));
+        let former = sorted(&names, list.former()).join(",");
+        let present = sorted(&names, list.present()).join(",");
         let text = if former.is_empty() { present } else { format!("{former}>{present}") };
         Arc::new(Self { names: names.into(), addresses, text, latest: Mutex::new(list) })
     }

@@ -45,7 +45,8 @@ impl<F: FnMut(&str)> Arguments<F> {
                     None => self.text(""),
                 }
                 let letter = |is_set, letter| if is_set { letter } else { "" };
-                let (marks, unused) = (letter(options.asks_marks, "m"), letter(options.asks_if_unused, "u"));
+                let marks = letter(options.asks_marks, "m");
+                let unused = letter(options.asks_if_unused, "u");
                 let unchanged =
                     options.unchanged.map(|time| time.as_millis().to_string()).unwrap_or_default();
                 let claim = options.claim.map(|claim| claim_text(claim, scope)).unwrap_or_default();
@@ -312,7 +313,8 @@ fn mismatch(
     } else if is_foreign {
         format!("format there: {}, here: {ours}", shown(format))
     } else if shown_list != ShownList::Other {
-        let (theirs, ours) = (shown(voter), &scope.voter);
+        let theirs = shown(voter);
+        let ours = &scope.voter;
         format!(
             "it was written for the voter {theirs}, not {ours}: are their URLs swapped, or both the same server?"
         )

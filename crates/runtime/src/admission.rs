@@ -118,8 +118,8 @@ impl Admission {
     /// For metrics and errors.
     #[must_use]
     pub fn load(&self) -> Load {
-        let (queued, refused) =
-            (self.0.queued.load(Ordering::Relaxed), self.0.refused.load(Ordering::Relaxed));
+        let queued = self.0.queued.load(Ordering::Relaxed);
+        let refused = self.0.refused.load(Ordering::Relaxed);
         Load { queued, window: self.state().window.size(), refused }
     }
 
@@ -154,7 +154,8 @@ impl Admission {
     ///
     /// Poll it in a task of its own: a future that is not polled any more keeps its permit from others.
     pub async fn permit_to_start(&self, name: &str, caller: &Caller) -> Permit {
-        let (counted, name) = (Counted::new(self), self.0.hasher.hash_one(name));
+        let counted = Counted::new(self);
+        let name = self.0.hasher.hash_one(name);
         let _passing = match caller {
             Caller::Paced(pace) => pace.pass().await,
             Caller::Prompt | Caller::Holder => None,
@@ -280,8 +281,9 @@ mod tests {
     fn a_permit_goes_to_the_next_waiter_that_is_still_there() {
         let admission = Admission::default();
         let mut permits: Vec<_> = from_fn(|| admission.try_permit()).collect();
-        let (gone, mut second, mut third) =
-            (admission.permit_to_go_on(), admission.permit_to_go_on(), admission.permit_to_go_on());
+        let gone = admission.permit_to_go_on();
+        let mut second = admission.permit_to_go_on();
+        let mut third = admission.permit_to_go_on();
         drop(gone);
         assert_eq!(admission.load().queued, 2);
         permits.pop();

@@ -128,7 +128,8 @@ impl Directory {
     /// `report` receives the events of elections that a set starts.
     #[must_use]
     pub fn new(info: CandidateInfo, mode: Mode, report: Arc<dyn MetricsSink>) -> Self {
-        let (entries, away_until_boot_ns) = (watch::Sender::new(ElectionEntries::new()), AtomicU64::new(0));
+        let entries = watch::Sender::new(ElectionEntries::new());
+        let away_until_boot_ns = AtomicU64::new(0);
         Self {
             shared: Arc::new(DirectoryState {
                 candidate_info: info,

@@ -181,7 +181,8 @@ impl ElectionHandle {
     #[must_use]
     pub fn snapshot(&self, now: Now) -> Snapshot {
         let claim = self.claim().filter(|claim| claim.holds(now.at));
-        let (info, list) = (&self.shared.candidate_info, self.list());
+        let info = &self.shared.candidate_info;
+        let list = self.list();
         let observations = self.observations();
         let validity = claim.as_ref().map(|claim| claim.remaining(now.at));
         let observed = observations.observed.as_ref().filter(|observed| observed.is_live(now.at));

@@ -68,7 +68,8 @@ impl Node {
     /// Each voter whose last request has failed, and why, if the others are not a quorum.
     #[must_use]
     pub fn missing_voters(&self) -> Option<BTreeMap<String, String>> {
-        let (voters, list) = (&self.shared.voters, self.lists().list().for_leases());
+        let voters = &self.shared.voters;
+        let list = self.lists().list().for_leases();
         let failure = |index: usize| voters[index].failure().filter(|error| !error.may_concern_one_name());
         let responding = list.asked().iter().filter(|&index| failure(index).is_none()).collect();
         let cause = |index: usize| Some((voters[index].name().to_owned(), failure(index)?.to_string()));

@@ -115,7 +115,8 @@ impl Voter {
             is_own,
             is_released: observation.seen.released,
         });
-        let (is_reachable, is_duplicate) = (view.reachable, view.same_server.is_some());
+        let is_reachable = view.reachable;
+        let is_duplicate = view.same_server.is_some();
         let VoterView { held_until, round_trip, .. } = view;
         Self { is_reachable, is_duplicate, shown, held_until, round_trip, clock_offset, version, error }
     }

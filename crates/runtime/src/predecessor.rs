@@ -154,7 +154,8 @@ impl Predecessor {
         let Some(seen) = self.seen.as_mut().filter(|seen| matches!(seen.end, End::Open { .. })) else {
             return;
         };
-        let (life, shown) = (observation.memory.instance, observation.seen);
+        let life = observation.memory.instance;
+        let shown = observation.seen;
         if shown.released && shown.holder.is_none() && seen.records.get(&voter) == Some(&life) {
             // A release leaves the holder's ballot in the record; clearing up removes it.
             seen.is_cleared_up = true;

@@ -68,7 +68,8 @@ impl SetStatus {
 
 impl ElectionHandle {
     fn summary(&self, now: Now, work: Option<WorkState>) -> Summary {
-        let (term, since_us) = (self.term(now.at), self.observations().role_since_us);
+        let term = self.term(now.at);
+        let since_us = self.observations().role_since_us;
         Summary {
             election: self.candidate_info().election.clone(),
             role: if term.is_some() { Role::Leader } else { Role::Standby },

@@ -77,9 +77,12 @@ impl Candidate {
         for voter in voters {
             voter.listeners.lock().unwrap().push(sender.clone());
         }
-        let (handle, verifier) = (election.handle.clone(), election.verifier.clone());
-        let (control, resigner) = (election.control.clone(), election.resigner.clone());
-        let (facts, shutdown) = (Arc::new(Facts::default()), CancellationToken::new());
+        let handle = election.handle.clone();
+        let verifier = election.verifier.clone();
+        let control = election.control.clone();
+        let resigner = election.resigner.clone();
+        let facts = Arc::new(Facts::default());
+        let shutdown = CancellationToken::new();
         let dependencies = Dependencies {
             voters: voters.to_vec(),
             notifications,
@@ -264,7 +267,8 @@ struct SlowWork {
 
 impl Work for SlowWork {
     fn stop(&mut self, _: EndReason) -> BoxFuture<()> {
-        let (takes, stopped) = (self.takes, Arc::clone(&self.stopped_boot_ns));
+        let takes = self.takes;
+        let stopped = Arc::clone(&self.stopped_boot_ns);
         Box::pin(async move {
             tokio::time::sleep(takes).await;
             stopped.store(clock::now().at.boot_ns(), Ordering::Relaxed);

@@ -49,7 +49,8 @@ impl Queues {
         let hasher = RandomState::new();
         // A child of a fork inherits the seeds of its parent's hashers.
         let process = getrandom::u64().unwrap_or_else(|_| hasher.hash_one(std::process::id()));
-        let (held, failed) = (std::array::from_fn(|_| AtomicU64::new(0)), Mutex::new(vec![None; voters]));
+        let held = std::array::from_fn(|_| AtomicU64::new(0));
+        let failed = Mutex::new(vec![None; voters]);
         Self { hasher, process, tickets: AtomicU32::new(0), held, failed }
     }
 
@@ -61,7 +62,8 @@ impl Queues {
     /// The voters whose queues to try, in the order of their names, so that all processes choose the same. Those that
     /// have failed lately count only if there is no other.
     fn voters_in_order(&self, voters: &[ScopedVoter]) -> Vec<usize> {
-        let (now, failed) = (clock::now().at, self.failed.lock().unwrap_or_else(PoisonError::into_inner));
+        let now = clock::now().at;
+        let failed = self.failed.lock().unwrap_or_else(PoisonError::into_inner);
         let has_failed =
             |index: &usize| failed[*index].is_some_and(|at| now.observer_elapsed(at) < FAILURE_COOLDOWN);
         // Before a change of voters begins, processes that lack the new ones may wait, too.
@@ -178,8 +180,10 @@ impl Turns {
     }
 
     fn enter(&mut self, visit: QueueVisit) -> Event {
-        let (left, (update, receiver)) = (CancellationToken::new(), watch::channel(QueueUpdate::Nothing));
-        let (queues, releases) = (Arc::clone(&self.queues), self.releases.clone());
+        let left = CancellationToken::new();
+        let (update, receiver) = watch::channel(QueueUpdate::Nothing);
+        let queues = Arc::clone(&self.queues);
+        let releases = self.releases.clone();
         (self.stop_waiting, self.idle) = (left.child_token(), None);
         let stop_waiting = self.stop_waiting.clone();
         tokio::spawn(Waiter { queues, releases, update, stop_waiting, left: left.clone() }.run(visit));

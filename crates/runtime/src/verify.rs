@@ -170,7 +170,8 @@ mod tests {
         let now = Moment::default();
         let mut first = call(&rounds);
         assert_eq!(rounds.begin(now, MAX_DURATION), Some(1));
-        let (mut second, mut third) = (call(&rounds), call(&rounds));
+        let mut second = call(&rounds);
+        let mut third = call(&rounds);
         assert_eq!(rounds.begin(now, MAX_DURATION), None);
         rounds.on_response(1, Some(7), promise_all);
         assert_eq!(first.try_recv(), Ok(Verification::Promised(MAX_DURATION)));

@@ -311,7 +311,8 @@ impl VoterEntry {
         errors.ongoing = Some(OngoingError { kind: error.kind, operation, since, last: at, logged_kind });
         if is_due {
             errors.logged = Some(at);
-            let (election, kind) = (&source.election, error.kind.word());
+            let election = &source.election;
+            let kind = error.kind.word();
             // These may concern the record or a key of this election alone.
             let is_own = matches!(error.kind, VoterErrorKind::Malformed | VoterErrorKind::Other);
             if is_own || source.is_first(&self.log, ("error", kind), at) {

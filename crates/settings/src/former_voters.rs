@@ -24,7 +24,8 @@ pub fn with_former_voters(
         );
     }
     for old in former {
-        let (name, server) = (&old.name, old.endpoint.address.server());
+        let name = &old.name;
+        let server = old.endpoint.address.server();
         if let Some(same) = voters.iter_mut().find(|voter| voter.name == *name) {
             if same.listed != Listed::Present {
                 return refuse(
@@ -33,7 +34,8 @@ pub fn with_former_voters(
                 );
             }
             if same.endpoint.address.server() != server || same.endpoint.database != old.endpoint.database {
-                let (there, here) = (&same.endpoint, &old.endpoint);
+                let there = &same.endpoint;
+                let here = &old.endpoint;
                 let rule =
                     format!("must have the same URL for {name} as voters, which has {there}, not {here}");
                 return refuse(rule, "a name in both lists is one server, so give a new server a new name");

@@ -142,7 +142,9 @@ impl Cluster {
 
     /// Moves the slot of `quorate` with its keys, as `redis-cli --cluster reshard` does. `meanwhile` runs while it is open.
     pub fn migrate(&self, from: usize, to: usize, meanwhile: impl FnOnce()) {
-        let (slot, source, target) = (self.slot("quorate").to_string(), &self.nodes[from], &self.nodes[to]);
+        let slot = self.slot("quorate").to_string();
+        let source = &self.nodes[from];
+        let target = &self.nodes[to];
         target.command(&["CLUSTER", "SETSLOT", &slot, "IMPORTING", &self.id(from)]).unwrap();
         source.command(&["CLUSTER", "SETSLOT", &slot, "MIGRATING", &self.id(to)]).unwrap();
         meanwhile();
@@ -170,7 +172,8 @@ impl Cluster {
     }
 
     fn has_replica_taken_over(&self, asked: usize) -> bool {
-        let (nodes, id) = (self.nodes[asked].command(&["CLUSTER", "NODES"]).unwrap(), self.id(3));
+        let nodes = self.nodes[asked].command(&["CLUSTER", "NODES"]).unwrap();
+        let id = self.id(3);
         // The ninth field has slots.
         nodes.lines().any(|line| line.starts_with(&id) && line.split(' ').count() > 8)
     }

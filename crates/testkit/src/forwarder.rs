@@ -204,7 +204,8 @@ impl Shared {
         if self.target.load(Ordering::SeqCst) != target || self.is_over.load(Ordering::SeqCst) {
             connection.close(false);
         }
-        let (upwards, both) = (Arc::clone(self), Arc::clone(&connection));
+        let upwards = Arc::clone(self);
+        let both = Arc::clone(&connection);
         std::thread::spawn(move || upwards.copy(&both.near, &both.far, &both));
         self.copy(&connection.far, &connection.near, &connection);
     }

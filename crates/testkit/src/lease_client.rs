@@ -63,7 +63,8 @@ impl Client {
             format!("{method} {path} HTTP/1.1\r\nConnection: close\r\nContent-Length: {}\r\n", body.len());
         let host = (!headers.iter().any(|line| line.starts_with("Host:"))).then_some(&"Host: localhost");
         headers.iter().chain(host).for_each(|line| write!(head, "{line}\r\n").unwrap());
-        let (request, sent) = ([head.as_bytes(), b"\r\n", body].concat(), clock::now().at);
+        let request = [head.as_bytes(), b"\r\n", body].concat();
+        let sent = clock::now().at;
         let stream: Box<dyn Read + Send> = match self {
             Self::Socket(path) => {
                 let mut stream = UnixStream::connect(path)?;
@@ -107,8 +108,8 @@ impl Client {
     /// Begins the work of a lease that was granted. `None`: its time has passed, and it is deleted.
     pub fn begin(&self, granted: Response) -> Option<Lease> {
         assert_eq!(granted.code, 200, "{}", granted.text);
-        let (id, term) =
-            (granted.body["id"].as_str().unwrap().to_owned(), granted.body["term"].as_u64().unwrap());
+        let id = granted.body["id"].as_str().unwrap().to_owned();
+        let term = granted.body["term"].as_u64().unwrap();
         let begin =
             |by: &Response| ClientLease::begin(by.sent, clock::now().at, by.promise()?, Mutation::none());
         let times = begin(&granted)
@@ -126,11 +127,13 @@ impl Pending {
         let mut bytes = Vec::new();
         // A server that refuses a body without reading it resets the connection after its response.
         let read = self.stream.read_to_end(&mut bytes);
-        let (arrived, whole) = (clock::now().at, String::from_utf8_lossy(&bytes));
+        let arrived = clock::now().at;
+        let whole = String::from_utf8_lossy(&bytes);
         let Some((head, text)) = whole.split_once("\r\n\r\n") else {
             return Err(read.err().unwrap_or_else(|| io::ErrorKind::UnexpectedEof.into()));
         };
-        let (code, body) = (head[9..12].parse().unwrap(), serde_json::from_str(text).unwrap_or_default());
+        let code = head[9..12].parse().unwrap();
+        let body = serde_json::from_str(text).unwrap_or_default();
         Ok(Response { code, head: head.to_owned(), text: text.to_owned(), body, sent: self.sent, arrived })
     }
 }

@@ -57,10 +57,13 @@ impl Holds {
 impl Locker {
     /// `launch` is of [`Launch::agent`].
     pub fn start(launch: Launch, holds: &Holds) -> Self {
-        let (directory, is_over) = (tempfile::tempdir().unwrap(), Arc::new(AtomicBool::new(false)));
+        let directory = tempfile::tempdir().unwrap();
+        let is_over = Arc::new(AtomicBool::new(false));
         let socket = directory.path().join("agent.sock");
         let agent = launch.flag("--socket", socket.to_str().unwrap()).start();
-        let (client, holds, ends) = (Client::Socket(socket), holds.clone(), Arc::clone(&is_over));
+        let client = Client::Socket(socket);
+        let holds = holds.clone();
+        let ends = Arc::clone(&is_over);
         let client = std::thread::spawn(move || {
             while !ends.load(Ordering::SeqCst) {
                 match hold(&client) {

@@ -16,11 +16,13 @@ impl Mock {
     pub fn new(reply: impl Fn(usize, &[String]) -> Option<String> + Send + Sync + 'static) -> Self {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
         let port = listener.local_addr().unwrap().port();
-        let (reply, open) = (Arc::new(reply), Arc::new(AtomicUsize::new(0)));
+        let reply = Arc::new(reply);
+        let open = Arc::new(AtomicUsize::new(0));
         let counted = Arc::clone(&open);
         std::thread::spawn(move || {
             for (number, stream) in listener.incoming().flatten().enumerate() {
-                let (reply, open) = (Arc::clone(&reply), Arc::clone(&counted));
+                let reply = Arc::clone(&reply);
+                let open = Arc::clone(&counted);
                 open.fetch_add(1, Ordering::SeqCst);
                 std::thread::spawn(move || {
                     serve(stream, |words| reply(number, words));
@@ -42,7 +44,8 @@ impl Mock {
 }
 
 fn serve(mut stream: TcpStream, reply: impl Fn(&[String]) -> Option<String>) {
-    let (mut unread, mut bytes) = (Vec::new(), [0; 16 * 1024]);
+    let mut unread = Vec::new();
+    let mut bytes = [0; 16 * 1024];
     while let Ok(count @ 1..) = stream.read(&mut bytes) {
         unread.extend_from_slice(&bytes[..count]);
         while let Some((words, length)) = command(&unread) {

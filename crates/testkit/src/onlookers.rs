@@ -108,7 +108,8 @@ impl Onlookers {
                         let Ok((code, response)) = send_request(address, asked.path()) else { continue };
                         let received = boot();
                         if asked.is_yes(code, &response) {
-                            let (term, validity) = (asked.term(&response), asked.validity(&response));
+                            let term = asked.term(&response);
+                            let validity = asked.validity(&response);
                             let identity = identity.clone();
                             seen.push(Yes { identity, asked, term, sent, received, validity });
                         }

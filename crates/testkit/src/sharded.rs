@@ -94,7 +94,8 @@ fn pass_commands(mut client: &TcpStream, mut server: &TcpStream, hashing: &Mutex
     // The server gives the refusal, so that it keeps its place among the replies.
     let script = "return {err = \"CROSSSLOT Keys in request don't hash to the same slot\"}";
     let refusal = redis::cmd("EVAL").arg(script).arg(0).get_packed_command();
-    let (mut unread, mut bytes) = (Vec::new(), [0; 16 * 1024]);
+    let mut unread = Vec::new();
+    let mut bytes = [0; 16 * 1024];
     while let count @ 1.. = client.read(&mut bytes)? {
         unread.extend_from_slice(&bytes[..count]);
         while let Some((words, length)) = command(&unread) {

@@ -177,7 +177,8 @@ impl World {
     /// Responds to a request for the present lease.
     fn promise(&mut self, agent: usize, (request, received): Received) {
         let asked = &mut self.agents[agent];
-        let (now, claim) = (asked.host.moment(self.now_ns), asked.claim());
+        let now = asked.host.moment(self.now_ns);
+        let claim = asked.claim();
         let promise = |held: &mut Held| Some((held.id, held.term, held.lease.keep(received, now, claim)?));
         let body = asked.held.as_mut().and_then(promise);
         self.respond(request, body);
@@ -250,7 +251,8 @@ impl World {
 
     fn serve_lease(&mut self, agent: usize) {
         let serving = &mut self.agents[agent];
-        let (now, claim) = (serving.host.moment(self.now_ns), serving.claim());
+        let now = serving.host.moment(self.now_ns);
+        let claim = serving.claim();
         let Some(held) = &mut serving.held else { return };
         held.lease.check(now, claim);
         let lease = held.lease;

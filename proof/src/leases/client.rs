@@ -78,7 +78,8 @@ impl World {
         let next_ns = self.now_ns + self.rng.between(self.ttl_ns / 20, self.ttl_ns / 5);
         self.events.add(next_ns, Happening::ClientActs { client });
         let acting = &mut self.clients[client];
-        let (now, waits) = (acting.moment(self.now_ns), acting.waits);
+        let now = acting.moment(self.now_ns);
+        let waits = acting.waits;
         match &mut acting.state {
             State::Idle => {
                 let gives_up_ns = self.now_ns + self.rng.magnitude(self.ttl_ns / 4, 128 * self.ttl_ns);

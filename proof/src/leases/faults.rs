@@ -82,7 +82,8 @@ impl World {
     }
 
     fn inject_fault(&mut self, fault: Fault, client: usize, while_ns: u64) {
-        let (agent, end_ns) = (client / CLIENTS_PER_AGENT, self.now_ns + while_ns);
+        let agent = client / CLIENTS_PER_AGENT;
+        let end_ns = self.now_ns + while_ns;
         let host = &mut self.agents[agent].host;
         match fault {
             Fault::AgentHangs => host.pause(self.now_ns, while_ns),

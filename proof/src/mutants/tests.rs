@@ -78,7 +78,8 @@ fn without_a_planted_bug_the_directed_tests_pass() {
 #[test]
 fn each_planted_bug_is_caught_as_the_documentation_says() {
     let measured = std::env::var(SEEDS).ok().map(|seeds| seeds.parse().unwrap());
-    let (rows, directed) = (documented::rule_rows("planted bugs"), directed());
+    let rows = documented::rule_rows("planted bugs");
+    let directed = directed();
     println!(
         "\n| left out | directed tests that catch it | simulations until caught | exhaustive search |\n|---|---|---|---|"
     );

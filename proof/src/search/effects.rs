@@ -175,7 +175,8 @@ impl Rules {
 
     /// What is wrong now that this leadership is complete.
     fn broken_promise(&self, state: &State, attempt: AttemptIndex) -> Option<Invariant> {
-        let (now, other) = (&state.attempts[attempt], &state.attempts[1 - attempt]);
+        let now = &state.attempts[attempt];
+        let other = &state.attempts[1 - attempt];
         let is_refused = other.was_complete && other.term > now.term;
         let is_repeated = other.was_complete && other.term == now.term;
         let kept = set(|voter| self.holds(state, attempt, voter) || now.grants[voter] == Grant::UnderWay);

@@ -56,7 +56,8 @@ fn shown(rules: &Rules, state: &State, voter: usize) -> String {
 fn words(rules: &Rules, before: &State, step: Step, after: &State) -> String {
     match step {
         Step::Begins(attempt, asked, proposed_term) => {
-            let (who, ttl) = (letter(attempt), rules.bounds.ttls[attempt]);
+            let who = letter(attempt);
+            let ttl = rules.bounds.ttls[attempt];
             format!("{who}, ttl {ttl}, has waited; asks {} for grants, term {proposed_term}", names(asked))
         }
         Step::AsksMore(attempt, voter) => {

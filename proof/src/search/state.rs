@@ -353,7 +353,9 @@ impl AttemptState {
         let [electors, confirmed, support, ledger, taken, acknowledged, fresh, after] =
             [(); 8].map(|()| packer.small(3));
         let target = packer.small(2);
-        let (was_complete, expired, believes) = (packer.flag(), packer.flag(), packer.flag());
+        let was_complete = packer.flag();
+        let expired = packer.flag();
+        let believes = packer.flag();
         Self {
             phase,
             proposed_term,

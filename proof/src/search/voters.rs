@@ -113,7 +113,9 @@ pub(super) struct Voters {
 impl Voters {
     /// For attempts with these ttls.
     pub(super) fn new(ttls: [Ttl; MAX_ATTEMPTS], planted: Mutation) -> Self {
-        let (memories, views, outcomes) = (Vec::new(), Vec::new(), Vec::new());
+        let memories = Vec::new();
+        let views = Vec::new();
+        let outcomes = Vec::new();
         Self { ttls, planted, memories, views, numbers: HashMap::new(), outcomes }
     }
 
@@ -132,7 +134,8 @@ impl Voters {
 
     /// Applies a request with the product's model.
     pub(super) fn ask(&mut self, voter: VoterId, ask: Ask) -> RequestOutcome {
-        let (index, place) = (usize::from(voter), ask.place());
+        let index = usize::from(voter);
+        let place = ask.place();
         if let Some(outcome) = self.outcomes[index][place] {
             return outcome;
         }
@@ -210,7 +213,8 @@ impl Voters {
     }
 
     fn operation(&self, ask: Ask, shown: &Observation) -> Operation {
-        let (seen, waited) = (shown.seen, shown.memory.waited);
+        let seen = shown.seen;
+        let waited = shown.memory.waited;
         let outdated = RecordVersion { version: seen.version + 1, ..seen };
         let ballot = |attempt: AttemptIndex| Ballot(attempt as u128);
         let grant = |attempt: AttemptIndex, seen: RecordVersion, term: GrantTerm| {
@@ -218,7 +222,8 @@ impl Voters {
             Operation::Grant { ballot: ballot(attempt), ttl, seen, key_did_not_expire: false, term }
         };
         let join = |floor: Option<u64>, ttl: Ttl, add: Duration| {
-            let (instance, ttl) = (seen.instance, ttl.duration());
+            let instance = seen.instance;
+            let ttl = ttl.duration();
             Operation::Join { instance, floor, add, waited, ttl, unused_for: Duration::ZERO }
         };
         match ask {

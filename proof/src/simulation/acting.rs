@@ -132,7 +132,8 @@ impl Simulation {
         elected.belief = Some(Belief { leadership, term, ballot: elected.ballot, until, until_ns });
         elected.work_running = true;
         elected.refused_since_ns = None;
-        let (life, begun_ns) = (elected.life, elected.attempt.begun_ns);
+        let life = elected.life;
+        let begun_ns = elected.attempt.begun_ns;
         if elected.attempt.granted.is_some_and(|(min, max)| min != max) {
             self.coverage.note(Reached::Raise);
         }
@@ -258,7 +259,8 @@ impl Simulation {
     fn on_act_accepted(&mut self, host: usize, leadership: u64, term: Term) {
         self.coverage.note(Reached::ActAccepted);
         let name = &mut self.elections[self.hosts[host].election];
-        let (newest, order_is_lost) = (name.newest_acted, name.order_is_lost);
+        let newest = name.newest_acted;
+        let order_is_lost = name.order_is_lost;
         name.newest_acted = newest.max(leadership);
         if let Some(before) = name.resource.goes_back(term) {
             self.report_violation(Invariant::Resource, || format!("accepted term {term} after {before}"));

@@ -56,7 +56,8 @@ impl Simulation {
     /// Each member learns who leads, and acts on it.
     pub(super) fn balance(&mut self) {
         let Some(mut group) = self.group.take().filter(|_| self.healed_ns.is_none()) else { return };
-        let (now, grace_period) = (Duration::from_nanos(self.now_ns), Duration::from_nanos(self.base_ttl_ns));
+        let now = Duration::from_nanos(self.now_ns);
+        let grace_period = Duration::from_nanos(self.base_ttl_ns);
         for member in 0..group.balancers.len() {
             let members = group.members();
             let leader = |name| {

@@ -125,7 +125,8 @@ impl Simulation {
             let furthest = (0..2).max_by_key(|&number| (change.plans[number].progress, has_claimed(number)));
             change.plan = furthest.unwrap_or_default();
         }
-        let (candidates, electorate) = (change.candidates, both_lists(change.plan));
+        let candidates = change.candidates;
+        let electorate = both_lists(change.plan);
         let text = &self.electorates[electorate].text;
         for server in &mut self.servers {
             if server.memory.electorate().is_some_and(|value| ListVersion::parse(value, text).is_none()) {

@@ -69,7 +69,8 @@ impl Change {
     ) -> Option<Self> {
         let kind = setting.change.or(setting.fault.change())?;
         let mut rng = Rng::of_seed(setting.seed.wrapping_mul(0xe703_7ed1_a0b4_28db) ^ kind as u64);
-        let (mut plans, candidates) = (kind.plans(&mut rng), hosts.len());
+        let mut plans = kind.plans(&mut rng);
+        let candidates = hosts.len();
         if matches!(setting.fault, Fault::Beyond(_)) {
             plans.truncate(1);
         }
@@ -220,7 +221,9 @@ impl Simulation {
         if change.plan > 0 || change.candidates < 3 {
             return;
         }
-        let (lists, late, forgotten) = (change.plans[0].lists, 1, 2);
+        let lists = change.plans[0].lists;
+        let late = 1;
+        let forgotten = 2;
         change.to_restart.retain(|(host, _)| ![late, forgotten].contains(host));
         (change.configured[late], change.configured[forgotten]) = (both_lists(0), 0);
         for server in lists.former.without(lists.present).iter() {
@@ -256,7 +259,8 @@ impl Simulation {
     /// Gives a starting process its configuration. Returns the command, if the host is one for it.
     pub(super) fn configure(&mut self, host: usize) -> Option<Client> {
         let change = self.change.as_mut()?;
-        let (starting, electorate) = (&mut self.hosts[host], change.configured[host]);
+        let starting = &mut self.hosts[host];
+        let electorate = change.configured[host];
         starting.electorate = electorate;
         if host < change.candidates {
             return None;
@@ -290,7 +294,8 @@ impl Simulation {
             return;
         };
         let number = (self.hosts[host].electorate - both_lists(0)) / 2;
-        let (plan, step) = (&mut change.plans[number], command.change().step());
+        let plan = &mut change.plans[number];
+        let step = command.change().step();
         let progress = match step {
             ChangeStep::Looking | ChangeStep::Claiming | ChangeStep::Marking => Progress::NotMarked,
             ChangeStep::Raising => Progress::Marked,

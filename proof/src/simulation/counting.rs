@@ -79,7 +79,8 @@ impl Simulation {
             self.coverage.note(Reached::RecordRemoved);
         }
         if let VoterResponse::Observed(shown) = response {
-            let (instance, told) = (shown.memory.instance, shown.memory.longest_ttl);
+            let instance = shown.memory.instance;
+            let told = shown.memory.longest_ttl;
             let earlier = self.servers[server].told.replace((instance, told));
             if earlier.is_some_and(|earlier| earlier.0 == instance && earlier.1 > told) {
                 self.coverage.note(Reached::ToldFell);

@@ -47,8 +47,11 @@ impl Simulation {
         let next_ns = self.now_ns + rng.magnitude(self.base_ttl_ns / 10, 10 * self.base_ttl_ns);
         self.event_queue.add(next_ns, SimulationEvent::Crosses);
         let voters = self.scenario.voters;
-        let (one, other) = (rng.index(voters), rng.index(voters));
-        let (is_mutual, hits_all, restarts) = (rng.happens(700), rng.happens(500), rng.happens(500));
+        let one = rng.index(voters);
+        let other = rng.index(voters);
+        let is_mutual = rng.happens(700);
+        let hits_all = rng.happens(500);
+        let restarts = rng.happens(500);
         for of_host in reached.iter_mut().filter(|_| hits_all || rng.happens(500)) {
             *of_host = (0..voters).collect();
             of_host[one] = other;

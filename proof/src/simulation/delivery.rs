@@ -19,8 +19,10 @@ impl Simulation {
     /// Sends a candidate's request to a voter.
     pub(super) fn send(&mut self, host: usize, voter: usize, id: RequestId, request: &VoterRequest) {
         let sender = &self.hosts[host];
-        let (life, sent_ns) = (sender.life, self.now_ns);
-        let (electorate, sent) = (sender.electorate, request.sent.filter(|_| !sender.sends_no_clocks));
+        let life = sender.life;
+        let sent_ns = self.now_ns;
+        let electorate = sender.electorate;
+        let sent = request.sent.filter(|_| !sender.sends_no_clocks);
         let request = VoterRequest { sent, ..*request };
         let mut asked =
             RequestInTransit { host, life, voter, id, sent_ns, request, electorate, naming: None };
@@ -45,7 +47,8 @@ impl Simulation {
             return false;
         };
         let sender = &self.hosts[host];
-        let (life, known) = (sender.life, sender.known[voter]);
+        let life = sender.life;
+        let known = sender.known[voter];
         let memory = client.shares_poll(voter);
         let Some(known) = known.filter(|known| memory == Some(known.memory.instance)) else { return false };
         if !self.rng.happens(500) {
@@ -85,14 +88,16 @@ impl Simulation {
             self.lock_busy_name(index);
         }
         let name = self.servers[self.addresses[host][voter]].name.clone();
-        let (sender, server) = (&self.hosts[host], &mut self.servers[index]);
+        let sender = &self.hosts[host];
+        let server = &mut self.servers[index];
         server.is_unused &= !loads_marker(&asked.request);
         let caller = Caller {
             lists: &self.electorates[asked.electorate].text,
             voter: &name,
             election: &self.elections[sender.election].name,
         };
-        let (before, held) = (server.memory.has_record(caller.election), server.memory.held());
+        let before = server.memory.has_record(caller.election);
+        let held = server.memory.held();
         let reply = server.memory.apply(&server.at(self.now_ns), &caller, &asked.request);
         let after = server.memory.has_record(caller.election);
         if self.keeps_released && matches!(asked.request.operation, Operation::Release { .. }) {
@@ -313,7 +318,8 @@ fn told(asked: &RequestInTransit, response: VoterResponse) -> String {
     let said = match response {
         VoterResponse::Observed(shown) => {
             let holder = shown.seen.holder.map_or("nobody".into(), short);
-            let (standing, released) = (shown.standing, if shown.seen.released { ", released" } else { "" });
+            let standing = shown.standing;
+            let released = if shown.seen.released { ", released" } else { "" };
             let instance = shown.seen.instance.proposal >> 112;
             format!(
                 "{standing:?} {:?} {instance:04x}, version {} of {holder}{released}, term {}, key {:?}, floor {}, waited {:?}, age {:?} + {:?}, lost {:?}, unchanged {:?}",

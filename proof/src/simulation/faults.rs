@@ -59,7 +59,8 @@ impl Simulation {
                 self.step_wall(host, step_us);
             }
             FaultKind::Resign => {
-                let (life, again_ns) = (self.hosts[host].life, self.now_ns + while_ns);
+                let life = self.hosts[host].life;
+                let again_ns = self.now_ns + while_ns;
                 let cooldown = if self.rng.happens(300) {
                     self.event_queue.add(again_ns, SimulationEvent::Campaigns { host, life });
                     Cooldown::ForGood
@@ -138,7 +139,8 @@ impl Simulation {
     /// The lease keys vanish, and each voter seems to publish a release with the version that the record has, or will have
     /// after the next renewal. Channels are shared by all databases of a server, so another election can do that.
     fn feign_release(&mut self, election: usize) {
-        let (name, ahead) = (self.elections[election].name.clone(), u64::from(self.rng.happens(300)));
+        let name = self.elections[election].name.clone();
+        let ahead = u64::from(self.rng.happens(300));
         for voter in 0..self.scenario.voters {
             self.inject_server_fault(FaultKind::KeyLost, voter, 0);
             let VoterResponse::Observed(shown) =
@@ -151,7 +153,8 @@ impl Simulation {
                 .holder
                 .map(|holder| ReleasedRecord { holder, version: shown.seen.version + ahead });
             for host in 0..self.hosts.len() {
-                let (life, at_ns) = (self.hosts[host].life, self.now_ns + self.delay_ns());
+                let life = self.hosts[host].life;
+                let at_ns = self.now_ns + self.delay_ns();
                 if self.hosts[host].election == election {
                     self.event_queue.add(
                         at_ns,
@@ -164,7 +167,8 @@ impl Simulation {
 
     /// Floods a candidate with release notifications: some true, some late, most invented.
     fn flood(&mut self, host: usize, voter: usize) {
-        let (life, server) = (self.hosts[host].life, self.addresses[host][voter]);
+        let life = self.hosts[host].life;
+        let server = self.addresses[host][voter];
         let holders: Vec<_> = self.hosts.iter().filter_map(|host| host.ballot).collect();
         for nth in 0..100 {
             let holder = match holders.get(self.rng.index(holders.len() + 1)) {
@@ -185,7 +189,8 @@ impl Simulation {
     }
 
     fn inject_server_fault(&mut self, fault: FaultKind, index: usize, while_ns: u64) {
-        let (now_ns, keeps_mark) = (self.now_ns, self.keeps_mark(index));
+        let now_ns = self.now_ns;
+        let keeps_mark = self.keeps_mark(index);
         let rng = &mut self.rng;
         let server = &mut self.servers[index];
         if rng.happens(300) {

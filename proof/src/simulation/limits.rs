@@ -269,7 +269,8 @@ impl Simulation {
     /// One lasting partition. The leader keeps the first voter's old primary and half of the other voters. The standbys have
     /// its promoted replica and the other half.
     fn split_failover(&mut self, leader: usize) {
-        let (voters, half) = (self.scenario.voters, self.scenario.voters / 2);
+        let voters = self.scenario.voters;
+        let half = self.scenario.voters / 2;
         let data = self.servers[0].memory.clone();
         (self.servers[voters].memory, self.servers[voters].is_unused) = (data, false);
         for host in 0..self.hosts.len() {

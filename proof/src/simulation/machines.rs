@@ -15,7 +15,9 @@ impl Simulation {
     pub(super) fn vary_hosts(&mut self) {
         let rng = &mut self.rng;
         let mut sometimes = |simulations, hosts| if rng.happens(simulations) { hosts } else { 0 };
-        let (sharing, private, released) = (sometimes(500, 600), sometimes(200, 500), sometimes(200, 500));
+        let sharing = sometimes(500, 600);
+        let private = sometimes(200, 500);
+        let released = sometimes(200, 500);
         let locks = if self.ends_with_tries { 800 } else { sometimes(400, 400) };
         for host in 0..self.hosts.len() {
             let (earlier, rest) = self.hosts.split_at_mut(host);
@@ -84,7 +86,8 @@ impl Simulation {
             return;
         }
         let (boot_ppm, raw_ppm) = self.hosts[host].usual_ppm;
-        let (clock, shown_ns) = (ClockId(self.rng.bits()), self.rng.magnitude(100_000_000_000, 1 << 50));
+        let clock = ClockId(self.rng.bits());
+        let shown_ns = self.rng.magnitude(100_000_000_000, 1 << 50);
         for host in self.neighbours(host) {
             self.crash(host, 0);
             let booted = &mut self.hosts[host];

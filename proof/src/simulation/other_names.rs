@@ -35,8 +35,10 @@ impl Simulation {
     /// Polls most voters, takes a name there and releases it.
     pub(super) fn lock_another_name(&mut self, host: usize) {
         let now = self.hosts[host].now(self.now_ns);
-        let (ballot, term) = (Ballot(self.rng.bits_128()), GrantTerm::Free(now.wall_us / 1000));
-        let (electorate, ttl) = (self.hosts[host].electorate, self.hosts[host].ttl);
+        let ballot = Ballot(self.rng.bits_128());
+        let term = GrantTerm::Free(now.wall_us / 1000);
+        let electorate = self.hosts[host].electorate;
+        let ttl = self.hosts[host].ttl;
         let own = self.elections[self.hosts[host].election].name.clone();
         for voter in self.electorates[electorate].lists.servers() {
             let server = self.addresses[host][voter];
@@ -54,7 +56,8 @@ impl Simulation {
             let before = self.hosts[host].known[voter];
             let round_trip = before.map(|known| known.round_trip).unwrap_or_default();
             let mut known = KnownVoter::after(before, &shown, now.at, round_trip);
-            let (instance, version) = (shown.memory.instance, shown.memory.removals);
+            let instance = shown.memory.instance;
+            let version = shown.memory.removals;
             let seen = RecordVersion { instance, version, holder: None, released: true };
             let grant = Operation::Grant { ballot, ttl, seen, key_did_not_expire: false, term };
             known.record_response(&grant, &self.ask_at_once(server, electorate, EARLIER, grant), now.at);
@@ -73,8 +76,10 @@ impl Simulation {
         else {
             return;
         };
-        let (ballot, ttl) = (Ballot(self.rng.bits_128()), Duration::from_nanos(self.base_ttl_ns));
-        let (seen, term) = (shown.seen, GrantTerm::Proposed(shown.term + 1));
+        let ballot = Ballot(self.rng.bits_128());
+        let ttl = Duration::from_nanos(self.base_ttl_ns);
+        let seen = shown.seen;
+        let term = GrantTerm::Proposed(shown.term + 1);
         self.ask_at_once(
             server,
             electorate,

@@ -30,7 +30,8 @@ impl Simulation {
             Event::Response { response: VoterResponse::Observed(shown), .. } => shown.seen.holder,
             _ => None,
         };
-        let (is_wake, rounds) = (matches!(event, Event::Wake), self.hosts[host].attempt.rounds);
+        let is_wake = matches!(event, Event::Wake);
+        let rounds = self.hosts[host].attempt.rounds;
         let stage = client.stage();
         client.handle(self.hosts[host].now(self.now_ns), event);
         self.watch_change(host, &client, stage);

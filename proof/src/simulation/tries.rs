@@ -23,7 +23,8 @@ impl Simulation {
     /// Decides how long the lock that has just started will try.
     pub(super) fn begin_try(&mut self, host: usize, kind: Try) {
         let round_trip_ns = 2 * self.fault_rates.usual_ns;
-        let (life, half_ttl_ns) = (self.hosts[host].life, nanos(self.hosts[host].ttl) / 2);
+        let life = self.hosts[host].life;
+        let half_ttl_ns = nanos(self.hosts[host].ttl) / 2;
         let wait_ns = match kind {
             Try::RoundTrips => self.rng.between(round_trip_ns, 8 * round_trip_ns),
             Try::Once | Try::Briefly => SHORT_WAIT_NS,

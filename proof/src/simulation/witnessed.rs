@@ -87,7 +87,8 @@ impl Pair {
 
 impl Process {
     fn new(life: u32, planted: Mutation, cuts: [u64; WITNESSES]) -> Self {
-        let (witnesses, discovery) = (Witnesses::new(WITNESSES, planted), Discovery::new(1, planted));
+        let witnesses = Witnesses::new(WITNESSES, planted);
+        let discovery = Discovery::new(1, planted);
         Self { life, witnesses, discovery, connection: None, cuts }
     }
 
@@ -125,10 +126,13 @@ impl Simulation {
     /// Promotes the other server, or cuts a host off from a witness.
     pub(super) fn on_pair_fault(&mut self) {
         let (Some(pair), None) = (&mut self.pair, self.healed_ns) else { return };
-        let (rng, ttl_ns, now_ns) = (&mut pair.rng, self.base_ttl_ns, self.now_ns);
+        let rng = &mut pair.rng;
+        let ttl_ns = self.base_ttl_ns;
+        let now_ns = self.now_ns;
         self.event_queue.add(now_ns + rng.magnitude(ttl_ns / 10, 10 * ttl_ns), SimulationEvent::PairFault);
         if rng.happens(500) {
-            let (host, witness) = (rng.index(self.hosts.len()), rng.index(WITNESSES));
+            let host = rng.index(self.hosts.len());
+            let witness = rng.index(WITNESSES);
             pair.processes[host].cuts[witness] = now_ns + rng.magnitude(ttl_ns, 10 * ttl_ns);
             return;
         }
@@ -163,7 +167,8 @@ impl Simulation {
     /// Asks the witnesses for a request. Returns when it leaves; `None` if no connection can be opened.
     pub(super) fn query_witnesses(&mut self, asked: &mut RequestInTransit) -> Option<u64> {
         let (Some(pair), 0) = (&mut self.pair, asked.voter) else { return Some(self.now_ns) };
-        let (rules, process) = (pair.rules, &mut pair.processes[asked.host]);
+        let rules = pair.rules;
+        let process = &mut pair.processes[asked.host];
         if process.life != asked.life {
             *process = Process::new(asked.life, self.scenario.planted, process.cuts);
         }
@@ -183,7 +188,8 @@ impl Simulation {
     /// The epoch that a majority names in response to a query, and when the host knows that.
     fn verdict(&mut self, host: usize, sent_ns: u64) -> Option<(usize, u64)> {
         let delays = [(); WITNESSES].map(|()| [self.delay_ns(), self.delay_ns()]);
-        let (now, pair) = (self.hosts[host].moment(self.now_ns), self.pair.as_mut()?);
+        let now = self.hosts[host].moment(self.now_ns);
+        let pair = self.pair.as_mut()?;
         let process = &mut pair.processes[host];
         let reached =
             (0..WITNESSES).filter(|&witness| self.healed_ns.is_some() || process.cuts[witness] <= sent_ns);

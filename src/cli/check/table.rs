@@ -89,7 +89,8 @@ fn printable_whole(text: &str) -> String {
 /// The numbers of failures and warnings.
 fn conclusion(merged: &[(&Finding, Vec<&str>)], paint: Paint) -> String {
     let count = |severity| merged.iter().filter(|(finding, _)| finding.severity == severity).count();
-    let (failures, warnings) = (count(Severity::Failure), count(Severity::Warning));
+    let failures = count(Severity::Failure);
+    let warnings = count(Severity::Warning);
     let plural = |count: usize, word: &str| match count {
         0 => format!("no {word}"),
         1 => format!("1 {word}"),

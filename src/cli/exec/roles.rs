@@ -24,7 +24,8 @@ pub(super) struct RoleFlags {
 
 impl RoleFlags {
     pub(super) fn roles(&self) -> Option<Roles> {
-        let (promote, demote) = (self.promote.clone()?, self.demote.clone()?);
+        let promote = self.promote.clone()?;
+        let demote = self.demote.clone()?;
         Some(Roles { promote, demote, promote_timeout: self.promote_timeout })
     }
 }

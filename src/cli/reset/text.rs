@@ -38,7 +38,8 @@ pub(super) fn plan(config: &Config, reset: &Reset) -> String {
     let listening = reset.listeners();
     let mut text = String::new();
     let lists = VoterLists::from_settings(&config.voters);
-    let (configured, former) = (lists.sorted(lists.list().present()), lists.sorted(lists.list().former()));
+    let configured = lists.sorted(lists.list().present());
+    let former = lists.sorted(lists.list().former());
     let mut fact = |name: &str, value: &str| {
         // Writing to a string cannot fail.
         let _ = writeln!(text, "{name:<14}{value}");

@@ -18,7 +18,8 @@ pub(super) fn table(set: &SetReport, paint: Paint) -> String {
         // Writing to a string cannot fail.
         let _ = writeln!(text, "{name:<10}{}", paint.on(value, mark));
     };
-    let (all, without) = (set.elections.len(), set.without_leader.len());
+    let all = set.elections.len();
+    let without = set.without_leader.len();
     let mark = if without == 0 { Mark::Good } else { Mark::Bad };
     let state = if set.has_quorum {
         format!("{all}, {without} without a leader")

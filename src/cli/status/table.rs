@@ -129,7 +129,9 @@ fn since(leader: &LeaderReport, wall_us: u64) -> String {
 }
 
 pub(super) fn voters(report: &Report) -> String {
-    let (members, voters, quorum) = (report.members.len(), report.voters, needed(report));
+    let members = report.members.len();
+    let voters = report.voters;
+    let quorum = needed(report);
     let margin = match report.margin.may_fail {
         Some(0) => "no more may fail".to_owned(),
         Some(count) => format!("{count} more may fail"),

@@ -158,7 +158,8 @@ impl Rng {
     }
 
     fn fault(&mut self, losing_data: [usize; 2]) -> Fault {
-        let (candidate, voter) = (self.below(CANDIDATES), self.below(VOTERS));
+        let candidate = self.below(CANDIDATES);
+        let voter = self.below(VOTERS);
         let forgetting = losing_data[self.below(2)];
         let seconds = [-3600, -30, -1, 1, 30, 3600][self.below(6)];
         let (there, back) = [(true, false), (false, true), (true, true)][self.below(3)];

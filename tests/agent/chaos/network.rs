@@ -34,7 +34,8 @@ impl Host {
         let host = Self { holder: Process(holder), number };
         host.wait_until_apart();
         for (bridge, link, net) in [("data", "eth0", 77), ("watch", "eth1", 78)] {
-            let (ours, pid) = (format!("{bridge}{number}"), host.holder.id().to_string());
+            let ours = format!("{bridge}{number}");
+            let pid = host.holder.id().to_string();
             run(&["ip", "link", "add", "name", &ours, "type", "veth", "peer", "name", link, "netns", &pid]);
             run(&["ip", "link", "set", &ours, "master", bridge, "up"]);
             host.run(&["ip", "addr", "add", &format!("10.{net}.0.{number}/24"), "dev", link]);
@@ -47,7 +48,8 @@ impl Host {
     /// Until then it is still in our namespace.
     fn wait_until_apart(&self) {
         let namespace = |process: &str| std::fs::read_link(format!("/proc/{process}/ns/net")).unwrap();
-        let (ours, theirs) = (namespace("self"), self.holder.id().to_string());
+        let ours = namespace("self");
+        let theirs = self.holder.id().to_string();
         quorate_testkit::candidate::eventually("a namespace of its own", || namespace(&theirs) != ours);
     }
 
@@ -87,7 +89,8 @@ impl Host {
 
     /// Sets or removes the wrong neighbour address of the other one.
     fn misdirect(&self, verb: &str, other: &Self) {
-        let (address, wrong) = (other.address(), ["lladdr", NOBODY, "dev", "eth0", "nud", "permanent"]);
+        let address = other.address();
+        let wrong = ["lladdr", NOBODY, "dev", "eth0", "nud", "permanent"];
         self.run(&[&["ip", "neigh", verb, &address], &wrong[..]].concat());
     }
 

@@ -43,12 +43,16 @@ impl Observer {
         let is_over = Arc::new(AtomicBool::new(false));
         let events = Arc::new(AtomicUsize::new(0));
         let watcher = |(identity, address): &(String, SocketAddr)| {
-            let (identity, address, is_over) = (identity.clone(), *address, Arc::clone(&is_over));
+            let identity = identity.clone();
+            let address = *address;
+            let is_over = Arc::clone(&is_over);
             let events = Arc::clone(&events);
             std::thread::spawn(move || watch(&identity, address, &events, &is_over))
         };
         let worker = |(identity, address): &(String, SocketAddr)| {
-            let (identity, address, is_over) = (identity.clone(), *address, Arc::clone(&is_over));
+            let identity = identity.clone();
+            let address = *address;
+            let is_over = Arc::clone(&is_over);
             let resource = Arc::clone(resource);
             std::thread::spawn(move || work(&identity, address, &resource, &is_over))
         };

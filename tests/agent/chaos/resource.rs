@@ -71,7 +71,8 @@ fn who_leads_is_not_refused_and_what_comes_late_is() {
         std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| resource.take(last))).ok()?;
         Some(resource.counts())
     };
-    let (early, later) = (boot(), boot() + Duration::from_hours(1));
+    let early = boot();
+    let later = boot() + Duration::from_hours(1);
     let [first, second] = [act("a", 1, early), act("b", 2, early)];
     assert_eq!(after(&[first.clone(), second.clone()], &first), Some((2, 1)), "a late act");
     assert_eq!(after(&[second], &act("a", 1, later)), None, "one that led alongside a newer leader");

@@ -38,8 +38,9 @@ pub struct Voter {
 
 impl Voter {
     fn new(index: usize) -> Self {
-        let (host, wall_clock, directory) =
-            (Host::new(index + 1), WallClock::new(), tempfile::tempdir().unwrap());
+        let host = Host::new(index + 1);
+        let wall_clock = WallClock::new();
+        let directory = tempfile::tempdir().unwrap();
         let binary = wall_clock.program(&VERSIONS[index % VERSIONS.len()].binary());
         let options = ServerOptions::new(host.program(directory.path(), &binary));
         let server = quorate_testkit::start(options.clone());
@@ -90,7 +91,8 @@ pub struct Candidate {
 
 impl Candidate {
     fn new(index: usize) -> Self {
-        let (host, wall_clock) = (Host::new(VOTERS + index + 1), WallClock::new());
+        let host = Host::new(VOTERS + index + 1);
+        let wall_clock = WallClock::new();
         Self { agent: None, wall_clock, host, identity: format!("candidate-{index}"), ends: Vec::new() }
     }
 }
@@ -185,7 +187,8 @@ impl World {
     }
 
     fn each_way(&self, candidate: usize, voter: usize, there: bool, back: bool, act: fn(&Host, &Host)) {
-        let (candidate, voter) = (&self.candidates[candidate].host, &self.voters[voter].host);
+        let candidate = &self.candidates[candidate].host;
+        let voter = &self.voters[voter].host;
         if there {
             act(candidate, voter);
         }

@@ -137,7 +137,8 @@ fn nonsense_is_reported_in_one_short_line() {
 #[test]
 fn a_token_that_was_replaced_is_read_again_after_one_refusal() {
     let voters = Voters::experienced(3, TTL);
-    let (mut pod, mut is_revoked) = (obedient(), false);
+    let mut pod = obedient();
+    let mut is_revoked = false;
     let stand_in = StandIn::new(move |request| {
         // Not earlier: the handover may cancel a request, and its refusal is then never read.
         is_revoked |= takes_away(request);

@@ -35,9 +35,11 @@ impl Front {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
         listener.set_nonblocking(true).unwrap();
         let own = listener.local_addr().unwrap().port();
-        let (acceptor, open) = (Arc::new(Mutex::new(certified_by_a_new(authority))), Arc::default());
+        let acceptor = Arc::new(Mutex::new(certified_by_a_new(authority)));
+        let open = Arc::default();
         let front = Self { port: own, acceptor, open, runtime };
-        let (acceptor, open) = (Arc::clone(&front.acceptor), Arc::clone(&front.open));
+        let acceptor = Arc::clone(&front.acceptor);
+        let open = Arc::clone(&front.open);
         drop(front.runtime.spawn(async move {
             let listener = tokio::net::TcpListener::from_std(listener).unwrap();
             while let Ok((stream, _)) = listener.accept().await {
@@ -86,7 +88,8 @@ fn certified_by_a_new(authority: &Path) -> TlsAcceptor {
 
 #[test]
 fn an_authority_that_was_replaced_is_read_again() {
-    let (voters, stand_in) = (Voters::experienced(3, TTL), StandIn::new(obedient()));
+    let voters = Voters::experienced(3, TTL);
+    let stand_in = StandIn::new(obedient());
     let folder = tempfile::tempdir().unwrap();
     let file = |name: &str| folder.path().join(name);
     let front = Front::before(stand_in.port, &file("ca.crt"));

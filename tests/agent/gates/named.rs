@@ -16,7 +16,8 @@ fn the_lease_has_a_name_made_from_the_election_s_and_annotations_have_the_whole(
     let voters = Voters::experienced(3, TTL);
     for (name, lease) in [("Заказ 7", "7-1fa358e5cb"), ("my_resource_lock", "my-resource-lock-56059b8cfd")]
     {
-        let (mut pod, mut kept) = (obedient(), Value::Null);
+        let mut pod = obedient();
+        let mut kept = Value::Null;
         let stand_in = StandIn::new(move |request| {
             if !request.path.contains("/leases/") {
                 return pod(request);

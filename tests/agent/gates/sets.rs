@@ -26,7 +26,8 @@ fn notes(stand_in: &StandIn, reason: &str) -> Vec<String> {
 
 #[test]
 fn each_event_of_a_set_names_its_election_and_an_outage_is_one_event() {
-    let (voters, stand_in) = (Voters::experienced(3, TTL), api_server());
+    let voters = Voters::experienced(3, TTL);
+    let stand_in = api_server();
     let launch = Launch::new("a", voters.urls(), TTL).election("shard-{0..2}");
     let candidate = stand_in.launch(launch, &EVENTS).start();
     eventually("all are elected", || events(&stand_in, "LeaderElected").len() == 3);
@@ -54,7 +55,8 @@ fn each_event_of_a_set_names_its_election_and_an_outage_is_one_event() {
 
 #[test]
 fn hundreds_of_elections_make_few_events_and_the_rest_is_counted() {
-    let (voters, stand_in) = (Voters::experienced(3, TTL), api_server());
+    let voters = Voters::experienced(3, TTL);
+    let stand_in = api_server();
     // With a short ttl, renewals and repeated requests of so many may be more than a busy machine can do.
     let launch = Launch::new("a", voters.urls(), Duration::from_mins(1)).election("shard-{1..200}");
     let launch = launch.environment("QUORATE_TIMING_VOTER_TIMEOUT", "10s");
@@ -72,7 +74,8 @@ fn hundreds_of_elections_make_few_events_and_the_rest_is_counted() {
 
 #[test]
 fn a_command_of_a_set_that_fails_is_an_event_of_its_election() {
-    let (voters, stand_in) = (Voters::experienced(3, TTL), api_server());
+    let voters = Voters::experienced(3, TTL);
+    let stand_in = api_server();
     let command = ["sh", "-c", r#"[ "$QUORATE_ELECTION" = shard-1 ] && exit 3; exec sleep 600"#];
     let launch = Launch::exec("a", voters.urls(), TTL, &[], &command).election("shard-{0..1}");
     let _candidate = stand_in.launch(launch, &EVENTS).start();
@@ -82,7 +85,8 @@ fn a_command_of_a_set_that_fails_is_an_event_of_its_election() {
 
 #[test]
 fn gates_that_show_one_leader_are_refused_for_a_set_with_the_reason() {
-    let (voters, stand_in) = (Voters::new(3), StandIn::new(obedient()));
+    let voters = Voters::new(3);
+    let stand_in = StandIn::new(obedient());
     for (gate, reason) in [
         ("POD_LABEL", "gates.podLabel.enabled labels the one pod"),
         ("ENDPOINT_SLICE", "gates.endpointSlice.enabled routes a Service to the one pod"),
@@ -100,7 +104,8 @@ fn gates_that_show_one_leader_are_refused_for_a_set_with_the_reason() {
 
 #[test]
 fn an_agent_whose_kubernetes_thread_dies_hands_over_and_fails() {
-    let (voters, stand_in) = (Voters::experienced(3, TTL), api_server());
+    let voters = Voters::experienced(3, TTL);
+    let stand_in = api_server();
     for election in ["orders", "shard-{0..0}"] {
         let launch = Launch::new("a", voters.urls(), TTL).election(election);
         let launch = stand_in.launch(launch, &EVENTS).environment("PLANTED_PANIC_AT_EVENT", "yes");

@@ -137,8 +137,10 @@ fn serve(
             return Ok(());
         }
         let mut words = line.split(' ').map(str::to_owned);
-        let (method, path) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
-        let (mut length, mut token) = (0, String::new());
+        let method = words.next().unwrap_or_default();
+        let path = words.next().unwrap_or_default();
+        let mut length = 0;
+        let mut token = String::new();
         loop {
             let mut header = String::new();
             reader.read_line(&mut header)?;
@@ -199,7 +201,9 @@ pub fn refusal(code: u16, details: &Value) -> Answer {
 
 /// A pod that keeps what it is told.
 pub fn obedient() -> impl FnMut(&Request) -> Answer + Send {
-    let (mut version, mut labels, mut annotations) = (1, json!({}), json!({}));
+    let mut version = 1;
+    let mut labels = json!({});
+    let mut annotations = json!({});
     move |request| {
         let merge = |into: &mut Value, from: &Value| {
             for (key, value) in from.as_object().into_iter().flatten() {

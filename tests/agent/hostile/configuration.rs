@@ -118,7 +118,8 @@ fn edited(mut text: Vec<u8>, edits: &[Edit]) -> Vec<u8> {
         let at = |place: usize| place % (text.len() + 1);
         match edit {
             Edit::Remove(place, len) => {
-                let (from, to) = (at(*place), (at(*place) + len).min(text.len()));
+                let from = at(*place);
+                let to = (at(*place) + len).min(text.len());
                 text.drain(from..to);
             }
             Edit::Insert(place, new) => {
@@ -126,7 +127,8 @@ fn edited(mut text: Vec<u8>, edits: &[Edit]) -> Vec<u8> {
                 text.splice(place..place, new.iter().copied());
             }
             Edit::Repeat(place, len, times) => {
-                let (from, to) = (at(*place), (at(*place) + len).min(text.len()));
+                let from = at(*place);
+                let to = (at(*place) + len).min(text.len());
                 let part = text[from..to].repeat(*times);
                 text.splice(to..to, part);
             }

@@ -24,7 +24,8 @@ fn open(agent: &Agent) -> Browser {
 
 /// Keeps its port closed while the result lives: the page goes on asking there, and would show the agent of another test.
 fn crash(agent: Agent) -> TcpSocket {
-    let (address, socket) = (agent.address, TcpSocket::new_v4().unwrap());
+    let address = agent.address;
+    let socket = TcpSocket::new_v4().unwrap();
     socket.set_reuseaddr(true).unwrap();
     agent.crash();
     socket.bind(address).unwrap();
@@ -254,7 +255,8 @@ fn many_elections_are_a_table_to_filter() {
 #[test]
 #[ignore = "needs Chromium"]
 fn page_status_and_metric_follow_a_change_of_voters_and_retired_ones_are_not_missed() {
-    let (mut former, present) = (Voters::experienced(3, TTL), Voters::new(3));
+    let mut former = Voters::experienced(3, TTL);
+    let present = Voters::new(3);
     let urls =
         || ["d", "e", "f"].into_iter().zip(present.servers.iter().map(quorate_local::LocalServer::url));
     let both = former.urls().iter().map(|(name, url)| format!("{name}={url}")).collect::<Vec<_>>().join(",");

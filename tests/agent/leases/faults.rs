@@ -57,7 +57,8 @@ fn a_frozen_client_loses_its_lease_at_the_promised_end_and_a_late_response_does_
     // It freezes before it reads the response.
     let keep = lease.send_keep(SHORT_TTL).unwrap();
     let granted = rival.response();
-    let (late, mut punctual) = (keep.response().unwrap(), lease.clone());
+    let late = keep.response().unwrap();
+    let mut punctual = lease.clone();
     lease.kept(&late);
     assert!(!lease.may_work() && granted.body["term"].as_u64() > Some(lease.term));
     let promised = late.sent.plus(Duration::from_millis(late.body["endsInMs"].as_u64().unwrap_or(0)));

@@ -43,7 +43,8 @@ fn clients_of_one_agent_and_of_two_never_work_at_once() {
     thread::scope(|scope| {
         for host in &hosts {
             for wanted in [lock(), lock(), campaign(), campaign()] {
-                let (client, work) = (&host.client, &work);
+                let client = &host.client;
+                let work = &work;
                 scope.spawn(move || {
                     for _ in 0..4 {
                         let lease = client.take(&wanted);
@@ -67,12 +68,14 @@ fn a_limit_lets_so_many_clients_hold_a_name() {
     let voters = Voters::experienced(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
     let wanted = json!({ "name": "exports", "limit": 2 });
-    let (first, second) = (a.take(&wanted), b.take(&wanted));
+    let first = a.take(&wanted);
+    let second = b.take(&wanted);
     let names = [&first, &second].map(|lease| lease.granted.body["name"].as_str().unwrap());
     assert_eq!(BTreeSet::from(names), BTreeSet::from(["exports", "exports\u{a0}#1"]));
     let refused = a.try_take(&json!({ "name": "exports", "limit": 2, "waitMs": 0 }));
     assert_eq!(refused.body["holders"].as_array().map(Vec::len), Some(2), "{}", refused.text);
-    let (rival, slot) = (a.rival(&wanted), second.granted.body["slot"].clone());
+    let rival = a.rival(&wanted);
+    let slot = second.granted.body["slot"].clone();
     assert_eq!(rival.follows(second.term, second.delete()).unwrap().granted.body["slot"], slot);
 }
 

@@ -39,7 +39,8 @@ fn resign_hands_over_after_the_work_and_keeps_the_next_client_of_that_agent_wait
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
     let lease = a.take(&campaign());
     assert_eq!(a.agent.code("/leaderz?election=orders"), 200);
-    let (rival, term) = (b.rival(&campaign()), lease.term);
+    let rival = b.rival(&campaign());
+    let term = lease.term;
     let (_, ended) = stopped_by(lease, || a.agent.resign(&["--election=orders", "--for=10m"]));
     let next = rival.follows(term, ended).unwrap();
     let _restarted = a.request(&campaign());
@@ -53,8 +54,10 @@ fn a_delete_does_not_take_back_what_verify_has_promised_to_others() {
     let voters = Voters::experienced(3, TTL);
     let host = Host::new("a", &voters, TTL);
     let lease = host.take(&campaign());
-    let (rival, term) = (host.rival(&campaign()), lease.term);
-    let (asked, act) = (clock::now().at, Duration::from_secs(1));
+    let rival = host.rival(&campaign());
+    let term = lease.term;
+    let asked = clock::now().at;
+    let act = Duration::from_secs(1);
     crate::verify::promised_end(&host.agent, term, "&election=orders&forMs=1000");
     let deleting = thread::spawn(|| lease.delete());
     rival.follows(term, asked.plus(act));
@@ -65,8 +68,11 @@ fn a_delete_does_not_take_back_what_verify_has_promised_to_others() {
 fn a_switchover_chooses_among_agents_with_other_names_and_is_in_the_history() {
     let voters = Voters::experienced(3, TTL);
     let [a, b, c] = ["a", "b", "c"].map(|identity| Host::new(identity, &voters, TTL));
-    let (lease, _other) = (a.take(&campaign()), c.take(&json!({ "name": "other" })));
-    let (_passed_over, chosen, term) = (b.request(&campaign()), c.rival(&campaign()), lease.term);
+    let lease = a.take(&campaign());
+    let _other = c.take(&json!({ "name": "other" }));
+    let _passed_over = b.request(&campaign());
+    let chosen = c.rival(&campaign());
+    let term = lease.term;
     eventually("both are candidates", || is_known(&voters, "b") && is_known(&voters, "c"));
     let (_, ended) = stopped_by(lease, || said(&mut command(&["switchover", "--to=c"], &voters)));
     let next = chosen.follows(term, ended).unwrap();
@@ -81,7 +87,8 @@ fn a_pause_stops_a_campaign_until_it_is_resumed_and_no_lock() {
     let voters = Voters::experienced(3, TTL);
     let a = Host::new("a", &voters, TTL);
     let lease = a.take(&campaign());
-    let (rival, term) = (a.rival(&campaign()), lease.term);
+    let rival = a.rival(&campaign());
+    let term = lease.term;
     stopped_by(lease, || said(&mut command(&["pause", "--for=10m"], &voters)));
     thread::sleep(DRAIN);
     a.take(&lock()).delete();
@@ -97,7 +104,8 @@ fn an_agent_with_a_higher_priority_takes_the_lease_back() {
     let preferred = Launch::agent("b", voters.urls(), Duration::from_secs(6)).flag("--priority", "100");
     let b = Host::of(preferred.environment("QUORATE_FAILBACK", "after 1s"));
     let lease = a.take(&campaign());
-    let (rival, term) = (b.rival(&campaign()), lease.term);
+    let rival = b.rival(&campaign());
+    let term = lease.term;
     rival.follows(term, stopped_by(lease, String::new).1);
 }
 
@@ -107,7 +115,8 @@ fn sigterm_waits_for_a_client_that_drains_for_longer_than_a_ttl() {
     let voters = Voters::experienced(3, ttl);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, ttl));
     let mut lease = a.take(&lock());
-    let (rival, local) = (b.rival(&lock()), a.rival(&campaign()));
+    let rival = b.rival(&lock());
+    let local = a.rival(&campaign());
     a.agent.signal(Signal::SIGTERM);
     assert_eq!(lease.keep_until_stopped(), "shutdown");
     assert_eq!(local.response().refusal(), (503, "shutting-down"));

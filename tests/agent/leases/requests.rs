@@ -15,7 +15,8 @@ fn without_voters() -> Launch {
 #[test]
 fn a_wrong_request_is_told_what_is_wrong() {
     let a = Host::of(without_voters());
-    let (long, deep) = (json!({ "name": "x".repeat(201) }).to_string(), "[".repeat(4000));
+    let long = json!({ "name": "x".repeat(201) }).to_string();
+    let deep = "[".repeat(4000);
     let bodies: [(&[u8], &str); 16] = [
         (b"", "name must be given"),
         (b"{", "must be JSON"),
@@ -114,7 +115,8 @@ fn only_programs_of_this_host_and_those_with_the_token_may_ask() {
     let file = directory.path().join("token");
     fs::write(&file, "sesame\n").unwrap();
     let a = Host::of(without_voters().environment("QUORATE_HTTP_RESIGN_TOKEN_FILE", file.to_str().unwrap()));
-    let (port, token) = (Client::Tcp(a.agent.address), "Authorization: Bearer sesame");
+    let port = Client::Tcp(a.agent.address);
+    let token = "Authorization: Bearer sesame";
     let cases: [(&Client, &[&str], bool); 12] = [
         (&a, &["Host: quorate"], true),
         (&a, &["Origin: http://localhost"], false),
@@ -143,10 +145,8 @@ fn only_programs_of_this_host_and_those_with_the_token_may_ask() {
 
 #[test]
 fn the_documented_series_of_leases_are_those_that_an_agent_exports() {
-    let (page, metrics) = (
-        include_str!("../../../docs/metrics.md"),
-        Host::of(without_voters()).agent.send_request("/metrics").1,
-    );
+    let page = include_str!("../../../docs/metrics.md");
+    let metrics = Host::of(without_voters()).agent.send_request("/metrics").1;
     let families = metrics.lines().filter_map(|line| line.strip_prefix("# HELP ")?.split_once(' '));
     let families: Vec<_> = families.filter(|(name, _)| name.starts_with("quorate_lease")).collect();
     let rows: Vec<_> = page.lines().filter(|line| line.starts_with("| `quorate_lease")).collect();

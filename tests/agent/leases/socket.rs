@@ -25,7 +25,8 @@ fn the_socket_has_its_mode_whatever_the_umask() {
 #[test]
 fn neither_the_socket_of_a_hung_agent_nor_another_file_is_replaced() {
     let a = Host::of(launch());
-    let (socket, file) = (socket_in(&a.directory), a.directory.path().join("notes"));
+    let socket = socket_in(&a.directory);
+    let file = a.directory.path().join("notes");
     a.agent.signal(Signal::SIGSTOP);
     assert!(on_socket(launch(), &socket).refused(1).contains("another process listens"));
     a.agent.signal(Signal::SIGCONT);

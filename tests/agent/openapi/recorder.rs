@@ -35,7 +35,8 @@ impl Recorder {
             if body.is_empty() { String::new() } else { format!("content-length: {}\r\n", body.len()) };
         let text = format!("{request} HTTP/1.0\r\nhost: localhost\r\n{headers}{length}\r\n{body}");
         stream.write_all(text.as_bytes()).unwrap();
-        let (request, sent) = (request.to_owned(), body.to_owned());
+        let request = request.to_owned();
+        let sent = body.to_owned();
         Pending { recorder: self, request, sent, stream: BufReader::new(stream), response: String::new() }
     }
 

@@ -320,7 +320,8 @@ fn a_pause_of_all_elections_ends_with_resume_of_all() {
 #[test]
 fn a_new_candidate_does_not_ask_retired_voters_whether_there_is_a_pause() {
     // Empty, so that they do not show that they are retired.
-    let (mut former, present) = (Voters::new(3), Voters::experienced(3, LONG_TTL));
+    let mut former = Voters::new(3);
+    let present = Voters::experienced(3, LONG_TTL);
     for (server, name) in present.servers.iter().zip(["d", "e", "f"]) {
         server.command(&["HSET", "quorate:memory", ":voters", "3 d,e,f", ":voter", name]).unwrap();
     }

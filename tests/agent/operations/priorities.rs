@@ -59,7 +59,8 @@ fn a_higher_priority_that_is_back_waits_until_the_leader_hands_over() {
     eventually("the other one sees it", || low.sees("high"));
     first.crash();
     eventually("the other one leads", || low.leads());
-    let (term, back) = (low.term(), high());
+    let term = low.term();
+    let back = high();
     knows(&voters, "high");
     throughout(3 * TTL, || low.still_leads(term));
     assert_eq!((low.term(), count(&low.log(), "handing over")), (term, 0));

@@ -62,7 +62,8 @@ impl Lock {
             .spawn()
             .unwrap();
         let mut process = Process(child);
-        let (orders, responses) = (process.stdin.take().unwrap(), process.lines());
+        let orders = process.stdin.take().unwrap();
+        let responses = process.lines();
         let lock = Self { _process: process, orders, responses };
         assert_eq!(lock.responses.recv_timeout(WAIT_TIMEOUT).unwrap(), "ready");
         lock

@@ -95,7 +95,8 @@ fn renewals_and_observations_cost_what_the_timing_says() {
     const WATCHED: Duration = Duration::from_secs(4);
     let voters = Voters::experienced(5, TTL);
     let [leader, _standby] = leader_and_standby(|name| Launch::new(name, voters.urls(), TTL));
-    let (term, begun) = (leader.term(), boot());
+    let term = leader.term();
+    let begun = boot();
     let before: Vec<_> = voters.servers.iter().map(scripts_run).collect();
     std::thread::sleep(WATCHED);
     let after: Vec<_> = voters.servers.iter().map(scripts_run).collect();

@@ -15,7 +15,8 @@ fn a_fail_over_to_a_stale_replica_and_back_costs_neither_leader_nor_term() {
     let [leader, standby] = leader_and_standby(|name| world.launch(name));
     let term = leader.term();
     let onlookers = Onlookers::watch(&[&leader, &standby]);
-    let (primary, replica) = (&world.voters.servers[0], &world.replicas[0]);
+    let primary = &world.voters.servers[0];
+    let replica = &world.replicas[0];
 
     world.split(0);
     let then = version(replica);
@@ -49,7 +50,8 @@ fn a_fail_over_there_and_back_that_nobody_saw_is_an_amnesia_of_that_voter_only()
     let leader = world.launch("leader").start();
     eventually("all three held", || leader.holds(3));
     let term = leader.term();
-    let (primary, replica) = (&world.voters.servers[0], &world.replicas[0]);
+    let primary = &world.voters.servers[0];
+    let replica = &world.replicas[0];
     world.split(0);
     let then = version(replica);
     eventually("the replica misses two renewals", || version(primary) >= then + 2);

@@ -102,7 +102,8 @@ fn with_halt_nobody_leads_after_all_voters_lost_their_data_until_an_operator_dec
         let launch = Launch::new(identity, voters.urls(), TTL);
         launch.environment("QUORATE_ON_EPOCH_RESET", "halt").start()
     };
-    let (one, two) = (start("one"), start("two"));
+    let one = start("one");
+    let two = start("two");
     eventually("a first start is not a reset, and both know it", || one.sees("two") || two.sees("one"));
     let onlookers = Onlookers::watch(&[&one, &two]);
     // All gone before the first is back, or a leader that remembers might take it back.

@@ -17,7 +17,8 @@ fn series(agent: &Agent) -> BTreeSet<String> {
 fn standbys_export_every_series_that_the_leader_exports() {
     let voters = Voters::experienced(3, LONG_TTL);
     let [leader, standby] = leader_and_standby(|name| Launch::new(name, voters.urls(), LONG_TTL));
-    let (of_leader, of_standby) = (series(&leader), series(&standby));
+    let of_leader = series(&leader);
+    let of_standby = series(&standby);
     assert!(of_leader.len() > 100, "{of_leader:?}");
     assert_eq!(of_leader, of_standby);
     for (agent, leads) in [(&leader, 1.0), (&standby, 0.0)] {

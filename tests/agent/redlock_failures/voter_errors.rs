@@ -97,8 +97,9 @@ fn a_voter_without_rights_time_memory_or_data_is_logged_once_and_counted() {
 #[test]
 fn a_voter_with_another_protocol_scheme_name_or_password_is_logged_once_and_counted() {
     let well = Voters::new(WELL);
-    let (plain, moved, locked) =
-        (Version::Redis70.start(), Version::Redis70.start(), Version::Redis70.start());
+    let plain = Version::Redis70.start();
+    let moved = Version::Redis70.start();
+    let locked = Version::Redis70.start();
     let address = Forwarder::to(moved.port());
     let encrypted = plain.url().replace("redis://", "rediss://");
     let nowhere = "redis://no-such-host.invalid:6379".to_owned();
@@ -129,7 +130,8 @@ fn a_voter_that_refuses_writes_or_is_not_redis_is_logged_once_and_counted() {
     let directory = tempfile::tempdir().unwrap();
     let dir = format!("dir {}", directory.path().display());
     let unsaved = start(Version::Redis70.options().line(dir).line("save 3600 1000"));
-    let (demoted, primary) = (Version::Redis70.start(), Version::Redis70.start());
+    let demoted = Version::Redis70.start();
+    let primary = Version::Redis70.start();
     let cluster = Version::Redis70.start_cluster_node();
     let locked = start(Version::Redis70.options().line("requirepass right"));
     let wrong = locked.url().replace("redis://", "redis://:wrong@");

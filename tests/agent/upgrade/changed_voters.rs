@@ -17,7 +17,8 @@ fn the_released_program_stays_out_after_a_change_until_a_reset() {
         return;
     }
     let ttl = TTL * 3 / 4;
-    let (mut voters, more) = (Voters::experienced(3, ttl), Voters::new(2));
+    let mut voters = Voters::experienced(3, ttl);
+    let more = Voters::new(2);
     let old = voters.urls();
     voters.servers.extend(more.servers);
     let former: Vec<_> = old.iter().map(|(name, url)| format!("{name}={url}")).collect();
@@ -31,7 +32,8 @@ fn the_released_program_stays_out_after_a_change_until_a_reset() {
     let launch = Launch::new("leader", voters.urls(), ttl);
     let leader = former.iter().fold(launch, |launch, voter| launch.flag("--former-voter", voter)).start();
     eventually("it leads", || leader.leads());
-    let (term, left) = (leader.term(), previous("left", old));
+    let term = leader.term();
+    let left = previous("left", old);
     eventually("it stands by", || left.sees("leader"));
     let onlookers = Onlookers::watch(&[&leader, &left]);
     said(command("change-voters").args(former.iter().map(|voter| format!("--former-voter={voter}"))));
@@ -54,7 +56,8 @@ fn the_released_program_stays_out_after_a_change_until_a_reset() {
 #[ignore = "needs a released program"]
 fn released_and_present_candidates_with_both_lists_take_turns_through_a_change() {
     let Some(program) = released("a473ba2") else { return };
-    let (former, present) = (Voters::experienced(3, TTL), Voters::new(3));
+    let former = Voters::experienced(3, TTL);
+    let present = Voters::new(3);
     let former_urls: Vec<_> = former.urls().iter().map(|(name, url)| format!("{name}={url}")).collect();
     let former_urls = former_urls.join(",");
     let wires: Vec<_> = present.servers.iter().map(|server| Forwarder::to(server.port())).collect();
@@ -66,14 +69,16 @@ fn released_and_present_candidates_with_both_lists_take_turns_through_a_change()
     wires.iter().for_each(Forwarder::cut);
     let old = with_former(Launch::new("old", by_wire, TTL)).by(&program).start();
     eventually("the released one leads by the former list", || old.leads());
-    let (first, new) = (old.term(), with_former(Launch::new("new", direct(), TTL)).start());
+    let first = old.term();
+    let new = with_former(Launch::new("new", direct(), TTL)).start();
     eventually("the present one stands by", || new.sees("old") && new.code("/readyz") == 200);
     old.resign(&[]);
     eventually("the present one leads", || new.term() > first && old.sees("new"));
     let second = new.term();
     new.resign(&[]);
     eventually("the released one leads again", || old.term() > second);
-    let (third, onlookers) = (old.term(), Onlookers::watch(&[&old, &new]));
+    let third = old.term();
+    let onlookers = Onlookers::watch(&[&old, &new]);
 
     let mut command = quorate(&["change-voters", "--yes", "--timeout=1m", "--ttl=4s"], direct());
     command.envs([("QUORATE_FORMER_VOTERS", &*former_urls), ("QUORATE_TIMING_VOTER_TIMEOUT", "800ms")]);

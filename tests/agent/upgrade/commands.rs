@@ -7,7 +7,8 @@ use crate::upgrade::harness::Program::{Format1, Present, Previous};
 use crate::upgrade::harness::{MEMORY, Program, RECORD, Rollout, TTL};
 
 fn shows_the_leader(rollout: &Rollout, reader: Program) {
-    let (identity, term) = (rollout.leader().identity.as_str(), rollout.terms.last().copied());
+    let identity = rollout.leader().identity.as_str();
+    let term = rollout.terms.last().copied();
     for command in ["status", "check"] {
         // A voter may miss the timeout, and one that granted late may have a smaller term until the next renewal.
         eventually(&format!("{command} shows the leader, its term, and all voters as members"), || {

@@ -27,7 +27,8 @@ fn both_programs_share_a_trusted_memory_under_sentinel_and_the_present_one_notic
     eventually("the released program follows", || old.sees("new"));
     assert_eq!(field(&group.servers[0], ":instance"), instance);
 
-    let (onlookers, term) = (Onlookers::watch(&[&old, &new]), new.term());
+    let onlookers = Onlookers::watch(&[&old, &new]);
+    let term = new.term();
     group.fail_over_by_hand(1);
     eventually("a later term", || old.term().max(new.term()) > term);
     assert_ne!(field(&group.servers[1], ":instance"), instance);

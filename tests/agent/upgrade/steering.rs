@@ -57,7 +57,8 @@ fn shares_and_pauses_a_set(first: Program) {
 
     let elected = || both.each_ref().map(|agent| lines(&agent.log(), "elected").len());
     eventually("both have logged it", || elected()[0] >= 4 && elected()[1] >= 2);
-    let (before, line) = (elected(), process::quorate(&["pause", "--all", "--for=1h"], voters.urls()));
+    let before = elected();
+    let line = process::quorate(&["pause", "--all", "--for=1h"], voters.urls());
     let mut pause = Command::new(first.path());
     pause.args(line.get_args()).arg("--election=shard-0").envs([LONG_VOTER_TIMEOUT]);
     process::outcome(pause.output().unwrap()).unwrap();

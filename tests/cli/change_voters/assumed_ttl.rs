@@ -8,7 +8,8 @@ use super::harness::{Servers, TTL, says};
 #[ignore = "needs other versions of the server"]
 fn the_command_says_why_it_takes_minutes_and_takes_a_few_ttls_if_told_the_longest_one() {
     let mut servers = Servers::new("abc", "d", 2 * TTL);
-    let (old, lists) = (servers.lists("", "abc"), servers.lists("abc", "abd"));
+    let old = servers.lists("", "abc");
+    let lists = servers.lists("abc", "abd");
     let leader = lists.candidate("leader").start();
     eventually("it leads", || leader.leads());
     servers.turn_off("c");

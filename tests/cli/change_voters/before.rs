@@ -18,7 +18,8 @@ fn cut_off<const N: usize>(servers: &Servers, lists: Lists, names: [&str; N]) ->
 fn without_a_majority_of_the_new_list_a_candidate_does_not_lead_and_says_why_it_is_not_ready() {
     let servers = Servers::new("abc", "def", 2 * TTL);
     let (lists, [d, _e]) = cut_off(&servers, servers.lists("abc", "def"), ["d", "e"]);
-    let (candidate, agent) = (lists.candidate("candidate").start(), lists.agent("agent").start());
+    let candidate = lists.candidate("candidate").start();
+    let agent = lists.agent("agent").start();
     let cause = "needs 2 of the new list d,e,f: no answer from d,e;";
     for process in [&candidate, &agent] {
         eventually("it says why", || process.send_request("/readyz").1.contains(cause));

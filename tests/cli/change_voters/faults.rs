@@ -31,7 +31,8 @@ enum Fault {
 
 /// Starts a candidate, and returns it with its term when it leads.
 fn elect(lists: &Lists, identity: &str) -> (Agent, u64) {
-    let (candidate, mut term) = (lists.candidate(identity).start(), None);
+    let candidate = lists.candidate(identity).start();
+    let mut term = None;
     eventually(&format!("{identity} leads"), || {
         term = candidate.term();
         term.is_some()

@@ -93,7 +93,8 @@ fn at_a_terminal(lists: &Lists, answer: impl FnOnce() -> &'static str) -> u32 {
 #[ignore = "needs other versions of the server"]
 fn nothing_is_written_until_the_user_has_agreed() {
     let servers = Servers::new("a", "bc", TTL);
-    let (lists, before) = (servers.lists("a", "abc"), servers.writes());
+    let lists = servers.lists("a", "abc");
+    let before = servers.writes();
     let (code, said) = lists.run(&[]);
     says(&said, &["there is no terminal to ask at; give --yes"]);
     assert_eq!((code, at_a_terminal(&lists, || "")), (Some(2), 1));

@@ -127,7 +127,8 @@ fn ca_file_may_have_an_intermediate_authority_or_the_servers_own_certificate() {
 fn the_wrong_scheme_gets_the_url_to_write() {
     let folder = Folder::new();
     folder.sign("server", "ca", NAME);
-    let (secure, plain) = (folder.server("server.crt", "server.key", "no"), Version::Redis70.start());
+    let secure = folder.server("server.crt", "server.key", "no");
+    let plain = Version::Redis70.start();
     let verdict = folder.check(&url(&secure).replace("rediss", "redis"), &[]);
     fails(
         &verdict,

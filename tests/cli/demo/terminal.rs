@@ -28,7 +28,8 @@ impl Terminal {
         let modes = modes(pair.master.as_ref());
         let child = pair.slave.spawn_command(demo(directory)).unwrap();
         let screen = Arc::new(Mutex::new(vt100::Parser::new(cells(rows), cells(columns), 0)));
-        let (mut output, seen) = (pair.master.try_clone_reader().unwrap(), Arc::clone(&screen));
+        let mut output = pair.master.try_clone_reader().unwrap();
+        let seen = Arc::clone(&screen);
         std::thread::spawn(move || {
             let mut bytes = [0; 4096];
             // The end of a pseudo terminal is an error on Linux.
@@ -100,8 +101,8 @@ impl Terminal {
 
     /// Whether lines, echo and cursor are as they were, once its last output has been read.
     pub fn is_restored(&self) -> bool {
-        let (deadline, is_hidden) =
-            (Instant::now() + LIMIT, || self.screen.lock().unwrap().screen().hide_cursor());
+        let deadline = Instant::now() + LIMIT;
+        let is_hidden = || self.screen.lock().unwrap().screen().hide_cursor();
         while is_hidden() && Instant::now() < deadline {
             std::thread::sleep(POLL_INTERVAL);
         }

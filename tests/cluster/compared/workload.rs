@@ -109,7 +109,8 @@ impl<'a> Workload<'a> {
 
     /// Begins the rollout of a release that starts in this way.
     pub fn release(&self, release: u32, start: &str) {
-        let (release, start) = (format!("RELEASE={release}"), format!("START={start}"));
+        let release = format!("RELEASE={release}");
+        let start = format!("START={start}");
         self.kubectl(&["set", "env", &self.object, "--containers=work*", &release, &start]);
     }
 
@@ -180,7 +181,8 @@ impl<'a> Workload<'a> {
     pub fn look(&self) -> Seen {
         let before = self.reports().len();
         sleep(POLL_INTERVAL);
-        let (reports, pods) = (self.shared.reports.of(&self.name, before), self.pods());
+        let reports = self.shared.reports.of(&self.name, before);
+        let pods = self.pods();
         Seen {
             working: reports.iter().filter(|one| one.is_work()).map(|one| one.release).collect(),
             ready: pods.iter().filter(|pod| is_ready(pod)).map(release_of).collect(),

@@ -146,7 +146,8 @@ on_every_server! {
         assert_eq!(kind(&voter).await, VoterErrorKind::Credentials);
 
         let directory = tempfile::tempdir().unwrap();
-        let (current, previous) = (directory.path().join("current"), directory.path().join("previous"));
+        let current = directory.path().join("current");
+        let previous = directory.path().join("previous");
         let mut credentials = password(PasswordSource::File(current.clone()));
         credentials.previous_password_file = Some(previous.clone());
         let voter = with(settings(&server.url()), credentials);

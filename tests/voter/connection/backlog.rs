@@ -16,7 +16,8 @@ const BACKLOG: u128 = 5000;
 #[tokio::test]
 async fn requests_that_wait_do_not_time_out_and_a_renewal_passes_them_but_no_release_its_grant() {
     let rig = Rig::joined(Version::Redis70).await;
-    let (term, seen) = (rig.taken_by(1).await.term, rig.observe().await.seen);
+    let term = rig.taken_by(1).await.term;
+    let seen = rig.observe().await.seen;
     let forwarder = Forwarder::slow(rig.server.port(), ONE_WAY);
     let voter = Voter::new(settings(&forwarder.url()));
     assert!(answered(&look(&voter, TEST_TIMEOUT).await));

@@ -18,7 +18,8 @@ on_every_server! {
             node.command(&user.into_iter().chain(rights.split_whitespace()).collect::<Vec<_>>()).unwrap();
         }
         let voter = Voter::new(settings(&cluster.nodes[0].url().replace("://", "://quorate:secret@")));
-        let (other, request) = (Scope::new("other", "orders", NAMES, "a"), VoterRequest::from(Operation::observe(Some(1))));
+        let other = Scope::new("other", "orders", NAMES, "a");
+        let request = VoterRequest::from(Operation::observe(Some(1)));
         let refused = voter.for_prefix("other").send_request(&other, &request, WHO, TEST_TIMEOUT).await.error.unwrap();
         assert!(refused.to_string().contains("~{other}:*"), "{refused}");
         let witnessed = Voter::new(settings(&cluster.url()));
@@ -31,7 +32,8 @@ on_every_server! {
         // Other prefixes are on other nodes, and a replica's address does as well.
         let of_replica = Voter::new(settings(&cluster.nodes[3].url()));
         for prefix in ["a", "b", "c", "quorate:a/b"] {
-            let (scope, request) = (Scope::new(prefix, "orders", NAMES, "a"), VoterRequest::from(Operation::observe(Some(1))));
+            let scope = Scope::new(prefix, "orders", NAMES, "a");
+            let request = VoterRequest::from(Operation::observe(Some(1)));
             let reply = of_replica.for_prefix(prefix).send_request(&scope, &request, WHO, TEST_TIMEOUT).await;
             assert!(answered(&reply), "{prefix}: {:?}", reply.error);
             assert!((0..3).any(|node| has(node, &format!("{{{prefix}}}:memory"))));
@@ -71,13 +73,16 @@ async fn a_node_to_which_the_slot_has_moved_never_counts_as_unused() {
 #[ignore = "needs other versions of the server"]
 async fn a_node_of_another_cluster_misleads_nobody_and_an_address_may_become_a_standalone_server() {
     let version = quorate_testkit::Version::Valkey81;
-    let (cluster, standalone) = (Cluster::new(version), version.start());
+    let cluster = Cluster::new(version);
+    let standalone = version.start();
     let address = quorate_testkit::forwarder::Forwarder::to(cluster.nodes[0].port());
-    let (voter, witnessed) = (Voter::new(settings(&address.url())), Voter::new(settings(&cluster.url())));
+    let voter = Voter::new(settings(&address.url()));
+    let witnessed = Voter::new(settings(&cluster.url()));
     repeat_until("an answer", async || answered(&look(&voter, TEST_TIMEOUT).await)).await;
 
     // It keeps its id, and has all slots under a higher epoch.
-    let (stray, slots): (_, Vec<_>) = (&cluster.nodes[2], (0..16384).map(|slot| slot.to_string()).collect());
+    let stray = &cluster.nodes[2];
+    let slots: Vec<_> = (0..16384).map(|slot| slot.to_string()).collect();
     let id = stray.command(&["CLUSTER", "MYID"]).unwrap();
     cluster.cut();
     for node in [0, 1, 3] {

@@ -103,7 +103,8 @@ async fn sentinels_that_were_replaced_do_not_count() {
 #[tokio::test]
 #[ignore = "takes long"]
 async fn sentinels_that_cannot_be_reached_are_reported_and_stop_nothing() {
-    let (group, other) = (Sentinels::new(Version::Redis70), Sentinels::new(Version::Redis70));
+    let group = Sentinels::new(Version::Redis70);
+    let other = Sentinels::new(Version::Redis70);
     let own_addresses = group.announce_forwarders();
     let service = Forwarder::to(group.sentinels[0].port());
     other.sentinels[1].suspend().unwrap();

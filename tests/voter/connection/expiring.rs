@@ -7,7 +7,8 @@ use super::{answered, look, repeat_until};
 
 on_every_server! {
     async fn a_new_password_is_sent_on_the_open_connection_and_a_wrong_one_does_no_harm(version) {
-        let (server, directory) = (version.start(), tempfile::tempdir().unwrap());
+        let server = version.start();
+        let directory = tempfile::tempdir().unwrap();
         let tokens = ["a".repeat(1600), "b".repeat(1600)];
         server.command(&["ACL", "SETUSER", "app", "on", "~*", "+@all", &format!(">{}", tokens[0]), &format!(">{}", tokens[1])]).unwrap();
         let file = directory.path().join("token");
@@ -24,7 +25,8 @@ on_every_server! {
             let clients = server.command(&["CLIENT", "LIST"]).unwrap();
             clients.lines().find(|line| line.contains("user=app")).unwrap().split(' ').next().unwrap().to_owned()
         };
-        let (first, stats) = (connection(), || server.command(&["INFO", "commandstats"]).unwrap());
+        let first = connection();
+        let stats = || server.command(&["INFO", "commandstats"]).unwrap();
         assert!(!stats().contains("cmdstat_auth"));
 
         // Also while nothing is asked.

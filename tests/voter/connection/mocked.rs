@@ -74,8 +74,10 @@ async fn a_subscription_that_nobody_confirms_ends_and_tells_nothing_of_the_next_
 /// As behind a firewall that has forgotten a connection: a real server would leave all of them without an answer.
 #[tokio::test]
 async fn an_election_that_ends_while_the_connection_hangs_stops_and_silences_no_other() {
-    let (subscribed, hanging) = (Arc::new(Mutex::new(Vec::new())), Arc::new(OnceLock::new()));
-    let (noted, hangs) = (Arc::clone(&subscribed), Arc::clone(&hanging));
+    let subscribed = Arc::new(Mutex::new(Vec::new()));
+    let hanging = Arc::new(OnceLock::new());
+    let noted = Arc::clone(&subscribed);
+    let hangs = Arc::clone(&hanging);
     let mock = Mock::new(move |connection, words| {
         if words[0] == "UNSUBSCRIBE" {
             hangs.get_or_init(|| connection);
@@ -89,7 +91,8 @@ async fn an_election_that_ends_while_the_connection_hangs_stops_and_silences_no_
         if words[0] == "EVALSHA" { Some(bulk("amnesia")) } else { like_redis(words, &[], "") }
     });
     let voter = Voter::new(settings(&mock.url()));
-    let (stays, ends) = (scope(), Scope::new("quorate", "ends", ["a"], "a"));
+    let stays = scope();
+    let ends = Scope::new("quorate", "ends", ["a"], "a");
     let (sender, _notifications) = mpsc::channel(1);
     voter.listen(&stays, sender.clone());
     voter.listen(&ends, sender.clone());

@@ -34,7 +34,8 @@ async fn the_voter_follows_its_address(
     kinds: &[VoterErrorKind],
     spoil: impl FnOnce(&LocalServer, &LocalServer),
 ) {
-    let (old, new) = (with_user(version, RIGHTS), with_user(version, RIGHTS));
+    let old = with_user(version, RIGHTS);
+    let new = with_user(version, RIGHTS);
     let address = Forwarder::to(old.port());
     let voter = as_user(&address);
     let (sender, mut notifications) = mpsc::channel(1);
@@ -86,7 +87,8 @@ async fn a_server_that_has_revoked_a_right_is_left() {
 #[tokio::test]
 #[ignore = "needs other versions of the server"]
 async fn a_server_that_answers_polls_and_refuses_writes_is_left() {
-    let (mut old, new) = (Rig::joined(Version::Redis62).await, Rig::joined(Version::Redis62).await);
+    let mut old = Rig::joined(Version::Redis62).await;
+    let new = Rig::joined(Version::Redis62).await;
     let address = Forwarder::to(old.server.port());
     old.voter = Voter::new(settings(&address.url()));
     old.observe().await;
@@ -103,7 +105,8 @@ async fn a_server_that_answers_polls_and_refuses_writes_is_left() {
 
 #[tokio::test]
 async fn commands_that_are_not_part_of_an_election_leave_a_demoted_primary_too() {
-    let (old, new) = (Version::Redis70.start(), Version::Redis70.start());
+    let old = Version::Redis70.start();
+    let new = Version::Redis70.start();
     let address = Forwarder::to(old.port());
     let voter = Voter::new(settings(&address.url()));
     let is_answered = async || voter.members(&scope(), "group", None, TEST_TIMEOUT).await.is_ok();
@@ -134,10 +137,12 @@ async fn a_refused_subscription_is_tried_again() {
 
 #[tokio::test]
 async fn an_error_that_never_ends_costs_one_connection_a_second() {
-    let (replica, primary) = (Version::Redis70.start(), Version::Redis70.start());
+    let replica = Version::Redis70.start();
+    let primary = Version::Redis70.start();
     follow(&replica, &primary);
     let address = Forwarder::to(replica.port());
-    let (voter, begun) = (Voter::new(settings(&address.url())), Instant::now());
+    let voter = Voter::new(settings(&address.url()));
+    let begun = Instant::now();
     repeat_until("it has connected four times", async || {
         assert_eq!(look(&voter, TEST_TIMEOUT).await.response, VoterResponse::Replica);
         address.accepted() >= 4
@@ -152,7 +157,8 @@ async fn the_error_of_one_election_does_not_cost_the_others_their_connection() {
     let rights = RIGHTS.replace("~quorate:*", "~quorate:memory ~quorate:{orders}*");
     let server = with_user(Version::Redis70, &rights);
     let address = Forwarder::to(server.port());
-    let (voter, begun) = (as_user(&address), Instant::now());
+    let voter = as_user(&address);
+    let begun = Instant::now();
     assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     server.command(&["ACL", "SETUSER", "quorate", "<secret"]).unwrap();
     let forbidden = Scope::new("quorate", "forbidden", ["a"], "a");
@@ -175,7 +181,8 @@ fn a_running_candidate_leads_again_after_a_planned_failover_behind_one_address()
     let launch = world.launch("running").environment("QUORATE_ALLOW_SINGLE_VOTER", "true");
     let running = launch.start();
     candidate::eventually("it leads", || running.leads());
-    let (old, new) = (&world.voters.servers[0], &world.replicas[0]);
+    let old = &world.voters.servers[0];
+    let new = &world.replicas[0];
     old.command(&["FAILOVER"]).unwrap();
     candidate::eventually("the servers have changed roles", || {
         let has =

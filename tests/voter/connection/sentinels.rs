@@ -12,7 +12,8 @@ use super::{answered, error, kind, look, repeat_until};
 
 /// Lets one Sentinel name a server under an epoch, as another one's announcement does.
 fn announce(group: &Sentinels, sentinel: usize, server: usize, epoch: u64) {
-    let (id, port) = ("a".repeat(40), group.servers[server].port());
+    let id = "a".repeat(40);
+    let port = group.servers[server].port();
     // The other one is the server's own address, so that nothing outside the test is asked.
     let hello = format!("127.0.0.1,{port},{id},{epoch},main,127.0.0.1,{port},{epoch}");
     group.sentinels[sentinel].command(&["PUBLISH", "__sentinel__:hello", &hello]).unwrap();
@@ -173,7 +174,8 @@ async fn trusted_data_outlasts_a_restart_and_a_second_address_of_its_server() {
         all.all(|sentinel| sentinel.command(&["SENTINEL", "MASTER", "main"]).unwrap().contains(run_id))
     })
     .await;
-    let (direct, by_alias) = (trusting_data(&group.url()), trusting_data(&others.url()));
+    let direct = trusting_data(&group.url());
+    let by_alias = trusting_data(&others.url());
     let before = instance(&direct).await;
     assert_eq!(instance(&by_alias).await, before);
     group.servers[0].restart(RestartData::Saved).unwrap();

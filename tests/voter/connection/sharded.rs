@@ -16,7 +16,8 @@ fn sharded(rig: Rig) -> Rig {
 on_every_server! {
     async fn a_memory_keeps_its_records_and_makes_every_client_use_the_keys_of_a_sharded_server(version) {
         let rig = Rig::joined(version).await;
-        let (direct, held) = (rig.voter.clone(), rig.taken_by(1).await);
+        let direct = rig.voter.clone();
+        let held = rig.taken_by(1).await;
         rig.redis(&["DEL", rig.scope.lease_key()]);
         let rig = sharded(rig);
         assert_eq!(rig.observe().await.seen, held.seen);

@@ -101,7 +101,8 @@ async fn a_server_that_asks_for_our_certificate_gets_it_from_files_that_are_read
     let server = certificates.server("yes");
     let mut tls = certificates.trusting("ca.crt", Some("redis.test"));
     assert_eq!(kind(&voter_of(&server, tls.clone())).await, VoterErrorKind::Tls, "without one");
-    let (cert_file, key_file) = (certificates.path("own.crt"), certificates.path("own.key"));
+    let cert_file = certificates.path("own.crt");
+    let key_file = certificates.path("own.key");
     tls.identity = Some(TlsIdentity { cert_file: cert_file.clone(), key_file: key_file.clone() });
     let voter = voter_of(&server, tls);
     assert_eq!(kind(&voter).await, VoterErrorKind::Tls, "before it is mounted");

@@ -59,7 +59,8 @@ impl Pair {
         for step in steps {
             let other = CALLERS[usize::from(step.term / 4) % CALLERS.len()];
             let caller = if step.term.is_multiple_of(4) { other } else { usual };
-            let (value, before) = (self.call_as(caller), self.model.electorate().map(str::to_owned));
+            let value = self.call_as(caller);
+            let before = self.model.electorate().map(str::to_owned);
             match step.kind {
                 // Events at the server are compared elsewhere, and are slow.
                 5..=13 | 93.. => self.raise_and_grant(step).await,
@@ -83,9 +84,12 @@ impl Pair {
         let VoterResponse::Observed(shown) = self.send_request(&scope, poll.into(), false).await else {
             return;
         };
-        let (instance, ttl) = (shown.memory.instance, TTLS[2]);
+        let instance = shown.memory.instance;
+        let ttl = TTLS[2];
         if step.info < 7 {
-            let (floor, waited, unused_for) = (Some(1), shown.memory.waited, std::time::Duration::ZERO);
+            let floor = Some(1);
+            let waited = shown.memory.waited;
+            let unused_for = std::time::Duration::ZERO;
             let join = Operation::Join { instance, floor, add: 2 * ttl, waited, ttl, unused_for };
             self.send_request(&scope, join.into(), false).await;
         }
@@ -98,10 +102,11 @@ impl Pair {
         let VoterResponse::Observed(shown) = self.send_request(&scope, poll.into(), false).await else {
             return;
         };
-        let (is_adopted, term) = (step.choice & 16 == 0, step.term.into());
+        let is_adopted = step.choice & 16 == 0;
+        let term = step.term.into();
         let term = if is_adopted { GrantTerm::Adopt(term) } else { GrantTerm::Proposed(term) };
-        let (ballot, key_did_not_expire) =
-            (Ballot(u128::from(step.choice) + 100), shown.seen.holder.is_some());
+        let ballot = Ballot(u128::from(step.choice) + 100);
+        let key_did_not_expire = shown.seen.holder.is_some();
         let grant = Operation::Grant { ballot, ttl, seen: shown.seen, key_did_not_expire, term };
         let VoterResponse::Granted { term, .. } = self.send_request(&scope, grant.into(), false).await else {
             return;

@@ -16,7 +16,8 @@ on_every_server! {
         let rig = Rig::joined(version).await;
         rig.redis(&["HSET", "quorate:memory", ":told", "600000", ":waited", "1000000"]);
         let memory = |field: &str| rig.redis(&["HGET", "quorate:memory", field]);
-        let (script, [instance, voters, voter]) = (without_rules(), [":instance", ":voters", ":voter"].map(memory));
+        let script = without_rules();
+        let [instance, voters, voter] = [":instance", ":voters", ":voter"].map(memory);
         let words = |kind: &'static str| {
             let keys = ["quorate:memory", "quorate:{new}:record", "quorate:{new}:lease"];
             let info = [&voters, &voter, "0", "a,b,c", kind, "new", ":rest:7", "", "", "00000000000000aa,00000000001000,00000000001000"];
@@ -48,7 +49,8 @@ on_every_server! {
         let rig = Rig::joined(version).await;
         rig.redis(&["HSET", "quorate:memory", ":told", "600000", ":waited", "1000000", ":highest", "1000"]);
         let memory = |field: &str| rig.redis(&["HGET", "quorate:memory", field]);
-        let (script, [voters, voter]) = (without_rules(), [":voters", ":voter"].map(memory));
+        let script = without_rules();
+        let [voters, voter] = [":voters", ":voter"].map(memory);
         let ballot = format!("quorate:{}", "1".repeat(32));
         let held = format!("1 0 5 10000 {ballot} who");
         rig.redis(&["HSET", "quorate:memory", "=x", &held, "=y", &held]);

@@ -20,7 +20,8 @@ fn write_record(rig: &Rig, changes: &[&str]) {
     let info = rig.redis(&["INFO"]);
     let fact = |name: &str| info.lines().find_map(|line| line.strip_prefix(name)).unwrap().trim().to_owned();
     let run = format!("{} {}", fact("run_id:"), fact("master_replid:"));
-    let (instance, holder) = (format!("{:032x} 1700000000000000 {run}", 5), HOLDER.to_string());
+    let instance = format!("{:032x} 1700000000000000 {run}", 5);
+    let holder = HOLDER.to_string();
     let owner = ["format", "1", "electorate", "1 a,b,c", "voter", "a", "run", &run, "instance", &instance];
     let state = ["standing", "member", "holder", &holder, "released", "0", "who", FORMER_WHO];
     let numbers = ["version", "40", "term", "500", "ttl", "20000"];
@@ -89,7 +90,8 @@ on_every_server! {
     async fn no_request_passes_a_record_by_in_a_memory_that_is_old(version) {
         let rig = Rig::joined(version).await;
         let free = rig.observe().await;
-        let (instance, waited) = (free.memory.instance, Duration::ZERO);
+        let instance = free.memory.instance;
+        let waited = Duration::ZERO;
         for (operation, response) in [
             (grant(2, GrantTerm::Proposed(900), free.seen), VoterResponse::Refused(Refusal::Changed)),
             (grant(2, GrantTerm::Adopt(900), free.seen), VoterResponse::Refused(Refusal::Changed)),
@@ -246,7 +248,8 @@ on_every_server! {
             write_lease(&rig);
             let before = writes(&rig);
             let reply = rig.put(Operation::observe(None), None).await;
-            let (shown, details) = (observation(reply.response), reply.details.unwrap());
+            let shown = observation(reply.response);
+            let details = reply.details.unwrap();
             assert_eq!((shown.standing, shown.seen.holder, shown.term), (Standing::Member, Some(HOLDER), 500));
             assert!(matches!(shown.key, LeaseKey::Holders { .. }), "{shown:?}");
             assert_eq!((details.who.as_str(), details.electorate.as_deref()), (FORMER_WHO, Some("1 a,b,c")));

@@ -84,7 +84,8 @@ on_every_server! {
         let options = PollOptions { asks_if_unused: true, ..PollOptions::default() };
         let reply = rig.put(Operation::Observe { proposal: Some(1), options }, Some(above(instance, 0))).await;
         let Some(ServerUse::Unused(unused_for)) = observation(reply.response).server_use else { panic!("used") };
-        let (add, waited) = (Duration::ZERO, Duration::ZERO);
+        let add = Duration::ZERO;
+        let waited = Duration::ZERO;
         rig.send_request(Operation::Join { instance, floor: Some(1), add, waited, ttl: TTL, unused_for }).await;
         let memory = rig.observe().await.memory;
         assert!((96..=uptime() - 1002).contains(&memory.unused_for.as_secs()), "{memory:?}");

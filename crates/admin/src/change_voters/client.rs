@@ -65,9 +65,11 @@ impl ChangeClient {
         let clients = VoterClients::new(config).of(config.named_election().unwrap_or(ELECTION));
         let lists = clients.all().first().map(|one| Arc::clone(one.scope.lists()));
         let lists = lists.ok_or(ChangeError::NoFormerVoters)?;
-        let (voters, gone) = (lists.list(), refusal::of_gone(&lists, gone)?);
+        let voters = lists.list();
+        let gone = refusal::of_gone(&lists, gone)?;
         let first = voters.former().without(gone).iter().min_by_key(|&voter| &lists.names()[voter]);
-        let (first, ttl) = (first.ok_or(ChangeError::NoFormerVoters)?, config.timing.core.ttl);
+        let first = first.ok_or(ChangeError::NoFormerVoters)?;
+        let ttl = config.timing.core.ttl;
         Ok(Self {
             timeout: clients.timeout.max(MIN_TIMEOUT),
             change: VoterChange::new(ChangeSettings {

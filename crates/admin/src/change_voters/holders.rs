@@ -57,11 +57,13 @@ impl Holders {
     /// Reads the holders of the names that the client's last look has found, and returns those to wait for.
     pub(super) async fn waits(&mut self, client: &ChangeClient) -> Vec<Wait> {
         let (holders, unread) = self.read(client).await;
-        let (now, list) = (clock::now().at, client.list());
+        let now = clock::now().at;
+        let list = client.list();
         let counts_from = if self.ready_polls == 0 { now } else { now.plus(HOLDS_FOR_LONG) };
         self.ready_polls = if client.obstacles().next().is_none() { self.ready_polls + 1 } else { 0 };
         self.count = holders.len();
-        let (before, mut lacking) = (std::mem::take(&mut self.lacking), BTreeMap::new());
+        let before = std::mem::take(&mut self.lacking);
+        let mut lacking = BTreeMap::new();
         for (ballot, Holder { name, who, voters }) in holders {
             let holder =
                 holder_name(who.identity.as_deref(), [who.cluster.as_deref(), who.address.as_deref()]);
@@ -102,7 +104,8 @@ impl Holders {
         let asked = client.list().all().without(client.gone).iter();
         let replies = join_all(asked.map(async |voter| (voter, poll(client, voter, &names).await))).await;
         let unread = replies.iter().filter(|(_, replies)| replies.len() < names.len());
-        let (mut holders, unread) = (HashMap::new(), unread.map(|(voter, _)| *voter).collect());
+        let mut holders = HashMap::new();
+        let unread = unread.map(|(voter, _)| *voter).collect();
         for (voter, replies) in replies {
             for (name, Reply { response, details, .. }) in names.iter().zip(replies) {
                 if let VoterResponse::Observed(shown) = response

@@ -52,15 +52,16 @@ pub enum ChangeError {
 
 /// The voters that `--gone` names.
 pub(super) fn of_gone(lists: &VoterLists, names: &[String]) -> Result<VoterSet, ChangeError> {
-    let (list, refused) =
-        (lists.list(), |why| Err(ChangeError::Refused(format!("nothing was changed: {why}"))));
+    let list = lists.list();
+    let refused = |why| Err(ChangeError::Refused(format!("nothing was changed: {why}")));
     if list.former().is_empty() {
         return Err(ChangeError::NoFormerVoters);
     }
     for name in names {
         match lists.index_of(name) {
             None => {
-                let (name, former) = (printable(name), listed(lists, list.former()));
+                let name = printable(name);
+                let former = listed(lists, list.former());
                 return refused(format!("--gone {name}: there is no such voter; formerVoters has {former}"));
             }
             Some(voter) if list.present().contains(voter) => {
@@ -149,7 +150,8 @@ fn legacy_record(client: &ChangeClient) -> Option<String> {
 /// A majority of the list that does not decide stores that list as if it did. The core would move these
 /// voters on, or not ask them at all.
 fn second_installation(client: &ChangeClient) -> Option<String> {
-    let (list, lists) = (client.list(), &client.lists);
+    let list = client.list();
+    let lists = &client.lists;
     let stage = if client.stage() == ListStage::Present { ListStage::Former } else { ListStage::Present };
     let is_other = |value: &str| {
         ListVersion::parse(value, lists.text())
@@ -200,7 +202,8 @@ fn longer_ttl(client: &ChangeClient) -> Option<String> {
     let or_configure =
         if ttl == client.ttl { ". If no client uses that ttl, correct it with --ttl" } else { "" };
     (ttl > max_ttl).then(|| {
-        let (stated, ttl) = (duration::format(max_ttl), duration::format(ttl));
+        let stated = duration::format(max_ttl);
+        let ttl = duration::format(ttl);
         format!(
             "--max-ttl {stated} is too short: {evidence} a ttl of {ttl}. Give the longest ttl of all elections and locks \
              of the key prefix, at least {ttl}{or_configure}"
@@ -212,7 +215,8 @@ const START_EMPTY: &str = "new voters must be empty for this key prefix: use oth
                            remove that data with `quorate reset` and the configuration that wrote it";
 
 fn odd(client: &ChangeClient, voter: VoterIndex) -> String {
-    let (name, list) = (client.name(voter), client.list());
+    let name = client.name(voter);
+    let list = client.list();
     match &client.seen[voter].reply {
         Some(Reply {
             response: VoterResponse::Mismatch { electorate_differs: true, .. },

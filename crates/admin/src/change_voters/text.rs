@@ -18,7 +18,8 @@ pub(super) fn listed(lists: &VoterLists, voters: VoterSet) -> String {
 
 /// The voters that the present step needs and that do not answer.
 pub(super) fn silent_voters(client: &ChangeClient) -> Vec<Wait> {
-    let (silent, list) = (client.hindered_by(ChangeObstacle::Silent), client.list());
+    let silent = client.hindered_by(ChangeObstacle::Silent);
+    let list = client.list();
     let error = |voter: VoterIndex| -> Option<&VoterError> {
         let seen = &client.seen[voter];
         let of_request =
@@ -26,7 +27,8 @@ pub(super) fn silent_voters(client: &ChangeClient) -> Vec<Wait> {
         of_request.or_else(|| seen.survey_error().filter(|_| client.step() == ChangeStep::Looking))
     };
     let wait = |voter: VoterIndex| {
-        let (name, error) = (client.name(voter), error(voter)?);
+        let name = client.name(voter);
+        let error = error(voter)?;
         let gone = client.gone.with([voter].into_iter().collect());
         let may_be_gone = !list.present().contains(voter) && !list.at(ListVersion::first(true)).blocks(gone);
         let hint = may_be_gone.then(|| format!(". If it is off for good, give --gone {name}"));
@@ -38,7 +40,8 @@ pub(super) fn silent_voters(client: &ChangeClient) -> Vec<Wait> {
 /// All voters that the present step waits for.
 pub(super) fn obstacles(client: &ChangeClient) -> Vec<Wait> {
     let mut waits = silent_voters(client);
-    let (mut young, mut missing) = (VoterSet::EMPTY, Duration::ZERO);
+    let mut young = VoterSet::EMPTY;
+    let mut missing = Duration::ZERO;
     for (voter, obstacle) in client.obstacles() {
         if let ChangeObstacle::Young(time) = obstacle {
             young.insert(voter);

@@ -94,7 +94,8 @@ fn new_majority(report: &Report, findings: &mut Findings<'_>) {
     let answering: VoterSet =
         present.iter().filter(|&voter| report.voter[voter].state.is_answering()).collect();
     if !report.list.is_present_majority(answering) {
-        let (count, all) = (answering.len(), present.len());
+        let count = answering.len();
+        let all = present.len();
         findings.failure(
             Topic::VoterChange,
             format!("{count} of {all} voters of the new list answer, and {} are needed", quorum_of(all)),

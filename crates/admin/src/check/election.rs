@@ -222,7 +222,8 @@ fn domain(voters: &[Examined], findings: &mut Findings<'_>) {
 }
 
 fn quorum(report: &Report, findings: &mut Findings<'_>) {
-    let (Report { voters, voters_answering: answering, .. }, quorum) = (report, needed(report));
+    let Report { voters, voters_answering: answering, .. } = report;
+    let quorum = needed(report);
     let what =
         format!("{answering} of {voters} voters answer as voters of this election, and {quorum} are needed");
     if !report.has_quorum() {

@@ -8,7 +8,8 @@ use crate::status::voter::Condition;
 
 /// Returns `true` if the findings explain the voter's state, which then needs no other.
 pub(super) fn check(voter: &Examined, state: Condition, findings: &mut Findings<'_>) -> bool {
-    let (poll, trust) = (&voter.poll, voter.poll.trust);
+    let poll = &voter.poll;
+    let trust = voter.poll.trust;
     if trust != TrustServers::None && voter.inspection.as_ref().is_ok_and(|found| found.facts.is_empty()) {
         findings.note(
             Topic::Eviction,

@@ -46,7 +46,8 @@ fn member(survey: &GroupSurvey) -> &'static str {
 }
 
 fn no_majority(survey: &GroupSurvey, findings: &mut Findings<'_>) {
-    let (all, member) = (survey.witnesses, member(survey));
+    let all = survey.witnesses;
+    let member = member(survey);
     let what = if survey.group.has_witnesses() {
         format!(
             "no majority of the {member}s names one primary: {} of {all} answer, and {} different ones must agree",
@@ -135,7 +136,8 @@ fn low_quorum(survey: &GroupSurvey, findings: &mut Findings<'_>) {
     let Some(name) = survey.group.primary_name.as_ref().filter(|_| survey.group.discovers_sentinels()) else {
         return;
     };
-    let (all, needed) = (survey.witnesses, quorum_of(survey.witnesses));
+    let all = survey.witnesses;
+    let needed = quorum_of(survey.witnesses);
     let lowest = answered(survey).map(|(_, answer)| answer.quorum).min();
     if let Some(quorum) = lowest.filter(|&quorum| quorum < needed && all >= ENOUGH) {
         findings.warning(

@@ -33,7 +33,8 @@ pub(super) fn refuse_configured(
     read: &[(&str, &Survey)],
     unread: &[VoterFailure],
 ) -> Result<(), ResetRefusal> {
-    let (list, readable) = (lists.list(), lists.set_of(read.iter().map(|(name, _)| *name)));
+    let list = lists.list();
+    let readable = lists.set_of(read.iter().map(|(name, _)| *name));
     let counts =
         |list: VoterList| (readable.among(list.deciding()).len(), list.deciding().len(), list.quorum_size());
     let present = list.at(ListVersion::first(false));

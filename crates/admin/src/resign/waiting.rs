@@ -60,7 +60,8 @@ pub(super) async fn stopped(agent: &Agent, terms: &Terms<'_>) -> Result<(), Resi
 
 /// The leaders of later terms, by election, as far as the agent sees them in time.
 pub(super) async fn next_leaders(agent: &Agent, terms: &Terms<'_>) -> BTreeMap<String, SeenLeader> {
-    let (begun, mut leaders) = (clock::now().at, BTreeMap::new());
+    let begun = clock::now().at;
+    let mut leaders = BTreeMap::new();
     // An agent that does not respond has ended with its leadership.
     while let Ok(status) = agent.status().await {
         for (name, election) in status.elections() {

@@ -86,7 +86,8 @@ impl<'a> ElectionPoller<'a> {
         let Self { config, voters } = self;
         // The first poll connects to the voters. It also shows whether they respond if a set has no names.
         let mut first = Report::new(&config.election, &voters.poll().await);
-        let (notes, mut requests) = (voters.note_store(), OperatorRequests::default());
+        let notes = voters.note_store();
+        let mut requests = OperatorRequests::default();
         let Some(set) = &config.election_set else {
             let notes = notes.for_leader(first.leader.as_ref().map(|shown| &shown.leader)).await;
             let candidates = tokio::join!(notes.candidates(), notes.read(&mut requests)).0;

@@ -132,7 +132,8 @@ impl Report {
         let those = |is: fn(Condition) -> bool| -> VoterSet {
             list.deciding().iter().filter(|&voter| conditions.get(voter).copied().is_some_and(is)).collect()
         };
-        let (answering, members) = (those(Condition::is_answering), those(|one| one == Condition::Member));
+        let answering = those(Condition::is_answering);
+        let members = those(|one| one == Condition::Member);
         // A voter that cannot be read, or has a replica in its place, may still hold the lease.
         let unread = those(|one| matches!(one, Condition::Silent | Condition::Replica));
         let holding = holdings(polls, members).into_iter().max_by_key(|holding| {

@@ -28,7 +28,8 @@ const MAX_TERM_AGE_IN_RUN: Duration = Duration::from_secs(50);
 /// Returns when waiting is over, but never while this candidate leads. `hold` is `--hold-at-least`. `slots` has the
 /// election, or each of those of which any one will do.
 pub(crate) async fn given_up(acquire: Acquire, hold: Duration, slots: Vec<ElectionHandle>) -> Obstacle {
-    let (begun, outer) = (clock::now(), OuterLeases::inherited());
+    let begun = clock::now();
+    let outer = OuterLeases::inherited();
     let limit = match acquire {
         Acquire::Within(limit) => limit,
         Acquire::Forever => Duration::MAX,
@@ -82,7 +83,8 @@ fn are_held_by(outer: &OuterLeases, slots: &[ElectionHandle]) -> bool {
 
 /// Whether there is no reason to wait for this election any longer.
 fn is_decided(handle: &ElectionHandle, limit: Duration, waited: Duration) -> bool {
-    let (ttl, now) = (handle.candidate_info().ttl, clock::now());
+    let ttl = handle.candidate_info().ttl;
+    let now = clock::now();
     if waited < limit || handle.holds(now.at) {
         return false;
     }

@@ -245,7 +245,8 @@ impl Gate for SlotGate {
         let Some(Running { gate, slots }) = running.as_mut().filter(|_| has_opened) else {
             return Box::pin(async {});
         };
-        let (closed, choice) = (gate.close(reason), Arc::clone(&slots.choice));
+        let closed = gate.close(reason);
+        let choice = Arc::clone(&slots.choice);
         Box::pin(async move {
             closed.await;
             lock(&choice.state).is_open = false;

@@ -271,7 +271,8 @@ async fn status(
     State(endpoints): State<Endpoints>,
     RawQuery(query): RawQuery,
 ) -> Result<Response, ErrorResponse> {
-    let (query, now) = (query.as_deref(), clock::now());
+    let query = query.as_deref();
+    let now = clock::now();
     let describe = |candidate: CandidateStatus| {
         let revision = candidate.revision_status();
         let CandidateStatus { identity, address, priority, unable, .. } = candidate;

@@ -132,7 +132,8 @@ enum Ending {
 }
 
 async fn ending(entry: &ElectionEntry, term: Term) -> Ending {
-    let (mut progress, handle) = (entry.progress.clone(), &entry.handle);
+    let mut progress = entry.progress.clone();
+    let handle = &entry.handle;
     let expired = async {
         while !handle.is_stuck() || handle.term(clock::now().at) == Some(term) {
             tokio::time::sleep(STUCK_PAUSE).await;

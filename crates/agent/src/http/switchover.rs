@@ -85,8 +85,10 @@ async fn switch(entry: &ElectionEntry, peer: Peer, query: &str) -> Response {
         gap_before(&status.history, &status.election, next.term)
     };
     seen(GAP_TIMEOUT, gap).await;
-    let (present, status) = (handle.leader(clock::now().at), handle.snapshot(clock::now()));
-    let (election, history) = (status.election.as_str(), &status.history[..]);
+    let present = handle.leader(clock::now().at);
+    let status = handle.snapshot(clock::now());
+    let election = status.election.as_str();
+    let history = &status.history[..];
     let outcome =
         Succession { election, next: &next, present: present.as_ref(), history, work }.outcome(&plan);
     text_response(status_code(outcome.is_done, work), outcome.message)
@@ -132,7 +134,8 @@ async fn work_outcome(
 
 /// The next leader, and whether this is a dry run.
 fn asked(query: &str) -> Option<(String, bool)> {
-    let (mut to, mut is_rehearsal) = (None, false);
+    let mut to = None;
+    let mut is_rehearsal = false;
     for (name, value) in form_urlencoded::parse(query.as_bytes()) {
         match (&*name, &*value) {
             ("to", identity) if to.is_none() && !identity.is_empty() => to = Some(identity.to_owned()),

@@ -93,7 +93,8 @@ impl Publisher for Mirror {
         }
         let known = self.seen.take();
         let object = (&*self.context, GateName::LeaseMirror, self.name.as_str());
-        let (blank, change) = (|| self.lease(), |seen: &Lease| self.change(seen, wanted));
+        let blank = || self.lease();
+        let change = |seen: &Lease| self.change(seen, wanted);
         self.seen = publish(object, known, wanted, blank, change).await?;
         Ok(())
     }

@@ -66,7 +66,8 @@ pub(super) async fn settle<Seen, Change>(
 }
 
 pub(super) fn annotations(context: &GateContext, term: Term) -> BTreeMap<String, String> {
-    let (election, holder) = (context.election.clone(), context.identity.clone());
+    let election = context.election.clone();
+    let holder = context.identity.clone();
     [(ELECTION, election), (TERM, term.to_string()), (HOLDER, holder)]
         .map(|(key, value)| (key.to_owned(), value))
         .into()
@@ -126,7 +127,9 @@ pub(super) fn reference(pod: &PodInfo) -> ObjectReference {
 /// The owner of an object. Kubernetes removes an object once all its owners are gone.
 pub(super) fn belongs_to(kind: &str, name: &str, uid: Option<&str>) -> Option<Vec<OwnerReference>> {
     let uid = uid?.to_owned();
-    let (api_version, kind, name) = ("v1".to_owned(), kind.to_owned(), name.to_owned());
+    let api_version = "v1".to_owned();
+    let kind = kind.to_owned();
+    let name = name.to_owned();
     Some(vec![OwnerReference { api_version, kind, name, uid, ..OwnerReference::default() }])
 }
 

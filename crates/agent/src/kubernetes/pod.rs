@@ -52,7 +52,8 @@ impl PodPublisher {
         key: String,
         lease: watch::Receiver<DesiredObject>,
     ) -> Self {
-        let (term_key, election_key) = (format!("{key}-term"), format!("{key}-election"));
+        let term_key = format!("{key}-term");
+        let election_key = format!("{key}-election");
         let kind = PodField::Label { key, term_key, election_key };
         Self { context, kind, seen: None, refusals: 0, lease: Some(lease) }
     }

@@ -45,7 +45,8 @@ fn covers_address(rule: &str, ip: IpAddr, port: u16) -> bool {
             IpAddr::V4(ip) => (u128::from(ip.to_bits()), 32),
             IpAddr::V6(ip) => (ip.to_bits(), 128),
         };
-        let ((network, width), (ip, own_width)) = (bits(network), bits(ip));
+        let (network, width) = bits(network);
+        let (ip, own_width) = bits(ip);
         return width == own_width
             && length <= width
             && (network ^ ip).checked_shr(width - length).unwrap_or(0) == 0;

@@ -75,7 +75,8 @@ impl Publishers {
     ) -> Task {
         let (sender, tries) = watch::channel(None);
         self.tries.push(tries);
-        let (metrics_sink, election) = (self.context.server.metrics_sink(), self.context.election.clone());
+        let metrics_sink = self.context.server.metrics_sink();
+        let election = self.context.election.clone();
         follow(publisher, election, metrics_sink, wanted, sender).boxed_local()
     }
 
@@ -87,7 +88,8 @@ impl Publishers {
         mut alarm: Alarm,
     ) {
         // The term between `Open` and `Close`, and the latest one that was open.
-        let (mut open, mut last) = (None, None);
+        let mut open = None;
+        let mut last = None;
         let mut deadline_changes = election.deadline_changes();
         loop {
             let now = clock::now().at;
@@ -123,7 +125,8 @@ impl Publishers {
 
     /// Reports "closed" when every object says what is wanted now, unless the receiver has given up by then.
     fn acknowledge(&self, mut done: oneshot::Sender<()>) {
-        let (tries, wanted) = (self.tries.clone(), *self.wanted.borrow());
+        let tries = self.tries.clone();
+        let wanted = *self.wanted.borrow();
         spawn_local(async move {
             let settled = async {
                 for mut publisher in tries {

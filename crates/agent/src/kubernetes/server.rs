@@ -139,7 +139,8 @@ impl ApiClient {
         {
             return Ok(client.clone());
         }
-        let (runtime, retry_after) = (Handle::current(), self.retry_after.clone());
+        let runtime = Handle::current();
+        let retry_after = self.retry_after.clone();
         let attempt =
             making.get_or_insert_with(|| spawn_blocking(move || runtime.block_on(connect(retry_after))));
         let made = attempt.await;

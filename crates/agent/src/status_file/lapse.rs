@@ -59,7 +59,8 @@ impl Gate for WatchedGate {
         self.writer.open(term);
         self.has_lapsed = Arc::default();
         let Some(entry) = self.directory.find(&self.election) else { return };
-        let (directory, shown) = (self.directory.clone(), self.shown.clone());
+        let directory = self.directory.clone();
+        let shown = self.shown.clone();
         let has_lapsed = Arc::clone(&self.has_lapsed);
         self.watching.spawn(async move {
             lapsed(&entry, &shown).await;
@@ -88,7 +89,8 @@ impl Gate for WatchedGate {
 
 /// Returns when the leadership goes on, and the file does not show it.
 async fn lapsed(entry: &ElectionEntry, shown: &watch::Receiver<Shown>) {
-    let (handle, info) = (&entry.handle, entry.handle.candidate_info());
+    let handle = &entry.handle;
+    let info = entry.handle.candidate_info();
     // After a renewal at the last moment, a healthy file is written within this time.
     let grace = RETRY_PAUSE.max(info.ttl / MAX_PAUSE_OF_TTL);
     // The first deadline counts even if it never reaches the file.
@@ -96,7 +98,8 @@ async fn lapsed(entry: &ElectionEntry, shown: &watch::Receiver<Shown>) {
     loop {
         let written = shown.borrow().deadlines.get(&info.election).copied();
         deadline = written.map_or(deadline, |written| written.latest(deadline));
-        let (now, limit) = (clock::now().at, deadline.plus(grace));
+        let now = clock::now().at;
+        let limit = deadline.plus(grace);
         if now.is_before(limit) {
             tokio::time::sleep(limit.observer_elapsed(now)).await;
         } else if handle.leads_before_soft(now) {

@@ -27,7 +27,8 @@ struct Range {
 
 impl<'a> Pattern<'a> {
     pub(super) fn parse(text: &'a str) -> Self {
-        let (mut ranges, mut parsed) = (Vec::new(), 0);
+        let mut ranges = Vec::new();
+        let mut parsed = 0;
         for (brace, _) in text.match_indices('{') {
             if let Some((range, after)) = Range::parse(&text[brace + 1..]) {
                 ranges.push((&text[parsed..brace], range));
@@ -67,7 +68,8 @@ impl<'a> Pattern<'a> {
     fn name(&self, mut index: usize) -> String {
         let mut name = String::new();
         for (before, range) in &self.ranges {
-            let (number, width) = (range.first + index % range.len(), range.width);
+            let number = range.first + index % range.len();
+            let width = range.width;
             index /= range.len();
             // Writing to a string cannot fail.
             let _ = write!(name, "{before}{number:0width$}");

@@ -19,7 +19,8 @@ pub(super) fn headline(model: &Model, now: Duration) -> (Tone, String) {
 }
 
 fn led(model: &Model, name: &str) -> (Tone, String) {
-    let (up, all) = (model.voters_up(), VOTERS.len());
+    let up = model.voters_up();
+    let all = VOTERS.len();
     let renewed = shown(model.times.renew);
     match up {
         QUORUM => (
@@ -47,7 +48,8 @@ fn led(model: &Model, name: &str) -> (Tone, String) {
 
 /// No candidate says that it leads, but this one may still believe it.
 fn fading(model: &Model, candidate: usize, left: Duration) -> (Tone, String) {
-    let (name, watch) = (NAMES[candidate], named("O", model.times.watch));
+    let name = NAMES[candidate];
+    let watch = named("O", model.times.watch);
     let text = match model.state(Actor::Candidate(candidate)) {
         ProcessState::Stopped => format!(
             "{name} is stopped, and if it went on now, it would still lead for {} more. So the others wait: \
@@ -63,7 +65,9 @@ fn fading(model: &Model, candidate: usize, left: Duration) -> (Tone, String) {
 
 /// No candidate leads, and none may believe that it does.
 fn vacant(model: &Model) -> String {
-    let (up, all, watch) = (model.voters_up(), VOTERS.len(), named("O", model.times.watch));
+    let up = model.voters_up();
+    let all = VOTERS.len();
+    let watch = named("O", model.times.watch);
     let runs = |n: usize| matches!(model.candidates[n].state, ProcessState::Up | ProcessState::Starting);
     if up < QUORUM {
         return format!(

@@ -32,10 +32,12 @@ pub(super) fn poll_candidate(
     events: &Sender<DemoEvent>,
 ) -> anyhow::Result<Vec<Poller>> {
     let stream = listen(address).context("a candidate does not answer")?;
-    let (mut reader, news) = (BufReader::new(stream.try_clone()?), events.clone());
+    let mut reader = BufReader::new(stream.try_clone()?);
+    let news = events.clone();
     let watch =
         Poller::start(STATUS_INTERVAL, move || follow(candidate, &mut reader, &news))?.closing(stream);
-    let (mut connection, events) = (HttpConnection::new(address), events.clone());
+    let mut connection = HttpConnection::new(address);
+    let events = events.clone();
     let status = Poller::start(STATUS_INTERVAL, move || {
         let sent = now();
         let response = connection.read("/status").and_then(|body| Ok(serde_json::from_slice(&body)?));
@@ -55,7 +57,8 @@ pub(super) fn poll_voter(
     socket: PathBuf,
     events: &Sender<DemoEvent>,
 ) -> anyhow::Result<Poller> {
-    let (mut connection, events) = (None, events.clone());
+    let mut connection = None;
+    let events = events.clone();
     Poller::start(VOTER_INTERVAL, move || {
         let mut control = connection.take().or_else(|| Control::open(&socket, ASK_LIMIT).ok());
         let recollection = control.as_mut().and_then(|control| recollection_of(control).ok());
@@ -100,7 +103,11 @@ fn recollection_of(control: &mut Control) -> Result<Recollection, LocalError> {
 fn recollection(memory: &str, left_ms: &str, now: Duration) -> Recollection {
     let mut fields = memory.split('\n');
     let mut next = || fields.next().unwrap_or_default();
-    let (instance, floor, waited, told, record) = (next(), next(), next(), next(), next());
+    let instance = next();
+    let floor = next();
+    let waited = next();
+    let told = next();
+    let record = next();
     let ms = |text: &str| Duration::from_millis(text.parse().unwrap_or_default());
     let is_old_enough = !floor.is_empty() && ms(waited) >= observer_wait(ms(told));
     let standing = match (instance.is_empty(), record.is_empty()) {

@@ -19,7 +19,8 @@ pub(super) fn in_place(text: &str, node: &Node, old: &Value, new: &Value) -> Opt
     editor.within(node, old, new)?;
     // Insertions at one place keep their order, in which the inner ones are first.
     editor.edits.sort_by_key(|(range, _)| (range.start, range.end));
-    let (mut edited, mut copied) = (String::new(), 0);
+    let mut edited = String::new();
+    let mut copied = 0;
     for (range, new) in &editor.edits {
         edited.extend([text.get(copied..range.start)?, &with_line_ends_of(text, new)]);
         copied = range.end;
@@ -51,7 +52,8 @@ impl Editor<'_> {
         let entries = node.entries();
         let column = self.column(entries.first()?.range.start)?;
         for (index, entry) in entries.iter().enumerate() {
-            let (key, range) = (&entry.key, entry.range.clone());
+            let key = &entry.key;
+            let range = entry.range.clone();
             match (old.get(key), new.get(key)) {
                 // The key that merges other mappings into this one.
                 (None, _) => {}
@@ -82,9 +84,12 @@ impl Editor<'_> {
         let first = self.dash(items.first()?)?;
         let column = self.column(first)?;
         let same_start = old.iter().zip(new).take_while(|(old, new)| old == new).count();
-        let (items_left, old, new) = (&items[same_start..], &old[same_start..], &new[same_start..]);
+        let items_left = &items[same_start..];
+        let old = &old[same_start..];
+        let new = &new[same_start..];
         let same_end = old.iter().rev().zip(new.iter().rev()).take_while(|(old, new)| old == new).count();
-        let (old, new) = (&old[..old.len() - same_end], &new[..new.len() - same_end]);
+        let old = &old[..old.len() - same_end];
+        let new = &new[..new.len() - same_end];
         let written = |value, old| format!("- {}", write::block(value, old, column + 2));
         for (index, (item, old)) in items_left.iter().zip(old).enumerate() {
             let range = self.dash(item)?..item.range.end;

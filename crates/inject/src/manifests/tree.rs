@@ -147,7 +147,8 @@ impl<'a> Reader<'a> {
     }
 
     fn items(&mut self, list: &mut Node, depth: usize) -> Result<Value, Error> {
-        let (mut nodes, mut values) = (Vec::new(), Vec::new());
+        let mut nodes = Vec::new();
+        let mut values = Vec::new();
         while let Some((event, span)) = self.next_in(list)? {
             let (node, value) = self.node(event, &span, depth + 1)?;
             list.range.end = node.range.end;
@@ -160,7 +161,8 @@ impl<'a> Reader<'a> {
 
     /// Of two equal keys the later one counts, as for kubectl.
     fn entries(&mut self, mapping: &mut Node, depth: usize) -> Result<Value, Error> {
-        let (mut entries, mut values) = (Vec::new(), Map::new());
+        let mut entries = Vec::new();
+        let mut values = Map::new();
         while let Some((event, span)) = self.next_in(mapping)? {
             let (key_node, key) = self.node(event, &span, depth + 1)?;
             let key = key.as_str().map_or_else(|| key.to_string(), str::to_owned);

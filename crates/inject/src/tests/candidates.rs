@@ -63,7 +63,8 @@ fn no_probe_of_the_work_is_left_to_fail_on_a_standby() {
             assert_eq!(now["httpGet"], json!({"path": path, "port": 9797, "scheme": "HTTP"}));
             assert_eq!(now.values().filter(|field| field.is_object()).count(), 1);
         }
-        let (line, has_port) = (words(&work(&object)["command"]), !obstacle.contains("lacks"));
+        let line = words(&work(&object)["command"]);
+        let has_port = !obstacle.contains("lacks");
         let opens_port = probe["tcpSocket"].is_object() || has_port && !obstacle.is_empty();
         assert_eq!(
             (line.contains("--health-"), line.contains("--health-tcp=localhost:80 ")),

@@ -41,7 +41,8 @@ fn lines_that_need_no_change_keep_their_bytes() {
 #[test]
 fn an_anchor_does_not_carry_a_change_into_the_selector_and_scalars_keep_their_meaning() {
     let shared = BILLING.replace("matchLabels: {app: billing}", "matchLabels: *labels");
-    let (selector, rest) = ("  selector:\n    matchLabels: *labels\n", "labels: &labels {app: billing}");
+    let selector = "  selector:\n    matchLabels: *labels\n";
+    let rest = "labels: &labels {app: billing}";
     let text = shared.replace(selector, "").replace("labels: {app: billing}", rest) + selector;
     let changed = once(&text);
     assert!(changed.starts_with(BILLING.split("apiVersion: apps").next().unwrap()), "{changed}");

@@ -45,7 +45,8 @@ impl ElectionWorker {
                     }
                 }
             };
-            let (term, inner) = (leadership.term(), leadership.inner());
+            let term = leadership.term();
+            let inner = leadership.inner();
             let unheard = self.assignments.send(Ok(Assignment::Lead(leadership)));
             if let Err(mpsc::error::SendError(Ok(Assignment::Lead(leadership)))) = unheard {
                 leadership.has_stopped();

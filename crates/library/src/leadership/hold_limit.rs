@@ -50,7 +50,8 @@ impl Leadership {
         let soft = clock::now().at.plus(longest);
         let until = soft.plus(margins.stop_grace + margins.fence_margin);
         self.guard.limit.get_or_init(|| {
-            let (guard, reason) = (Arc::downgrade(&self.guard), Arc::new(OnceLock::new()));
+            let guard = Arc::downgrade(&self.guard);
+            let reason = Arc::new(OnceLock::new());
             let noted = Arc::clone(&reason);
             let timer = async move {
                 pass(soft).await;

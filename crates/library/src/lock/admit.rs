@@ -28,7 +28,8 @@ impl LockBuilder {
     /// Counts a request for as long as it is open.
     pub(super) fn take_place(&self, name: &str) -> Result<Place, Error> {
         self.voters.admission.places().take(name, 1).map_err(|full| {
-            let (lock, waited) = (name.to_owned(), Duration::ZERO);
+            let lock = name.to_owned();
+            let waited = Duration::ZERO;
             match full {
                 Full::All(requests) => Error::Overloaded { lock, requests, are_for_name: false, waited },
                 Full::Name(requests) => Error::Overloaded { lock, requests, are_for_name: true, waited },
@@ -59,7 +60,8 @@ impl LockBuilder {
 impl LockRequest {
     /// A single try waits for as long as the voters respond: its result must not depend on the load.
     async fn permit(&self, caller: &Caller, wait: Option<Duration>) -> Result<Permit, Error> {
-        let (name, begun) = (&self.settings.candidate_info.election, clock::now().at);
+        let name = &self.settings.candidate_info.election;
+        let begun = clock::now().at;
         tracing::dispatcher::with_default(&self.lock_log.dispatch, || {
             tracing::debug!(election = %name, queued = self.node.admission().load().queued,
                 "waiting for admission: too many candidates of this process have open requests");

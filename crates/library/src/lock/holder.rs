@@ -77,15 +77,16 @@ impl LockBuilder {
 
     async fn holder_of(&self, slot: usize) -> Result<Option<Leader>, Error> {
         let settings = self.candidate.for_lock(None, slot).lock_settings(&self.voters)?;
-        let (lock, timeout) =
-            (settings.candidate_info.election, settings.timing.voter_timeout * REQUESTS_OF_ONE_TRY);
+        let lock = settings.candidate_info.election;
+        let timeout = settings.timing.voter_timeout * REQUESTS_OF_ONE_TRY;
         let poll = |(index, ScopedVoter { voter, scope })| async move {
             let reply = voter.send_request(&scope, &Operation::observe(None).into(), "", timeout).await;
             (index, voter, reply)
         };
         let node = self.voters.node(self.candidate.prefix());
         let asked = node.scoped(&lock).enumerate().filter(|(_, one)| !one.is_retired());
-        let (mut polls, mut tally): (FuturesUnordered<_>, _) = (asked.map(poll).collect(), Tally::default());
+        let mut polls: FuturesUnordered<_> = asked.map(poll).collect();
+        let mut tally = Tally::default();
         while let Some((index, voter, reply)) = polls.next().await {
             tally.add(index, voter.name(), reply);
             match tally.verdict(node.lists().list()) {

@@ -82,7 +82,9 @@ impl Taker {
 impl LockBuilder {
     pub(super) fn record_held(&self, leadership: &Leadership) -> HeldLock {
         let key = (self.candidate.prefix().to_owned(), leadership.election().to_owned());
-        let (all, taker, term) = (Arc::clone(&self.voters.held), Taker::current(), leadership.term());
+        let all = Arc::clone(&self.voters.held);
+        let taker = Taker::current();
+        let term = leadership.term();
         let mut entries = self.voters.held.entries();
         entries.by_name.insert(key.clone(), (taker, term));
         *entries.counts.entry(taker).or_default() += 1;
@@ -116,7 +118,8 @@ impl LockBuilder {
 
     /// The term of each slot, if this task has taken them all.
     fn own_terms(&self) -> Option<Vec<Term>> {
-        let (name, taker) = (self.candidate.lock_name().ok()?, Taker::current());
+        let name = self.candidate.lock_name().ok()?;
+        let taker = Taker::current();
         let entries = self.voters.held.entries();
         let own_term = |slot| {
             let key = (self.candidate.prefix().to_owned(), quorate_redis::slot_name(&name, slot));

@@ -134,7 +134,8 @@ impl LocksBuilder {
 
     async fn acquire(&self, if_held: IfHeld) -> Result<Locks, NotAcquired> {
         self.each.check_hold()?;
-        let (names, begun) = (self.ordered_names()?, clock::now().at);
+        let names = self.ordered_names()?;
+        let begun = clock::now().at;
         let first = self.each.candidate.for_lock(names.first().map(String::as_str), 0);
         let look_ahead = LookAhead::new(&self.each, first.lock_settings(&self.each.voters)?.timing, &names);
         loop {
@@ -155,7 +156,8 @@ impl LocksBuilder {
             if matches!(lost, Err(NotAcquired { error: Error::Locked { .. }, .. })) {
                 look_ahead.mark_once().await;
             }
-            let (lock, waited) = (lost?, clock::now().at.leader_elapsed(begun));
+            let lock = lost?;
+            let waited = clock::now().at.leader_elapsed(begun);
             if is_one_try(if_held, self.each.wait) || self.each.wait.is_some_and(|limit| waited >= limit) {
                 return Err(Error::Undecided { lock, waited }.into());
             }

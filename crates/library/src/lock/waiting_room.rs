@@ -52,7 +52,8 @@ impl WaitingRooms {
         wait: Option<Duration>,
         start: impl FnOnce() -> F,
     ) -> Result<Leadership, NotAcquired> {
-        let (begun, (waiter, turn_lock)) = (clock::now().at, self.enter(key));
+        let begun = clock::now().at;
+        let (waiter, turn_lock) = self.enter(key);
         let _first = match (turn_lock.try_lock(), wait) {
             (Ok(first), _) => first,
             (Err(_), None) => turn_lock.lock().await,

@@ -116,7 +116,8 @@ fn shares(loads: &[Load], elections: usize) -> Vec<usize> {
 /// The slice of `elections` for one member, if the members in turn take as many as they lack. The assignment is stable: after
 /// one election has been taken, the others still go to the same members.
 fn part_of(me: usize, lacks: impl Iterator<Item = usize>, elections: &[usize]) -> &[usize] {
-    let (mut first, mut mine) = (0, 0);
+    let mut first = 0;
+    let mut mine = 0;
     for (place, lack) in lacks.enumerate().take(me + 1) {
         (first, mine) = if place == me { (first, lack) } else { (first + lack, 0) };
     }

@@ -43,7 +43,8 @@ fn is_balanced(members: &Members, leaders: &Leaders) -> bool {
 fn fewest_moves(members: &Members, leaders: &Leaders) -> usize {
     let all: usize = members.values().map(|&weight| usize::from(weight)).sum();
     let choice = |larger: usize| {
-        let (mut sum, mut moves) = (0, 0);
+        let mut sum = 0;
+        let mut moves = 0;
         for (place, (&member, &weight)) in members.iter().enumerate() {
             let part = leaders.len() * usize::from(weight);
             let share = if larger >> place & 1 == 1 { part.div_ceil(all) } else { part / all };
@@ -57,7 +58,8 @@ fn fewest_moves(members: &Members, leaders: &Leaders) -> usize {
 
 /// What each member does if all know the same; who hands over what, and who is to get each election.
 fn plan(members: &Members, leaders: &Leaders) -> (BTreeSet<usize>, Vec<Vec<MemberId>>) {
-    let (mut moves, mut next) = (BTreeSet::new(), vec![Vec::new(); leaders.len()]);
+    let mut moves = BTreeSet::new();
+    let mut next = vec![Vec::new(); leaders.len()];
     for &member in members.keys() {
         for (election, order) in orders(member, members, leaders).into_iter().enumerate() {
             let leads = leaders[election] == Some(member);
@@ -188,7 +190,8 @@ impl World {
 
     /// Everybody learns something, then acts on it; `wrong` of 100 things that they learn are not so. How many hand over.
     fn round(&mut self, wrong: usize) -> usize {
-        let (mut moved, mut wanted) = (0, vec![Vec::new(); self.leaders.len()]);
+        let mut moved = 0;
+        let mut wanted = vec![Vec::new(); self.leaders.len()];
         self.now += ROUND;
         for believer in &mut self.believers {
             believer.learn(&mut self.chance, wrong, &self.members, &self.leaders);

@@ -65,7 +65,8 @@ mod tests {
     #[test]
     fn after_a_suspend_no_mixture_of_two_instants_is_waited_for() {
         let now = Moment::from_nanos(9_000, 500);
-        let (before_the_suspend, after_it) = (Moment::from_nanos(4_000, 900), Moment::from_nanos(9_001, 499));
+        let before_the_suspend = Moment::from_nanos(4_000, 900);
+        let after_it = Moment::from_nanos(9_001, 499);
         let mut wake = Wake::after(now);
         wake.at(before_the_suspend);
         wake.at(after_it);

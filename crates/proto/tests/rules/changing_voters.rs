@@ -403,7 +403,8 @@ fn new_voters_are_ready_only_when_they_can_grant_the_longest_ttl_in_use() {
     };
     let instance = shown.memory.instance;
     let zero = std::time::Duration::ZERO;
-    let (floor, ttl) = (Some(0), 5 * TTL);
+    let floor = Some(0);
+    let ttl = 5 * TTL;
     let telling =
         quorate_proto::Operation::Join { instance, floor, add: zero, waited: zero, ttl, unused_for: zero };
     lab.apply("long", 0, &telling.into(), Some("0>1"));

@@ -61,7 +61,8 @@ fn no_response_undoes_the_stop_or_the_end_of_a_client() {
 
 #[test]
 fn after_a_long_wait_the_work_begins_only_with_a_keep() {
-    let (hour, none) = (3_600_000, planted(Mutation::none()));
+    let hour = 3_600_000;
+    let none = planted(Mutation::none());
     let mut lease = Lease::new(renewed(hour), DRAIN, none);
     let first = lease.keep(at(0), at(hour), Some(renewed(hour))).unwrap();
     assert_eq!(ClientLease::begin(at(0), at(hour), first, none), None);

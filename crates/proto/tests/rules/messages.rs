@@ -217,7 +217,8 @@ impl Lab {
     /// Gives this voter a floor.
     pub fn give_floor(&mut self, voter: VoterIndex, floor: Term) {
         let instance = self.observe(voter).memory.instance;
-        let (add, waited) = (Duration::ZERO, Duration::ZERO);
+        let add = Duration::ZERO;
+        let waited = Duration::ZERO;
         let join = Operation::Join {
             instance,
             floor: Some(floor),

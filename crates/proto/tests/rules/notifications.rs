@@ -227,7 +227,8 @@ fn a_voter_that_comes_free_under_a_leader_goes_back_to_it() {
     for voters in [3, 5] {
         let mut lab = Lab::with_standbys(voters, 3, Mutation::none());
         let ballot = Ballot(9);
-        let (seen, term) = (lab.observe(0).seen, GrantTerm::Proposed(1));
+        let seen = lab.observe(0).seen;
+        let term = GrantTerm::Proposed(1);
         lab.ask_directly(0, Operation::Grant { ballot, ttl: TTL, seen, key_did_not_expire: true, term });
         lab.ask_directly(0, Operation::Release { ballot });
         let released = Some(ReleasedRecord { holder: ballot, version: lab.observe(0).seen.version });

@@ -15,7 +15,8 @@ const SOON: Duration = Duration::from_millis(200);
 fn promise(lab: &mut Lab, at_most: Duration) -> Option<Duration> {
     lab.send_event(0, Event::Verify { request: 1 });
     lab.pass(2 * ONE_WAY);
-    let (now, term) = (lab.moment(0), lab.terms(0)[0]);
+    let now = lab.moment(0);
+    let term = lab.terms(0)[0];
     lab.participants[0].candidate.as_mut().unwrap().promise(now, term, at_most, default_fence_margin(TTL))
 }
 
@@ -101,7 +102,8 @@ fn a_promise_holds_after_a_crash_and_without_voters() {
 #[test]
 fn nothing_is_promised_for_another_term() {
     let mut lab = Lab::with_standby(3, Mutation::none());
-    let (now, term) = (lab.moment(0), lab.terms(0)[0]);
+    let now = lab.moment(0);
+    let term = lab.terms(0)[0];
     for (participant, term) in [(0, term - 1), (1, term)] {
         let candidate = lab.participants[participant].candidate.as_mut().unwrap();
         assert_eq!(candidate.promise(now, term, ALL, Duration::ZERO), None);

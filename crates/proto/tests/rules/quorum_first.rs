@@ -35,7 +35,9 @@ fn mislead(lab: &mut Lab) {
 
 /// This voter was taken and released under the leader. Candidate 1 saw it free, but not that the leader took it back.
 fn free_for_a_moment(lab: &mut Lab, voter: usize) {
-    let (ballot, seen, term) = (Ballot(9), lab.observe(voter).seen, GrantTerm::Proposed(1));
+    let ballot = Ballot(9);
+    let seen = lab.observe(voter).seen;
+    let term = GrantTerm::Proposed(1);
     lab.ask_directly(voter, Operation::Grant { ballot, ttl: TTL, seen, key_did_not_expire: true, term });
     lab.ask_directly(voter, Operation::Release { ballot });
     lab.look(1, voter);

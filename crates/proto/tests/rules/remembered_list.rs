@@ -64,7 +64,9 @@ fn give_remembered_list(lab: &mut Lab, voter: usize, lists: &str) {
     let VoterResponse::Observed(shown) = send_request(Operation::observe(Some(1))) else {
         panic!("it is not empty")
     };
-    let (instance, waited, unused_for) = (shown.memory.instance, Duration::ZERO, Duration::ZERO);
+    let instance = shown.memory.instance;
+    let waited = Duration::ZERO;
+    let unused_for = Duration::ZERO;
     let join = Operation::Join { instance, floor: None, add: TTL / 10, waited, ttl: TTL, unused_for };
     assert_eq!(send_request(join), VoterResponse::Joined);
 }

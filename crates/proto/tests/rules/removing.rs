@@ -49,7 +49,8 @@ fn the_next_leader_s_term_is_larger_than_that_of_a_removed_record() {
         let mut lab = Lab::with_leader(3, 1, planted);
         lab.resign(0, Cooldown::ForGood);
         lab.pass(TTL / 10);
-        let (before, seen) = (lab.terms(0)[0], lab.observe(0).seen);
+        let before = lab.terms(0)[0];
+        let seen = lab.observe(0).seen;
         let VoterResponse::Granted { term, .. } = lab.ask_directly(0, grant(2, seen, GrantTerm::Proposed(1)))
         else {
             panic!("not granted")
@@ -124,7 +125,8 @@ fn what_a_living_leader_holds_is_not_cleared_up_between_two_renewals() {
         let instance = lab.observe(0).memory.instance;
         for _ in 0..3 {
             let waited = lab.observe(0).memory.waited;
-            let (add, ttl) = (Duration::from_millis(1), TTL);
+            let add = Duration::from_millis(1);
+            let ttl = TTL;
             lab.ask_about(
                 "another",
                 0,
@@ -145,7 +147,8 @@ fn time_that_began_before_a_version_was_noted_clears_nothing_up() {
         lab.servers[0].time_us += 3_600_000_000;
         let seen = lab.observe_about("clears up", 0).seen;
         lab.ask_about("clears up", 0, grant(31, seen, GrantTerm::Proposed(1)));
-        let (instance, waited) = (seen.instance, lab.observe(0).memory.waited);
+        let instance = seen.instance;
+        let waited = lab.observe(0).memory.waited;
         let count = Operation::Join {
             instance,
             floor: None,

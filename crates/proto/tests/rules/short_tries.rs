@@ -24,7 +24,8 @@ fn idle(candidates: usize, planted: Mutation) -> Lab {
 
 fn count(lab: &mut Lab, voter: usize, add: Duration) {
     let memory = lab.observe(voter).memory;
-    let (instance, waited) = (memory.instance, memory.waited);
+    let instance = memory.instance;
+    let waited = memory.waited;
     lab.ask_about(
         "counter",
         voter,
@@ -131,7 +132,9 @@ fn a_voter_grants_no_free_name_while_a_leader_with_a_longer_ttl_may_rely_on_it()
         lab.restart_empty(0);
         lab.ask_directly(0, Operation::observe(Some(1)));
         let seen = lab.observe(0).seen;
-        let (instance, waited, add) = (seen.instance, Duration::ZERO, observer_wait(TTL));
+        let instance = seen.instance;
+        let waited = Duration::ZERO;
+        let add = observer_wait(TTL);
         lab.ask_directly(
             0,
             Operation::Join {

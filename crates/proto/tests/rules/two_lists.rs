@@ -68,7 +68,8 @@ impl Lab {
         gone: &[usize],
         max_ttl: Option<Duration>,
     ) -> Command {
-        let (voters, gone) = (list_of(lists), gone.iter().copied().collect());
+        let voters = list_of(lists);
+        let gone = gone.iter().copied().collect();
         let first = voters.former().without(gone).iter().next().unwrap();
         let settings =
             ChangeSettings { voters, gone, first, ttl: TTL, max_ttl, planted: self.settings().planted };
@@ -82,7 +83,8 @@ impl Lab {
 
     pub fn round_without_beginning(&mut self, command: &mut Command) {
         let now = Moment::from_nanos(nanos(self.now()), nanos(self.now()));
-        let (mut responses, mut random) = (Vec::new(), Counter(command.rounds));
+        let mut responses = Vec::new();
+        let mut random = Counter(command.rounds);
         command.rounds += 1;
         for (voter, request) in command.change.requests(now, &mut random) {
             let reply =
@@ -131,7 +133,8 @@ impl Lab {
             let VoterResponse::Observed(shown) = send_request(Operation::observe(None)) else {
                 panic!("no memory")
             };
-            let (ballot, term) = (Ballot(1), GrantTerm::Adopt(FAR_AHEAD));
+            let ballot = Ballot(1);
+            let term = GrantTerm::Adopt(FAR_AHEAD);
             let grant =
                 Operation::Grant { ballot, ttl: TTL, seen: shown.seen, key_did_not_expire: true, term };
             assert!(matches!(send_request(grant), VoterResponse::Granted { term: FAR_AHEAD, .. }));

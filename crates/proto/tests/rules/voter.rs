@@ -126,7 +126,8 @@ fn a_version_that_was_seen_never_comes_back() {
         bench.take(2);
         bench.send_request(Operation::Release { ballot: Ballot(2) });
         let seen = bench.observe().seen;
-        let (ballot, term) = (Ballot(1), GrantTerm::Adopt(8));
+        let ballot = Ballot(1);
+        let term = GrantTerm::Adopt(8);
         let adopt = Operation::Grant { ballot, ttl: TTL, seen, key_did_not_expire: false, term };
         assert!(matches!(bench.send_request(adopt), VoterResponse::Granted { .. }));
         bench.voter.drop_keys();
@@ -194,7 +195,8 @@ fn a_late_floor_hides_no_term_that_was_stored_before() {
         let mut bench = Bench::joined(planted);
         bench.voter.flush();
         let seen = bench.observe().seen;
-        let (ballot, term) = (Ballot(1), GrantTerm::Adopt(100));
+        let ballot = Ballot(1);
+        let term = GrantTerm::Adopt(100);
         bench.send_request(Operation::Grant { ballot, ttl: TTL, seen, key_did_not_expire: false, term });
         bench.send_request(joining(seen.instance, Some(7), Duration::ZERO, Duration::ZERO));
         bench.observe().memory.highest

@@ -137,7 +137,8 @@ fn a_process_counts_on_from_the_response_to_its_own_count() {
     lab.crash(0);
     lab.get_to_know_voters(1);
     let mut known = lab.participants[1].known[0].unwrap();
-    let (instance, waited) = (known.memory.instance, known.memory.waited);
+    let instance = known.memory.instance;
+    let waited = known.memory.waited;
     let count =
         Operation::Join { instance, floor: None, add: TTL, waited, ttl: TTL, unused_for: Duration::ZERO };
     lab.pass(TTL);

@@ -229,7 +229,8 @@ fn the_term_of_another_leader_is_that_of_a_quorum_and_never_goes_back() {
     lab.start(1);
     let mut hold = |voter, term| {
         let seen = lab.observe(voter).seen;
-        let (ballot, term) = (Ballot(7), GrantTerm::Adopt(term));
+        let ballot = Ballot(7);
+        let term = GrantTerm::Adopt(term);
         let grant = Operation::Grant { ballot, ttl: TTL, seen, key_did_not_expire: false, term };
         assert!(matches!(lab.ask_directly(voter, grant), VoterResponse::Granted { .. }));
     };

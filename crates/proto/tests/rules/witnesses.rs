@@ -43,8 +43,8 @@ fn an_old_epoch_counts_again_only_if_all_witnesses_have_begun_anew() {
 
 #[test]
 fn an_epoch_that_nobody_has_named_for_a_minute_is_forgotten() {
-    let (mut witnesses, two) =
-        (Witnesses::new(3, quorate_proto::Mutation::none()), [('1', 'a', 0), ('2', 'a', 0)]);
+    let mut witnesses = Witnesses::new(3, quorate_proto::Mutation::none());
+    let two = [('1', 'a', 0), ('2', 'a', 0)];
     for seconds in [0, 50] {
         assert_eq!(named_after(seconds, &mut witnesses, &[('3', 'b', 1)]), None);
     }

@@ -144,7 +144,9 @@ impl SurveyedRecord {
     fn from_field(text: &str) -> Self {
         let mut parts = text.splitn(6, ' ').skip(1);
         let mut next = || parts.next().unwrap_or_default();
-        let (released, term, ttl) = (next(), next(), next());
+        let released = next();
+        let term = next();
+        let ttl = next();
         let holder = Some(next()).filter(|holder| *holder != "-").unwrap_or_default();
         Self::new(holder, released, term, ttl, next())
     }

@@ -93,7 +93,8 @@ pub(super) fn is_vague(error: &VoterError) -> bool {
 /// The error with the cause and the remedy that follow from what listens at the address.
 pub(super) fn explained(error: VoterError, address: &Address, peer: Peer) -> VoterError {
     let is_tls = matches!(address, Address::Tls { .. });
-    let (is_timeout, kind) = (error.kind == VoterErrorKind::Timeout, error.kind);
+    let is_timeout = error.kind == VoterErrorKind::Timeout;
+    let kind = error.kind;
     let because =
         |problem: &str, remedy: &str| VoterError::new(kind).with_problem(problem).with_remedy(remedy);
     let with_scheme = |scheme: &str| {

@@ -76,10 +76,12 @@ impl VoterConnection {
         )
         .await;
         let Value::Array(address) = address? else { return Ok(None) };
-        let (id, facts) = (id?, facts?);
+        let id = id?;
+        let facts = facts?;
         let read = || {
             let [host, port] = <[Value; 2]>::try_from(address).ok()?;
-            let (host, port) = (text(host)?, text(port)?);
+            let host = text(host)?;
+            let port = text(port)?;
             let are_facts_of_it = fact(&facts, "ip") == Some(&host) && fact(&facts, "port") == Some(&port);
             let is_id = |id: &&str| id.len() == 40 && id.bytes().all(|byte| byte.is_ascii_hexdigit());
             Some(SentinelResponse {
@@ -102,7 +104,8 @@ impl VoterConnection {
 
 fn listed_sentinel(entry: &Value) -> Option<ListedSentinel> {
     let age_ms = |name| fact(entry, name)?.parse::<i64>().ok().map(|age| u64::try_from(age).unwrap_or(0));
-    let (ping, reply) = (age_ms("last-ping-sent")?, age_ms("last-ok-ping-reply")?);
+    let ping = age_ms("last-ping-sent")?;
+    let reply = age_ms("last-ok-ping-reply")?;
     // Both times begin when the Sentinel starts, or learns of the peer. The first is 0 once a ping is answered.
     let has_never_replied = ping > 0 && ping + SAME_INSTANT_MS >= reply;
     let is_flagged = fact(entry, "flags")?.split(',').any(|flag| matches!(flag, "s_down" | "disconnected"));

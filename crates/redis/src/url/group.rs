@@ -98,7 +98,8 @@ fn sentinels_use_tls(options: &Options) -> bool {
 }
 
 fn members(hosts: &str, default_port: u16) -> Result<Vec<(String, u16)>, InvalidText> {
-    let (mut members, mut servers) = (Vec::new(), BTreeSet::new());
+    let mut members = Vec::new();
+    let mut servers = BTreeSet::new();
     for text in hosts.split(',') {
         if members.len() == MAX_MEMBERS {
             return complaint(&format!("names more than {MAX_MEMBERS} hosts"), "name three or five of them");

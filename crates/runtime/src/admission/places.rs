@@ -55,7 +55,8 @@ impl Places {
     /// If they are not free.
     pub fn take(&self, name: &str, count: usize) -> Result<Place, Full> {
         let Shared { max, max_per_name, .. } = *self.0;
-        let (name, count) = (self.0.hasher.hash_one(name), count.min(max_per_name));
+        let name = self.0.hasher.hash_one(name);
+        let count = count.min(max_per_name);
         let mut counts = self.counts();
         let of_name = counts.of_name.get(&name).copied().unwrap_or_default() + count;
         if counts.all + count > max || of_name > max_per_name {

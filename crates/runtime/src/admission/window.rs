@@ -99,9 +99,12 @@ mod tests {
 
     /// The sizes of a window in the last half of a minute, if each permit delays all responses by `cost`.
     fn sizes(distance: Duration, cost: Duration) -> Vec<usize> {
-        let (mut window, mut elapsed, mut sizes) = (Window::default(), Duration::ZERO, Vec::new());
+        let mut window = Window::default();
+        let mut elapsed = Duration::ZERO;
+        let mut sizes = Vec::new();
         while elapsed < Duration::from_mins(1) {
-            let (size, period) = (window.size(), window.period());
+            let size = window.size();
+            let period = window.period();
             let took = distance.max(cost * u32::try_from(size).unwrap_or(u32::MAX));
             elapsed += took;
             let sample = Sample { voter: 1, took: Some(took), timeout: TIMEOUT };

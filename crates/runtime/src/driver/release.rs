@@ -119,7 +119,8 @@ mod tests {
             let blank = Observation::without_record(Memory::new(instance), run);
             Observation { standing, location: RecordLocation::Memory, seen, key, ..blank }
         };
-        let (ours, another) = (Ballot(1), Some(Ballot(2)));
+        let ours = Ballot(1);
+        let another = Some(Ballot(2));
         let foreign = LeaseKey::Foreign { left: None };
         for (observation, can) in [
             (shown(Standing::Member, LeaseKey::Free, Some(ours), false), true),

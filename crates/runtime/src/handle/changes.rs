@@ -122,7 +122,8 @@ impl ElectionHandle {
     /// Stores what is known about a voter. Returns whether a quorum of voters responds.
     #[expect(clippy::must_use_candidate, reason = "it is called for its effect")]
     pub fn set_voter(&self, voter: VoterIndex, state: VoterState) -> bool {
-        let (list, mut observations) = (self.list(), self.observations());
+        let list = self.list();
+        let mut observations = self.observations();
         observations.set_voter(voter, state);
         let is_quorate = list.is_quorum(observations.voters_answering());
         if list.is_quorum(self.voters_usable(&observations)) {

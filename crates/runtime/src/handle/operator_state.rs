@@ -103,7 +103,9 @@ impl ElectionHandle {
         // A lock has no history.
         let Some(claim) = self.shared.steering.get().and_then(|_| self.claim()) else { return };
         let late_us = u64::try_from(now.at.observer_elapsed(claim.until).as_micros()).unwrap_or(u64::MAX);
-        let (term, from_us, to_us) = (claim.term, claim.since_wall_us, now.wall_us.saturating_sub(late_us));
+        let term = claim.term;
+        let from_us = claim.since_wall_us;
+        let to_us = now.wall_us.saturating_sub(late_us);
         let (why, by) = self.cause_of_end(term, end_word(reason));
         self.observations().operator_state.ended = Some(EndedTerm { term, from_us, to_us, why, by });
     }

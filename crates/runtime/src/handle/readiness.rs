@@ -34,13 +34,16 @@ impl ElectionHandle {
     /// Cause and remedy, if this candidate has `formerVoters` and lacks a majority of the new list.
     #[must_use]
     pub fn new_list_obstacle(&self) -> Option<String> {
-        let (lists, observations) = (&self.shared.candidate_info.voters, self.observations());
-        let (list, usable) = (lists.list(), self.voters_usable(&observations));
+        let lists = &self.shared.candidate_info.voters;
+        let observations = self.observations();
+        let list = lists.list();
+        let usable = self.voters_usable(&observations);
         if list.former().is_empty() || list.is_present_majority(usable) {
             return None;
         }
         let names = |voters: VoterSet| lists.sorted(voters).join(",");
-        let (present, answering) = (list.present(), observations.voters_answering());
+        let present = list.present();
+        let answering = observations.voters_answering();
         let cause = if list.is_present_majority(answering) {
             format!(
                 "waiting for {} to join, which takes up to a ttl",

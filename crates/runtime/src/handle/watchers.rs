@@ -93,7 +93,8 @@ impl ElectionHandle {
     ) {
         observations.remember(now, kind.word(), term, reason);
         observations.event_id += 1;
-        let (watchers, steering) = (self.shared.events.get(), self.shared.steering.get());
+        let watchers = self.shared.events.get();
+        let steering = self.shared.steering.get();
         if watchers.is_none() && steering.is_none() {
             return;
         }

@@ -60,7 +60,9 @@ impl ElectionSeries {
     ) -> MetricResult<()> {
         let is_named = elections.len() <= self.max_named;
         let mut before = std::mem::take(&mut self.seen);
-        let (mut led, mut leaderless, mut longest) = (0, 0, Duration::ZERO);
+        let mut led = 0;
+        let mut leaderless = 0;
+        let mut longest = Duration::ZERO;
         for handle in elections {
             let name = &handle.candidate_info().election;
             let mut seen = before.remove(name).unwrap_or_default();

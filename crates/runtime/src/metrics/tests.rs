@@ -123,7 +123,8 @@ fn a_leader_whose_validity_ended_is_not_a_leader_at_the_scrape_even_if_nobody_sa
 fn several_elections_have_a_few_series_each_up_to_the_limit_and_none_once_their_name_is_gone() {
     let of = |names: &[&str]| names.iter().map(|name| handle(name)).collect::<Vec<_>>();
     let metrics = Metrics::new(handle("all").candidate_info(), 2).unwrap();
-    let (now, elections) = (clock::now(), of(&["a", "b"]));
+    let now = clock::now();
+    let elections = of(&["a", "b"]);
     elections[1].elected(now, 7, now.at.plus(Duration::from_secs(5)), ElectionReason::Vacant);
     let text = metrics.render(&elections).unwrap();
     for line in [

@@ -227,7 +227,8 @@ impl BucketRecorder {
     }
 
     fn on_event(&mut self, handle: &ElectionHandle, event: &ElectionEvent) {
-        let (wall_us, info) = (clock::now().wall_us, handle.candidate_info());
+        let wall_us = clock::now().wall_us;
+        let info = handle.candidate_info();
         match (event.kind, event.term) {
             (ElectionEventKind::Elected, Some(term)) => {
                 let tenure = Tenure {

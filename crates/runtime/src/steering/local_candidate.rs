@@ -62,7 +62,8 @@ impl LocalCandidate {
         voter_timeout: Duration,
     ) -> Self {
         let Preference { priority, failback } = preference;
-        let (identity, address) = (info.identity.clone(), info.address.clone());
+        let identity = info.identity.clone();
+        let address = info.address.clone();
         Self {
             candidate: CandidateStatus {
                 id: id(member),

@@ -197,7 +197,8 @@ impl NoteStore {
     /// The candidates that have responded lately, the highest priority first.
     pub async fn candidates(&self) -> Vec<CandidateStatus> {
         let responses = self.exchange(&[NoteKind::Candidates], &[]).await;
-        let (mut roster, now) = (Roster::default(), clock::now().at);
+        let mut roster = Roster::default();
+        let now = clock::now().at;
         roster.learn(
             now,
             &responses.into_iter().flatten().filter_map(|mut kinds| kinds.pop()).collect::<Vec<_>>(),
@@ -225,7 +226,8 @@ impl NoteStore {
     /// Reads the operator requests, and writes them to the voters that lack them, as a running candidate would.
     pub async fn replicate_requests(&self) {
         let responses = first_kinds(self.exchange(&[NoteKind::Requests], &[]).await);
-        let (mut requests, now) = (OperatorRequests::default(), clock::now().at);
+        let mut requests = OperatorRequests::default();
+        let now = clock::now().at;
         for (_, notes) in &responses {
             requests.learn(now, notes);
         }

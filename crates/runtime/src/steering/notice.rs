@@ -57,14 +57,16 @@ mod tests {
 
     #[test]
     fn no_note_shortens_the_notice_of_a_pause_that_began_with_a_stale_roster() {
-        let (begun, longest_notice) = (Moment::default(), NOTICE * 10);
+        let begun = Moment::default();
+        let longest_notice = NOTICE * 10;
         let roster_with = |heartbeat| {
             let other = CandidateStatus { id: "other".to_owned(), heartbeat, ..CandidateStatus::default() };
             let mut roster = Roster::default();
             roster.learn(begun, &[vec![other.note(longest_notice * 2)]]);
             roster
         };
-        let (before, after) = (roster_with(1), roster_with(2));
+        let before = roster_with(1);
+        let after = roster_with(2);
         let current = DecisionInputs {
             now: begun,
             me: &CandidateStatus::default(),

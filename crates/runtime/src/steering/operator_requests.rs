@@ -233,7 +233,8 @@ mod tests {
 
     #[test]
     fn the_newest_wish_counts_whichever_voter_has_it() {
-        let (mut requests, now) = (OperatorRequests::default(), at(0));
+        let mut requests = OperatorRequests::default();
+        let now = at(0);
         let paused = requests.to_pause(clocks(0), Some("orders"), &pause("ann"), HOUR);
         requests.learn(now, std::slice::from_ref(&paused));
         assert_eq!(requests.pause("orders", now).unwrap().0.by, "ann");
@@ -304,7 +305,9 @@ mod tests {
 
     #[test]
     fn a_switchover_that_is_over_needs_no_room_and_does_not_come_back() {
-        let (to, identity, by) = ("1".to_owned(), "a".to_owned(), "ann".to_owned());
+        let to = "1".to_owned();
+        let identity = "a".to_owned();
+        let by = "ann".to_owned();
         let switchover = Switchover { to, identity, term: 7, by, cause: None };
         let mut requests = OperatorRequests::default();
         for second in 0..100 {

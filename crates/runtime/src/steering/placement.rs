@@ -125,7 +125,8 @@ impl SteeringEntries {
         control: CandidateControl,
         is_shared: bool,
     ) {
-        let (order, failbacks) = (if is_shared { Order::Watch } else { Order::Campaign }, Retries::default());
+        let order = if is_shared { Order::Watch } else { Order::Campaign };
+        let failbacks = Retries::default();
         let entry = SteeringEntry {
             handle,
             control,
@@ -196,7 +197,8 @@ impl SteeringEntries {
         event: &ElectionEvent,
         requests: &KnownRequests,
     ) -> bool {
-        let (now, election) = (clock::now().at, &handle.candidate_info().election);
+        let now = clock::now().at;
+        let election = &handle.candidate_info().election;
         let of_name = |number| EntryId { election: election.clone(), number };
         let mut entries = self.all.range_mut(of_name(0)..=of_name(u64::MAX)).map(|(_, entry)| entry);
         let Some(entry) = entries.find(|entry| entry.handle.is(handle)) else { return false };
@@ -220,7 +222,8 @@ impl SteeringEntries {
         let now = clock::now().at;
         let requests = known.all();
         let is_finished = |election: &str, entry: &SteeringEntry| {
-            let (term, wanted) = (entry.handle.term(now)?, requests.switchover(election, now)?);
+            let term = entry.handle.term(now)?;
+            let wanted = requests.switchover(election, now)?;
             let stays = entry.handed_over != Some(term) && entry.notice.is_none();
             Some(wanted.term < term || is_informed && stays && requests.pause(election, now).is_none())
         };
@@ -255,7 +258,8 @@ impl Decision<'_> {
         if pause.is_none() && !is_informed {
             return;
         }
-        let (handle, ttl) = (&entry.handle, entry.handle.candidate_info().ttl);
+        let handle = &entry.handle;
+        let ttl = entry.handle.candidate_info().ttl;
         let leads = handle.term(now);
         if switchover.as_ref().is_some_and(|wanted| wanted.to == me.id && Some(wanted.term) < leads) {
             entry.chosen = leads;

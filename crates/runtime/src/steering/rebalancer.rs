@@ -174,12 +174,15 @@ impl Rebalancer {
         let Some(balancer) = self.balancer.as_mut().filter(|_| entries.len() == self.elections) else {
             return;
         };
-        let (me, priorities) = (self.member, roster.priorities(now));
+        let me = self.member;
+        let priorities = roster.priorities(now);
         let mut peers = self.members.clone();
         peers.retain(|member, _| *member == me || priorities.get(member).copied().unwrap_or(0) == priority);
         let seen: Vec<_> = entries.iter().map(|entry| seen(entry, me, now)).collect();
         let orders = balancer.decide(Duration::from_nanos(now.boot_ns()), grace_period, me, &peers, &seen);
-        let (mut elections, processes, interval) = (0, peers.len(), self.interval());
+        let mut elections = 0;
+        let processes = peers.len();
+        let interval = self.interval();
         for ((entry, order), seen) in entries.iter_mut().zip(orders).zip(seen) {
             entry.leaderless_since =
                 entry.leaderless_since.or(Some(now)).filter(|_| !matches!(seen, Seen::Led(_)));

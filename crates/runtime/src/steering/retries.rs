@@ -50,7 +50,8 @@ mod tests {
 
     #[test]
     fn work_that_fails_in_the_preferred_site_gets_the_lease_less_and_less_often() {
-        let (mut failbacks, mut now) = (Retries::default(), Moment::default().plus(TTL));
+        let mut failbacks = Retries::default();
+        let mut now = Moment::default().plus(TTL);
         // For how many ttls this candidate does not hand over, if the other one leads for `led_for` ttls.
         let mut waits_after = |led_for: u32| {
             assert!(failbacks.may_begin(now));

@@ -193,7 +193,10 @@ mod tests {
         switchover: Option<&Switchover>,
     ) -> Placement {
         let contenders = Contenders::new(me, others.iter().copied());
-        let (is_paused, is_chosen, may_fail_back, order) = (false, false, true, Order::Campaign);
+        let is_paused = false;
+        let is_chosen = false;
+        let may_fail_back = true;
+        let order = Order::Campaign;
         let view = View {
             ttl: TTL,
             is_paused,
@@ -210,7 +213,8 @@ mod tests {
 
     #[test]
     fn the_share_counts_last_and_does_not_undo_a_switchover() {
-        let (me, other) = (candidate("a", 0), candidate("b", 0));
+        let me = candidate("a", 0);
+        let other = candidate("b", 0);
         let to = |to: &str| Switchover {
             to: to.to_owned(),
             identity: to.to_owned(),
@@ -221,7 +225,8 @@ mod tests {
         let watching = |switchover| {
             placed(&me, &[&other], |view| View { order: Order::Watch, ..view }, switchover).defer
         };
-        let (to_me, to_other) = (to("a"), to("b"));
+        let to_me = to("a");
+        let to_other = to("b");
         assert_eq!(
             [None, Some(&to_me), Some(&to_other)].map(watching),
             [Duration::MAX, Duration::ZERO, Duration::MAX]
@@ -247,7 +252,9 @@ mod tests {
 
     #[test]
     fn a_lower_priority_waits_for_each_higher_one_that_is_able() {
-        let (high, middle, low) = (candidate("a", 100), candidate("b", 50), candidate("c", 0));
+        let high = candidate("a", 100);
+        let middle = candidate("b", 50);
+        let low = candidate("c", 0);
         let ill = CandidateStatus { unable: Some("its work failed".to_owned()), ..high.clone() };
         let defers = |me, others: &[&CandidateStatus]| placed(me, others, |view| view, None).defer;
         assert_eq!(defers(&high, &[&middle, &low]), Duration::ZERO);
@@ -260,7 +267,8 @@ mod tests {
 
     #[test]
     fn a_leader_hands_over_to_a_higher_priority_only_when_that_one_wants_it_back() {
-        let (high, low) = (candidate("a", 100), candidate("b", 0));
+        let high = candidate("a", 100);
+        let low = candidate("b", 0);
         let back = CandidateStatus { wants_back: true, ..high.clone() };
         let hands_over = |me, other, may_fail_back| {
             placed(me, &[other], |view| View { leads: Some(7), may_fail_back, ..view }, None).hand_over
@@ -273,7 +281,9 @@ mod tests {
 
     #[test]
     fn a_switchover_ends_the_leadership_that_is_meant_and_lets_its_target_go_first() {
-        let (target, leader, other) = (candidate("a", 0), candidate("b", 50), candidate("c", 100));
+        let target = candidate("a", 0);
+        let leader = candidate("b", 50);
+        let other = candidate("c", 100);
         let switchover = Switchover {
             to: "a".to_owned(),
             identity: "a".to_owned(),
@@ -296,7 +306,8 @@ mod tests {
 
     #[test]
     fn in_a_pause_nobody_leads_whatever_else_is_wanted() {
-        let (me, other) = (candidate("a", 100), candidate("b", 0));
+        let me = candidate("a", 100);
+        let other = candidate("b", 0);
         let others = [&other];
         let paused = |leads| placed(&me, &others, |view| View { is_paused: true, leads, ..view }, None);
         assert_eq!(

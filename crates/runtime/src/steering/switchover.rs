@@ -136,7 +136,8 @@ pub(super) async fn prepare(
     leader: Option<Leader>,
     order: &SwitchoverRequest,
 ) -> Result<(SwitchoverPlan, OperatorRequests), SwitchoverError> {
-    let (mut requests, mut roster) = (OperatorRequests::default(), Roster::default());
+    let mut requests = OperatorRequests::default();
+    let mut roster = Roster::default();
     let mut reading = note_store.read_all(false);
     let read = reading.all().await;
     if !note_store.is_quorum(&read.requests) {
@@ -169,7 +170,9 @@ pub(super) async fn publish(
 ) -> Result<SwitchoverPlan, SwitchoverError> {
     if !order.is_dry_run {
         let SwitchoverPlan { from, to } = &plan;
-        let (to, identity, by) = (to.id.clone(), to.identity.clone(), order.by.clone());
+        let identity = to.identity.clone();
+        let to = to.id.clone();
+        let by = order.by.clone();
         let switchover = Switchover { to, identity, term: from.term, by, cause: None };
         let request = requests.to_switch(clock::now(), election, &switchover, REQUEST_TTL);
         let unwritten = note_store.publish(&request).await;
@@ -184,7 +187,8 @@ pub(super) async fn publish(
 
 /// The present status of a candidate. The one before may be out of date, or that of a crashed candidate.
 async fn response(note_store: &NoteStore, before: &CandidateStatus, timeout: Duration) -> CandidateStatus {
-    let (called, mut calls) = (clock::now().at, true);
+    let called = clock::now().at;
+    let mut calls = true;
     while clock::now().at.observer_elapsed(called) < timeout {
         let mut roster = Roster::default();
         let mut reading = note_store.read_all(std::mem::take(&mut calls));
@@ -263,7 +267,8 @@ mod tests {
     fn a_candidate_that_led_for_a_moment_has_not_taken_over() {
         let plan = SwitchoverPlan { from: leader("a"), to: candidate("b", None) };
         let of_term = |identity, term| Leader { term, ..leader(identity) };
-        let (b, c) = (of_term("b", 8), of_term("c", 9));
+        let b = of_term("b", 8);
+        let c = of_term("c", 9);
         let tenure = |identity: &str, term, ended: Option<&str>, gap| Tenure {
             election: "orders".to_owned(),
             identity: identity.to_owned(),

@@ -33,7 +33,9 @@ impl MemoryVoter {
         let send_request = |operation| self.response(&VoterRequest::from(operation), "");
         let response = send_request(Operation::observe(Some(1)));
         let VoterResponse::Observed(seen) = response else { panic!("{response:?}") };
-        let (instance, floor, add) = (seen.memory.instance, Some(1), 2 * MAX_TTL);
+        let instance = seen.memory.instance;
+        let floor = Some(1);
+        let add = 2 * MAX_TTL;
         let join = Operation::Join {
             instance,
             floor,

@@ -84,7 +84,8 @@ fn script(line: &[u8], path: &Path) -> Option<String> {
     let line = line.split(|&byte| byte == b'\n').next()?.trim_ascii_start();
     let is_blank = |byte: &u8| matches!(byte, b' ' | b'\t');
     let end = line.iter().position(is_blank).unwrap_or(line.len());
-    let (interpreter, argument) = (&line[..end], line[end..].trim_ascii_start());
+    let interpreter = &line[..end];
+    let argument = line[end..].trim_ascii_start();
     let name = interpreter.rsplit(|&byte| byte == b'/').next()?;
     let is_argument_spoilt = argument.ends_with(b"\r")
         && (SHELLS.contains(&name) || (name == b"env" && !argument.starts_with(b"-")));
@@ -122,8 +123,9 @@ fn loader(file: &File, header: &[u8]) -> Option<Vec<u8>> {
         return None;
     }
     let number = |bytes: &[u8]| bytes.iter().rev().fold(0_u64, |number, byte| number << 8 | u64::from(*byte));
-    let (table, size, count) =
-        (number(header.get(32..40)?), number(header.get(54..56)?), number(header.get(56..58)?));
+    let table = number(header.get(32..40)?);
+    let size = number(header.get(54..56)?);
+    let count = number(header.get(56..58)?);
     (0..count).find_map(|index| {
         let mut entry = [0; 56];
         file.read_exact_at(&mut entry, table.checked_add(index * size)?).ok()?;

@@ -104,8 +104,9 @@ pub async fn run_watchdog(
     if kind == Watchdog::None {
         std::future::pending::<()>().await;
     }
-    let (mut fence, mut alarm, mut moves) =
-        (Fence::new(kind, deadline_sender)?, Alarm::new()?, leadership.deadline_changes());
+    let mut fence = Fence::new(kind, deadline_sender)?;
+    let mut alarm = Alarm::new()?;
+    let mut moves = leadership.deadline_changes();
     loop {
         let now = clock::now().at;
         match leadership.claim() {

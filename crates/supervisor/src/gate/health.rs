@@ -70,7 +70,8 @@ impl FromStr for HealthTarget {
         if host.starts_with('[') && bare.parse::<Ipv6Addr>().is_err() {
             return Err(BadTarget);
         }
-        let (host, port) = (bare.to_owned(), uri.port_u16().unwrap_or(80));
+        let host = bare.to_owned();
+        let port = uri.port_u16().unwrap_or(80);
         let authority = uri.authority().ok_or(BadTarget)?.to_string();
         let path =
             uri.query().map_or_else(|| uri.path().to_owned(), |query| format!("{}?{query}", uri.path()));

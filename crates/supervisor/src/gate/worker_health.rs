@@ -52,7 +52,8 @@ impl WorkerHealth {
         elections.set_worker_healthy(false);
         let (is_running, broken) = oneshot::channel();
         thread::start("quorate-health", Children::new, move |runtime, mut children| {
-            let (_is_running, starter) = (is_running, children.starter());
+            let _is_running = is_running;
+            let starter = children.starter();
             let reaping = async {
                 loop {
                     children.changed().await;

@@ -156,7 +156,8 @@ mod tests {
     #[test]
     fn an_instant_comes_unless_it_was_moved_or_taken_back() {
         let (mut deadline, mut sender) = pair();
-        let (past, future) = (now_ns() - 1, now_ns() + 3_600_000_000_000);
+        let past = now_ns() - 1;
+        let future = now_ns() + 3_600_000_000_000;
         assert!(sender.is_heard() && !deadline.has_expired(), "none was told");
         sender.send(future).unwrap();
         assert!(!deadline.has_expired());

@@ -109,7 +109,8 @@ impl Task {
         let [signal, drain_ms, grace_ms, nice, command @ ..] = words else { return None };
         let stop_signal = Signal::try_from(signal.to_str()?.parse::<i32>().ok()?).ok()?;
         let time = |ms: &OsString| Some(Duration::from_millis(ms.to_str()?.parse().ok()?));
-        let (drain_timeout, stop_grace) = (time(drain_ms)?, time(grace_ms)?);
+        let drain_timeout = time(drain_ms)?;
+        let stop_grace = time(grace_ms)?;
         let nice = nice.to_str()?.parse().ok()?;
         Some(Self { stop_signal, drain_timeout, stop_grace, nice, command: command.to_vec() })
     }

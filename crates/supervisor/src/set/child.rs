@@ -102,8 +102,8 @@ impl ElectionCommand {
 
     /// With roles: waits for the end of the pause. Returns `false` if the election or the process ends.
     async fn wait_for_next_start(&mut self) -> bool {
-        let (election, pause) =
-            (self.leadership.election().to_owned(), self.next_start.observer_elapsed(clock::now().at));
+        let election = self.leadership.election().to_owned();
+        let pause = self.next_start.observer_elapsed(clock::now().at);
         let mut guardians = self.commands.guardians.subscribe();
         let mut may_start = pin!(async {
             tokio::time::sleep(pause).await;
@@ -149,7 +149,9 @@ impl ElectionCommand {
         if let Some(term) = term {
             self.open(&mut child, term);
         }
-        let (mut status, mut is_connected, mut has_election) = (None, true, true);
+        let mut status = None;
+        let mut is_connected = true;
+        let mut has_election = true;
         while (is_connected || status.is_none()) && (has_election || self.has_roles()) {
             tokio::select! {
                 biased;

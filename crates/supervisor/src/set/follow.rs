@@ -121,7 +121,9 @@ impl Follower {
 
     /// Returns how the command ended, once all its processes have.
     async fn follow(mut self, mut stops: StopListener) -> Result<ExecOutcome, FollowError> {
-        let (mut has_parent, mut is_ending, mut was_signalled) = (true, false, false);
+        let mut has_parent = true;
+        let mut is_ending = false;
+        let mut was_signalled = false;
         let outcome = loop {
             tokio::select! {
                 biased;

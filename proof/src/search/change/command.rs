@@ -35,7 +35,8 @@ pub(super) struct Commands {
 
 impl Commands {
     pub(super) fn new(bounds: Bounds, planted: Mutation) -> Self {
-        let (voters, gone) = (bounds.list(), named(bounds.gone));
+        let voters = bounds.list();
+        let gone = named(bounds.gone);
         let first = voters.former().without(gone).iter().next().unwrap_or_default();
         let mut command =
             VoterChange::new(ChangeSettings { voters, gone, first, ttl: TTL, max_ttl: None, planted });

@@ -36,7 +36,8 @@ fn line(rules: &Rules, before: &State, step: Step, after: &State) -> String {
         }
     }
     let shown = |voter: usize| {
-        let (memory, name) = (after.voters[voter], NAMES[voter]);
+        let memory = after.voters[voter];
+        let name = NAMES[voter];
         let list = rules.voters.electorate(memory).unwrap_or("no list");
         format!("{name}: {list}, term {}", rules.voters.view(memory).term)
     };

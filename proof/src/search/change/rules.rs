@@ -39,7 +39,8 @@ pub(super) struct Rules {
 
 impl Rules {
     pub(super) fn new(bounds: Bounds, planted: Mutation, wanted: Option<Invariant>) -> Self {
-        let (voters, commands) = (Voters::new(bounds, planted), Commands::new(bounds, planted));
+        let voters = Voters::new(bounds, planted);
+        let commands = Commands::new(bounds, planted);
         let lists = List::ALL.map(|list| bounds.list().planted(planted).at(list.version()));
         Self { voters, commands, bounds, planted, wanted, lists }
     }
@@ -142,7 +143,8 @@ impl Rules {
             Step::Renews(index) => state.attempts[index].begin_round(),
             Step::Follows(index, list) => {
                 let attempt = &mut state.attempts[index];
-                let (from, to) = (attempt.list.version(), list.version());
+                let from = attempt.list.version();
+                let to = list.version();
                 let may_go_on = !to.would_undo(from) || self.planted.has(Bug::LeaderGoesBackToFormer);
                 (to.number > from.number && may_go_on).then_some(())?;
                 attempt.list = list;
@@ -294,7 +296,8 @@ impl Rules {
     fn broken(&self, before: &State, after: &State) -> Option<Invariant> {
         let index = (0..2)
             .find(|&index| after.attempts[index].was_elected() && !before.attempts[index].was_elected())?;
-        let (own, other) = (after.attempts[index], after.attempts[1 - index]);
+        let own = after.attempts[index];
+        let other = after.attempts[1 - index];
         let is_out_of_order = own.term <= EARLIER_TERM
             || other.was_elected() && (own.term == other.term || own.is_later && own.term < other.term);
         [(Invariant::Exclusion, other.phase == Phase::Leading), (Invariant::Order, is_out_of_order)]
@@ -317,7 +320,8 @@ impl Rules {
     }
 
     fn used_lists(&self, state: &State) -> impl Iterator<Item = List> + use<> {
-        let (is_finished, has_remembered) = (state.command.is_none(), self.bounds.has_remembered);
+        let is_finished = state.command.is_none();
+        let has_remembered = self.bounds.has_remembered;
         List::ALL.into_iter().filter(move |list| match list {
             List::Former | List::Both => true,
             List::Present | List::Fresh => is_finished,

@@ -156,7 +156,8 @@ impl Voters {
     }
 
     pub(super) fn ask(&mut self, voter: VoterId, list: List, ask: Ask) -> Outcome {
-        let (index, place) = (usize::from(voter), list as usize * Ask::COUNT + ask.place());
+        let index = usize::from(voter);
+        let place = list as usize * Ask::COUNT + ask.place();
         if let Some(outcome) = self.outcomes[index][place] {
             return outcome;
         }

@@ -180,7 +180,8 @@ mod tests {
 
     #[test]
     fn each_reason_has_a_limit_of_its_own_in_each_period() {
-        let (mut limit, now) = (RateLimit::default(), clock::now().at);
+        let mut limit = RateLimit::default();
+        let now = clock::now().at;
         let mut admitted = |reason, at| (0..10_000).filter(|_| limit.admits(reason, at)).count();
         assert_eq!(admitted("LeaderElected", now), 30);
         assert_eq!(admitted("LeaderElected", now.plus(PERIOD / 2)), 0);

@@ -42,8 +42,12 @@ pub(super) fn draw(frame: &mut Frame, area: Rect, model: &Model, palette: Palett
 /// What is on the screen, then what the keys do.
 fn explained(model: &Model) -> [(&'static str, String); 13] {
     let times = model.times;
-    let (watch, validity, renew) = (named("O", times.watch), named("D", times.validity), shown(times.renew));
-    let (voters, candidates, server) = (VOTERS.len(), NAMES.len(), &model.server);
+    let watch = named("O", times.watch);
+    let validity = named("D", times.validity);
+    let renew = shown(times.renew);
+    let voters = VOTERS.len();
+    let candidates = NAMES.len();
+    let server = &model.server;
     [
         ("voters", format!("{voters} independent {server} servers.")),
         (

@@ -17,7 +17,8 @@ impl Model {
     }
 
     fn log_candidate(&mut self, at: Duration, candidate: usize, act: Act) {
-        let (name, watch) = (NAMES[candidate], named("O", self.times.watch));
+        let name = NAMES[candidate];
+        let watch = named("O", self.times.watch);
         let believes = self.candidates[candidate].until.is_some_and(|until| until > at);
         let text = match act {
             Act::Kill if believes => format!(
@@ -141,7 +142,8 @@ impl Model {
     }
 
     fn log_elected(&mut self, at: Duration, name: &str, news: &News) {
-        let (term, watch) = (news.data.term.unwrap_or_default(), named("O", self.times.watch));
+        let term = news.data.term.unwrap_or_default();
+        let watch = named("O", self.times.watch);
         let Some(Loss { at: lost, how }) = self.loss.take() else {
             let text = format!(
                 "{name} leads term {term}. The voters were new and might have lost the data of a leader, so \
@@ -162,7 +164,8 @@ impl Model {
 
     /// Logs that a restarted voter votes again.
     pub(super) fn log_back(&mut self, at: Duration, voter: usize, since: Duration) {
-        let (name, took) = (VOTERS[voter], shown(at.saturating_sub(since)));
+        let name = VOTERS[voter];
+        let took = shown(at.saturating_sub(since));
         let why = match self.leader() {
             Some(reign) => {
                 let leader = NAMES[reign.candidate];

@@ -88,7 +88,8 @@ impl Model {
 
     fn wish_for(&mut self, act: Act) -> Reaction {
         let actor = self.chosen();
-        let (name, state) = (actor.name(), self.state(actor));
+        let name = actor.name();
+        let state = self.state(actor);
         let is_voter = matches!(actor, Actor::Voter(_));
         let again = if is_voter { "e or d starts it again" } else { "n starts it again" };
         let why_not = match (act, state) {

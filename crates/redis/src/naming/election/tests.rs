@@ -112,7 +112,8 @@ fn names_of_today_keep_their_keys() {
 #[test]
 fn two_elections_never_share_a_key() {
     each(&(name(), name()), |(one, other)| {
-        let (ones, others) = (keys(&one), keys(&other));
+        let ones = keys(&one);
+        let others = keys(&other);
         prop_assert_eq!(one == other, ones.iter().any(|key| others.contains(key)));
         for key in &ones {
             let tag = key.split_once('{').and_then(|(_, rest)| rest.split_once('}')).map(|(tag, _)| tag);

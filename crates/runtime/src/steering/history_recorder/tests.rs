@@ -34,7 +34,8 @@ fn the_notes_are_read_again_until_the_present_leader_and_the_one_before_have_wri
         ended: ended.map(str::to_owned),
         ..Tenure::default()
     };
-    let (resigned, expired) = (tenure(5, Some("resigned")), tenure(5, Some("expired")));
+    let resigned = tenure(5, Some("resigned"));
+    let expired = tenure(5, Some("expired"));
     assert!(is_behind(&handle, &[]) && is_behind(&handle, std::slice::from_ref(&resigned)));
     assert!(is_behind(&handle, &[expired, tenure(7, None)]));
     assert!(!is_behind(&handle, &[resigned, tenure(7, None)]));

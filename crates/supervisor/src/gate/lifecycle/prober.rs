@@ -97,7 +97,8 @@ impl<'a> Prober<'a> {
 
     async fn until_started(mut self) -> Result<(), Failure> {
         let allowance = self.probe.period.saturating_mul(self.probe.failure_threshold);
-        let (begun, mut ticks) = (clock::now().at, ticks(STARTUP_PERIOD));
+        let begun = clock::now().at;
+        let mut ticks = ticks(STARTUP_PERIOD);
         loop {
             ticks.tick().await;
             self.attempt().await;
@@ -131,7 +132,8 @@ impl<'a> Prober<'a> {
 
     async fn follow_readiness(mut self, report: impl Fn(WorkState)) -> Infallible {
         self.until_passed().await;
-        let (election, mut ticks) = (&self.handlers.election, ticks(self.probe.period));
+        let election = &self.handlers.election;
+        let mut ticks = ticks(self.probe.period);
         ticks.tick().await;
         let mut is_ready = false;
         loop {
@@ -155,7 +157,8 @@ impl<'a> Prober<'a> {
 
     /// Logs a failure unless it repeats the one before.
     async fn attempt(&mut self) {
-        let (election, probe) = (&self.handlers.election, self.kind);
+        let election = &self.handlers.election;
+        let probe = self.kind;
         let verdict = self.handlers.probe(self.probe).await;
         let word = verdict.word();
         match verdict {

@@ -28,7 +28,8 @@ impl Runner {
         if self.plan.lifecycle.is_empty() {
             return Box::pin(pending());
         }
-        let (lifecycle, handlers) = (self.plan.lifecycle.clone(), self.handlers(Some(term)));
+        let lifecycle = self.plan.lifecycle.clone();
+        let handlers = self.handlers(Some(term));
         let election = Rc::clone(&self.election);
         Box::pin(async move {
             lifecycle.until_failure(&handlers, |state| election.report(Report::Work(term, state))).await
@@ -37,7 +38,8 @@ impl Runner {
 
     /// The `preStop` hook, if there is one. Its failure is only logged: the work is stopped anyway.
     pub(super) fn pre_stop(&self, term: Term) -> Option<LocalBoxFuture<'static, ()>> {
-        let (hook, handlers) = (self.plan.lifecycle.pre_stop.clone()?, self.handlers(Some(term)));
+        let hook = self.plan.lifecycle.pre_stop.clone()?;
+        let handlers = self.handlers(Some(term));
         Some(Box::pin(async move {
             let election = &handlers.election;
             tracing::info!(election, term, "running the preStop hook");

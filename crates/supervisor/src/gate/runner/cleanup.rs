@@ -50,7 +50,8 @@ impl Cleanup {
 impl Runner {
     /// Starts the demotion. `last` is the end of the drain timeout, if that has begun already.
     pub(super) fn begin_cleanup(&self, roles: &Roles, term: Term, last: Option<Moment>) -> Option<Cleanup> {
-        let (election, task) = (self.leadership.election(), &self.plan.task);
+        let election = self.leadership.election();
+        let task = &self.plan.task;
         if term == NO_TERM {
             tracing::info!(%election, "running --demote before the command starts: an earlier exec may have been killed");
         } else {
@@ -70,7 +71,8 @@ impl Runner {
 
     /// Returns whether the demotion is over, and then reports "closed".
     pub(super) fn poll_cleanup(&self, cleanup: &mut Cleanup, now: Moment) -> bool {
-        let (election, term) = (self.leadership.election(), cleanup.term);
+        let election = self.leadership.election();
+        let term = cleanup.term;
         match cleanup.child.ended.try_recv().map(|ended| ended.code) {
             Ok(0) => tracing::info!(%election, term, "--demote has succeeded"),
             Ok(code) if NOT_RUN.contains(&code) => tracing::warn!(%election, term, code,

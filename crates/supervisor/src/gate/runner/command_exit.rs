@@ -44,7 +44,8 @@ impl Runner {
             (false, None) if !work.is_overdue => WorkEnd::Exited,
             (false, _) => WorkEnd::Stopped,
         };
-        let (election, term) = (self.leadership.election(), lease.map(|lease| lease.term));
+        let election = self.leadership.election();
+        let term = lease.map(|lease| lease.term);
         let to_until_ms = lease.map(|lease| signed_ms(now, lease.claim.until));
         tracing::info!(%election, term, how = how.word(), code = ended.code, to_until_ms,
             "command ended, with all its processes");
@@ -100,7 +101,8 @@ impl Runner {
 
 /// Milliseconds from `now` to `until`; negative after it.
 fn signed_ms(now: Moment, until: Moment) -> f64 {
-    let (before, after) = (until.observer_elapsed(now), now.leader_elapsed(until));
+    let before = until.observer_elapsed(now);
+    let after = now.leader_elapsed(until);
     let ms = |duration: Duration| (duration.as_secs_f64() * 1e6).round() / 1e3;
     if after.is_zero() { ms(before) } else { -ms(after) }
 }

@@ -59,7 +59,8 @@ impl Runner {
     /// Starts to promote a running process.
     pub(super) fn promote(&mut self, roles: &Roles, term: Term) -> Option<PromotedTerm> {
         let now = clock::now();
-        let (lease, now) = (self.lease(term, now)?, now.at);
+        let lease = self.lease(term, now)?;
+        let now = now.at;
         let election = self.leadership.election();
         tracing::info!(%election, term, "promoting the command");
         self.report(Report::Work(term, WorkState::Starting));
@@ -123,7 +124,8 @@ impl Runner {
                 }
                 return false;
             };
-            let (promotes, took) = (hook.promotes, now.at.observer_elapsed(hook.begun));
+            let promotes = hook.promotes;
+            let took = now.at.observer_elapsed(hook.begun);
             acting.hook = None;
             match (promotes, ended.code) {
                 // Processes that it has started may be left, and will be killed.
@@ -144,7 +146,8 @@ impl Runner {
     }
 
     fn demote(&self, acting: &mut PromotedTerm, roles: &Roles, reason: EndReason) {
-        let (election, term) = (self.leadership.election(), acting.lease.term);
+        let election = self.leadership.election();
+        let term = acting.lease.term;
         tracing::info!(%election, term, reason = end_word(reason), "demoting the command");
         self.report(Report::Work(term, WorkState::Stopping));
         match self.spawn_hook(&roles.demote, term, false) {
@@ -157,8 +160,10 @@ impl Runner {
     }
 
     fn record_promotion(&mut self, acting: &PromotedTerm, ended: ProcessExit, took: Duration) {
-        let (election, term) = (self.leadership.election().to_owned(), acting.lease.term);
-        let (code, took_ms) = (ended.code, whole_ms(took));
+        let election = self.leadership.election().to_owned();
+        let term = acting.lease.term;
+        let code = ended.code;
+        let took_ms = whole_ms(took);
         if acting.end.is_some() {
             tracing::info!(%election, term, took_ms, "leadership ended during the promotion");
         } else if code == 0 {

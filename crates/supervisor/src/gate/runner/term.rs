@@ -72,7 +72,8 @@ impl Runner {
 
     fn begin(&mut self, term: Term) -> Option<Leading> {
         let now = clock::now();
-        let (lease, now) = (self.lease(term, now)?, now.at);
+        let lease = self.lease(term, now)?;
+        let now = now.at;
         let election = self.leadership.election();
         let command = self.command(Some(term));
         let started = self.fence.arm(&lease.claim, now).and_then(|()| self.children.starter().start(command));
