@@ -144,7 +144,7 @@ NOT_FROM_SOURCE = --deselect 'tests/test_install.py::test_it_is_installed_from[i
 QUICK ?=
 # A command that runs the tests.
 AROUND =
-TYPED_SCRIPTS = scripts/notices.py
+TYPED_SCRIPTS = scripts/check-words.py scripts/notices.py
 UNPACK = rm -rf $(PACKAGE) && .tools/python-tests/python -m zipfile -e $(WHEELS)/quorate-*.whl $(PACKAGE)
 
 .PHONY: wheel
@@ -276,7 +276,7 @@ cluster-down: ## end that cluster, leaving nothing behind
 EVERYTHING := --locked --workspace --all-features --lib --examples
 
 .PHONY: lint
-lint: ## formatting, clippy, both feature sets, documentation, scripts, and what may not be committed
+lint: ## formatting, clippy, both feature sets, documentation, scripts, words, and what may not be committed
 	@scripts/tools.sh rust lint
 	cargo fmt --all --check
 	cargo clippy $(EVERYTHING) --bins --benches --test '*' -- -D warnings
@@ -286,6 +286,7 @@ lint: ## formatting, clippy, both feature sets, documentation, scripts, and what
 	luacheck --quiet crates/redis/src
 	.tools/actionlint/bin/actionlint
 	scripts/check-tree.sh
+	scripts/check-words.py
 
 .PHONY: bench
 bench: ## measure Quorate and its alternatives side by side, on this machine

@@ -307,6 +307,7 @@ resources() {
 lint() {
     local version=1.7.12 program=$tools/actionlint/bin/actionlint
     have shellcheck || debian shellcheck
+    have python3 || debian python3
     have luacheck || debian lua-check
     from_path actionlint "$program" && return
     case $("$program" --version 2>/dev/null) in *"$version"*) return ;; esac

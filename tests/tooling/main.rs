@@ -4,6 +4,7 @@
 mod ci;
 mod struct_sizes;
 mod tools;
+mod words;
 
 use std::fs;
 use std::path::{Path, PathBuf};
