@@ -52,7 +52,7 @@ pub(super) struct Steering {
     pending_actions: PendingActions,
     /// The status of this candidate has changed since its last note.
     is_note_outdated: bool,
-    /// Cancelled by its farewell.
+    /// Cancelled by its tombstone.
     unlisted: CancellationToken,
     /// Tells the elections that nobody steers them any more.
     _ended: DropGuard,

@@ -31,8 +31,8 @@ use super::{Change, LAST_NOTES_TIMEOUT};
 const MAX_BATCH: usize = 100;
 /// How many batches may wait for a quorum. A renewal waits behind no more than these, and a silent voter holds up none.
 const MAX_BATCHES: usize = 4;
-/// How long farewells wait for their turn, so that a process without a quorum ends in time.
-const MAX_FAREWELL_WAIT: Duration = Duration::from_secs(1);
+/// How long tombstones wait for their turn, so that a process without a quorum ends in time.
+const MAX_TOMBSTONE_WAIT: Duration = Duration::from_secs(1);
 /// How many commands are taken before the task looks at its timers and jobs again.
 const MAX_COMMANDS: usize = 1024;
 
@@ -66,7 +66,7 @@ struct Scheduler {
     /// The jobs that write the last notes of candidacies. The task does not end before them.
     tombstones: FuturesUnordered<BoxFuture<'static, ()>>,
     /// Lets [`MAX_BATCHES`] of them wait for a quorum. They have their own window, so that they delay no read of a pause.
-    farewell_window: Arc<Semaphore>,
+    tombstone_window: Arc<Semaphore>,
     /// How many batches wait for a quorum.
     batches: usize,
     /// When to read the operator requests even if no candidacy is due.
@@ -87,7 +87,7 @@ pub(super) async fn run(note_store: NoteStore, commands: mpsc::UnboundedReceiver
         candidacies: Candidacies::new(recorder),
         jobs: FuturesUnordered::new(),
         tombstones: FuturesUnordered::new(),
-        farewell_window: Arc::new(Semaphore::new(MAX_BATCHES)),
+        tombstone_window: Arc::new(Semaphore::new(MAX_BATCHES)),
         batches: 0,
         requests_due: None,
         round_due: None,
@@ -325,10 +325,10 @@ impl Scheduler {
         let tombstones = tombstones.into_iter().flatten().collect();
         let mut unlisting = self.note_store.announce(tombstones, calls.contains(&true));
         let leaving: Vec<_> = ended.iter().map(Steering::leave_set).collect();
-        let window = Arc::clone(&self.farewell_window);
+        let window = Arc::clone(&self.tombstone_window);
         let removing = async move {
             join_all(saving).await;
-            let turn = timeout(MAX_FAREWELL_WAIT, window.acquire_owned()).await;
+            let turn = timeout(MAX_TOMBSTONE_WAIT, window.acquire_owned()).await;
             let unlisting = async move {
                 unlisting.quorum().await;
                 drop(turn);

@@ -24,7 +24,7 @@ pub(in crate::steering) struct Announcement {
 }
 
 impl Announcement {
-    /// Keeps a retry from writing the note again after the farewell that cancels this token.
+    /// Keeps a retry from writing the note again after the tombstone that cancels this token.
     pub(in crate::steering) fn until(self, withdrawn: CancellationToken) -> Self {
         Self { withdrawn: Some(withdrawn), ..self }
     }
