@@ -246,6 +246,10 @@ struct Stamped {
 }
 
 impl VoterPort for Stamped {
+    fn shortest_round_trip(&self) -> Option<Duration> {
+        self.voter.shortest_round_trip()
+    }
+
     fn send_request(&self, request: VoterRequest, who: Arc<str>, timeout: Duration) -> BoxFuture<Reply> {
         if matches!(request.operation, Operation::Grant { .. }) {
             locked(&self.stamps.granting).get_or_insert_with(Instant::now);

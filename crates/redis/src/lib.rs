@@ -258,6 +258,12 @@ impl Voter {
         lock(&self.shared().known).info(scope)
     }
 
+    /// The quickest response on the open connection. Unlike the last ones, it does not grow when the host is busy.
+    #[must_use]
+    pub fn shortest_round_trip(&self) -> Option<Duration> {
+        Some(self.shared().connected()?.liveness.round_trip())
+    }
+
     /// Whether the last request to this voter has failed.
     #[must_use]
     pub fn is_silent(&self) -> bool {

@@ -117,6 +117,13 @@ impl<V: VoterPort + ?Sized> InFlight<V> {
         self.voters.get(voter)?.share_poll(memory, interval)
     }
 
+    /// The voters whose shortest round trip is at most `limit`.
+    pub(super) fn voters_within(&self, limit: Duration) -> VoterSet {
+        let is_within =
+            |&index: &VoterIndex| self.voters[index].shortest_round_trip().is_some_and(|took| took <= limit);
+        (0..self.voters.len()).filter(is_within).collect()
+    }
+
     /// What other elections of this process know about a voter.
     pub(super) fn known(&self, voter: VoterIndex) -> Option<KnownVoter> {
         self.voters.get(voter)?.known()

@@ -32,6 +32,9 @@ pub trait VoterPort: Send + Sync + 'static {
         Arc::default()
     }
 
+    /// How far away the voter is, if that is known.
+    fn shortest_round_trip(&self) -> Option<Duration>;
+
     /// What other elections of this process know about the voter.
     fn known(&self) -> Option<KnownVoter> {
         None
@@ -102,6 +105,10 @@ impl VoterPort for ScopedVoter {
 
     fn log(&self) -> Arc<SharedLog> {
         self.voter.log()
+    }
+
+    fn shortest_round_trip(&self) -> Option<Duration> {
+        self.voter.shortest_round_trip()
     }
 
     fn known(&self) -> Option<KnownVoter> {

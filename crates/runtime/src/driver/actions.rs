@@ -110,7 +110,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         let delay = self
             .releasing
             .as_mut()
-            .and_then(|releasing| releasing.record_request(voter, request, &self.core));
+            .and_then(|releasing| releasing.record_request(voter, request, &self.core, &self.in_flight));
         let at = delay.map_or(now.at, |delay| now.at.plus(delay));
         let sent = SentRequest { id, voter, operation: OperationKind::from(&request.operation), at, over };
         self.debug_log.request(&sent, &self.reporter);

@@ -8,8 +8,9 @@ use quorate_proto::{
 };
 
 use super::reporter::Reporter;
-use crate::in_flight::CompletedRequest;
+use crate::in_flight::{CompletedRequest, InFlight};
 use crate::metrics_sink::OperationKind;
+use crate::port::VoterPort;
 
 /// A leader that hands over releases a quorum of voters first, and the rest this much later. On a local network the
 /// next leader is elected by then, and releases that it does not need take no CPU time from the election (ADR 0005).
@@ -38,6 +39,7 @@ impl Releasing {
         voter: VoterIndex,
         request: &VoterRequest,
         core: &Candidate,
+        in_flight: &InFlight<impl VoterPort + ?Sized>,
     ) -> Option<Duration> {
         if !matches!(request.operation, Operation::Release { ballot } if ballot == self.ballot) {
             return None;
@@ -55,7 +57,7 @@ impl Releasing {
         let others: VoterSet = self.asked.iter().filter(can_elect).collect();
         core.list()
             .for_leases()
-            .is_quorum(others.among(core.voters_within(MAX_NEAR_ROUND_TRIP)))
+            .is_quorum(others.among(in_flight.voters_within(MAX_NEAR_ROUND_TRIP)))
             .then_some(REMAINING_RELEASES_DELAY)
     }
 

@@ -70,6 +70,10 @@ impl MemoryVoter {
 }
 
 impl VoterPort for MemoryVoter {
+    fn shortest_round_trip(&self) -> Option<Duration> {
+        Some(*self.round_trip.lock().unwrap())
+    }
+
     fn send_request(&self, request: VoterRequest, who: Arc<str>, timeout: Duration) -> BoxFuture<Reply> {
         let response = self.is_up.load(Ordering::Relaxed).then(|| self.response(&request, &who));
         let who = self.who.lock().unwrap().clone();
