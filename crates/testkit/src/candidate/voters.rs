@@ -37,7 +37,7 @@ impl Voters {
         voters
     }
 
-    /// Makes the memories of new servers count as old ones.
+    /// Makes the memories of new servers count as old ones. It leaves the other servers alone.
     pub fn educate(&self, ttl: Duration) {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let names = &LETTERS[..self.servers.len()];
@@ -49,7 +49,12 @@ impl Voters {
                 runtime.block_on(voter.send_request(&scope, &request, WHO, TEST_TIMEOUT)).response
             };
             let memory = crate::observation(send_request(Operation::observe(Some(1)))).memory;
-            assert_eq!(send_request(crate::ripen(memory.instance, FORMER_TERM, ttl)), VoterResponse::Joined);
+            if !memory.has_floor {
+                assert_eq!(
+                    send_request(crate::ripen(memory.instance, FORMER_TERM, ttl)),
+                    VoterResponse::Joined
+                );
+            }
         }
     }
 
