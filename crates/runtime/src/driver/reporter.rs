@@ -19,7 +19,7 @@ use crate::voter_health::{HIDDEN_SENTINELS, VoterHealth};
 /// the module that logs.
 pub(super) const ACTIONS_TARGET: &str = "quorate_runtime::driver::actions";
 /// The same for the lines about what a candidate waits for.
-const WAITING_TARGET: &str = "quorate_runtime::driver::wait_report";
+pub(super) const WAITING_TARGET: &str = "quorate_runtime::driver::waiting";
 
 pub(super) struct Reporter {
     pub(super) handle: ElectionHandle,

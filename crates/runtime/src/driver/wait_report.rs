@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_proto::{Candidate, Moment, Timing, VoterIndex, WaitEstimate, observer_wait, whole_ms};
 
-use super::reporter::Reporter;
+use super::reporter::{Reporter, WAITING_TARGET};
 use crate::events::{HolderInfo, Leader};
 use crate::waiting::{Wait, seconds};
 
@@ -57,11 +57,11 @@ impl WaitReport {
         let ttl_ms = whole_ms(core.settings().timing.ttl);
         let wait_ms = whole_ms(wait_estimate.wait);
         if is_news && !has_caller {
-            tracing::info!(%election, ttl_ms, wait_ms,
+            tracing::info!(target: WAITING_TARGET, %election, ttl_ms, wait_ms,
                 "waiting: nobody can be elected before a quorum of voters has kept its data for a little more than one ttl");
         } else if is_news {
             reporter.log_rate_limited(("wait", "young voters"), now, || {
-                tracing::warn!(%election, ttl_ms, wait_ms,
+                tracing::warn!(target: WAITING_TARGET, %election, ttl_ms, wait_ms,
                     "waiting for the lock, which is free in {} at the earliest: the voters have just been started, have \
                      lost their data, or are not known to have kept it for this ttl", seconds(wait_estimate.wait));
             });
@@ -72,7 +72,7 @@ impl WaitReport {
             let holder = wait_estimate.held_at.and_then(|voter| holder(voter, core, reporter)?.identity);
             let renewed_ago_ms = wait_estimate.renewed_ago.map(whole_ms);
             reporter.log_to_caller(|| {
-                tracing::warn!(%election, holder, renewed_ago_ms, wait_ms,
+                tracing::warn!(target: WAITING_TARGET, %election, holder, renewed_ago_ms, wait_ms,
                     "waiting for the lock, which is free in {} at the earliest: its holder does not renew it, and may \
                      have crashed", seconds(wait_estimate.wait));
             });
