@@ -190,7 +190,7 @@ impl fmt::Display for VoterCensus {
         let Self { eligible, awaited, unreachable, duplicate, joining, foreign, held } = *self;
         let obstacles = [
             ("awaiting a poll", awaited),
-            ("unreachable", unreachable),
+            ("failing", unreachable),
             ("same server as another", duplicate),
             ("new or lost their data", joining),
             ("locked by a foreign client", foreign),

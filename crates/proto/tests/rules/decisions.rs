@@ -76,7 +76,7 @@ fn a_standby_says_what_is_wrong_with_each_voter() {
     lab.pass(TTL / 10);
     assert_eq!(
         last_wait(&lab, 1).to_string(),
-        "too few eligible voters: eligible [0], unreachable [2], locked by a foreign client [1]"
+        "too few eligible voters: eligible [0], failing [2], locked by a foreign client [1]"
     );
 }
 

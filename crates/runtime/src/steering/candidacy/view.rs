@@ -109,7 +109,7 @@ impl VoterView {
             self.first_read = FirstRead::Done;
         }
         if std::mem::replace(&mut self.has_quorum, read.is_informed) != read.is_informed {
-            tracing::debug!(%election, has_quorum = read.is_informed, "steering: read the notes");
+            tracing::debug!(%election, quorum_responded = read.is_informed, "steering: asked for pauses and other candidates");
         }
     }
 
