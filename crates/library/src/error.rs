@@ -247,8 +247,8 @@ fn overload(requests: usize, are_for_name: bool, waited: Duration) -> String {
     if !waited.is_zero() {
         let waited = seconds(waited);
         return format!(
-            "{process} is overloaded: after {waited} its queue still has {requests} requests; wait longer, or ask for \
-             fewer locks at a time"
+            "{process} is overloaded: the request waited in its queue for {waited} (queued now: {requests}); wait \
+             longer, or ask for fewer locks at a time"
         );
     }
     let what = if are_for_name { "this name" } else { "locks" };
