@@ -599,7 +599,7 @@ spec:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
-          # A node that is being drained is no place to balance against, and neither are Pods on their way out.
+          # A node that is being drained is not a place to balance against, and neither are Pods on their way out.
           nodeTaintsPolicy: Honor
           matchLabelKeys: [pod-template-hash]
           labelSelector:
@@ -610,7 +610,7 @@ spec:
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
-          # A node that is being drained is no place to balance against, and neither are Pods on their way out.
+          # A node that is being drained is not a place to balance against, and neither are Pods on their way out.
           nodeTaintsPolicy: Honor
           matchLabelKeys: [pod-template-hash]
           labelSelector:
