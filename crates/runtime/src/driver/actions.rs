@@ -107,10 +107,9 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             Operation::Grant { seen: RecordVersion { holder, released: true, .. }, .. } => holder,
             _ => None,
         };
-        let delay = self
-            .releasing
-            .as_mut()
-            .and_then(|releasing| releasing.record_request(voter, request, &self.core, &self.in_flight));
+        let delay = self.releasing.as_mut().and_then(|releasing| {
+            releasing.record_request(voter, request, self.attempts.granted(), &self.core, &self.in_flight)
+        });
         let at = delay.map_or(now.at, |delay| now.at.plus(delay));
         let sent = SentRequest { id, voter, operation: OperationKind::from(&request.operation), at, over };
         self.debug_log.request(&sent, &self.reporter);

@@ -38,6 +38,7 @@ impl Releasing {
         &mut self,
         voter: VoterIndex,
         request: &VoterRequest,
+        granted: VoterSet,
         core: &Candidate,
         in_flight: &InFlight<impl VoterPort + ?Sized>,
     ) -> Option<Duration> {
@@ -52,7 +53,7 @@ impl Releasing {
             let VoterView { reachable, observation, .. } = core.voter(other);
             other != voter
                 && reachable
-                && observation.is_some_and(|shown| can_vote_without(self.ballot, &shown))
+                && observation.is_some_and(|shown| self.frees(&shown, granted.contains(other)))
         };
         let others: VoterSet = self.asked.iter().filter(can_elect).collect();
         core.list()
@@ -98,13 +99,15 @@ impl Releasing {
                 "released at {} of {} voters: at the others the lease has to expire", heard.len(), asked.len());
         }
     }
-}
 
-/// Whether this voter can grant the lease as soon as this ballot is released, according to its last observation.
-fn can_vote_without(ballot: Ballot, shown: &Observation) -> bool {
-    let RecordVersion { holder, released, .. } = shown.seen;
-    let is_anothers = !released && holder.is_some_and(|holder| holder != ballot);
-    shown.standing == Standing::Member && !is_anothers && !matches!(shown.key, LeaseKey::Foreign { .. })
+    /// Whether a voter can grant the lease as soon as this ballot is released, according to its last observation. If
+    /// the voter `has_granted` this ballot, an observation of an earlier term is out of date.
+    fn frees(&self, shown: &Observation, has_granted: bool) -> bool {
+        let RecordVersion { holder, released, .. } = shown.seen;
+        let is_outdated = has_granted && shown.term < self.term;
+        let is_anothers = !is_outdated && !released && holder.is_some_and(|holder| holder != self.ballot);
+        shown.standing == Standing::Member && !is_anothers && !matches!(shown.key, LeaseKey::Foreign { .. })
+    }
 }
 
 #[cfg(test)]
@@ -132,7 +135,11 @@ mod tests {
             (shown(Standing::Member, foreign, Some(ours), false), false),
             (shown(Standing::Joining, LeaseKey::Free, None, false), false),
         ] {
-            assert_eq!(can_vote_without(ours, &observation), can, "{observation:?}");
+            assert_eq!(Releasing::new(7, ours).frees(&observation, false), can, "{observation:?}");
         }
+        // A leader that a release notification has elected may not have polled since.
+        let held = shown(Standing::Member, LeaseKey::Free, another, false);
+        assert!(Releasing::new(7, ours).frees(&Observation { term: 6, ..held }, true));
+        assert!(!Releasing::new(7, ours).frees(&Observation { term: 8, ..held }, true));
     }
 }
