@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::Moment;
+use tokio::runtime::Handle;
 
 /// After so many timeouts the wait is not extended any more.
 const MAX_WAIT: u32 = 10;
@@ -14,6 +15,10 @@ const MAX_STEP: u32 = 3;
 const LATE_OF_TIMEOUT: u32 = 10;
 /// tokio's timers count whole milliseconds, so they are always a little late.
 const MIN_LATENESS: Duration = Duration::from_millis(3);
+
+/// With so many tasks in the runtime's shared queue, the one that reads responses may be waiting there. A timer need not
+/// be late then, because a worker runs the tasks that it has woken itself first.
+const LONG_RUN_QUEUE: usize = 64;
 
 /// Why there is no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,6 +40,7 @@ pub(super) async fn within<F: Future>(
     let margin = timeout / LATE_OF_TIMEOUT;
     let mut since = clock::now().at;
     let mut wait = timeout.saturating_sub(since.leader_elapsed(began));
+    let mut had_long_queue = false;
     loop {
         if let Ok(output) = tokio::time::timeout(wait, request.as_mut()).await {
             return Ok(output);
@@ -42,11 +48,15 @@ pub(super) async fn within<F: Future>(
         let now = clock::now().at;
         let is_late = now.leader_elapsed(since) > wait + margin.max(MIN_LATENESS);
         let is_too_long = now.leader_elapsed(began) >= timeout * MAX_WAIT;
+        let has_long_queue = Handle::current().metrics().global_queue_depth() >= LONG_RUN_QUEUE;
+        // After such a queue the response needs a moment to arrive.
+        let is_busy = is_late || has_long_queue || had_long_queue;
+        had_long_queue = has_long_queue;
         since = now;
         let rest = match wait_in_queue() {
             Some(_) if is_too_long => return Err(TimedOut::InQueue),
             Some(rest) => rest,
-            None if is_late && !is_too_long => margin,
+            None if is_busy && !is_too_long => margin,
             None => return Err(TimedOut::Voter),
         };
         // Ever less often: thousands of requests that wake up to look would keep the process busy by themselves.
