@@ -40,7 +40,7 @@ pub(super) async fn within<F: Future>(
     let margin = timeout / LATE_OF_TIMEOUT;
     let mut since = clock::now().at;
     let mut wait = timeout.saturating_sub(since.leader_elapsed(began));
-    let mut had_long_queue = false;
+    let mut was_queue_long = false;
     loop {
         if let Ok(output) = tokio::time::timeout(wait, request.as_mut()).await {
             return Ok(output);
@@ -50,8 +50,8 @@ pub(super) async fn within<F: Future>(
         let is_too_long = now.leader_elapsed(began) >= timeout * MAX_WAIT;
         let has_long_queue = Handle::current().metrics().global_queue_depth() >= LONG_RUN_QUEUE;
         // After such a queue the response needs a moment to arrive.
-        let is_busy = is_late || has_long_queue || had_long_queue;
-        had_long_queue = has_long_queue;
+        let is_busy = is_late || has_long_queue || was_queue_long;
+        was_queue_long = has_long_queue;
         since = now;
         let rest = match wait_in_queue() {
             Some(_) if is_too_long => return Err(TimedOut::InQueue),
