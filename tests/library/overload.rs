@@ -172,10 +172,12 @@ fn past_its_limit_a_name_is_refused_at_once_and_others_are_not() {
 #[test]
 fn many_elections_are_won_and_handed_over_at_once_with_few_failed_attempts() {
     const ELECTIONS: usize = 150;
-    let servers = Servers::experienced(3, TTL);
+    // Its voter timeout outlasts a stall of a second, which would fail all admitted attempts.
+    let ttl = TTL * 3;
+    let servers = Servers::experienced(3, ttl);
     block_on(async {
         let campaign = |voters: &Voters, number| {
-            let mut election = Election::builder(format!("shard-{number}")).start(voters).unwrap();
+            let mut election = Election::builder(format!("shard-{number}")).ttl(ttl).start(voters).unwrap();
             async move { election.campaign().await.unwrap() }
         };
         let first = connect(&servers);
