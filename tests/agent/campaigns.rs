@@ -89,6 +89,19 @@ fn lists(server: &LocalServer) -> usize {
     keys.lines().filter(|key| !key.is_empty()).count()
 }
 
+/// The slow log then has every command, including those of scripts.
+fn log_all_commands(server: &LocalServer) {
+    server.command(&["CONFIG", "SET", "slowlog-log-slower-than", "0"]).unwrap();
+    server.command(&["CONFIG", "SET", "slowlog-max-len", "100000"]).unwrap();
+}
+
+/// How many lists of candidates were deleted since [`log_all_commands`].
+fn deleted_lists(server: &LocalServer) -> usize {
+    let log = server.command(&["SLOWLOG", "GET", "100000"]).unwrap();
+    let keys = log.split("\nDEL\n").skip(1).filter_map(|rest| rest.lines().next());
+    keys.filter(|key| key.ends_with(":notes:candidates")).collect::<BTreeSet<_>>().len()
+}
+
 #[test]
 #[ignore = "takes long"]
 fn the_last_campaign_is_in_the_status_and_follows_switchovers_priorities_and_pauses() {
@@ -135,9 +148,7 @@ fn campaigns_that_start_in_a_pause_share_their_reads_and_wait_although_a_voter_h
     let servers = Voters::experienced(3, TTL);
     command(&servers, 0, &["pause", "--all", "--for=1h"]).unwrap();
     let server = &servers.servers[0];
-    // The slow log then has every command, including those of scripts.
-    server.command(&["CONFIG", "SET", "slowlog-log-slower-than", "0"]).unwrap();
-    server.command(&["CONFIG", "SET", "slowlog-max-len", "100000"]).unwrap();
+    log_all_commands(server);
     servers.stop(2..3);
     let program = Program::new("first", &servers);
     // All start before the only thread of the runtime runs any of them.
@@ -179,6 +190,11 @@ fn campaigns_outlast_the_runtime_of_others_and_remove_their_notes_when_they_end(
         command(&servers, LAST, &["pause", "--for=1h"]).unwrap();
         elections[LAST].status().pause.is_some()
     });
+    servers.servers.iter().for_each(log_all_commands);
     program.runtime.block_on(futures_util::future::join_all(elections.into_iter().map(Election::end)));
+    // The notes would also expire within such a wait, so their absence alone shows nothing.
+    eventually("a voter has deleted the notes of all", || {
+        servers.servers.iter().any(|server| deleted_lists(server) == ELECTIONS)
+    });
     eventually("only the note of the ended runtime is left", || lists(&servers.servers[0]) <= 1);
 }
