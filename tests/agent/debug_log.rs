@@ -119,3 +119,17 @@ fn what_repeats_is_left_out_of_the_debug_log_and_other_levels_have_no_span() {
     }
     assert!(!last_outcomes.is_empty(), "{log}");
 }
+
+#[test]
+fn a_reason_to_wait_is_logged_once_for_as_long_as_it_lasts() {
+    const TTL: Duration = Duration::from_secs(5);
+    let mut voters = Voters::experienced(3, TTL);
+    voters.servers[1..].iter_mut().for_each(LocalServer::kill);
+    let launch = Launch::new("web-1", voters.urls(), TTL).without("--log-level").without("info");
+    let candidate = launch.flag("--log-level", "trace").start();
+    eventually("it has polled again and again", || count(&candidate.log(), "request failed") >= 8);
+    let log = candidate.log();
+    let waits = lines(&log, "not attempting");
+    assert!(!waits.is_empty(), "{log}");
+    assert!(waits.windows(2).all(|pair| pair[0]["message"] != pair[1]["message"]), "{log}");
+}
