@@ -123,3 +123,6 @@ fn all_have_read_after(ttl: Duration, note_store: &NoteStore) -> Duration {
 fn first_read_limit(note_store: &NoteStore) -> Duration {
     note_store.timeout() * FIRST_READ_TIMEOUTS
 }
+
+#[cfg(test)]
+mod tests;
