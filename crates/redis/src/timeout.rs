@@ -63,3 +63,55 @@ pub(super) async fn within<F: Future>(
         wait = rest.max(now.leader_elapsed(began).saturating_sub(timeout)).min(timeout * MAX_STEP);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use std::cell::Cell;
+    use std::future::poll_fn;
+    use std::pin::pin;
+    use std::task::Poll;
+
+    use tokio::runtime::Builder;
+
+    use super::*;
+
+    /// Waits for a response that comes after the timer has fired `needed` times. Until it has fired `blocked` times, a
+    /// task that wakes itself keeps a thousand others in the shared queue, and timers fire on time.
+    fn wait_with_long_queue(timeout: Duration, blocked: u32, needed: u32) -> Result<(), TimedOut> {
+        let mut builder = Builder::new_current_thread();
+        let runtime =
+            builder.enable_time().event_interval(1).global_queue_interval(u32::MAX).build().unwrap();
+        let busy_task = runtime.block_on(async {
+            let blocking = poll_fn(|context| {
+                std::thread::sleep(Duration::from_micros(200));
+                context.waker().wake_by_ref();
+                Poll::<()>::Pending
+            });
+            tokio::spawn(blocking).abort_handle()
+        });
+        for _ in 0..1000 {
+            runtime.spawn(async {});
+        }
+        let fired = Cell::new(0);
+        let on_timer = || {
+            fired.set(fired.get() + 1);
+            if fired.get() == blocked {
+                busy_task.abort();
+            }
+            None
+        };
+        let response = pin!(poll_fn(|_| if fired.get() >= needed { Poll::Ready(()) } else { Poll::Pending }));
+        runtime.block_on(within(clock::now().at, timeout, response, on_timer))
+    }
+
+    #[test]
+    fn a_voter_is_not_blamed_while_many_tasks_wait_to_run_nor_just_after_that() {
+        assert_eq!(wait_with_long_queue(Duration::from_secs(1), 2, 3), Ok(()));
+    }
+
+    #[test]
+    fn many_tasks_that_wait_to_run_do_not_extend_the_timeout_for_ever() {
+        assert_eq!(wait_with_long_queue(Duration::from_millis(20), u32::MAX, 50), Err(TimedOut::Voter));
+    }
+}
