@@ -14,6 +14,7 @@ mod sentinels;
 mod servers;
 mod sharded;
 mod shared;
+mod slow;
 mod tls;
 
 use std::time::{Duration, Instant};

@@ -30,3 +30,18 @@ async fn the_release_at_a_near_voter_does_not_wait_behind_a_distant_one() {
     }
     panic!("the last release waited in every round");
 }
+
+#[tokio::test]
+async fn voters_that_respond_late_on_a_busy_host_still_count_as_near() {
+    // A busy machine may stop the leader between two requests.
+    for _ in 0..4 {
+        let voters = voters();
+        for voter in &voters {
+            *voter.lag.lock().unwrap() = FAR;
+        }
+        if last_release_waits(&voters).await {
+            return;
+        }
+    }
+    panic!("all voters were released at once in every round");
+}

@@ -20,6 +20,8 @@ pub(super) struct MemoryVoter {
     is_up: AtomicBool,
     /// How long each response takes.
     pub(super) round_trip: Mutex<Duration>,
+    /// How much longer it takes because the host is busy. The shortest round trip does not show that.
+    pub(super) lag: Mutex<Duration>,
     /// How often a candidate has checked for a response.
     pub(super) checks: Arc<AtomicUsize>,
     /// When its lease was last released.
@@ -77,7 +79,8 @@ impl VoterPort for MemoryVoter {
     fn send_request(&self, request: VoterRequest, who: Arc<str>, timeout: Duration) -> BoxFuture<Reply> {
         let response = self.is_up.load(Ordering::Relaxed).then(|| self.response(&request, &who));
         let who = self.who.lock().unwrap().clone();
-        let takes = if response.is_some() { *self.round_trip.lock().unwrap() } else { timeout };
+        let usual = *self.round_trip.lock().unwrap() + *self.lag.lock().unwrap();
+        let takes = if response.is_some() { usual } else { timeout };
         let checks = Arc::clone(&self.checks);
         Box::pin(async move {
             if !takes.is_zero() {
@@ -104,6 +107,7 @@ pub(super) fn voters() -> Vec<Arc<MemoryVoter>> {
             who: Mutex::default(),
             is_up: AtomicBool::new(true),
             round_trip: Mutex::default(),
+            lag: Mutex::default(),
             checks: Arc::default(),
             released: Mutex::default(),
             listeners: Mutex::default(),
