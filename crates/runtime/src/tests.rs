@@ -2,6 +2,7 @@
 
 //! The driver with real clocks over voters in memory.
 
+mod blocked_log;
 mod distance;
 mod memory_voter;
 
