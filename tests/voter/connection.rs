@@ -10,6 +10,7 @@ mod expiring;
 mod mocked;
 mod reach;
 mod replaced;
+mod runtimes;
 mod sentinels;
 mod servers;
 mod sharded;

@@ -1,0 +1,34 @@
+//! Several tokio runtimes share the connection to a voter.
+
+use quorate_testkit::{Rig, Version};
+use tokio::runtime::Builder;
+use tokio::sync::mpsc;
+
+use super::*;
+
+#[test]
+fn a_listener_is_subscribed_even_if_another_runtime_ends_before_it_has_subscribed() {
+    let runtime = || Builder::new_current_thread().enable_all().build().unwrap();
+    let staying = runtime();
+    let ending = runtime();
+    let rig = Rig::new(Version::Redis70);
+    let (listener, _notifications) = mpsc::channel(1);
+    let is_subscribed = |election: &str| {
+        let scope = rig.scope.for_election(election);
+        rig.redis(&["PUBSUB", "CHANNELS"]).contains(scope.notification_channel())
+    };
+    // A new connection subscribes for all listeners, which has to be over.
+    rig.voter.listen(&rig.scope.for_election("first"), listener.clone());
+    staying.block_on(async {
+        assert!(answered(&look(&rig.voter, TEST_TIMEOUT).await));
+        quorate_testkit::eventually("the connection has subscribed", || is_subscribed("first")).await;
+    });
+
+    let [_, subscribing] = [(&ending, "ends"), (&staying, "stays")].map(|(runtime, election)| {
+        let _context = runtime.enter();
+        rig.voter.listen(&rig.scope.for_election(election), listener.clone()).unwrap()
+    });
+    drop(ending);
+    staying.block_on(subscribing);
+    assert!(is_subscribed("stays"));
+}
