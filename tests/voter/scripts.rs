@@ -1,5 +1,6 @@
 //! The five operations and every rule of their prelude, on every supported server version.
 
+mod damaged;
 mod fast_path;
 mod marks;
 mod migration;

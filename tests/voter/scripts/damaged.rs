@@ -1,0 +1,23 @@
+//! The fast path does not hide damaged data that the rules report.
+
+use quorate_testkit::{Rig, on_every_server};
+
+on_every_server! {
+    async fn a_join_that_comes_too_late_reports_a_damaged_summary_of_its_group(version) {
+        let rig = Rig::joined(version).await;
+        rig.redis(&["HSET", "quorate:memory", ":told", "600000", ":waited", "1000000"]);
+        let [instance, voters, voter] = [":instance", ":voters", ":voter"].map(|name| rig.field(name));
+        let join = |summary: &str| {
+            rig.redis(&["HSET", "quorate:memory", ":rest:7", summary]);
+            let mut words = vec!["EVAL", quorate_redis::operations_script(), "3", "quorate:memory"];
+            words.extend(["quorate:{new}:record", "quorate:{new}:lease", &voters, &voter, "0", "a,b,c"]);
+            words.extend(["join", "new", ":rest:7", "", "", "", &instance, "", "100", "1", "10000", "0", "address"]);
+            rig.server.command(&words).unwrap_or_else(|error| error.to_string())
+        };
+        assert_eq!(join("3 1 5 10000 - "), "refused\tchanged");
+        for damaged in ["3 ", "3 1 five 10000 - ", "3 1 5 10000 "] {
+            let response = join(damaged);
+            assert!(response.contains("is damaged"), "{damaged:?}: {response}");
+        }
+    }
+}
