@@ -133,6 +133,18 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_candidacy_waits_for_its_first_read_but_not_for_ever() {
+        let limit = Duration::from_secs(2);
+        let began = Moment::default();
+        let mut view = VoterView::default();
+        assert!(!view.is_informed(began.plus(limit * 10)), "the limit counts from the request");
+        view.begin_read(began, limit);
+        view.begin_read(began.plus(limit / 2), limit);
+        assert!(!view.is_informed(began.plus(limit / 2)));
+        assert!(view.is_informed(began.plus(limit)) && !view.has_read());
+    }
+
+    #[test]
     fn a_failed_read_leaves_the_roster_stale_but_holds_up_no_notice() {
         let mut view = VoterView::default();
         view.outdate_roster();
