@@ -8,6 +8,7 @@
 mod candidacy;
 mod change_log;
 mod digest;
+mod handover;
 mod history;
 mod history_query;
 mod history_recorder;

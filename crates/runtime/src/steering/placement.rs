@@ -10,6 +10,7 @@ use quorate_proto::{Moment, Term};
 
 use super::EntryId;
 use super::change_log::{self, ChangeLog};
+use super::handover::{Handover, MAX_HANDOVERS};
 use super::known_requests::{KnownRequests, NewRequests};
 use super::notice::Notice;
 use super::operator_requests::{Pause, Switchover, SwitchoverCause};
@@ -79,8 +80,7 @@ pub(super) struct SteeringEntry {
     pub(super) leaderless_since: Option<Moment>,
     notice: Option<Arc<Notice>>,
     is_notice_of_pause: bool,
-    /// The last leadership that was told to end.
-    handed_over: Option<Term>,
+    last_handover: Option<Handover>,
     /// It leaves a free election to a chosen or preferred candidate for a while.
     defers: bool,
     /// The leadership that began by a switchover to this candidate: neither a priority nor the balance takes it back.
@@ -101,6 +101,7 @@ struct Decision<'a> {
     /// Whether a preferred candidate is known to be back; `None` while no leader has asked.
     is_back: Option<bool>,
     failback_requested: &'a mut Option<Roster>,
+    handovers_under_way: usize,
     pending_actions: PendingActions,
     log: &'a mut ChangeLog,
 }
@@ -134,7 +135,7 @@ impl SteeringEntries {
             leaderless_since: None,
             notice: None,
             is_notice_of_pause: false,
-            handed_over: None,
+            last_handover: None,
             defers: false,
             chosen: None,
             chosen_for: None,
@@ -164,12 +165,14 @@ impl SteeringEntries {
         let contenders = Contenders::new(me, roster.present(now));
         let may_change =
             !is_informed || pause_of_all.is_some() || contenders.has_preferred() || inputs.keeps_trial;
+        let handovers_under_way = self.iter().filter(|entry| entry.is_handing_over(now)).count();
         let mut decision = Decision {
             inputs,
             contenders,
             notice: None,
             is_back: None,
             failback_requested: &mut self.failback_requested,
+            handovers_under_way,
             pending_actions: PendingActions { may_change, ..PendingActions::default() },
             log,
         };
@@ -224,7 +227,7 @@ impl SteeringEntries {
         let is_finished = |election: &str, entry: &SteeringEntry| {
             let term = entry.handle.term(now)?;
             let wanted = requests.switchover(election, now)?;
-            let stays = entry.handed_over != Some(term) && entry.notice.is_none();
+            let stays = !entry.has_handed_over(term) && entry.notice.is_none();
             Some(wanted.term < term || is_informed && stays && requests.pause(election, now).is_none())
         };
         let entries = self.all.iter().filter(|(id, _)| known.names(&id.election));
@@ -237,6 +240,14 @@ impl SteeringEntry {
     /// Whether it leads because an operator has chosen this candidate.
     pub(super) fn is_chosen(&self, now: Moment) -> bool {
         self.chosen.is_some() && self.chosen == self.handle.term(now)
+    }
+
+    fn has_handed_over(&self, term: Term) -> bool {
+        self.last_handover.is_some_and(|handover| handover.term == term)
+    }
+
+    fn is_handing_over(&self, now: Moment) -> bool {
+        self.last_handover.is_some_and(|handover| handover.is_under_way(&self.handle, now))
     }
 
     fn log_placement(&mut self, placement: Placement, delay: Option<HandoverDelay>) {
@@ -297,8 +308,7 @@ impl Decision<'_> {
         if handle.set_pause(shown) {
             self.log.pause(election, shown);
         }
-        let Some((term, reason)) = leads.filter(|term| entry.handed_over != Some(*term)).zip(hand_over)
-        else {
+        let Some((term, reason)) = leads.filter(|term| !entry.has_handed_over(*term)).zip(hand_over) else {
             entry.notice = None;
             return entry.log_placement(placement, None);
         };
@@ -315,7 +325,8 @@ impl Decision<'_> {
         if reason == HandoverReason::Failback {
             entry.failbacks.begin(now, ttl);
         }
-        entry.handed_over = Some(term);
+        entry.last_handover = Some(Handover { term, began: now });
+        self.handovers_under_way += 1;
         entry.handle.set_cause(term, reason, by.clone());
         entry.control.hand_over(term);
         self.log.handover(election, term, reason, by);
@@ -331,8 +342,10 @@ impl Decision<'_> {
         let inputs = self.inputs;
         if matches!(reason, HandoverReason::Failback | HandoverReason::Balance) {
             entry.notice = None;
-            return (reason == HandoverReason::Failback && !self.is_back())
-                .then_some(HandoverDelay::Failback);
+            if reason == HandoverReason::Failback && !self.is_back() {
+                return Some(HandoverDelay::Failback);
+            }
+            return (self.handovers_under_way >= MAX_HANDOVERS).then_some(HandoverDelay::TooMany);
         }
         // Who has noticed a switchover need not know of a pause that followed it.
         let is_pause = reason == HandoverReason::Pause;

@@ -1,7 +1,8 @@
 #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
 
-//! Steering with voters that refuse a part of the notes, or are silent.
+//! Steering of large sets, and with voters that refuse a part of the notes or are silent.
 
+mod handovers;
 mod histories;
 mod pauses;
 mod tombstones;

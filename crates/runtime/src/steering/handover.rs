@@ -1,0 +1,24 @@
+//! A handover that this process has begun, and how many may be under way.
+
+use quorate_proto::{Moment, Term};
+
+use crate::handle::ElectionHandle;
+
+/// While so many handovers of a set are under way, the balance and failbacks begin no further one. Thousands at once would delay
+/// the renewals of the leases that stay, and each election would be without a leader until the successor gets to it.
+pub(super) const MAX_HANDOVERS: usize = 256;
+
+#[derive(Clone, Copy)]
+pub(super) struct Handover {
+    /// The leadership that was told to end.
+    pub(super) term: Term,
+    pub(super) began: Moment,
+}
+
+impl Handover {
+    /// Until the next leader is seen. At most for a ttl, so that work that hangs holds up no other election.
+    pub(super) fn is_under_way(self, handle: &ElectionHandle, now: Moment) -> bool {
+        now.observer_elapsed(self.began) < handle.candidate_info().ttl
+            && handle.leader(now).is_none_or(|leader| leader.term <= self.term)
+    }
+}
