@@ -8,6 +8,7 @@ mod candidacy;
 mod election_set;
 mod joined;
 mod releases;
+mod renewal_load;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -9,6 +9,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::candidacy::Candidacy;
 use super::joined::JoinedElection;
+use super::renewal_load;
 use crate::ElectionSettings;
 use crate::steering::Change;
 
@@ -30,12 +31,14 @@ pub struct ElectionSet {
 impl ElectionSet {
     pub(super) fn new(candidacy: Candidacy, template: ElectionSettings, names: BTreeSet<String>) -> Self {
         candidacy.directory().set_has_no_names(names.is_empty());
+        renewal_load::warn_if_too_high(&template, 0, names.len());
         let waiting = names.into_iter().collect();
         Self { candidacy, template, started: BTreeMap::new(), waiting, batch: 0, next_batch: None }
     }
 
     /// Replaces the names. Elections in both sets go on undisturbed.
     pub fn set_names(&mut self, names: BTreeSet<String>) {
+        renewal_load::warn_if_too_high(&self.template, self.len(), names.len());
         self.started
             .extract_if(.., |name, _| !names.contains(name))
             .for_each(|(_, removed)| removed.cancel());
@@ -52,7 +55,7 @@ impl ElectionSet {
             tokio::time::sleep(next_batch.observer_elapsed(clock::now().at)).await;
             self.next_batch = None;
         }
-        let elections = self.started.len() + self.waiting.len();
+        let elections = self.len();
         let Some(name) = self.waiting.pop_front() else { return pending().await };
         self.batch = (self.batch + 1) % START_BATCH_SIZE;
         if self.batch == 0 {
@@ -64,6 +67,10 @@ impl ElectionSet {
         let removed = CancellationToken::new();
         self.started.insert(name, removed.clone());
         (self.candidacy.join(settings).0, removed)
+    }
+
+    fn len(&self) -> usize {
+        self.started.len() + self.waiting.len()
     }
 
     /// Gives up the share of this process, and ends all elections. The future returns when they have ended, and the
