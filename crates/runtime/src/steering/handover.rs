@@ -4,8 +4,8 @@ use quorate_proto::{Moment, Term};
 
 use crate::handle::ElectionHandle;
 
-/// While so many handovers of a set are under way, the balance and failbacks begin no further one. Thousands at once would delay
-/// the renewals of the leases that stay, and each election would be without a leader until the successor gets to it.
+/// While so many handovers of a set are under way, the balance begins no further one. With thousands at once, each election
+/// would be without a leader until the successor gets to it. A failback is not limited: it checks only once that its successor lives.
 pub(super) const MAX_HANDOVERS: usize = 256;
 
 #[derive(Clone, Copy)]

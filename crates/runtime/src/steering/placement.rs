@@ -340,11 +340,12 @@ impl Decision<'_> {
         pause_ends: Option<Moment>,
     ) -> Option<HandoverDelay> {
         let inputs = self.inputs;
-        if matches!(reason, HandoverReason::Failback | HandoverReason::Balance) {
+        if reason == HandoverReason::Failback {
             entry.notice = None;
-            if reason == HandoverReason::Failback && !self.is_back() {
-                return Some(HandoverDelay::Failback);
-            }
+            return (!self.is_back()).then_some(HandoverDelay::Failback);
+        }
+        if reason == HandoverReason::Balance {
+            entry.notice = None;
             return (self.handovers_under_way >= MAX_HANDOVERS).then_some(HandoverDelay::TooMany);
         }
         // Who has noticed a switchover need not know of a pause that followed it.

@@ -70,7 +70,7 @@ words! {
         Notice = "the other candidates may not know of the request yet",
         /// The preferred candidate may have crashed.
         Failback = "the preferred candidate has yet to write a new note",
-        /// They would delay renewals.
+        /// The successors would get to it late.
         TooMany = "too many other elections are being handed over",
         /// The work need not stop.
         ShortPause = "less of the pause is left than the others needed to notice it",
