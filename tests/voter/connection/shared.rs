@@ -194,10 +194,12 @@ async fn listeners_that_come_and_go_together_share_their_commands() {
     let (listener, _notifications) = mpsc::channel(1);
     let scopes: Vec<_> =
         (0..1000).map(|number| Scope::new("quorate", &number.to_string(), ["a"], "a")).collect();
-    for scope in &scopes {
-        voter.listen(scope, listener.clone());
+    let confirmations: Vec<_> =
+        scopes.iter().map(|scope| voter.listen(scope, listener.clone()).unwrap()).collect();
+    for confirmation in confirmations {
+        confirmation.await;
     }
-    eventually("all are subscribed", || shows("stats", "pubsub_channels:1000\r")).await;
+    assert!(shows("stats", "pubsub_channels:1000\r"));
     for scope in &scopes[1..] {
         voter.stop_listening(scope, &listener);
     }
