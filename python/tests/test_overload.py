@@ -59,10 +59,10 @@ def test_a_second_lock_passes_those_who_wait_for_their_first(voters: quorate.Vot
 
     async def transfer(number: int) -> None:
         nonlocal most
-        async with voters.lock(f"{name}-from-{number}"):
+        async with voters.lock(f"{name}-from-{number}", ttl=30):
             holding.add(number)
             most = max(most, len(holding))
-            async with voters.lock(f"{name}-to-{number}"):
+            async with voters.lock(f"{name}-to-{number}", ttl=30):
                 holding.remove(number)
 
     async def main() -> None:
