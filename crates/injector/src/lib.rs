@@ -1,0 +1,1 @@
+//! The webhook that adds a candidate to labelled pods.
