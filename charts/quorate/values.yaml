@@ -40,6 +40,14 @@ autoscaling:
   ## @param autoscaling.behavior How fast it scales. Each step hands elections over
   behavior: {}
 
+## @section Other namespaces
+
+## @param namespaces [array] More namespaces whose injected Pods may use this release: `[billing, shop]`. They have to exist. Each gets the list of voters and their password, so they can disturb each other's elections
+namespaces: []
+traffic:
+  ## @param traffic.serviceAccounts [array] Service accounts, as `NAMESPACE/NAME`, that may label the leader's Pod. Pods with the annotation `quorate.dev/traffic: leader` need that
+  serviceAccounts: []
+
 ## @section What is run
 
 ## @param mode `standalone`: candidates alone, which work asks; `exec`: your own container, whose command runs while its candidate leads
