@@ -48,6 +48,53 @@ traffic:
   ## @param traffic.serviceAccounts [array] Service accounts, as `NAMESPACE/NAME`, that may label the leader's Pod. Pods with the annotation `quorate.dev/traffic: leader` need that
   serviceAccounts: []
 
+## @section Injector
+
+injector:
+  ## @param injector.enabled Run a webhook that gives a candidate to each Pod with the label `quorate.dev/inject: enabled`. It serves `namespaces`, or the release's own if that is empty
+  enabled: false
+  ## @param injector.replicas While none of them runs, no labelled Pod is created
+  replicas: 2
+  registry:
+    ## @param injector.registry.enabled Ask the registry for the command of a container that names none
+    enabled: true
+    ## @param injector.registry.pullSecrets [array] Names of the pull secrets with which it may log in there, in each namespace that it serves. `["*"]` lets it read all Secrets of those
+    pullSecrets: []
+    ## @param injector.registry.insecure [array] Registries that it asks by plain HTTP, as `HOST:PORT`
+    insecure: []
+    ## @param injector.registry.caConfigMap A ConfigMap whose key `ca.crt` has more authorities for registries
+    caConfigMap: ""
+  policy:
+    ## @param injector.policy.enabled Refuse labelled Pods without a candidate in all namespaces, also after an uninstall, and warn of misplaced labels. It needs Kubernetes 1.30
+    enabled: true
+  certManager:
+    ## @param injector.certManager.enabled Let cert-manager make the certificate. The injector then needs no right to change its webhook
+    enabled: false
+    ## @param injector.certManager.issuerRef An issuer of yours that fills `ca.crt`: `{kind: ClusterIssuer, name: internal}`. Empty: a self-signed one
+    issuerRef: {}
+  ## @param injector.port The port of its Pods, which the API servers have to reach. Firewalls often admit the kubelet's port already
+  port: 10250
+  ## @param injector.hostNetwork For API servers that cannot reach Pods. The kubelet has the default port, so set `injector.port`, too
+  hostNetwork: false
+  ## @param injector.ingressFrom [array] Peers that the network policy admits, such as the `ipBlock` of the API servers. Empty: all
+  ingressFrom: []
+  ## @param injector.resources Empty: it requests 20m and 32Mi, and is limited to 256Mi
+  resources: {}
+  ## @param injector.extraEnv [array] More variables, such as `HTTPS_PROXY` for registries, with the API server in `NO_PROXY`
+  extraEnv: []
+  ## @param injector.podLabels More labels of its Pods
+  podLabels: {}
+  ## @param injector.podAnnotations Annotations of its Pods
+  podAnnotations: {}
+  ## @param injector.priorityClassName Empty: that of the candidates
+  priorityClassName: ""
+  ## @param injector.nodeSelector Nodes for its Pods
+  nodeSelector: {}
+  ## @param injector.tolerations [array] Tolerations of its Pods
+  tolerations: []
+  ## @param injector.affinity Affinity of its Pods. They prefer different nodes anyway
+  affinity: {}
+
 ## @section What is run
 
 ## @param mode `standalone`: candidates alone, which work asks; `exec`: your own container, whose command runs while its candidate leads

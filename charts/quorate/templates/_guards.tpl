@@ -24,6 +24,7 @@ could not correct. Other mistakes are left to values.schema.json, to the API ser
 {{- include "quorate.guardWork" . -}}
 {{- include "quorate.guardVoters" . -}}
 {{- include "quorate.guardHooks" . -}}
+{{- include "quorate.guardInjector" . -}}
 {{- include "quorate.guardElections" (list . "") -}}
 {{- include "quorate.guardUpgrade" . -}}
 {{- include "quorate.guardSiblings" . -}}

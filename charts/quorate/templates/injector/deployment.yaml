@@ -1,0 +1,104 @@
+{{- if include "quorate.hasInjector" . }}
+{{- $name := include "quorate.injectorName" . }}
+{{- $injector := .Values.injector }}
+{{- $selector := include "quorate.injector" . }}
+{{- $authorities := ($injector.registry).caConfigMap -}}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "quorate.injectorLabels" . | nindent 4 }}
+spec:
+  replicas: {{ include "quorate.injectorReplicas" . }}
+  {{- if $injector.hostNetwork }}
+  # Each Pod takes the port of its node, and there may be no node for one more.
+  strategy: {rollingUpdate: {maxUnavailable: 1}}
+  {{- else }}
+  strategy: {rollingUpdate: {maxUnavailable: 0, maxSurge: 1}}
+  {{- end }}
+  selector:
+    matchLabels: {{- $selector | nindent 6 }}
+  template:
+    metadata:
+      # It must never wait for itself, whatever labels the values give it.
+      labels: {{- merge (fromYaml $selector) (dict "quorate.dev/inject" "disabled") (include "quorate.podLabels" (list . $injector.podLabels) | fromYaml) | toYaml | nindent 8 }}
+      {{- with $injector.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      serviceAccountName: {{ $name }}
+      automountServiceAccountToken: true
+      enableServiceLinks: false
+      {{- with include "quorate.everyPod" . }}
+      {{- . | trim | nindent 6 }}
+      {{- end }}
+      {{- with $injector.priorityClassName | default .Values.priorityClassName }}
+      priorityClassName: {{ . }}
+      {{- end }}
+      {{- if $injector.hostNetwork }}
+      hostNetwork: true
+      {{- if not .Values.dnsPolicy }}
+      dnsPolicy: ClusterFirstWithHostNet
+      {{- end }}
+      {{- end }}
+      {{- with include "quorate.resolving" . }}
+      {{- . | trim | nindent 6 }}
+      {{- end }}
+      securityContext: {{- include "quorate.podSecurity" . | nindent 8 }}
+      containers:
+        - name: injector
+          image: {{ include "quorate.image" (list . .Values.image .Chart.AppVersion) }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          args: {{- include "quorate.injectorArguments" . | fromJsonArray | toYaml | nindent 12 }}
+          {{- with $injector.extraEnv }}
+          env: {{- include "quorate.texts" . | nindent 12 }}
+          {{- end }}
+          ports:
+            - {name: https, containerPort: {{ include "quorate.injectorPort" . }}}
+          # It answers from the moment at which it has a certificate.
+          startupProbe:
+            httpGet: {path: /livez, port: https, scheme: HTTPS}
+            periodSeconds: 1
+            timeoutSeconds: 5
+            failureThreshold: 180
+          livenessProbe:
+            httpGet: {path: /livez, port: https, scheme: HTTPS}
+            timeoutSeconds: 5
+          readinessProbe:
+            httpGet: {path: /readyz, port: https, scheme: HTTPS}
+            periodSeconds: 5
+            timeoutSeconds: 5
+          resources: {{- $injector.resources | default (dict "requests" (dict "cpu" "20m" "memory" "32Mi") "limits" (dict "memory" "256Mi")) | toYaml | nindent 12 }}
+          securityContext: {{- include "quorate.restricted" . | nindent 12 }}
+          {{- if $authorities }}
+          volumeMounts:
+            - {name: registry-ca, mountPath: /etc/quorate-registry, readOnly: true}
+          {{- end }}
+      {{- with $authorities }}
+      volumes:
+        - name: registry-ca
+          configMap: {name: {{ . | quote }}}
+      {{- end }}
+      affinity: {{- include "quorate.apart" (list $injector.affinity $selector (list "pod-template-hash")) | nindent 8 }}
+      {{- with $injector.nodeSelector }}
+      nodeSelector: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with $injector.tolerations }}
+      tolerations: {{- include "quorate.texts" . | nindent 8 }}
+      {{- end }}
+{{- if gt (include "quorate.injectorReplicas" . | int) 1 }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "quorate.injectorLabels" . | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: {{- $selector | nindent 6 }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,81 @@
+{{- if include "quorate.hasInjector" . }}
+{{- $name := include "quorate.injectorName" . }}
+{{- $clusterName := include "quorate.injectorClusterName" . }}
+{{- $labels := include "quorate.injectorLabels" . }}
+{{- $subject := dict "kind" "ServiceAccount" "name" $name "namespace" .Release.Namespace | toJson }}
+{{- $signsItself := not (.Values.injector.certManager).enabled }}
+{{- $pullSecrets := include "quorate.injectorPullSecrets" . | fromJsonArray -}}
+# All that the injector may do. SECURITY.md says what follows from it.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- $labels | nindent 4 }}
+automountServiceAccountToken: false
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: {{ $name }}-cert
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- $labels | nindent 4 }}
+rules:
+  - {apiGroups: [""], resources: [secrets], resourceNames: [{{ include "quorate.injectorSecret" . }}], verbs: [get{{ if $signsItself }}, patch{{ end }}]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: {{ $name }}-cert
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- $labels | nindent 4 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-cert}
+subjects: [{{ $subject }}]
+{{- if $signsItself }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ $clusterName }}
+  labels: {{- $labels | nindent 4 }}
+rules:
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [mutatingwebhookconfigurations]
+    resourceNames: [{{ $clusterName }}]
+    verbs: [get, patch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: {{ $clusterName }}
+  labels: {{- $labels | nindent 4 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $clusterName }}}
+subjects: [{{ $subject }}]
+{{- end }}
+{{- range include "quorate.injectorNamespaces" . | fromJsonArray }}
+---
+# Every release takes this name, so Helm refuses a second injector for a namespace. With two, the Pods of one workload could get
+# different voters, and so two leaders.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: quorate-injector-of-this-namespace
+  namespace: {{ . | quote }}
+  labels: {{- $labels | nindent 4 }}
+rules:
+  - {apiGroups: [apps], resources: [replicasets, statefulsets, daemonsets], verbs: [get]}
+  - {apiGroups: [batch], resources: [jobs], verbs: [get]}
+  {{- if $pullSecrets }}
+  - {apiGroups: [""], resources: [secrets], {{ if not (has "*" $pullSecrets) }}resourceNames: {{ toJson $pullSecrets }}, {{ end }}verbs: [get]}
+  {{- end }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: quorate-injector-of-this-namespace
+  namespace: {{ . | quote }}
+  labels: {{- $labels | nindent 4 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: quorate-injector-of-this-namespace}
+subjects: [{{ $subject }}]
+{{- end }}
+{{- end }}
