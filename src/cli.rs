@@ -18,6 +18,7 @@ mod install;
 mod man;
 mod output;
 mod pause;
+mod registry_flags;
 mod reset;
 mod resign;
 mod run;

@@ -1,6 +1,7 @@
 //! `quorate inject`: the flags, and reading and printing. [`quorate_inject`] changes the manifests.
 
 mod checks;
+mod images;
 mod values;
 mod wrapping;
 
@@ -12,8 +13,9 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail};
 use clap::{ArgGroup, Args, ValueEnum};
 use quorate_host::files;
-use quorate_inject::{Mode, Readiness, Settings, Voters};
+use quorate_inject::{Mode, Readiness, Settings, Traffic, Voters};
 
+use super::registry_flags::RegistryFlags;
 use super::{Exit, output};
 use values::{Words, name, secret, words};
 use wrapping::WrappingFlags;
@@ -66,6 +68,10 @@ pub(super) struct InjectArguments {
     /// rollouts end
     #[arg(long, value_enum, value_name = "WHO", default_value = "candidate")]
     readiness: ReadinessFlag,
+    /// Which pods a Service leads to. leader: the leader labels its pod, a Role lets it, and the Services in the input
+    /// select by the label. All pods stay Ready, so rollouts end
+    #[arg(long, value_enum, value_name = "WHO", default_value = "all")]
+    traffic: TrafficFlag,
     /// The name of the election [default: NAMESPACE/KIND/NAME of each workload]
     #[arg(long, value_name = "NAME")]
     election: Option<String>,
@@ -73,9 +79,15 @@ pub(super) struct InjectArguments {
     /// the containers and init containers that get its socket [default: all containers]
     #[arg(long, value_name = "NAME")]
     container: Vec<String>,
-    /// The command of the image, for a container that names none: words as for a shell, or JSON lists
+    /// The command for a container that names none: words as for a shell, or JSON lists [default: that of its image,
+    /// from the registry]
     #[arg(long, value_name = "LINE", value_parser = words)]
     command: Option<Words>,
+    /// Ask no registry for the command of an image
+    #[arg(long)]
+    no_registry: bool,
+    #[command(flatten)]
+    registries: RegistryFlags,
     /// The candidate's port [default: the first from 9797 that the pod does not name]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1024..))]
     port: Option<u16>,
@@ -106,14 +118,20 @@ enum ReadinessFlag {
     Leader,
 }
 
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum TrafficFlag {
+    All,
+    Leader,
+}
+
 const EXAMPLES: &str = "\
 Examples:
   # of the pods of a running Deployment, one works
   kubectl get deployment billing -o yaml | quorate inject --release leader \\
     | kubectl apply -f -
 
-  # a Service leads to that pod alone
-  quorate inject --release leader --readiness leader billing.yaml
+  # its Service leads to that pod alone
+  quorate inject --release leader --traffic leader billing.yaml
 
   # after Kustomize, on your own voters
   kustomize build . | quorate inject --only deployment/billing \\
@@ -127,9 +145,9 @@ Examples:
   kubectl get deployment billing -o yaml | quorate inject --remove \\
     | kubectl apply -f -
 
-Deployments, StatefulSets, DaemonSets, Jobs and CronJobs are changed, and each gets an election of its own. All other \
-documents stay as they are. What was changed goes to standard error. A second run replaces the first, so give all \
-flags again. More: docs/kubernetes.md.";
+Deployments, StatefulSets, DaemonSets, Jobs and CronJobs are changed, and each gets an election of its own. So is an Argo \
+Rollout that has the label quorate.dev/inject: enabled, or that --only names. Standard error says what was changed, and \
+names all else that has pods. A second run replaces the first, so give all flags again. More: docs/kubernetes.md.";
 
 pub(super) fn execute(arguments: &InjectArguments) -> anyhow::Result<Exit> {
     let settings = match (!arguments.remove).then(|| arguments.settings()).transpose() {
@@ -140,8 +158,14 @@ pub(super) fn execute(arguments: &InjectArguments) -> anyhow::Result<Exit> {
         }
     };
     let input = read(&arguments.file)?;
-    let changed = match &settings {
-        Some(settings) => quorate_inject::inject(&input, &arguments.only, settings)?,
+    let changed = match settings {
+        Some(mut settings) => {
+            if !arguments.no_registry {
+                let needed = quorate_inject::needed_images(&input, &arguments.only, &settings)?;
+                settings.images = images::read(needed, &arguments.registries)?;
+            }
+            quorate_inject::inject(&input, &arguments.only, &settings)?
+        }
         None => quorate_inject::remove(&input, &arguments.only)?,
     };
     for report in &changed.reports {
@@ -205,9 +229,14 @@ impl InjectArguments {
                 ReadinessFlag::Candidate => Readiness::Candidate,
                 ReadinessFlag::Leader => Readiness::Leader,
             },
+            traffic: match self.traffic {
+                TrafficFlag::All => Traffic::All,
+                TrafficFlag::Leader => Traffic::Leader,
+            },
             election: self.election.clone(),
             containers: self.container.clone(),
             command: self.command.clone().map(|Words(words)| words).unwrap_or_default(),
+            images: BTreeMap::new(),
             port: self.port,
             converts_probes: !self.no_health,
             allows_trials: !self.wrapping.no_trials,

@@ -1,7 +1,9 @@
 //! Adds a candidate to the pods of a workload: around the command of the work, as a sidecar, or as an agent.
 
 pub(crate) mod agent;
+mod command;
 mod exec;
+pub(crate) mod leader_label;
 mod parts;
 pub(crate) mod pod;
 
@@ -11,7 +13,7 @@ use crate::fields::{self, items};
 use crate::handlers::Options;
 use crate::record::{Record, WITH_KEY_PREFIX};
 use crate::workload::Workload;
-use crate::{Mode, Readiness, Report, Settings, Voters, health, rollout};
+use crate::{Mode, Readiness, Report, Settings, Traffic, Voters, health, rollout};
 use parts::Parts;
 
 /// The name of the candidate's port, which monitors scrape, and of the container that is added.
@@ -21,6 +23,11 @@ pub(crate) const PROGRAM: &str = "/opt/quorate/quorate";
 pub(crate) const RELEASE_LABEL: &str = "quorate.dev/release";
 
 const DEFAULT_PORT: u16 = 9797;
+
+/// The image that [`add`] would look up in [`Settings::images`] for a pod with this `spec`.
+pub(crate) fn needed_image(pod_spec: &Value, settings: &Settings) -> Option<String> {
+    command::needed_image(choose_container(pod_spec, settings).ok()?, settings).map(str::to_owned)
+}
 
 /// The workload must not have a candidate yet. The error has cause and remedy.
 pub(crate) fn add(
@@ -60,12 +67,16 @@ pub(crate) fn add(
         ));
     }
     warn_of_network(pod, settings, report);
+    rollout::warn_of_canaries(workload, settings, report);
+    if settings.traffic == Traffic::Leader {
+        leader_label::note(&parts, &workload.template(&before)["metadata"]["labels"], &mut record, report)?;
+    }
     match settings.readiness {
         Readiness::Leader => rollout::allow_unready_pods(workload, object, settings, &mut record, report)?,
         Readiness::Candidate if workload.is_job() || items(&work["ports"]).is_empty() => {}
-        Readiness::Candidate if settings.mode == Mode::Agent => {}
+        Readiness::Candidate if settings.mode == Mode::Agent || settings.traffic == Traffic::Leader => {}
         Readiness::Candidate => report.warn(
-            "standbys are Ready, too, so a Service sends them traffic. If only the leader serves, give --readiness leader",
+            "standbys are Ready, too, so a Service sends them traffic. If only the leader serves, give --traffic leader",
         ),
     }
     Ok(record)
@@ -224,6 +235,7 @@ fn without_own(mut env: Vec<Value>, work: &Value) -> Result<Vec<Value>, String> 
             "QUORATE_VOTERS" => Some("--voter"),
             "QUORATE_TRUST_SERVERS" => Some("--trust-servers"),
             "QUORATE_READINESS" => Some("--readiness"),
+            leader_label::SWITCH_VARIABLE => Some("--traffic"),
             "QUORATE_HTTP_LISTEN" | "QUORATE_ADDRESS" => Some("--port"),
             _ => None,
         };

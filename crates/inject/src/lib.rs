@@ -1,15 +1,17 @@
 //! `quorate inject`: manifests in, manifests out. The pods of each workload get a candidate, and the workload an election.
 //!
-//! It asks no cluster and reads no file. What it replaces is kept in an annotation of the pod template, and each
+//! It asks no cluster or registry, and reads no file. What it replaces is kept in an annotation of the pod template, and each
 //! injection begins by undoing the last one. So twice is the same as once, and removal needs no flags.
 
 mod candidate;
 mod fields;
 mod handlers;
 mod health;
+mod image;
 mod live;
 mod manifests;
 mod other_containers;
+mod other_kinds;
 mod record;
 mod report;
 mod rollout;
@@ -17,13 +19,19 @@ mod settings;
 mod termination;
 #[cfg(test)]
 mod tests;
+mod traffic;
 mod workload;
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+pub use image::ImageConfig;
 pub use report::Report;
-pub use settings::{Mode, Readiness, Settings, Voters, Wrapping};
+pub use settings::{Mode, Readiness, Settings, Traffic, Voters, Wrapping};
 
+use image::ReadImage;
 use record::Record;
 use workload::Workload;
 
@@ -68,6 +76,30 @@ pub enum Error {
     Flag(String),
 }
 
+/// The images that [`inject`] would look up in [`Settings::images`].
+///
+/// # Errors
+///
+/// The input is not a list of manifests, or `only` does not fit it.
+pub fn needed_images(
+    manifests: &str,
+    only: &[String],
+    settings: &Settings,
+) -> Result<BTreeSet<String>, Error> {
+    let mut images = BTreeSet::new();
+    change(manifests, only, false, |workload, object, _| {
+        let mut original = object.clone();
+        let noted = Record::undo(workload, &mut original)?.and_then(|former| former.image);
+        let needed = candidate::needed_image(&workload.template(&original)["spec"], settings);
+        // What a digest names cannot have changed.
+        images.extend(
+            needed.filter(|image| !noted.is_some_and(|noted| noted.name == *image && image.contains('@'))),
+        );
+        Ok(())
+    })?;
+    Ok(images)
+}
+
 /// Gives a candidate to the workloads that `only` names, or to all if it is empty.
 ///
 /// # Errors
@@ -76,14 +108,23 @@ pub enum Error {
 pub fn inject(manifests: &str, only: &[String], settings: &Settings) -> Result<Output, Error> {
     let mut containers = Vec::new();
     let mut given_command = None;
-    let output = change(manifests, only, |workload, object, report| {
+    let output = change(manifests, only, false, |workload, object, report| {
         let had_revision = rollout::has_revision(workload, object);
         let former = Record::undo(workload, object)?;
-        let record = candidate::add(workload, object, settings, report)?;
+        let needed = candidate::needed_image(&workload.template(object)["spec"], settings);
+        let noted = former.as_ref().and_then(|former| former.image.as_ref());
+        let known =
+            with_noted_image(settings, noted.filter(|noted| Some(&noted.name) == needed.as_ref()), report);
+        let record = candidate::add(workload, object, &known, report)?;
+        if record.image.is_some() {
+            report.warn(
+                "`kubectl set image` keeps this command: if the new image has another, run inject again",
+            );
+        }
         if former.is_some() && !had_revision && rollout::has_revision(workload, object) {
             rollout::warn_of_untried_upgrade(settings, report);
         }
-        if record.former_container.contains_key("command") {
+        if record.former_container.contains_key("command") && record.image.is_none() {
             let image = workload.container(object, &record.container)?.get("image").cloned();
             let (first, its_image) =
                 given_command.get_or_insert_with(|| (workload.to_string(), image.clone()));
@@ -121,13 +162,32 @@ pub fn inject(manifests: &str, only: &[String], settings: &Settings) -> Result<O
     Ok(output)
 }
 
+/// The settings, with what the last injection has read of an image that was not read now.
+fn with_noted_image<'a>(
+    settings: &'a Settings,
+    noted: Option<&ReadImage>,
+    report: &mut Report,
+) -> Cow<'a, Settings> {
+    let Some(ReadImage { name, config }) = noted else { return Cow::Borrowed(settings) };
+    match settings.images.get(name) {
+        Some(Ok(_)) => return Cow::Borrowed(settings),
+        Some(Err(why)) => {
+            report.warn(format!(
+                "the command is that of the last injection, because {name} cannot be read: {why}"
+            ));
+        }
+        None => {}
+    }
+    Cow::Owned(Settings { images: [(name.clone(), Ok(config.clone()))].into(), ..settings.clone() })
+}
+
 /// Undoes [`inject`].
 ///
 /// # Errors
 ///
 /// The input is not a list of manifests, or what was injected has been changed beyond recognition.
 pub fn remove(manifests: &str, only: &[String]) -> Result<Output, Error> {
-    change(manifests, only, |workload, object, report| {
+    change(manifests, only, only.is_empty(), |workload, object, report| {
         match Record::undo(workload, object)? {
             Some(record) if record.is_agent() => {
                 report.change("removed the agent and its socket");
@@ -143,58 +203,67 @@ pub fn remove(manifests: &str, only: &[String]) -> Result<Output, Error> {
     })
 }
 
+/// With `removes_all`, Services and rights are also restored without their workloads.
 fn change(
     manifests: &str,
     only: &[String],
+    removes_all: bool,
     mut edit: impl FnMut(&Workload, &mut Value, &mut Report) -> Result<(), String>,
 ) -> Result<Output, Error> {
     let mut reports = Vec::new();
     let mut found = Vec::new();
-    let mut each = |object: &mut Value| {
-        let Some(workload) = Workload::of(object) else { return Ok(()) };
-        let mut report = Report::about(&workload);
-        let left_alone = match only {
-            [] => workload.runs_quorate(object).or_else(|| workload.is_exempt(object)),
-            _ if only.iter().any(|name| workload.is_called(name)) => workload.runs_quorate(object),
-            _ => Some("--only does not name it"),
+    let mut surroundings = traffic::Surroundings::default();
+    let manifests = manifests::map_objects(manifests, |object| {
+        let Some(workload) = Workload::of(object) else {
+            surroundings.see_other(object);
+            reports.extend(other_kinds::report(object));
+            return Ok(Vec::new());
         };
-        if let Some(why) = left_alone {
+        let refused = |problem| Error::Workload { workload: workload.to_string(), problem };
+        let mut report = Report::about(&workload);
+        let before = object.clone();
+        let left_alone = why_left_alone(&workload, object, only).map_err(refused)?;
+        if let Some(why) = &left_alone {
             report.change(format!("left alone: {why}"));
         } else {
             let mut edited = object.clone();
-            edit(&workload, &mut edited, &mut report)
-                .map_err(|problem| Error::Workload { workload: workload.to_string(), problem })?;
+            edit(&workload, &mut edited, &mut report).map_err(refused)?;
             if fields::without_nulls(&edited) != fields::without_nulls(object) {
                 live::prepare(&workload, object, &mut edited, &mut report);
                 *object = edited;
             }
         }
+        surroundings.see_workload(
+            workload.clone(),
+            &before,
+            object,
+            left_alone.is_none().then_some(reports.len()),
+        );
         reports.push(report);
         found.push(workload);
-        Ok(())
-    };
-    let manifests = manifests::map(manifests, |document| objects(document, &mut each))?;
+        Ok(Vec::new())
+    })?;
     if let Some(name) = only.iter().find(|name| !found.iter().any(|workload| workload.is_called(name))) {
         let found: Vec<String> = found.iter().map(ToString::to_string).collect();
         let found = if found.is_empty() { "none".to_owned() } else { found.join(", ") };
         return Err(Error::Flag(format!("--only {name}: there is no such workload; the input has {found}")));
     }
+    let manifests = surroundings.apply(manifests, removes_all, &mut reports)?;
     Ok(Output { manifests, reports })
 }
 
-/// Calls `each` with a document, or with its items if it is a list.
-fn objects(
-    document: &mut Value,
-    each: &mut impl FnMut(&mut Value) -> Result<(), Error>,
-) -> Result<(), Error> {
-    let is_list = document["kind"].as_str().is_some_and(|kind| kind.ends_with("List"));
-    match document {
-        Value::Null => Ok(()),
-        Value::Array(items) => items.iter_mut().try_for_each(|item| objects(item, each)),
-        Value::Object(map) => match map.get_mut("items") {
-            Some(items @ Value::Array(_)) if is_list => objects(items, each),
-            _ => each(document),
-        },
-        _ => Err(Error::NoManifest),
+/// The error is for a workload that `only` names in vain.
+fn why_left_alone(workload: &Workload, object: &Value, only: &[String]) -> Result<Option<String>, String> {
+    let is_named = only.iter().any(|name| workload.is_called(name));
+    if let Some(why) = workload.borrows_template(object) {
+        // A name without a kind may mean the Deployment, which often has the same.
+        let is_meant = only.iter().any(|name| name.contains('/') && workload.is_called(name));
+        return if is_meant { Err(why) } else { Ok(Some(why)) };
     }
+    let why = match only {
+        [] => workload.runs_quorate(object).or_else(|| workload.is_exempt(object)),
+        _ if is_named => workload.runs_quorate(object),
+        _ => Some("--only does not name it"),
+    };
+    Ok(why.map(str::to_owned))
 }

@@ -56,7 +56,7 @@ fn warn_of_helm(workload: &Workload, object: &Value, report: &mut Report) {
     }
 }
 
-fn strip(object: &mut Value) {
+pub(crate) fn strip(object: &mut Value) {
     let Some(object) = object.as_object_mut() else { return };
     object.remove("status");
     fields::remove_named(object, "metadata", &OF_THE_SERVER);

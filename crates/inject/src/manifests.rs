@@ -15,10 +15,42 @@ use serde_json::Value;
 use crate::Error;
 use tree::Node;
 
-/// Calls `change` with each document, and returns the text with the results.
+/// Calls `change` with each object, also within lists. It may set the object to null, which removes it, and returns
+/// objects that are to follow it.
+pub(crate) fn map_objects(
+    text: &str,
+    mut change: impl FnMut(&mut Value) -> Result<Vec<Value>, Error>,
+) -> Result<String, Error> {
+    map(text, |document| objects(document, &mut change))
+}
+
+fn objects(
+    document: &mut Value,
+    change: &mut impl FnMut(&mut Value) -> Result<Vec<Value>, Error>,
+) -> Result<Vec<Value>, Error> {
+    let is_list = document["kind"].as_str().is_some_and(|kind| kind.ends_with("List"));
+    match document {
+        Value::Null => Ok(Vec::new()),
+        Value::Array(items) => {
+            for mut item in std::mem::take(items) {
+                let was_null = item.is_null();
+                let following = objects(&mut item, change)?;
+                items.extend((was_null || !item.is_null()).then_some(item).into_iter().chain(following));
+            }
+            Ok(Vec::new())
+        }
+        Value::Object(map) => match map.get_mut("items") {
+            Some(items @ Value::Array(_)) if is_list => objects(items, change),
+            _ => change(document),
+        },
+        _ => Err(Error::NoManifest),
+    }
+}
+
+/// As [`map_objects`], for whole documents.
 pub(crate) fn map(
     text: &str,
-    mut change: impl FnMut(&mut Value) -> Result<(), Error>,
+    mut change: impl FnMut(&mut Value) -> Result<Vec<Value>, Error>,
 ) -> Result<String, Error> {
     let mut output = String::with_capacity(text.len());
     let mut copied = 0;
@@ -26,7 +58,7 @@ pub(crate) fn map(
     let mut changed = |old: &Value| {
         is_empty &= old.is_null();
         let mut new = old.clone();
-        change(&mut new).map(|()| (new != *old).then_some(new))
+        change(&mut new).map(|following| ((new != *old).then_some(new), following))
     };
     let mut replace = |range: Range<usize>, new: &str| {
         output.extend([&text[copied..range.start], new]);
@@ -34,18 +66,35 @@ pub(crate) fn map(
     };
     if let Some(documents) = json_documents(text) {
         for (range, old) in documents {
-            if let Some(new) = changed(&old)? {
-                let source = &text[range.clone()];
-                replace(range, &with_line_ends_of(source, &write::json(&new, source)));
+            let source = &text[range.clone()];
+            let (new, following) = changed(&old)?;
+            match new {
+                Some(Value::Null) => replace(text[..range.start].trim_end().len()..range.end, ""),
+                Some(new) => replace(range.clone(), &with_line_ends_of(source, &write::json(&new, source))),
+                None => {}
+            }
+            for document in following {
+                let written = format!("\n{}", write::json(&document, source));
+                replace(range.end..range.end, &with_line_ends_of(source, &written));
             }
         }
     } else {
         for (range, line) in yaml_documents(text) {
             let source = &text[range.clone()];
             let Some((node, old)) = tree::read(source, line)? else { continue };
-            if let Some(new) = changed(&old)? {
-                replace(range, &rewritten(source, &node, &old, &new));
-            }
+            let (new, following) = changed(&old)?;
+            let own = match new {
+                Some(Value::Null) => String::new(),
+                Some(new) => rewritten(source, &node, &old, &new),
+                None => source.to_owned(),
+            };
+            let line_end = if following.is_empty() || own.ends_with('\n') { "" } else { "\n" };
+            let following =
+                following.iter().map(|document| ["---\n", &write::block(document, None, 0), "\n"].concat());
+            replace(
+                range,
+                &(own + &with_line_ends_of(source, &(line_end.to_owned() + &following.collect::<String>()))),
+            );
         }
     }
     if is_empty {

@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use crate::candidate::{NAME, PROGRAM, RELEASE_LABEL, agent, pod};
 use crate::fields::{self, Object};
+use crate::image::ReadImage;
 use crate::termination::CANDIDATE_SIGNAL;
 use crate::workload::Workload;
 
@@ -40,6 +41,12 @@ pub(crate) struct Record {
     /// Whether the program's volume was added to the annotation for cluster-autoscaler.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_evictable: bool,
+    /// The image, if the command is from its registry.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) image: Option<ReadImage>,
+    /// The key of the label that the leader puts on its pod.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) leader_label: Option<String>,
 }
 
 /// Precedes a key prefix in [`Record::voters`].
@@ -57,15 +64,17 @@ impl Record {
         Ok(())
     }
 
+    /// The record of the workload's injection, if there was one.
+    pub(crate) fn of(workload: &Workload, object: &Value) -> Result<Option<Self>, String> {
+        let text = workload.template(object)["metadata"]["annotations"][ANNOTATION].as_str();
+        text.map(serde_json::from_str).transpose().map_err(|_| {
+            format!("the annotation {ANNOTATION} was changed, so the injection cannot be undone: start from the original manifest")
+        })
+    }
+
     /// Undoes the injection, if there was one, and returns its record.
     pub(crate) fn undo(workload: &Workload, object: &mut Value) -> Result<Option<Self>, String> {
-        let Some(text) = workload.template(object)["metadata"]["annotations"][ANNOTATION].as_str() else {
-            return Ok(None);
-        };
-        let record: Self = serde_json::from_str(text).map_err(|_| {
-            format!("the annotation {ANNOTATION} was changed, so the injection cannot be undone: start from the original manifest")
-        })?;
-
+        let Some(record) = Self::of(workload, object)? else { return Ok(None) };
         if record.is_agent() {
             agent::remove_from_clients(workload.in_template(object, &["spec"])?);
         } else {

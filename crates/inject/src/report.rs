@@ -2,8 +2,6 @@
 
 use std::fmt;
 
-use crate::workload::Workload;
-
 /// What was done to a workload. It repeats no command line, which may have a secret.
 #[derive(Debug)]
 pub struct Report {
@@ -13,7 +11,7 @@ pub struct Report {
 }
 
 impl Report {
-    pub(crate) fn about(workload: &Workload) -> Self {
+    pub(crate) fn about(workload: &impl fmt::Display) -> Self {
         Self { workload: workload.to_string(), changes: Vec::new(), warnings: Vec::new() }
     }
 

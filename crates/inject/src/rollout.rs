@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::fields;
 use crate::record::{self, Record};
 use crate::workload::{Kind, Workload};
-use crate::{Readiness, Report, Settings};
+use crate::{Mode, Readiness, Report, Settings};
 
 /// Up to so many replicas, 99 % rounds down to all but one.
 const MAX_REPLICAS_FOR_ALL_BUT_ONE: u64 = 100;
@@ -47,6 +47,10 @@ pub(crate) fn allow_unready_pods(
                 report.warn("that deletes the last good pod, too: first delete one standby, and see that its successor gets Ready");
             }
         }
+        Kind::Rollout => report.warn(
+            "a step of the Rollout that waits for several Ready pods never ends: give --traffic leader instead of \
+             --readiness leader",
+        ),
         Kind::Job | Kind::CronJob => return Ok(()),
     }
     report.warn(
@@ -89,12 +93,26 @@ fn rolling(unavailable: &str, surge: &Value) -> Value {
 }
 
 fn delete_pods(workload: &Workload, spec: &Value) -> String {
+    let pods = pod_selector(spec).unwrap_or_else(|| format!("{}-0 …", workload.name));
+    format!("kubectl delete pods {pods}{}", workload.namespace_flag())
+}
+
+/// The flag with which kubectl selects the pods of a workload, if labels alone do that.
+pub(crate) fn pod_selector(spec: &Value) -> Option<String> {
     let labels = spec["selector"]["matchLabels"].as_object().into_iter().flatten();
     let labels: Vec<String> =
         labels.filter_map(|(key, value)| Some(format!("{key}={}", value.as_str()?))).collect();
     let is_whole = !labels.is_empty() && spec["selector"]["matchExpressions"].is_null();
-    let pods = if is_whole { format!("-l {}", labels.join(",")) } else { format!("{}-0 …", workload.name) };
-    format!("kubectl delete pods {pods}{}", workload.namespace_flag())
+    is_whole.then(|| format!("-l {}", labels.join(",")))
+}
+
+/// A trial gives the lease to the new revision, however few pods the Rollout lets it have.
+pub(crate) fn warn_of_canaries(workload: &Workload, settings: &Settings, report: &mut Report) {
+    if workload.kind == Kind::Rollout && settings.mode != Mode::Agent {
+        report.warn(
+            "canary and preview pods are in the same election: one that leads does all the work, whatever its weight",
+        );
+    }
 }
 
 /// Pods without a candidate, or with one of another election, work next to the new leader until they are replaced.
@@ -120,7 +138,7 @@ pub(crate) fn warn_of_old_pods(
         _ if spec["strategy"]["type"] == "Recreate" => return,
         // It was scaled down a moment ago, perhaps.
         _ if spec["replicas"] == 0 => "wait until they are gone before you scale up".to_owned(),
-        Kind::Deployment | Kind::StatefulSet => {
+        Kind::Deployment | Kind::StatefulSet | Kind::Rollout => {
             format!("first run `kubectl scale {named} --replicas 0`, and wait until they are gone")
         }
         Kind::DaemonSet => format!("first run `kubectl delete {named} --cascade=foreground`"),

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::ImageConfig;
+
 /// How candidates are added.
 #[derive(Clone, Debug)]
 pub struct Settings {
@@ -23,12 +25,16 @@ pub struct Settings {
     pub mode: Mode,
     /// Which pods are Ready.
     pub readiness: Readiness,
+    /// Which pods a Service leads to.
+    pub traffic: Traffic,
     /// Instead of `NAMESPACE/KIND/NAME`.
     pub election: Option<String>,
     /// The container of the work, in pods that have several. For an agent: its clients, if not all containers.
     pub containers: Vec<String>,
     /// For a container that names no command.
     pub command: Vec<String>,
+    /// What registries have said of images, by their names in the containers. An error has cause and remedy.
+    pub images: BTreeMap<String, Result<ImageConfig, String>>,
     /// The candidate's port, instead of the first free one from 9797.
     pub port: Option<u16>,
     /// Whether the candidate checks the work by its probes.
@@ -83,6 +89,15 @@ pub enum Readiness {
     /// All that can take part.
     Candidate,
     /// The leader alone.
+    Leader,
+}
+
+/// Which pods a Service leads to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Traffic {
+    /// All that are Ready.
+    All,
+    /// The leader alone, which labels its pod.
     Leader,
 }
 

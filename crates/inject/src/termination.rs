@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use crate::fields::{self, Object, items};
 use crate::record::Record;
-use crate::{Mode, Report, Settings};
+use crate::{Mode, Report, Settings, image};
 
 pub(crate) const DRAIN_VARIABLE: &str = "QUORATE_TIMING_DRAIN_TIMEOUT";
 /// What stops a candidate cleanly.
@@ -31,7 +31,7 @@ fn sleep_seconds(work: &Value) -> u64 {
     work["lifecycle"]["preStop"]["sleep"]["seconds"].as_u64().unwrap_or(0)
 }
 
-/// The value of `--stop-signal`, if the container names a signal.
+/// The value of `--stop-signal`, if the container or its image names a signal.
 pub(crate) fn stop_signal(
     work: &Value,
     settings: &Settings,
@@ -41,12 +41,12 @@ pub(crate) fn stop_signal(
 ) -> Option<String> {
     let is_given = settings.has_option("--stop-signal");
     let Some(signal) = work["lifecycle"]["stopSignal"].as_str() else {
-        if !is_given {
+        if !is_given && record.image.is_none() {
             report.change(
                 "the work is stopped by SIGTERM; if its image has another STOPSIGNAL, give --options '--stop-signal NAME'",
             );
         }
-        return None;
+        return signal_of_image(settings, record, report);
     };
     // Without the field, the candidate would get the STOPSIGNAL of the image.
     record.replace_in_lifecycle(container, "stopSignal", CANDIDATE_SIGNAL.into());
@@ -54,22 +54,31 @@ pub(crate) fn stop_signal(
         report.change("--stop-signal replaces its stopSignal");
         return None;
     }
-    if ["SIGKILL", "SIGSTOP"].contains(&signal) || signal.starts_with("SIGRT") {
-        report.warn(format!(
-            "the candidate cannot stop work by its stopSignal {signal}, and sends SIGTERM: for another signal give \
-             --options '--stop-signal NAME'"
-        ));
+    usable_signal("stopSignal", signal, report)
+}
+
+/// The value of `--stop-signal`, if the image was read and has a `STOPSIGNAL`.
+pub(crate) fn signal_of_image(settings: &Settings, record: &Record, report: &mut Report) -> Option<String> {
+    let signal = record.image.as_ref()?.config.stop_signal.as_deref()?;
+    if settings.has_option("--stop-signal") {
+        report.change("--stop-signal replaces its image's STOPSIGNAL");
         return None;
     }
-    report.change(format!("the candidate stops the work by its stopSignal {signal}"));
-    // Kubernetes has second names for three signals.
-    let signal = match signal {
-        "SIGCLD" => "SIGCHLD",
-        "SIGIOT" => "SIGABRT",
-        "SIGPOLL" => "SIGIO",
-        other => other,
-    };
-    Some(signal.to_owned())
+    usable_signal("image's STOPSIGNAL", signal, report)
+}
+
+fn usable_signal(field: &str, signal: &str, report: &mut Report) -> Option<String> {
+    let usable = image::signal_name(signal).filter(|name| !["SIGKILL", "SIGSTOP"].contains(&name.as_str()));
+    let signal = signal.escape_default();
+    if usable.is_some() {
+        report.change(format!("the candidate stops the work by its {field} {signal}"));
+    } else {
+        report.warn(format!(
+            "the candidate cannot stop work by its {field} {signal}, and sends SIGTERM: for another signal give \
+             --options '--stop-signal NAME'"
+        ));
+    }
+    usable
 }
 
 /// Names each field whose meaning changes because the container now runs a candidate, too.

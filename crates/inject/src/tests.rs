@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use crate::{Mode, Readiness, Settings, Voters, Wrapping, inject, manifests, remove};
+use crate::{Mode, Readiness, Settings, Traffic, Voters, Wrapping, inject, manifests, remove};
 
 /// As a person writes it.
 const BILLING: &str = include_str!("tests/billing.yaml");
@@ -27,9 +27,11 @@ fn settings() -> Settings {
         wrapping: Wrapping::Current,
         mode: Mode::Exec,
         readiness: Readiness::Candidate,
+        traffic: Traffic::All,
         election: None,
         containers: Vec::new(),
         command: Vec::new(),
+        images: BTreeMap::new(),
         port: None,
         converts_probes: true,
         allows_trials: true,
@@ -95,7 +97,7 @@ fn documents(text: &str) -> Vec<Value> {
     let mut all = Vec::new();
     let keep = |document: &mut Value| {
         all.push(document.clone());
-        Ok(())
+        Ok(Vec::new())
     };
     manifests::map(text, keep).unwrap();
     all

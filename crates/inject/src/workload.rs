@@ -7,6 +7,9 @@ use serde_json::Value;
 use crate::fields::{self, Object, items};
 use crate::record::ANNOTATION;
 
+/// The label, or annotation, by which a workload asks for a candidate or declines one.
+const WISH: &str = "quorate.dev/inject";
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
     Deployment,
@@ -14,8 +17,11 @@ pub(crate) enum Kind {
     DaemonSet,
     Job,
     CronJob,
+    /// Of Argo Rollouts.
+    Rollout,
 }
 
+#[derive(Clone)]
 pub(crate) struct Workload {
     pub(crate) kind: Kind,
     pub(crate) name: String,
@@ -32,6 +38,7 @@ impl Workload {
             ("apps", "DaemonSet") => Kind::DaemonSet,
             ("batch", "Job") => Kind::Job,
             ("batch", "CronJob") => Kind::CronJob,
+            ("argoproj.io", "Rollout") => Kind::Rollout,
             _ => return None,
         };
         let text = |key: &str| object["metadata"][key].as_str().filter(|text| !text.is_empty());
@@ -52,6 +59,7 @@ impl Workload {
             Kind::DaemonSet => "ds",
             Kind::Job => "job",
             Kind::CronJob => "cj",
+            Kind::Rollout => "ro",
         };
         let kind = kind.split('.').next().unwrap_or(kind).to_lowercase();
         let long = self.kind.to_string();
@@ -67,6 +75,7 @@ impl Workload {
         match self.kind {
             Kind::Deployment => Some("pod-template-hash"),
             Kind::StatefulSet | Kind::DaemonSet => Some("controller-revision-hash"),
+            Kind::Rollout => Some("rollouts-pod-template-hash"),
             Kind::Job | Kind::CronJob => None,
         }
     }
@@ -128,19 +137,41 @@ impl Workload {
 
     /// The reason, if it is changed only when it is named.
     pub(crate) fn is_exempt(&self, object: &Value) -> Option<&'static str> {
-        let [own, of_pods] = [object, self.template(object)].map(|of| &of["metadata"]["annotations"]);
-        let is_disabled = |annotations: &Value| annotations["quorate.dev/inject"] == "disabled";
         if items(&object["metadata"]["ownerReferences"]).iter().any(|owner| owner["controller"] == true) {
             Some("another object controls it; inject that one, or name this one with --only")
-        } else if !of_pods[ANNOTATION].is_null() {
+        } else if !self.template(object)["metadata"]["annotations"][ANNOTATION].is_null() {
             None
-        } else if is_disabled(own) || is_disabled(of_pods) {
+        } else if self.wishes(object, "annotations", "disabled") {
             Some("it has the annotation quorate.dev/inject: disabled")
+        } else if self.wishes(object, "labels", "disabled") {
+            Some("it has the label quorate.dev/inject: disabled")
+        } else if self.wishes(object, "labels", "enabled") || self.wishes(object, "annotations", "enabled") {
+            None
+        } else if object["metadata"]["annotations"]["helm.sh/hook"].is_string() {
+            Some("it is a hook of Helm; name it with --only to inject it")
         } else {
-            own["helm.sh/hook"]
-                .is_string()
-                .then_some("it is a hook of Helm; name it with --only to inject it")
+            (self.kind == Kind::Rollout).then_some(
+                "all its pods work at once. To inject a Rollout, give them the label quorate.dev/inject: enabled, or \
+                 name it with --only",
+            )
         }
+    }
+
+    fn wishes(&self, object: &Value, place: &str, wish: &str) -> bool {
+        let values = [object, self.template(object)].map(|of| of["metadata"][place][WISH].as_str());
+        values.into_iter().flatten().any(|value| value.trim().eq_ignore_ascii_case(wish))
+    }
+
+    /// The reason, if it is a Rollout that takes the template of its pods from another workload.
+    pub(crate) fn borrows_template(&self, object: &Value) -> Option<String> {
+        let other = &object["spec"]["workloadRef"];
+        (self.kind == Kind::Rollout && other.is_object()).then(|| {
+            let kind = other["kind"].as_str().unwrap_or("Deployment").to_lowercase();
+            format!(
+                "by its workloadRef it has the pods of {kind}/{}: inject that one. The Rollout's pods then get no trials",
+                fields::name(other)
+            )
+        })
     }
 }
 

@@ -5,7 +5,7 @@ use std::os::fd::AsRawFd;
 use clap::Parser;
 use quorate_config::keys::{self, CONFIG_ENVIRONMENT, ELECTION, FORMER_VOTERS};
 use quorate_config::{ElectionName, Environment, Flags, load_with};
-use quorate_inject::{Mode, Readiness, Settings, Voters};
+use quorate_inject::{Mode, Readiness, Settings, Traffic, Voters};
 use quorate_supervisor::gate::lifecycle::{ContainerProbe, Hook};
 use rustix::fs::{MemfdFlags, memfd_create};
 
@@ -34,6 +34,10 @@ impl InjectArguments {
             "a sidecar has no shell, and cannot run --health-cmd: give --health-http"
         } else if is_sidecar && self.command.is_some() {
             "a sidecar does not run the command of the work: leave --command out"
+        } else if settings.traffic == Traffic::Leader
+            && self.election.as_ref().is_some_and(|name| name.contains('{'))
+        {
+            "--traffic leader labels the one pod that leads, and with many elections every pod leads some: leave it out"
         } else if voters.any(|voter| voter.contains('@') || has_password_in_query(voter)) {
             "--voter has a login in its URL, which all could read in the manifests: give --secret NAME, and \
              --options '--username USER'; for Sentinels --secret sentinel=NAME"
@@ -54,6 +58,7 @@ impl InjectArguments {
             ("--election", self.election.is_some()),
             ("--command", self.command.is_some()),
             ("--readiness leader", settings.readiness == Readiness::Leader),
+            ("--traffic leader", settings.traffic == Traffic::Leader),
             ("--health-http", self.health_http.is_some()),
             ("--health-cmd", self.health_cmd.is_some()),
         ];

@@ -1,7 +1,7 @@
 //! The flags of `quorate inject` for Quorate's image, and for the manifests that its version can run.
 
 use clap::Args;
-use quorate_inject::{Settings, Wrapping};
+use quorate_inject::{Settings, Traffic, Wrapping};
 
 use super::values::{image, name};
 
@@ -61,6 +61,11 @@ impl WrappingFlags {
 
     /// Refuses what the program of version 0.1.0 would refuse in every pod.
     pub(super) fn refuse_newer(&self, settings: &Settings) -> Result<(), String> {
+        if let Some(cause) = self.former_cause().filter(|_| settings.traffic == Traffic::Leader) {
+            return Err(format!(
+                "--traffic leader needs Quorate 0.2.0, and does not go with {cause}: give --readiness leader instead"
+            ));
+        }
         let option = NEWER_OPTIONS.into_iter().find(|option| settings.has_option(option));
         let wrapping = (self.wrapping.as_deref() == Some("0.2")).then_some("--wrapping 0.2");
         match wrapping.or(option).filter(|_| self.has_former_image()) {

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::parts::{Parts, STATE_DIRECTORY};
-use super::{PROGRAM, options};
+use super::{PROGRAM, command, options};
 use crate::fields::{self, Object, items};
 use crate::handlers::{self, Options};
 use crate::record::{self, Record};
@@ -20,7 +20,7 @@ pub(super) fn wrap(
     report: &mut Report,
 ) -> Result<Value, String> {
     let Parts { work, settings, .. } = parts;
-    let command = own_command(parts, record, report)?;
+    let command = command::of_work(parts, record, report)?;
     report.change(format!(
         "container {} runs its command only while it leads (quorate exec)",
         fields::name(work)
@@ -28,7 +28,11 @@ pub(super) fn wrap(
     let mut derived = if settings.is_current() {
         supervision(parts, container, record, report)?
     } else {
-        health::options(work, settings, "localhost", report)
+        let mut derived = health::options(work, settings, "localhost", report);
+        derived.extend(
+            termination::signal_of_image(settings, record, report).map(|signal| ("--stop-signal", signal)),
+        );
+        derived
     };
     if parts.workload.is_job() {
         derived.extend([("--on-exit", "exit".into()), ("--on-lost", "exit".into())]);
@@ -56,41 +60,6 @@ pub(super) fn wrap(
         report.warn("the candidate shares the CPU limit of the work: a throttled leader may lose its lease");
     }
     Ok(parts.installer())
-}
-
-fn own_command(parts: &Parts, record: &mut Record, report: &mut Report) -> Result<Vec<Value>, String> {
-    let Parts { work, settings, .. } = parts;
-    let name = fields::name(work);
-    match items(&work["command"]) {
-        [] if !matches!(work["command"], Value::Null | Value::Array(_)) => {
-            Err(format!("the command of the container {name} must be a list"))
-        }
-        [] if settings.command.is_empty() => Err(missing_command(work)),
-        [] => {
-            record.former_container.insert("command".into(), Value::Null);
-            Ok(settings.command.iter().map(|word| word.as_str().into()).collect())
-        }
-        own => {
-            if !settings.command.is_empty() {
-                report.warn(format!("--command is not used, because the container {name} names its command"));
-            }
-            Ok(own.to_vec())
-        }
-    }
-}
-
-fn missing_command(work: &Value) -> String {
-    // Kubernetes ignores the CMD of an image once the container has a command or arguments.
-    let (what, fields) = match items(&work["args"]) {
-        [] => ("ENTRYPOINT and CMD", "{{json .Config.Entrypoint}} {{json .Config.Cmd}}"),
-        _ => ("ENTRYPOINT, without the container's args,", "{{json .Config.Entrypoint}}"),
-    };
-    format!(
-        "the container {} names no command, and its image cannot be read here: give the image's {what} as \
-         --command 'PROGRAM ARGUMENT…' (see `docker inspect --format '{fields}' {}`)",
-        fields::name(work),
-        work["image"].as_str().unwrap_or("IMAGE"),
-    )
 }
 
 /// The options that version 0.1.0 lacks, in the order of the chart's `quorate.execOptions`.

@@ -4,11 +4,11 @@
 
 use serde_json::{Value, json};
 
-use super::{NAME, agent};
+use super::{NAME, agent, leader_label};
 use crate::fields::{self, Object, items};
 use crate::termination::{self, DRAIN_VARIABLE};
 use crate::workload::Workload;
-use crate::{Mode, Readiness, Settings, Voters};
+use crate::{Mode, Readiness, Settings, Traffic, Voters};
 
 const POD_IP_FIELD: &str = "status.podIP";
 const SECRETS: &str = "/etc/quorate-secrets";
@@ -134,6 +134,9 @@ impl<'a> Parts<'a> {
             // The metrics of all agents and all ranges would have one name.
             env.push(variable("QUORATE_METRICS_SET_NAME", &own_election(self.workload)));
         }
+        if self.settings.traffic == Traffic::Leader {
+            env.push(variable(leader_label::SWITCH_VARIABLE, "true"));
+        }
         env.extend(self.settings.trust_servers.iter().map(|trust| variable("QUORATE_TRUST_SERVERS", trust)));
         if self.settings.mode != Mode::Sidecar {
             let seconds = termination::drain_seconds(self.pod, self.work, self.settings);
@@ -194,6 +197,7 @@ impl<'a> Parts<'a> {
         if self.settings.is_supervised() {
             all.push((in_memory(STATE_VOLUME), STATE_DIRECTORY.to_owned()));
         }
+        all.extend(leader_label::token(self));
         all
     }
 

@@ -146,7 +146,7 @@ proptest! {
         let mut text = "root: 0\n".to_owned();
         for value in values {
             let wanted = json!({"root": value});
-            text = manifests::map(&text, |document| { document.clone_from(&wanted); Ok(()) }).unwrap();
+            text = manifests::map(&text, |document| { document.clone_from(&wanted); Ok(Vec::new()) }).unwrap();
             prop_assert_eq!(&serde_yaml::from_str::<Value>(&text).unwrap(), &wanted, "{}", text);
             prop_assert_eq!(documents(&text), [wanted]);
         }

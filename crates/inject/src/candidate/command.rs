@@ -1,0 +1,88 @@
+//! The command of the work: that of its container, of `--command`, or of its image.
+
+use serde_json::Value;
+
+use super::parts::Parts;
+use crate::fields::{self, items};
+use crate::image::ReadImage;
+use crate::record::Record;
+use crate::{Mode, Report, Settings};
+
+/// s6-overlay and systemd, which end at once unless they are process 1.
+const INITS: [&str; 5] =
+    ["/init", "/sbin/init", "/usr/sbin/init", "/lib/systemd/systemd", "/usr/lib/systemd/systemd"];
+
+/// The image of the container, if nothing else says what it runs.
+pub(super) fn needed_image<'a>(work: &'a Value, settings: &Settings) -> Option<&'a str> {
+    let is_needed =
+        settings.mode == Mode::Exec && items(&work["command"]).is_empty() && settings.command.is_empty();
+    work["image"].as_str().filter(|image| is_needed && !image.trim().is_empty())
+}
+
+/// The words that the container's `args` follow.
+pub(super) fn of_work(parts: &Parts, record: &mut Record, report: &mut Report) -> Result<Vec<Value>, String> {
+    let Parts { work, settings, .. } = parts;
+    let name = fields::name(work);
+    match items(&work["command"]) {
+        [] if !matches!(work["command"], Value::Null | Value::Array(_)) => {
+            Err(format!("the command of the container {name} must be a list"))
+        }
+        [] => {
+            record.former_container.insert("command".into(), Value::Null);
+            if settings.command.is_empty() {
+                return of_image(work, settings, record, report);
+            }
+            Ok(settings.command.iter().map(|word| word.as_str().into()).collect())
+        }
+        own => {
+            if !settings.command.is_empty() {
+                report.warn(format!("--command is not used, because the container {name} names its command"));
+            }
+            Ok(own.to_vec())
+        }
+    }
+}
+
+fn of_image(
+    work: &Value,
+    settings: &Settings,
+    record: &mut Record,
+    report: &mut Report,
+) -> Result<Vec<Value>, String> {
+    let name = fields::name(work);
+    let read = needed_image(work, settings).and_then(|image| settings.images.get_key_value(image));
+    let (image, config) = read.ok_or_else(|| not_read(work))?;
+    let config = config.as_ref().map_err(|why| {
+        format!("the container {name} names no command, and its image {image} cannot be read: {why}")
+    })?;
+    let command = config.command(work);
+    if command.is_empty() && items(&work["args"]).is_empty() {
+        return Err(format!(
+            "neither the container {name} nor its image {image} names a command: give --command 'PROGRAM ARGUMENT…'"
+        ));
+    }
+    report.change(format!("container {name} gets the command of its image {image}"));
+    if let Some(init) = command.first().filter(|program| INITS.contains(program)) {
+        report.warn(format!(
+            "the image starts {init}, which may insist on being process 1, and that is now the candidate: if the work \
+             ends at once, give the application's own command as --command"
+        ));
+    }
+    record.image = Some(ReadImage { name: image.clone(), config: config.clone() });
+    // The kubelet replaces $(NAME) and $$ in a container's command, and not in an image's.
+    Ok(command.iter().map(|word| word.replace('$', "$$").into()).collect())
+}
+
+fn not_read(work: &Value) -> String {
+    // Kubernetes ignores the CMD of an image once the container has a command or arguments.
+    let (what, fields) = match items(&work["args"]) {
+        [] => ("ENTRYPOINT and CMD", "{{json .Config.Entrypoint}} {{json .Config.Cmd}}"),
+        _ => ("ENTRYPOINT, without the container's args,", "{{json .Config.Entrypoint}}"),
+    };
+    format!(
+        "the container {} names no command, and its image cannot be read here: give the image's {what} as \
+         --command 'PROGRAM ARGUMENT…' (see `docker inspect --format '{fields}' {}`)",
+        fields::name(work),
+        work["image"].as_str().unwrap_or("IMAGE"),
+    )
+}

@@ -1,0 +1,94 @@
+//! What a pod needs so that its candidate labels it while it leads: the switch, and a token for the API server.
+
+use serde_json::{Value, json};
+
+use super::parts::Parts;
+use crate::fields::{self, items};
+use crate::record::Record;
+use crate::{Mode, Report, Traffic};
+
+pub(super) const SWITCH_VARIABLE: &str = "QUORATE_GATES_POD_LABEL_ENABLED";
+const KEY_VARIABLE: &str = "QUORATE_GATES_POD_LABEL_KEY";
+/// The default of `gates.podLabel.key`.
+const DEFAULT_KEY: &str = "quorate.dev/role";
+/// The value of the label.
+pub(crate) const LEADER: &str = "leader";
+
+const TOKEN_DIRECTORY: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
+/// The lifetime that Kubernetes gives its own tokens. It prolongs only these for clients that never read the file again.
+const TOKEN_SECONDS: u32 = 3607;
+
+/// The volume with the token and its directory, unless the candidate's container gets one anyway. The manifest does not
+/// show whether its `ServiceAccount` turns tokens off. Kubernetes mounts none where a container has one.
+pub(super) fn token(parts: &Parts) -> Option<(Value, String)> {
+    let has_token = parts.settings.mode == Mode::Exec
+        && (parts.pod["automountServiceAccountToken"] == true || own_token_volume(parts).is_some());
+    if parts.settings.traffic == Traffic::All || has_token {
+        return None;
+    }
+    let file = |name: &str| json!([{"key": name, "path": name}]);
+    let namespace =
+        json!({"path": "namespace", "fieldRef": {"apiVersion": "v1", "fieldPath": "metadata.namespace"}});
+    let sources = json!([
+        {"serviceAccountToken": {"path": "token", "expirationSeconds": TOKEN_SECONDS}},
+        {"configMap": {"name": "kube-root-ca.crt", "items": file("ca.crt")}},
+        {"downwardAPI": {"items": [namespace]}},
+        // OpenShift has this in the directory, too, and the work may need it.
+        {"configMap": {"name": "openshift-service-ca.crt", "items": file("service-ca.crt"), "optional": true}},
+    ]);
+    Some((json!({"name": "quorate-token", "projected": {"sources": sources}}), TOKEN_DIRECTORY.to_owned()))
+}
+
+/// The volume that the work has where the token belongs.
+fn own_token_volume<'a>(parts: &Parts<'a>) -> Option<&'a Value> {
+    let is_there = |mount: &&Value| {
+        mount["mountPath"].as_str().map(|path| path.trim_end_matches('/')) == Some(TOKEN_DIRECTORY)
+    };
+    let mount = items(&parts.work["volumeMounts"]).iter().find(is_there)?;
+    items(&parts.pod["volumes"]).iter().find(|volume| volume["name"] == mount["name"])
+}
+
+/// Notes the label's key in the record. Refuses pods in which the label would not mean the leader.
+pub(super) fn note(
+    parts: &Parts,
+    labels: &Value,
+    record: &mut Record,
+    report: &mut Report,
+) -> Result<(), String> {
+    let name = fields::name(parts.work);
+    let is_shared = parts.settings.mode == Mode::Exec;
+    let own = |variable: &str| {
+        items(&parts.work["env"]).iter().find(|own| is_shared && fields::name(own) == variable)
+    };
+    let key = match own(KEY_VARIABLE).map(|own| own["value"].as_str()) {
+        None => DEFAULT_KEY,
+        Some(Some(key)) if !key.is_empty() && !key.contains('$') => key,
+        Some(_) => {
+            return Err(format!("--traffic leader needs the label's key: give {KEY_VARIABLE} a plain value"));
+        }
+    };
+    if !labels[key].is_null() {
+        return Err(format!("its pods all have the label {key}, which is for the leader alone: remove it"));
+    }
+    if is_shared && own_token_volume(parts).is_some_and(|volume| volume["emptyDir"].is_object()) {
+        return Err(format!(
+            "the container {name} hides its token by an emptyDir at {TOKEN_DIRECTORY}, and the leader needs it to \
+             label its pod: remove that mount, or give --readiness leader instead of --traffic leader"
+        ));
+    }
+    report.change(format!("the leader's pod has the label {key}={LEADER} while its work is ready"));
+    if is_shared && parts.pod["automountServiceAccountToken"] == false && token(parts).is_some() {
+        report.warn(format!(
+            "despite automountServiceAccountToken: false, container {name} gets a token for the candidate, so the \
+             work can use all rights of its ServiceAccount. --readiness leader needs no token"
+        ));
+    }
+    if own("KUBECONFIG").is_some() {
+        report.warn(
+            "the container sets KUBECONFIG, which the candidate follows, too: it must lead to the pod's own cluster, \
+             with the rights to label pods",
+        );
+    }
+    record.leader_label = Some(key.to_owned());
+    Ok(())
+}

@@ -1,0 +1,41 @@
+//! Objects that have pods, and are of a kind that cannot get a candidate. They are named, so that nobody takes them for
+//! singletons.
+
+use serde_json::Value;
+
+use crate::Report;
+use crate::fields::items;
+
+/// A report, if the object has a list of containers anywhere but in its metadata and status.
+pub(crate) fn report(object: &Value) -> Option<Report> {
+    let mut own =
+        object.as_object()?.iter().filter(|(key, _)| !["metadata", "status"].contains(&key.as_str()));
+    if !own.any(|(_, value)| has_containers(value)) {
+        return None;
+    }
+    let metadata = &object["metadata"];
+    let kind = object["kind"].as_str().unwrap_or("object");
+    let name = metadata["name"].as_str().or(metadata["generateName"].as_str()).unwrap_or_default();
+    let mut report = Report::about(&format!("{}/{name}", kind.to_lowercase()));
+    report.change(if items(&metadata["ownerReferences"]).iter().any(|owner| owner["controller"] == true) {
+        "left alone: another object controls it; inject that one".to_owned()
+    } else {
+        format!(
+            "left alone: inject cannot change a {kind} of {}, so its pods get no candidate. The injector can give them \
+             one (docs/cluster.md)",
+            object["apiVersion"].as_str().unwrap_or("no apiVersion")
+        )
+    });
+    Some(report)
+}
+
+fn has_containers(value: &Value) -> bool {
+    let is_container = |item: &Value| item["name"].is_string() || item["image"].is_string();
+    match value {
+        Value::Object(map) => {
+            items(&value["containers"]).iter().any(is_container) || map.values().any(has_containers)
+        }
+        Value::Array(list) => list.iter().any(has_containers),
+        _ => false,
+    }
+}

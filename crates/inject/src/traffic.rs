@@ -1,0 +1,116 @@
+//! What `--traffic leader` needs outside the pods: Services that select by the leader's label, and the rights to set it.
+//!
+//! This is a second pass, because a Service may precede its workload. It touches only objects that belong to a workload
+//! which the first pass has edited. An annotation marks what it has changed or added, so that it can be undone.
+
+mod rights;
+mod services;
+
+use serde_json::Value;
+
+use crate::record::Record;
+use crate::workload::Workload;
+use crate::{Error, Report, manifests};
+
+/// What the first pass has seen.
+#[derive(Default)]
+pub(crate) struct Surroundings {
+    backends: Vec<Backend>,
+    /// Namespaces and names of the Services whose selector Argo Rollouts compares with a pod template.
+    managed_services: Vec<(Option<String>, String)>,
+    /// Kinds, namespaces and names of the objects that an injection has added.
+    rights: Vec<rights::Identity>,
+    has_marked_service: bool,
+}
+
+/// A workload, as Services and rights see it.
+struct Backend {
+    workload: Workload,
+    /// The workload after the first pass.
+    object: Value,
+    /// The key of its leader's label, if it has one.
+    label: Option<String>,
+    /// The same before the first pass.
+    former_label: Option<String>,
+    /// The index of its report, if it was not left alone.
+    report: Option<usize>,
+    /// Whether a Service in the input selects its pods.
+    has_service: bool,
+}
+
+impl Surroundings {
+    pub(crate) fn see_workload(
+        &mut self,
+        workload: Workload,
+        before: &Value,
+        after: &Value,
+        report: Option<usize>,
+    ) {
+        let label =
+            |object| Record::of(&workload, object).ok().flatten().and_then(|record| record.leader_label);
+        let managed = services::named_by_rollout(&workload, after);
+        self.managed_services.extend(managed.map(|name| (workload.namespace.clone(), name.to_owned())));
+        self.backends.push(Backend {
+            label: label(after),
+            former_label: label(before),
+            workload,
+            object: after.clone(),
+            report,
+            has_service: false,
+        });
+    }
+
+    pub(crate) fn see_other(&mut self, object: &Value) {
+        self.rights.extend(rights::identity(object));
+        self.has_marked_service |= services::is_marked(object);
+    }
+
+    /// With `removes_all`, what is marked is also undone if its workload is not in the input.
+    pub(crate) fn apply(
+        mut self,
+        text: String,
+        removes_all: bool,
+        reports: &mut Vec<Report>,
+    ) -> Result<String, Error> {
+        let has_label = |backend: &Backend| backend.label.is_some() || backend.former_label.is_some();
+        if !self.backends.iter().any(has_label) && self.rights.is_empty() && !self.has_marked_service {
+            return Ok(text);
+        }
+        let mut workloads = 0;
+        let text = manifests::map_objects(&text, |object| {
+            if Workload::of(object).is_some() {
+                workloads += 1;
+                return Ok(rights::missing(&self.backends[workloads - 1], &self.rights));
+            }
+            services::update(object, &mut self.backends, &self.managed_services, removes_all, reports);
+            rights::update(object, &self.backends, removes_all, reports);
+            Ok(Vec::new())
+        })?;
+        for backend in &self.backends {
+            if let Some(report) = backend.report.and_then(|index| reports.get_mut(index)) {
+                rights::report(backend, report);
+                services::report(backend, report);
+            }
+        }
+        Ok(text)
+    }
+}
+
+impl Backend {
+    fn template(&self) -> &Value {
+        self.workload.template(&self.object)
+    }
+
+    /// An object without a namespace goes wherever it is applied, and a chart may name the namespace in only some.
+    fn may_share_namespace(&self, object: &Value) -> bool {
+        may_be_same(self.workload.namespace.as_deref(), namespace(object))
+    }
+}
+
+fn namespace(object: &Value) -> Option<&str> {
+    object["metadata"]["namespace"].as_str().filter(|namespace| !namespace.is_empty())
+}
+
+fn may_be_same(namespace: Option<&str>, other: Option<&str>) -> bool {
+    namespace.zip(other).is_none_or(|(namespace, other)| namespace == other)
+}

@@ -1,0 +1,109 @@
+//! The Role and the `RoleBinding` with which a leader labels its pod, and takes the label from a former leader.
+
+use serde_json::{Value, json};
+
+use super::{Backend, namespace};
+use crate::fields::{self, items};
+use crate::record::ANNOTATION;
+use crate::{Report, live};
+
+const GROUP: &str = "rbac.authorization.k8s.io";
+const KINDS: [&str; 2] = ["Role", "RoleBinding"];
+
+/// Kind, namespace and name.
+pub(super) type Identity = (String, Option<String>, String);
+
+/// `None` unless an injection has added the object.
+pub(super) fn identity(object: &Value) -> Option<Identity> {
+    let kind = object["kind"].as_str().filter(|kind| KINDS.contains(kind))?;
+    let name = fields::name(&object["metadata"]);
+    let is_marked = object["metadata"]["annotations"][ANNOTATION].is_string();
+    is_marked.then(|| (kind.to_owned(), namespace(object).map(Into::into), name.to_owned()))
+}
+
+fn name(backend: &Backend) -> String {
+    format!("quorate-{}-{}", backend.workload.kind, backend.workload.name)
+}
+
+fn account(backend: &Backend) -> &str {
+    let pod = &backend.template()["spec"];
+    let mut names = ["serviceAccountName", "serviceAccount"].into_iter().filter_map(|key| pod[key].as_str());
+    names.find(|name| !name.is_empty()).unwrap_or("default")
+}
+
+/// The rules are those of deploy/rbac/label.yaml. A subject without a namespace is in that of its binding.
+fn wanted(backend: &Backend) -> Vec<Value> {
+    if backend.label.is_none() {
+        return Vec::new();
+    }
+    let name = name(backend);
+    let namespace = &backend.workload.namespace;
+    let version = format!("{GROUP}/v1");
+    let metadata = json!({"name": name, "namespace": namespace, "annotations": {ANNOTATION: backend.workload.to_string()}});
+    let role = json!({
+        "apiVersion": version, "kind": "Role", "metadata": metadata,
+        "rules": [
+            {"apiGroups": [""], "resources": ["pods"], "verbs": ["get", "list"]},
+            {"apiGroups": [""], "resources": ["pods/status"], "verbs": ["patch"]},
+        ],
+    });
+    let binding = json!({
+        "apiVersion": version, "kind": "RoleBinding", "metadata": metadata,
+        "roleRef": {"apiGroup": GROUP, "kind": "Role", "name": name},
+        "subjects": [{"kind": "ServiceAccount", "name": account(backend)}],
+    });
+    [role, binding].iter().map(fields::without_nulls).collect()
+}
+
+/// The objects that are to follow the workload, because the input lacks them.
+pub(super) fn missing(backend: &Backend, present: &[Identity]) -> Vec<Value> {
+    let is_missing = |object: &Value| identity(object).is_some_and(|identity| !present.contains(&identity));
+    wanted(backend).into_iter().filter(|object| backend.report.is_some() && is_missing(object)).collect()
+}
+
+/// Renews an object that an earlier injection has added, or sets it to null if it is no longer needed.
+pub(super) fn update(object: &mut Value, backends: &[Backend], removes_all: bool, reports: &mut Vec<Report>) {
+    let Some((kind, namespace, own_name)) = identity(object) else { return };
+    let owner =
+        backends.iter().find(|backend| name(backend) == own_name && backend.workload.namespace == namespace);
+    let wanted = match owner {
+        Some(backend) if backend.report.is_some() => wanted(backend),
+        None if removes_all => {
+            let mut report = Report::about(&format!("{}/{own_name}", kind.to_lowercase()));
+            report.change("left out; `kubectl apply` does not delete it from the cluster");
+            reports.push(report);
+            Vec::new()
+        }
+        Some(_) | None => return,
+    };
+    let Some(wanted) = wanted.iter().find(|wanted| wanted["kind"] == kind) else {
+        *object = Value::Null;
+        return;
+    };
+    live::strip(object);
+    for key in ["rules", "subjects"].into_iter().filter(|key| !items(&wanted[key]).is_empty()) {
+        object[key] = wanted[key].clone();
+    }
+}
+
+pub(super) fn report(backend: &Backend, report: &mut Report) {
+    let name = name(backend);
+    if backend.label.is_some() {
+        let account = account(backend);
+        report.change(format!(
+            "role/{name} and its binding let the ServiceAccount {account} list and label pods"
+        ));
+        if account == "default" {
+            report.warn(
+                "all pods with the ServiceAccount default may then read and label the pods of the namespace: give \
+                 this workload a serviceAccountName of its own",
+            );
+        }
+    } else if backend.former_label.is_some() {
+        report.change(format!(
+            "its rights are no longer needed: after the rollout run `kubectl delete role,rolebinding {name}{}`, unless \
+             your tool prunes them",
+            backend.workload.namespace_flag()
+        ));
+    }
+}

@@ -1,0 +1,190 @@
+//! Adds the leader's label to the selector of a Service, and takes it out again.
+//!
+//! A Service stays as it is if the label would cut off pods that others need. The report then says what to do.
+
+use serde_json::{Value, json};
+
+use super::{Backend, may_be_same, namespace};
+use crate::candidate::leader_label::LEADER;
+use crate::fields;
+use crate::record::ANNOTATION;
+use crate::workload::{Kind, Workload};
+use crate::{Report, live, rollout};
+
+/// The fields of a Rollout's strategy that name a Service.
+const OF_A_ROLLOUT: [&str; 6] = [
+    "/canary/stableService",
+    "/canary/canaryService",
+    "/canary/pingPong/pingService",
+    "/canary/pingPong/pongService",
+    "/blueGreen/activeService",
+    "/blueGreen/previewService",
+];
+
+pub(super) fn named_by_rollout<'a>(
+    workload: &Workload,
+    object: &'a Value,
+) -> impl Iterator<Item = &'a str> + use<'a> {
+    let is_rollout = workload.kind == Kind::Rollout;
+    let paths = OF_A_ROLLOUT.into_iter().filter(move |_| is_rollout);
+    paths.filter_map(|path| object["spec"]["strategy"].pointer(path)?.as_str())
+}
+
+fn is_service(object: &Value) -> bool {
+    object["apiVersion"] == "v1" && object["kind"] == "Service"
+}
+
+/// The key that an injection has added to the selector.
+fn added_key(service: &Value) -> Option<&str> {
+    service["metadata"]["annotations"][ANNOTATION].as_str()
+}
+
+pub(super) fn is_marked(object: &Value) -> bool {
+    is_service(object) && added_key(object).is_some()
+}
+
+/// Whether the Service selects the workload's pods, or their leader.
+fn selects(service: &Value, backend: &Backend) -> bool {
+    let labels = &backend.template()["metadata"]["labels"];
+    let leader_keys = [added_key(service), backend.label.as_deref(), backend.former_label.as_deref()];
+    // Controllers add these to the pods.
+    let is_of_revision = |key: &str| key.ends_with("pod-template-hash");
+    let selector = service["spec"]["selector"].as_object().into_iter().flatten();
+    let mut selector = selector
+        .filter(|(key, value)| {
+            !value.is_null() && !leader_keys.contains(&Some(key.as_str())) && !is_of_revision(key)
+        })
+        .peekable();
+    backend.may_share_namespace(service)
+        && selector.peek().is_some()
+        && selector.all(|(key, value)| labels[key] == *value)
+}
+
+pub(super) fn update(
+    object: &mut Value,
+    backends: &mut [Backend],
+    managed: &[(Option<String>, String)],
+    removes_all: bool,
+    reports: &mut Vec<Report>,
+) {
+    if !is_service(object) {
+        return;
+    }
+    let name = format!("service/{}", fields::name(&object["metadata"]));
+    let mut selected = Vec::new();
+    for backend in backends.iter_mut().filter(|backend| selects(object, backend)) {
+        backend.has_service = true;
+        selected.push(&*backend);
+    }
+    let edited = selected.iter().filter(|backend| backend.report.is_some());
+    let edited = edited.max_by_key(|backend| (backend.label.is_some(), backend.former_label.is_some()));
+    let index = match edited.and_then(|backend| backend.report) {
+        Some(index) => index,
+        None if selected.is_empty() && removes_all && is_marked(object) => {
+            reports.push(Report::about(&name));
+            reports.len() - 1
+        }
+        None => return,
+    };
+    let report = &mut reports[index];
+    let mut service = object.clone();
+    restore(&mut service);
+    let is_selected_by = |key: &&str| service["spec"]["selector"][key] == LEADER;
+    match selected.iter().find_map(|backend| backend.label.as_deref()) {
+        Some(key) if is_selected_by(&key) => report.change(format!("{name} selects the leader already")),
+        Some(key) => match obstacle(&service, key, &selected, managed) {
+            Some(why) => report.warn(format!(
+                "{name} stays as it is, and leads to standbys, too, because {why}. For the leader, add a Service whose \
+                 selector also has {key}: {LEADER}"
+            )),
+            None => {
+                narrow(&mut service, key);
+                report.change(format!("{name} leads to the leader alone"));
+            }
+        },
+        None if is_marked(object) => report.change(format!("{name} leads to all pods again")),
+        None => {
+            if let Some(key) = selected.iter().filter_map(|backend| backend.former_label.as_deref()).find(is_selected_by) {
+                report.warn(format!("{name} selects by {key}, which no pod will have: remove that from its selector"));
+            }
+        }
+    }
+    if fields::without_nulls(&service) != fields::without_nulls(object) {
+        live::strip(&mut service);
+        *object = service;
+    }
+}
+
+/// Why the Service has to go on leading to all its pods.
+fn obstacle(
+    service: &Value,
+    key: &str,
+    selected: &[&Backend],
+    managed: &[(Option<String>, String)],
+) -> Option<String> {
+    let name = fields::name(&service["metadata"]);
+    if let Some(other) = selected.iter().find(|backend| backend.label.as_deref() != Some(key)) {
+        Some(format!("it also selects the pods of {}", other.workload))
+    } else if managed
+        .iter()
+        .any(|(its, managed)| managed == name && may_be_same(its.as_deref(), namespace(service)))
+    {
+        Some("Argo Rollouts refuses a Service of its strategy that selects by a label which the template lacks".into())
+    } else if service["spec"]["publishNotReadyAddresses"] == true
+        || service["spec"]["clusterIP"] == "None"
+            && selected.iter().any(|backend| backend.object["spec"]["serviceName"] == name)
+    {
+        Some("the pods find each other, or have their names, by it".into())
+    } else if !service["spec"]["selector"][key].is_null() {
+        Some(format!("it selects by another value of {key}"))
+    } else {
+        None
+    }
+}
+
+fn narrow(service: &mut Value, key: &str) {
+    if let Ok(annotations) = fields::mapping(service, &["metadata", "annotations"]) {
+        annotations.insert(ANNOTATION.into(), key.into());
+        service["spec"]["selector"][key] = LEADER.into();
+    }
+}
+
+fn restore(service: &mut Value) {
+    let Some(key) = added_key(service).map(str::to_owned) else { return };
+    if let Ok(spec) = fields::mapping(service, &["spec"]) {
+        fields::remove_named(spec, "selector", &[key]);
+    }
+    if let Ok(metadata) = fields::mapping(service, &["metadata"]) {
+        fields::remove_named(metadata, "annotations", &[ANNOTATION]);
+    }
+}
+
+/// What the user has to do about Services that are not in the input, and about pods from before.
+pub(super) fn report(backend: &Backend, report: &mut Report) {
+    let namespace = backend.workload.namespace_flag();
+    let patch = |key: &str, value: Value| {
+        format!("kubectl patch service NAME{namespace} -p '{}'", json!({"spec": {"selector": {key: value}}}))
+    };
+    match (&backend.label, &backend.former_label) {
+        (Some(key), _) if !backend.has_service => report.warn(format!(
+            "no Service in the input selects its pods. Add {key}: {LEADER} to the selector of yours: `{}`",
+            patch(key, LEADER.into())
+        )),
+        (None, Some(key)) if !backend.has_service => report.warn(format!(
+            "no pod will have the label {key}, so a Service that selects by it leads nowhere. Pipe it through inject, \
+             too, or run `{}`",
+            patch(key, Value::Null)
+        )),
+        _ => {}
+    }
+    // The leader takes the label only from pods that a candidate has labelled, so these keep it until they end.
+    if let Some(key) = backend.label.as_ref().filter(|_| backend.label != backend.former_label)
+        && !backend.workload.is_job()
+    {
+        let pods = rollout::pod_selector(&backend.object["spec"]).unwrap_or_else(|| "NAME…".into());
+        report.warn(format!(
+            "pods that run already lack the label, so the Service leads nowhere until a new pod leads. To keep their \
+             traffic until they are replaced, first run `kubectl label pods {pods}{namespace} {key}={LEADER}`"
+        ));
+    }
+}

@@ -1,0 +1,111 @@
+//! Remembers what registries have answered, so that many pods cost one request, and pods start during an outage.
+//!
+//! An answer is kept with the logins that got it, so nobody learns of an image that their own logins cannot read.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_inject::ImageConfig;
+use quorate_proto::Moment;
+
+use crate::image::Resolved;
+use crate::{Credentials, Error, Registries, reference};
+
+/// Covers the pods that a rollout makes at once. After it a tag may have moved, or a login may have been revoked.
+const FRESHNESS: Duration = Duration::from_secs(10);
+/// With commands of at most 32 KiB, the entries take at most 32 MiB.
+const MAX_ENTRIES: usize = 1024;
+
+/// [`Registries`] with a bounded cache.
+#[derive(Debug)]
+pub struct CachedRegistries {
+    registries: Registries,
+    freshness: Duration,
+    slots: Mutex<Slots>,
+}
+
+/// The image, and the digest of the logins for it.
+type Key = (String, String);
+/// Locked during a request.
+type Slot = Arc<tokio::sync::Mutex<Option<Entry>>>;
+
+#[derive(Debug, Default)]
+struct Slots {
+    /// Each with the number of its latest use.
+    by_key: HashMap<Key, (u64, Slot)>,
+    uses: u64,
+}
+
+#[derive(Debug)]
+struct Entry {
+    answer: Result<Resolved, Error>,
+    /// When the latest request ended.
+    at: Moment,
+}
+
+impl CachedRegistries {
+    /// An empty cache.
+    #[must_use]
+    pub fn new(registries: Registries) -> Self {
+        Self { registries, freshness: FRESHNESS, slots: Mutex::default() }
+    }
+
+    /// Replaces the 10 s for which an image is not asked for again.
+    #[must_use]
+    pub fn with_freshness(self, freshness: Duration) -> Self {
+        Self { freshness, ..self }
+    }
+
+    /// As [`Registries::read`]. During an outage it gives the last answer, however old, unless a refusal came since.
+    ///
+    /// # Errors
+    ///
+    /// As [`Registries::read`].
+    pub async fn read(&self, image: &str, credentials: &Credentials) -> Result<ImageConfig, Error> {
+        let image = reference(image)?;
+        let asked = clock::now().at;
+        let key = (image.whole(), credentials.digest(&image));
+        let slot = self.slots.lock().unwrap_or_else(PoisonError::into_inner).slot(key);
+        let mut entry = slot.lock().await;
+        // Callers that have waited for a request share its failure, too. Else each would wait for a timeout of its own.
+        let is_current = |entry: &&Entry| {
+            asked.is_before(entry.at)
+                || entry.answer.is_ok() && asked.leader_elapsed(entry.at) < self.freshness
+        };
+        if let Some(entry) = entry.as_ref().filter(is_current) {
+            return entry.answer.clone().map(|resolved| resolved.config);
+        }
+        let known = entry.as_ref().and_then(|entry| entry.answer.as_ref().ok());
+        let answer = match (self.registries.resolve(&image, credentials, known).await, known) {
+            (Err(error), Some(known)) if error.is_outage() => Ok(known.clone()),
+            (answer, _) => answer,
+        };
+        *entry = Some(Entry { answer: answer.clone(), at: clock::now().at });
+        answer.map(|resolved| resolved.config)
+    }
+}
+
+impl Slots {
+    fn slot(&mut self, key: Key) -> Slot {
+        if self.by_key.len() >= MAX_ENTRIES && !self.by_key.contains_key(&key) {
+            self.evict();
+        }
+        self.uses += 1;
+        let (used, slot) = self.by_key.entry(key).or_default();
+        *used = self.uses;
+        Arc::clone(slot)
+    }
+
+    /// Failures go first, so that wrong names do not push out what an outage needs.
+    fn evict(&mut self) {
+        let is_useful = |slot: &Slot| {
+            slot.try_lock().map_or(true, |entry| entry.as_ref().is_some_and(|entry| entry.answer.is_ok()))
+        };
+        let oldest = self.by_key.iter().min_by_key(|(_, (used, slot))| (is_useful(slot), *used));
+        if let Some(key) = oldest.map(|(key, _)| key.clone()) {
+            self.by_key.remove(&key);
+        }
+    }
+}

@@ -1,0 +1,158 @@
+//! Logins for registries, and which of them an image gets. Pull secrets are matched by the kubelet's rules.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD_NO_PAD;
+use oci_client::Reference;
+use ring::digest::SHA256;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::docker;
+use crate::repository::hex;
+
+/// The registry of an image that names none.
+pub(crate) const DOCKER_HUB: &str = "docker.io";
+
+/// Logins for registries. The default has none. `Debug` shows only how many there are.
+#[derive(Clone, Default, PartialEq, Eq, Hash)]
+pub struct Credentials {
+    /// By `HOST[:PORT][/PATH]`, where the host may have `*`.
+    logins: BTreeMap<String, Vec<Login>>,
+    has_malformed_secret: bool,
+    uses_docker_files: bool,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(crate) enum Login {
+    Password {
+        user: String,
+        password: String,
+    },
+    /// What a token service exchanges for a token.
+    IdentityToken(String),
+}
+
+#[derive(Deserialize)]
+struct Entry {
+    auth: Option<String>,
+    #[serde(alias = "Username")]
+    username: Option<String>,
+    #[serde(alias = "Password")]
+    password: Option<String>,
+}
+
+impl Credentials {
+    /// The user's logins of Docker and Podman. Files are read, and helpers run, only when a registry asks for a login.
+    #[must_use]
+    pub fn from_docker_files() -> Self {
+        Self { uses_docker_files: true, ..Self::default() }
+    }
+
+    /// Adds the content of a Secret's key `.dockerconfigjson` or `.dockercfg`. What is malformed is left out, and an
+    /// error says so if a registry then lacks a login.
+    pub fn add_pull_secret(&mut self, bytes: &[u8]) {
+        let Ok(Value::Object(mut entries)) = serde_json::from_slice(bytes) else {
+            self.has_malformed_secret = true;
+            return;
+        };
+        if let Some(Value::Object(inner)) = entries.remove("auths") {
+            entries = inner;
+        }
+        for (address, entry) in entries {
+            let Some(login) = serde_json::from_value(entry).ok().and_then(Entry::login) else {
+                self.has_malformed_secret = true;
+                continue;
+            };
+            let logins = self.logins.entry(pattern(&address)).or_default();
+            if !logins.contains(&login) {
+                logins.push(login);
+            }
+        }
+    }
+
+    /// The logins to try, at least one. The error says why there is none.
+    pub(crate) async fn logins(&self, image: &Reference) -> Result<Vec<Login>, String> {
+        let mut logins = self.matching(image);
+        if logins.is_empty() && self.uses_docker_files {
+            logins.extend(docker::login(image.registry()).await?);
+        }
+        if logins.is_empty() {
+            let malformed = if self.has_malformed_secret { ": a pull secret is malformed" } else { "" };
+            return Err(format!("there is no login for {}{malformed}", image.registry()));
+        }
+        Ok(logins)
+    }
+
+    /// The same for all credentials that would send the same logins for this image.
+    pub(crate) fn digest(&self, image: &Reference) -> String {
+        let logins = self.matching(image).into_iter().map(|login| match login {
+            Login::Password { user, password } => json!([user, password]),
+            Login::IdentityToken(token) => json!(token),
+        });
+        hex(&SHA256, json!([self.uses_docker_files, logins.collect::<Value>()]).to_string().as_bytes())
+    }
+
+    /// Longer paths come first, and names before `*`.
+    fn matching(&self, image: &Reference) -> Vec<Login> {
+        let matching = self.logins.iter().rev().filter(|(pattern, _)| matches(pattern, image));
+        let logins: Vec<Login> = matching.flat_map(|(_, logins)| logins.clone()).collect();
+        if logins.is_empty() && image.registry() == DOCKER_HUB {
+            return self.logins.get("index.docker.io").cloned().unwrap_or_default();
+        }
+        logins
+    }
+}
+
+impl fmt::Debug for Credentials {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Credentials").field("registries", &self.logins.len()).finish_non_exhaustive()
+    }
+}
+
+impl Entry {
+    fn login(self) -> Option<Login> {
+        let Some(auth) = self.auth.filter(|auth| !auth.is_empty()) else {
+            return Some(Login::Password {
+                user: self.username?,
+                password: self.password.unwrap_or_default(),
+            });
+        };
+        // `base64` breaks its lines, and Go's decoder skips the breaks.
+        let auth: String = auth.split_whitespace().collect();
+        let text = String::from_utf8(STANDARD_NO_PAD.decode(auth.trim_end_matches('=')).ok()?).ok()?;
+        let (user, password) = text.split_once(':')?;
+        Some(Login::Password { user: user.into(), password: password.into() })
+    }
+}
+
+/// An address without its scheme, and without the version of the API at the start of its path.
+fn pattern(address: &str) -> String {
+    let address =
+        ["https://", "http://"].iter().find_map(|scheme| address.strip_prefix(scheme)).unwrap_or(address);
+    let (host, path) = address.split_once('/').unwrap_or((address, ""));
+    let path = ["v1/", "v2/"].iter().find_map(|version| path.strip_prefix(version)).unwrap_or(path);
+    if path.is_empty() { host.to_owned() } else { format!("{host}/{path}") }
+}
+
+/// The ports are the same, each part of the host matches, and the image's path begins with the pattern's.
+fn matches(pattern: &str, image: &Reference) -> bool {
+    let (address, path) = pattern.split_once('/').unwrap_or((pattern, ""));
+    let [(globs, wanted_port), (host, port)] =
+        [address, image.registry()].map(|address| address.split_once(':').unwrap_or((address, "")));
+    port == wanted_port
+        && globs.split('.').count() == host.split('.').count()
+        && globs.split('.').zip(host.split('.')).all(|(glob, part)| matches_glob(glob, part))
+        && image.repository().starts_with(path)
+}
+
+fn matches_glob(glob: &str, text: &str) -> bool {
+    let Some((start, rest)) = glob.split_once('*') else { return glob == text };
+    let (middle, end) = rest.rsplit_once('*').unwrap_or(("", rest));
+    let inner = text.strip_prefix(start).and_then(|text| text.strip_suffix(end));
+    inner
+        .and_then(|inner| middle.split('*').try_fold(inner, |left, piece| Some(left.split_once(piece)?.1)))
+        .is_some()
+}

@@ -1,0 +1,161 @@
+//! From the manifest of an image to what it runs. An index counts only if all its Linux platforms run the same.
+
+use futures_util::future::try_join_all;
+use quorate_inject::ImageConfig;
+use ring::digest::SHA256;
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+
+use crate::Error;
+use crate::repository::{Repository, hex};
+
+/// Docker's official images have up to ten platforms.
+const MAX_MANIFESTS: usize = 64;
+/// Bounds the memory for responses, and still takes only a few round trips.
+const MAX_PARALLEL_MANIFESTS: usize = 4;
+/// Bounds an entry of the cache. The command is also kept in an annotation, and a pod's have 256 KiB together.
+const MAX_COMMAND_BYTES: usize = 32 << 10;
+/// Of a platform's name in a message.
+const MAX_NAME_BYTES: usize = 16;
+
+/// What an image ran when its manifest had this hash.
+#[derive(Clone, Debug)]
+pub(crate) struct Resolved {
+    hash: String,
+    pub(crate) config: ImageConfig,
+}
+
+/// An index has `manifests`, and an image `config`.
+#[derive(Deserialize)]
+struct Manifest {
+    manifests: Option<Vec<Descriptor>>,
+    config: Option<Descriptor>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Descriptor {
+    digest: String,
+    platform: Option<Platform>,
+    artifact_type: Option<String>,
+}
+
+#[derive(Deserialize)]
+struct Platform {
+    os: Option<String>,
+}
+
+#[derive(Deserialize)]
+struct Configuration {
+    os: Option<String>,
+    architecture: Option<String>,
+    variant: Option<String>,
+    config: Option<Execution>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Execution {
+    entrypoint: Option<Vec<String>>,
+    cmd: Option<Vec<String>>,
+    stop_signal: Option<String>,
+}
+
+/// What a manifest leads to.
+enum Content {
+    Index(Vec<String>),
+    Image { platform: String, config: ImageConfig },
+    NotForLinux,
+}
+
+/// Asks nothing more if `manifest` is the one of `known`: Docker Hub counts each platform as a pull.
+pub(crate) async fn resolve(
+    repository: &Repository<'_>,
+    manifest: &[u8],
+    known: Option<&Resolved>,
+) -> Result<Resolved, Error> {
+    let hash = hex(&SHA256, manifest);
+    if let Some(known) = known.filter(|known| known.hash == hash) {
+        return Ok(known.clone());
+    }
+    let mut first: Option<(String, ImageConfig)> = None;
+    let mut contents = vec![content(repository, manifest).await?];
+    let mut digests = Vec::new();
+    let mut named = 0;
+    while !contents.is_empty() {
+        for content in contents {
+            match content {
+                Content::Index(more) => {
+                    named += more.len();
+                    digests.extend(more);
+                }
+                Content::Image { platform, config } => match &first {
+                    Some((other, its)) if *its != config => {
+                        return Err(Error::PlatformsDiffer(platform, other.clone()));
+                    }
+                    Some(_) => {}
+                    None => first = Some((platform, config)),
+                },
+                Content::NotForLinux => {}
+            }
+        }
+        if named > MAX_MANIFESTS {
+            return Err(Error::Response("lists more than 64 platforms"));
+        }
+        let next: Vec<String> = digests.drain(..digests.len().min(MAX_PARALLEL_MANIFESTS)).collect();
+        contents = try_join_all(next.into_iter().map(|digest| listed(repository, digest))).await?;
+    }
+    first.map(|(_, config)| Resolved { hash, config }).ok_or(Error::NotForLinux)
+}
+
+async fn listed(repository: &Repository<'_>, digest: String) -> Result<Content, Error> {
+    match repository.fetch("manifests", &digest).await {
+        Ok(manifest) => content(repository, &manifest).await,
+        // A mirror may have only some platforms, and no node can pull the others from it.
+        Err(Error::NotFound) => Ok(Content::Index(Vec::new())),
+        Err(error) => Err(error),
+    }
+}
+
+async fn content(repository: &Repository<'_>, manifest: &[u8]) -> Result<Content, Error> {
+    let Manifest { manifests, config } = parse(manifest)?;
+    if let Some(entries) = manifests {
+        // Attestations have the platform unknown/unknown, or the type of an artifact.
+        let is_image = |entry: &Descriptor| match &entry.platform {
+            Some(platform) => is_linux(platform.os.as_deref()),
+            None => entry.artifact_type.is_none(),
+        };
+        return Ok(Content::Index(entries.into_iter().filter(is_image).map(|entry| entry.digest).collect()));
+    }
+    let config =
+        config.ok_or(Error::Response("sends a manifest that is not of an OCI or Docker v2 image"))?;
+    let Configuration { os, architecture, variant, config } =
+        parse(&repository.fetch("blobs", &config.digest).await?)?;
+    if !is_linux(os.as_deref()) {
+        return Ok(Content::NotForLinux);
+    }
+    let Execution { entrypoint, cmd, stop_signal } = config.unwrap_or_default();
+    let config = ImageConfig {
+        entrypoint: entrypoint.unwrap_or_default(),
+        cmd: cmd.unwrap_or_default(),
+        stop_signal: stop_signal.filter(|signal| !signal.is_empty()),
+    };
+    let words = config.entrypoint.iter().chain(&config.cmd).chain(&config.stop_signal);
+    if words.map(|word| word.len() + size_of::<String>()).sum::<usize>() > MAX_COMMAND_BYTES {
+        return Err(Error::Response("sends a command of more than 32 KiB"));
+    }
+    let is_name =
+        |part: &String| part.len() <= MAX_NAME_BYTES && part.chars().all(|one| one.is_ascii_alphanumeric());
+    let parts: Vec<String> =
+        [Some("linux".to_owned()), architecture, variant].into_iter().flatten().filter(is_name).collect();
+    Ok(Content::Image { platform: parts.join("/"), config })
+}
+
+fn is_linux(os: Option<&str>) -> bool {
+    os.is_none_or(|os| os.is_empty() || os.eq_ignore_ascii_case("linux"))
+}
+
+/// The error of the parser would quote the body.
+fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Error> {
+    serde_json::from_slice(body).or(Err(Error::Response("sends something else than the JSON of an image")))
+}

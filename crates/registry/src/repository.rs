@@ -1,0 +1,246 @@
+//! One repository of a registry: logs in as the registry asks, and fetches manifests and blobs that match their digests.
+
+use std::fmt::Write;
+
+use oci_client::Reference;
+use oci_client::manifest::{
+    IMAGE_MANIFEST_LIST_MEDIA_TYPE, IMAGE_MANIFEST_MEDIA_TYPE, OCI_IMAGE_INDEX_MEDIA_TYPE,
+    OCI_IMAGE_MEDIA_TYPE,
+};
+use reqwest::header::{CONTENT_TYPE, WWW_AUTHENTICATE};
+use reqwest::{RequestBuilder, Response, StatusCode};
+use ring::digest;
+use serde::Deserialize;
+use url::{Url, form_urlencoded};
+
+use crate::credentials::{DOCKER_HUB, Login};
+use crate::transport::{self, Transport};
+use crate::{Credentials, Error};
+
+const MANIFEST_TYPES: [&str; 4] = [
+    OCI_IMAGE_INDEX_MEDIA_TYPE,
+    OCI_IMAGE_MEDIA_TYPE,
+    IMAGE_MANIFEST_LIST_MEDIA_TYPE,
+    IMAGE_MANIFEST_MEDIA_TYPE,
+];
+
+pub(crate) struct Repository<'a> {
+    transport: &'a Transport,
+    /// Ends in `/v2/NAME/`.
+    url: Url,
+    authorization: Authorization,
+}
+
+enum Authorization {
+    None,
+    Basic { user: String, password: String },
+    Bearer(String),
+}
+
+/// How a registry wants its clients to log in.
+enum Challenge {
+    Basic,
+    Bearer { realm: Url, service: Option<String> },
+}
+
+#[derive(Deserialize)]
+struct TokenResponse {
+    token: Option<String>,
+    access_token: Option<String>,
+}
+
+impl<'a> Repository<'a> {
+    /// Also returns the image's manifest: only the request for it shows whether a login is accepted.
+    pub(crate) async fn open(
+        transport: &'a Transport,
+        image: &Reference,
+        credentials: &Credentials,
+    ) -> Result<(Self, Vec<u8>), Error> {
+        let host = if image.registry() == DOCKER_HUB { "registry-1.docker.io" } else { image.registry() };
+        let url = |scheme| {
+            Url::parse(&format!("{scheme}://{host}/v2/{}/", image.repository())).or(Err(Error::Name))
+        };
+        let plain = url("http")?;
+        let first = if transport.is_insecure(&plain) { plain.clone() } else { url("https")? };
+        let mut repository = Self { transport, url: first, authorization: Authorization::None };
+        let path = format!("manifests/{}", image.digest().or(image.tag()).unwrap_or("latest"));
+        let mut response = match repository.get(&path).await {
+            // As Docker and containerd do.
+            Err(Error::NoTls(_)) if transport::is_loopback(&plain) => {
+                repository.url = plain;
+                repository.get(&path).await?
+            }
+            response => response?,
+        };
+        if let Some(challenge) = repository.challenge(&response)? {
+            response = repository.log_in(&challenge, image, credentials, &path).await?;
+        }
+        let manifest = content(response, image.digest()).await?;
+        Ok((repository, manifest))
+    }
+
+    /// `kind` is `manifests` or `blobs`.
+    pub(crate) async fn fetch(&self, kind: &str, digest: &str) -> Result<Vec<u8>, Error> {
+        if !digest.chars().all(|one| one.is_ascii_alphanumeric() || one == ':') {
+            return Err(Error::Response("names an invalid digest"));
+        }
+        content(self.get(&format!("{kind}/{digest}")).await?, Some(digest)).await
+    }
+
+    async fn get(&self, path: &str) -> Result<Response, Error> {
+        let url = self.url.join(path).or(Err(Error::Name))?;
+        let accept = format!("{}, */*", MANIFEST_TYPES.join(", "));
+        self.transport.get(&url, &accept, |request| self.authorization.apply(request)).await
+    }
+
+    /// A host to which the registry has redirected cannot ask for the registry's login.
+    fn challenge(&self, response: &Response) -> Result<Option<Challenge>, Error> {
+        if response.status() != StatusCode::UNAUTHORIZED || response.url().origin() != self.url.origin() {
+            return Ok(None);
+        }
+        let headers = response.headers().get_all(WWW_AUTHENTICATE).iter();
+        let offered: Vec<_> = headers
+            .filter_map(|header| http_auth::parse_challenges(header.to_str().ok()?).ok())
+            .flatten()
+            .collect();
+        let Some(bearer) = offered.iter().find(|challenge| challenge.scheme.eq_ignore_ascii_case("bearer"))
+        else {
+            return Ok(Some(Challenge::Basic));
+        };
+        let parameter = |name: &str| {
+            let found = bearer.params.iter().find(|(key, _)| key.eq_ignore_ascii_case(name));
+            found.map(|(_, value)| value.to_unescaped())
+        };
+        let realm =
+            parameter("realm").ok_or(Error::Response("wants a token, and does not say from where"))?;
+        let realm = self.transport.follow(&self.url, &realm)?;
+        Ok(Some(Challenge::Bearer { realm, service: parameter("service") }))
+    }
+
+    /// Tries each login, as the kubelet does, and at last none: an expired login must not hide a public image.
+    async fn log_in(
+        &mut self,
+        challenge: &Challenge,
+        image: &Reference,
+        credentials: &Credentials,
+        path: &str,
+    ) -> Result<Response, Error> {
+        let (logins, mut refusal) = match credentials.logins(image).await {
+            Ok(logins) => (logins, Error::Denied),
+            Err(why) => (Vec::new(), Error::NoLogin(why)),
+        };
+        for login in logins.iter().map(Some).chain([None]) {
+            self.authorization = match (challenge, login) {
+                (Challenge::Bearer { realm, service }, _) => {
+                    let Some(token) = self.token(realm, service.as_deref(), image, login).await? else {
+                        continue;
+                    };
+                    Authorization::Bearer(token)
+                }
+                (Challenge::Basic, Some(Login::Password { .. })) => Authorization::of(login),
+                (Challenge::Basic, Some(Login::IdentityToken(_)) | None) => continue,
+            };
+            let response = self.get(path).await?;
+            if response.status() == StatusCode::NOT_FOUND {
+                // Some registries hide an image from a login that may not see it.
+                refusal = Error::NotFound;
+            } else if !is_refusal(&response) {
+                return Ok(response);
+            }
+        }
+        Err(refusal)
+    }
+
+    /// `None` if the token service refuses the login.
+    async fn token(
+        &self,
+        realm: &Url,
+        service: Option<&str>,
+        image: &Reference,
+        login: Option<&Login>,
+    ) -> Result<Option<String>, Error> {
+        let scope = format!("repository:{}:pull", image.repository());
+        let fields =
+            service.map(|service| ("service", service)).into_iter().chain([("scope", scope.as_str())]);
+        let response = if let Some(Login::IdentityToken(token)) = login {
+            let grant = [("grant_type", "refresh_token"), ("client_id", "quorate"), ("refresh_token", token)];
+            let form = form_urlencoded::Serializer::new(String::new())
+                .extend_pairs(fields)
+                .extend_pairs(grant)
+                .finish();
+            let request = self.transport.client(realm).post(realm.clone());
+            transport::send(
+                request.header(CONTENT_TYPE, "application/x-www-form-urlencoded").body(form),
+                realm,
+            )
+            .await?
+        } else {
+            let mut url = realm.clone();
+            url.query_pairs_mut().extend_pairs(fields);
+            let authorization = Authorization::of(login);
+            self.transport.get(&url, "application/json", |request| authorization.apply(request)).await?
+        };
+        // OAuth refuses a grant with 400.
+        if is_refusal(&response) || response.status() == StatusCode::BAD_REQUEST {
+            return Ok(None);
+        }
+        let tokens = serde_json::from_slice::<TokenResponse>(&transport::body(response).await?).ok();
+        let mut tokens = tokens.into_iter().flat_map(|tokens| [tokens.token, tokens.access_token]).flatten();
+        tokens
+            .find(|token| !token.is_empty())
+            .map(Some)
+            .ok_or(Error::Response("has a token service that sends no token"))
+    }
+}
+
+impl Authorization {
+    fn of(login: Option<&Login>) -> Self {
+        match login {
+            Some(Login::Password { user, password }) => {
+                Self::Basic { user: user.clone(), password: password.clone() }
+            }
+            Some(Login::IdentityToken(_)) | None => Self::None,
+        }
+    }
+
+    fn apply(&self, request: RequestBuilder) -> RequestBuilder {
+        match self {
+            Self::None => request,
+            Self::Basic { user, password } => request.basic_auth(user, Some(password)),
+            Self::Bearer(token) => request.bearer_auth(token),
+        }
+    }
+}
+
+fn is_refusal(response: &Response) -> bool {
+    [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&response.status())
+}
+
+async fn content(response: Response, digest: Option<&str>) -> Result<Vec<u8>, Error> {
+    if response.status() == StatusCode::NOT_FOUND {
+        return Err(Error::NotFound);
+    }
+    let body = transport::body(response).await?;
+    match digest {
+        Some(digest) if !has_digest(&body, digest) => {
+            Err(Error::Response("sends what does not match its digest"))
+        }
+        Some(_) | None => Ok(body),
+    }
+}
+
+fn has_digest(content: &[u8], digest: &str) -> bool {
+    match digest.split_once(':') {
+        Some(("sha256", hash)) => hash == hex(&digest::SHA256, content),
+        Some(("sha384", hash)) => hash == hex(&digest::SHA384, content),
+        Some(("sha512", hash)) => hash == hex(&digest::SHA512, content),
+        _ => false,
+    }
+}
+
+pub(crate) fn hex(algorithm: &'static digest::Algorithm, content: &[u8]) -> String {
+    digest::digest(algorithm, content).as_ref().iter().fold(String::new(), |mut text, byte| {
+        let _ = write!(text, "{byte:02x}");
+        text
+    })
+}

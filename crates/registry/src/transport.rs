@@ -1,0 +1,185 @@
+//! Single HTTP requests: TLS, proxies, redirects, and a limit on the size of each body.
+//!
+//! Redirects are followed here and not by reqwest, so that the caller can tell who has answered.
+
+use std::error::Error as StdError;
+use std::io;
+use std::net::IpAddr;
+use std::path::Path;
+use std::sync::Arc;
+
+use quorate_host::files;
+use reqwest::header::LOCATION;
+use reqwest::{Client, RequestBuilder, Response, redirect};
+use rustls::{CertificateError, ClientConfig, RootCertStore};
+use url::{Host, Position, Url};
+
+use crate::Error;
+
+/// The size of a manifest that the distribution specification asks clients to accept. Configurations and tokens are smaller.
+const MAX_BODY_BYTES: usize = 4 << 20;
+/// As in Go's client, with which registries are tried.
+const MAX_REDIRECTS: usize = 10;
+
+#[derive(Debug)]
+pub(crate) struct Transport {
+    /// Follows `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`.
+    remote: Client,
+    /// A proxy could not reach this host's loopback.
+    local: Client,
+    insecure: Vec<String>,
+}
+
+impl Transport {
+    pub(crate) fn new(insecure: Vec<String>, ca_file: Option<&Path>) -> Result<Self, Error> {
+        let tls = tls(ca_file)?;
+        let builder = || {
+            Client::builder()
+                .tls_backend_preconfigured(tls.clone())
+                .redirect(redirect::Policy::none())
+                .user_agent(concat!("quorate/", env!("CARGO_PKG_VERSION")))
+        };
+        let failed = |error: reqwest::Error| Error::Setup(format!("there is no HTTP client: {error}"));
+        Ok(Self {
+            remote: builder().build().map_err(failed)?,
+            local: builder().no_proxy().build().map_err(failed)?,
+            insecure,
+        })
+    }
+
+    pub(crate) fn is_insecure(&self, url: &Url) -> bool {
+        let host = url.host_str().unwrap_or_default();
+        let with_port = format!("{host}:{}", url.port_or_known_default().unwrap_or_default());
+        self.insecure
+            .iter()
+            .any(|entry| [host, &with_port].iter().any(|name| entry.eq_ignore_ascii_case(name)))
+    }
+
+    pub(crate) fn client(&self, url: &Url) -> &Client {
+        if is_loopback(url) { &self.local } else { &self.remote }
+    }
+
+    /// Follows redirects. `authorize` is applied only to requests for the scheme, host and port of `url`.
+    pub(crate) async fn get(
+        &self,
+        url: &Url,
+        accept: &str,
+        authorize: impl Fn(RequestBuilder) -> RequestBuilder,
+    ) -> Result<Response, Error> {
+        let mut at = url.clone();
+        for _ in 0..=MAX_REDIRECTS {
+            let request = self.client(&at).get(at.clone()).header(reqwest::header::ACCEPT, accept);
+            let request = if at.origin() == url.origin() { authorize(request) } else { request };
+            let response = send(request, &at).await?;
+            let location = response.headers().get(LOCATION).and_then(|location| location.to_str().ok());
+            match location.filter(|_| response.status().is_redirection()) {
+                Some(location) => at = self.follow(&at, location)?,
+                None => return Ok(response),
+            }
+        }
+        Err(Error::Response("redirects too often"))
+    }
+
+    /// The address that `from` has named, if a request may go there.
+    pub(crate) fn follow(&self, from: &Url, named: &str) -> Result<Url, Error> {
+        let to = from.join(named).ok().filter(|to| ["http", "https"].contains(&to.scheme()));
+        let to = to.ok_or(Error::Response("names an invalid address"))?;
+        if to.origin() == from.origin() {
+            Ok(to)
+        } else if from.scheme() == "https" && to.scheme() == "http" && !self.is_insecure(&to) {
+            Err(Error::Response("leads from HTTPS to plain HTTP"))
+        } else if is_link_local(&to) || is_loopback(&to) && !is_loopback(from) {
+            Err(Error::Response("leads to a loopback or link-local address"))
+        } else {
+            Ok(to)
+        }
+    }
+}
+
+/// With the provider and the roots named here, nothing depends on a default of the process.
+fn tls(ca_file: Option<&Path>) -> Result<ClientConfig, Error> {
+    let mut roots = RootCertStore::empty();
+    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+    if let Some(file) = ca_file {
+        let unusable = |why: String| Error::Setup(format!("{} {why}", file.display()));
+        for certificate in files::read_certificates(file).map_err(|error| unusable(error.to_string()))? {
+            roots
+                .add(certificate)
+                .map_err(|error| unusable(format!("has an unusable certificate: {error}")))?;
+        }
+    }
+    let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+        .with_safe_default_protocol_versions()
+        .map_err(|error| Error::Setup(error.to_string()))?;
+    Ok(builder.with_root_certificates(roots).with_no_client_auth())
+}
+
+pub(crate) async fn send(request: RequestBuilder, url: &Url) -> Result<Response, Error> {
+    request.send().await.map_err(|error| failure(url, &error))
+}
+
+/// The body of a successful response.
+pub(crate) async fn body(mut response: Response) -> Result<Vec<u8>, Error> {
+    let url = response.url().clone();
+    if !response.status().is_success() {
+        return Err(Error::Status { host: host(&url), status: response.status().as_u16() });
+    }
+    let mut body = Vec::new();
+    while let Some(chunk) = response.chunk().await.map_err(|error| failure(&url, &error))? {
+        if body.len() + chunk.len() > MAX_BODY_BYTES {
+            return Err(Error::Response("sends more than 4 MiB"));
+        }
+        body.extend_from_slice(&chunk);
+    }
+    Ok(body)
+}
+
+/// Words only the innermost cause: the outer ones have the URL, whose query may be a signature.
+fn failure(url: &Url, error: &reqwest::Error) -> Error {
+    let host = host(url);
+    let mut cause: &(dyn StdError + 'static) = error;
+    while let Some(inner) = inner(cause) {
+        cause = inner;
+    }
+    match cause.downcast_ref() {
+        Some(rustls::Error::InvalidMessage(_)) => Error::NoTls(host),
+        Some(rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer)) => {
+            Error::Certificate { host, cause: "its authority is unknown".into() }
+        }
+        Some(rustls::Error::InvalidCertificate(why)) => Error::Certificate { host, cause: why.to_string() },
+        _ if cause.is::<reqwest::Error>() => Error::Unreachable { host, cause: "the request failed".into() },
+        _ => Error::Unreachable { host, cause: cause.to_string() },
+    }
+}
+
+/// The `source` of an I/O error skips the error that it wraps.
+fn inner<'a>(error: &'a (dyn StdError + 'static)) -> Option<&'a (dyn StdError + 'static)> {
+    match error.downcast_ref::<io::Error>().and_then(io::Error::get_ref) {
+        Some(wrapped) => Some(wrapped),
+        None => error.source(),
+    }
+}
+
+fn host(url: &Url) -> String {
+    url[Position::BeforeHost..Position::AfterPort].to_owned()
+}
+
+fn address(url: &Url) -> Option<IpAddr> {
+    match url.host()? {
+        Host::Ipv4(address) => Some(address.into()),
+        Host::Ipv6(address) => Some(address.to_canonical()),
+        Host::Domain(_) => None,
+    }
+}
+
+pub(crate) fn is_loopback(url: &Url) -> bool {
+    url.domain().is_some_and(|name| name.trim_end_matches('.') == "localhost")
+        || address(url).is_some_and(|address| address.is_loopback() || address.is_unspecified())
+}
+
+fn is_link_local(url: &Url) -> bool {
+    address(url).is_some_and(|address| match address {
+        IpAddr::V4(address) => address.is_link_local(),
+        IpAddr::V6(address) => address.is_unicast_link_local(),
+    })
+}

@@ -1,0 +1,39 @@
+//! The flags that say how registries are reached.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use quorate_registry::RegistrySettings;
+
+#[derive(Clone, Debug, Args)]
+pub(super) struct RegistryFlags {
+    /// Ask this registry by plain HTTP, which shows its login to the network. May be repeated
+    #[arg(long, value_name = "HOST[:PORT]", value_delimiter = ',', value_parser = host)]
+    insecure_registry: Vec<String>,
+    /// Certificate authorities of registries in PEM, in addition to those of the system
+    #[arg(long, value_name = "FILE")]
+    registry_ca: Option<PathBuf>,
+}
+
+impl RegistryFlags {
+    /// `timeout` is for all requests about one image.
+    pub(super) fn settings(&self, timeout: Duration) -> RegistrySettings {
+        RegistrySettings {
+            insecure: self.insecure_registry.clone(),
+            ca_file: self.registry_ca.clone(),
+            timeout,
+        }
+    }
+}
+
+fn host(text: &str) -> Result<String, String> {
+    let text = text.trim().to_lowercase();
+    let address = text.strip_prefix("http://").unwrap_or(&text).trim_end_matches('/');
+    let (host, port) = address.split_once(':').unwrap_or((address, "80"));
+    let is_host =
+        !host.is_empty() && host.chars().all(|one| one.is_ascii_alphanumeric() || "-_.".contains(one));
+    (is_host && port.parse::<u16>().is_ok()).then(|| address.to_owned()).ok_or_else(|| {
+        "write it as in the name of an image, without a path: registry.example.internal:5000".into()
+    })
+}
