@@ -79,7 +79,7 @@ test-all: ## all tests, which takes over an hour on two cores and needs root
 	for target in tools test $(SUITES); do $(MAKE) --no-print-directory $$target PROFILE=dev; done
 	@[ ! -s target/not-tested ] || { printf '\nSome tests could not try these cases here:\n'; sort --unique target/not-tested; }
 
-MORE_TOOLS = rust namespaces nextest servers scripting neighbours resources chart network browser
+MORE_TOOLS = rust namespaces nextest servers scripting neighbours resources registry chart network browser
 # Else the tests of upgrades would compile them next to the others.
 BUILD_RELEASED = $(if $(TESTS),:,$(MAKE) --no-print-directory released)
 

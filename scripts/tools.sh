@@ -18,6 +18,7 @@
 #   newer       Redis 7.2, 7.4 and 8.8 and Valkey 9.1, if there is a micromamba (what the tests of servers need)
 #   neighbours  other people's Redis locks, for Python                          (what the tests need)
 #   resources   PostgreSQL, openssl and curl                                    (what the tests need)
+#   registry    docker-registry, a registry of images                           (what the tests need)
 #   lint        shellcheck, luacheck and actionlint
 #   etcd        etcd and etcdctl                                                (what the comparison needs)
 #   recording   Python packages that draw a terminal                            (what recording the demo needs)
@@ -499,6 +500,11 @@ unpack() { # package, where to
     rm -rf "$2"
     dpkg-deb -x "$scratch"/*.deb "$2"
     rm -rf "$scratch"
+}
+
+registry() {
+    local program=$tools/registry/usr/bin/docker-registry
+    [ -x "$program" ] || from_path docker-registry "$program" || unpacked docker-registry "$tools/registry"
 }
 
 prometheus() {

@@ -20,6 +20,7 @@ pub mod lockers;
 pub mod mock;
 pub mod onlookers;
 pub mod process;
+pub mod registry;
 mod sentinels;
 pub mod sharded;
 mod threads;
