@@ -1,5 +1,7 @@
 //! `quorate resign`: ask an agent to hand over, and report the next leader.
 
+mod host;
+
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::io;
@@ -8,7 +10,7 @@ use std::time::Duration;
 
 use clap::Args;
 use quorate_admin::resign::{
-    ResignEvent, ResignReport, ResignTarget, SetResignReport, SingleResignReport, resign,
+    Host, ResignEvent, ResignReport, ResignTarget, SetResignReport, SingleResignReport, resign,
 };
 use quorate_admin::wording::some_of;
 use quorate_config::duration;
@@ -27,6 +29,9 @@ pub(super) struct ResignArguments {
     /// configuration, if there is one]. Of several elections, the ones to hand over; repeat it for each [default: all]
     #[arg(long, value_name = "NAME")]
     election: Vec<String>,
+    /// Ask every agent of this host, whatever its elections and its port. This also stops cron jobs that are running
+    #[arg(long, conflicts_with_all = ["election", "address"])]
+    all: bool,
     /// Where the agent answers [default: this host, at the port of http.listen]
     #[arg(long, value_name = "HOST:PORT", value_parser = address)]
     address: Option<String>,
@@ -46,8 +51,11 @@ pub(super) struct ResignArguments {
 
 const EXAMPLES: &str = "\
 Examples:
-  # the candidate of this host, before its maintenance
-  quorate resign --for 10m
+  # all candidates of this host, before its maintenance
+  quorate resign --all --for 10m
+
+  # the candidate of the configured election; it names what still leads here
+  quorate resign
 
   # of several candidates on this host, that of this election
   quorate resign --election reports
@@ -65,13 +73,17 @@ Examples:
   quorate resign --address 10.1.2.3:9797 --token-file token
 
   # the same without this program
-  curl -X POST http://localhost:9797/resign?forMs=30000
+  curl -X POST 'http://localhost:9797/resign?election=orders&forMs=30000'
 
 The leader stops its work, releases the lease, notifies the other candidates, and does not campaign for the \
 given time. Another candidate takes over; if there is none, nobody leads. A standby does not campaign for that \
 time either. An agent accepts this from its own host, or from anyone who has its token.
 
-Ends with 0 when the agent does not lead any more, and with 1 if it refuses, does not answer, or is of another election.";
+Ends with 0 when the agent does not lead any more, and with 1 if it refuses, does not answer, or is of another election. \
+With --all it ends with 0 when nothing leads on this host any more.";
+
+const WAITING: &str =
+    "no answer yet: it comes when the work has stopped and the lease is released; waiting for it";
 
 /// The range that agents accept.
 const STAND_BACK_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(1));
@@ -95,7 +107,14 @@ fn address(text: &str) -> Result<String, String> {
 }
 
 pub(super) fn execute(arguments: &ResignArguments) -> anyhow::Result<Exit> {
-    let ResignArguments { stand_back, election, address, token_file, output: format, config } = arguments;
+    let ResignArguments { stand_back, election, all, address, token_file, output: format, config } =
+        arguments;
+    if *all {
+        return match Host::new(config.clone(), token_file.as_deref()) {
+            Ok(host) => host::resign_all(&host, *stand_back, *format),
+            Err(error) => Ok(output::fail(&error, Exit::Configuration)),
+        };
+    }
     let target = match address {
         Some(address) => ResignTarget::at(address.clone(), election, token_file.as_deref()),
         None => ResignTarget::local(config.clone(), election, token_file.as_deref()),
@@ -104,23 +123,26 @@ pub(super) fn execute(arguments: &ResignArguments) -> anyhow::Result<Exit> {
         Ok(target) => target,
         Err(error) => return Ok(output::fail(&error, Exit::Configuration)),
     };
+    let is_chosen = address.is_some() || !election.is_empty() || config.is_some() && target.has_port();
+    // Anyone who names no agent may believe that this empties the host.
+    let host = (!is_chosen).then(|| target.host());
     let report = match block_on(resign(target, *stand_back, |event| print_event(event, *format)))? {
         Ok(report) => report,
         Err(error) => return Ok(output::fail(&error, Exit::Failed)),
     };
-    match (format, &report) {
-        (OutputFormat::Json, _) => output::print_json(&report)?,
-        (OutputFormat::Text, ResignReport::One(report)) => output::print(&single_text(report))?,
-        (OutputFormat::Text, ResignReport::Several(report)) => output::print(&set_text(report))?,
+    match format {
+        OutputFormat::Json => output::print_json(&report)?,
+        OutputFormat::Text => output::print(&text(&report))?,
+    }
+    if let Some(host) = host {
+        host::name_other_leaders(&host, report.agent())?;
     }
     Ok(Exit::Success)
 }
 
 fn print_event(event: ResignEvent<'_>, format: OutputFormat) -> io::Result<()> {
     match event {
-        ResignEvent::Waiting => output::print_error(
-            "no answer yet: it comes when the work has stopped and the lease is released; waiting for it",
-        ),
+        ResignEvent::Waiting => output::print_error(WAITING),
         ResignEvent::Stopping(explanation) => output::print_error(explanation),
         ResignEvent::Resigned { .. } if format == OutputFormat::Json => {}
         ResignEvent::Resigned { election: Some(election), explanation } => {
@@ -129,6 +151,14 @@ fn print_event(event: ResignEvent<'_>, format: OutputFormat) -> io::Result<()> {
         ResignEvent::Resigned { election: None, explanation } => output::print_line(explanation)?,
     }
     Ok(())
+}
+
+/// Who leads now.
+fn text(report: &ResignReport) -> String {
+    match report {
+        ResignReport::One(report) => single_text(report),
+        ResignReport::Several(report) => set_text(report),
+    }
 }
 
 fn single_text(report: &SingleResignReport) -> String {

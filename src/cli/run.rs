@@ -45,7 +45,7 @@ Examples:
   quorate run --config quorate.yaml --print-config
 
   # who may act now?
-  curl -i http://localhost:9797/leaderz
+  curl -i http://localhost:9797/leaderz?election=orders-writer
 
 SIGTERM, SIGINT and SIGHUP stop leading, release the lease, and end with 0; a second one ends at once. \
 Under nohup, SIGHUP does nothing.";

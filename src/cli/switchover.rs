@@ -40,7 +40,7 @@ Examples:
   quorate switchover --config quorate.yaml --to orders-2
 
   # the same by any candidate, without this program
-  curl -X POST http://localhost:9797/switchover?to=orders-2
+  curl -X POST 'http://localhost:9797/switchover?election=orders&to=orders-2'
 
 Refuses unless the candidate responds, reaches a majority of the voters quickly enough, and nothing else keeps it from \
 leading. Then the leader stops its work as for `quorate resign`, and the others leave the lease to that candidate for half a ttl. \

@@ -11,6 +11,7 @@ mod freezer;
 mod guarded;
 mod harness;
 mod health;
+mod host;
 mod jobs;
 mod lifecycle;
 mod limits;

@@ -6,6 +6,7 @@ mod agent;
 mod error;
 mod find;
 mod hand_over;
+mod host;
 mod several;
 mod status;
 mod target;
@@ -19,9 +20,10 @@ use serde::Serialize;
 pub use self::error::{ResignError, TargetError};
 use self::find::Found;
 pub use self::hand_over::SingleResignReport;
+pub use self::host::{AgentFailure, HostReport, HostSurvey, StillLeading, resign_all, survey};
 pub use self::several::{Handover, SetResignReport};
 pub use self::status::SeenLeader;
-pub use self::target::ResignTarget;
+pub use self::target::{Host, ResignTarget};
 
 /// What happens while an agent hands over. Explanations are the agent's own, and printable.
 #[derive(Clone, Copy, Debug)]
@@ -49,6 +51,17 @@ pub enum ResignReport {
     Several(SetResignReport),
 }
 
+impl ResignReport {
+    /// The agent's address.
+    #[must_use]
+    pub fn agent(&self) -> &str {
+        match self {
+            Self::One(report) => &report.agent,
+            Self::Several(report) => &report.agent,
+        }
+    }
+}
+
 /// Asks the agent to hand over, and not to campaign for the time `stand_back`. Waits until its work has stopped, and for
 /// a short time until others lead.
 ///
@@ -62,10 +75,19 @@ pub async fn resign(
 ) -> Result<ResignReport, ResignError> {
     let named: Vec<_> = target.named.iter().cloned().collect();
     // An agent returns its status at once. For any other server, do not wait as long as work may take to stop.
-    let Found { agent, status } = find::find(target).await?;
+    let found = find::find(target).await?;
+    resign_found(&found, &named, stand_back, &mut progress).await
+}
+
+async fn resign_found(
+    Found { agent, status }: &Found,
+    named: &[String],
+    stand_back: Duration,
+    progress: &mut impl FnMut(ResignEvent<'_>) -> io::Result<()>,
+) -> Result<ResignReport, ResignError> {
     if status.is_set() {
-        several::resign(&agent, &status, &named, stand_back, &mut progress).await.map(ResignReport::Several)
+        several::resign(agent, status, named, stand_back, progress).await.map(ResignReport::Several)
     } else {
-        hand_over::resign(&agent, &status, stand_back, &mut progress).await.map(ResignReport::One)
+        hand_over::resign(agent, status, stand_back, progress).await.map(ResignReport::One)
     }
 }

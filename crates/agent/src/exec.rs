@@ -51,7 +51,10 @@ pub fn run(loaded: Loaded, settings: &ExecSettings, supervision: Supervision) ->
         policy: if settings.acquire_timeout.is_some() { LeasePolicy::Lock } else { LeasePolicy::Election },
         work_policy: Some(settings.work_policy(&config)),
     };
-    campaign(&config, TakenPort::Replace, stops, options, |AgentContext { address, shutdown, .. }| {
+    // Nobody checks the port of a job, and cron would mail the warning after each run.
+    let is_job = settings.acquire_timeout.is_some();
+    let taken_port = if is_job { TakenPort::Replace } else { TakenPort::ReplaceAndWarn };
+    campaign(&config, taken_port, stops, options, |AgentContext { address, shutdown, .. }| {
         let plan = settings.command_plan(&config, isolation, address);
         if is_set {
             return extension::for_set(plan, &config, shutdown);

@@ -14,7 +14,7 @@ use tokio::runtime;
 use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 
-use crate::agent_discovery;
+use crate::agent_discovery::{self, PortChoice};
 use crate::http::{self, Endpoints, LeaseRoutes};
 
 /// How long to wait for the end of HTTP. Its own limit is shorter, unless a token file is on a file system that hangs.
@@ -27,8 +27,10 @@ pub(crate) const DEFAULT_PORT: u16 = 9797;
 pub enum TakenPort {
     /// The process ends, because others expect it on this port.
     Refuse,
-    /// The kernel chooses another port.
+    /// The kernel chooses another port, and nobody misses the default one.
     Replace,
+    /// The same, but a load balancer or a monitor may expect this process on the default port.
+    ReplaceAndWarn,
 }
 
 /// A bound port and its address.
@@ -41,13 +43,22 @@ impl Port {
     pub(crate) fn bind(config: &Config, taken: TakenPort) -> Result<Self, http::BindError> {
         let address = config.http.listen;
         let bound = match http::bind(address) {
-            Err(error) if error.is_taken() && taken == TakenPort::Replace && !config.http.is_listen_given => {
+            Err(error) if error.is_taken() && taken != TakenPort::Refuse && !config.http.is_listen_given => {
                 let (listener, bound) = http::bind(SocketAddr::new(address.ip(), 0))?;
-                tracing::info!(
-                    taken = address.port(),
-                    port = bound.port(),
-                    "another process has the default port for HTTP: taking another one; --listen chooses it"
-                );
+                if taken == TakenPort::ReplaceAndWarn {
+                    tracing::warn!(
+                        taken = address.port(),
+                        port = bound.port(),
+                        "another process has the default port for HTTP: taking another one. Checks and scrapes of the \
+                         default port reach that process; give each service a port of its own with --listen"
+                    );
+                } else {
+                    tracing::info!(
+                        taken = address.port(),
+                        port = bound.port(),
+                        "another process has the default port for HTTP: taking another one; --listen chooses it"
+                    );
+                }
                 (listener, bound)
             }
             bound => bound?,
@@ -87,7 +98,8 @@ impl HttpServer {
         let Self { directory, metrics } = self;
         let Port { listener, address } = port;
         let has_moved = !config.http.is_listen_given && address.port() != DEFAULT_PORT;
-        let shown = has_moved.then(|| agent_discovery::show(address)).flatten();
+        let choice = if has_moved { PortChoice::Moved } else { PortChoice::Configured };
+        let shown = agent_discovery::show(address, choice);
         // Logged only now, because a reader of this line may send a signal at once.
         let path = config
             .http

@@ -274,6 +274,14 @@ impl Directory {
         self.shared.entries.borrow().get(&check_election(election).ok()?).cloned()
     }
 
+    /// The elections of the slots from 1 on, of a name that several may hold.
+    #[must_use]
+    pub fn further_slots(&self, checked_name: &str) -> Vec<Arc<ElectionEntry>> {
+        let entries = self.shared.entries.borrow();
+        let slot = |slot| entries.get(&quorate_redis::slot_name(checked_name, slot)).cloned();
+        (1..quorate_redis::MAX_SLOTS).map_while(slot).collect()
+    }
+
     /// Merges the streams that `of` returns for each election, also for those that join later.
     pub fn follow<T, F>(&self, of: F) -> impl Stream<Item = T> + Send + use<T, F>
     where

@@ -42,6 +42,7 @@ pub(super) enum Outcome {
     Refused,
 }
 
+#[derive(Clone)]
 pub(super) struct Agent {
     pub(super) address: String,
     token: Option<HeaderValue>,
@@ -88,6 +89,12 @@ impl Agent {
     pub(super) async fn status(&self) -> Result<AgentStatus, ResignError> {
         let AgentResponse { body, .. } = self.send_request(Method::GET, "/status", STATUS_LIMIT).await?;
         AgentStatus::parse(&body).ok_or_else(|| ResignError::NotAnAgent { address: self.address.clone() })
+    }
+
+    /// Whether its process has ended, or never ran: a suspended one still accepts connections.
+    pub(super) async fn is_gone(&self) -> bool {
+        let connected = tokio::time::timeout(CONNECT_LIMIT, TcpStream::connect(&self.address)).await;
+        connected.is_ok_and(|stream| stream.is_err())
     }
 
     async fn send_request(

@@ -3,6 +3,7 @@
 use std::io;
 use std::path::PathBuf;
 
+use quorate_agent::agent_discovery::SOCKET_TABLE;
 use quorate_config::ConfigError;
 use quorate_host::files::FileError;
 
@@ -51,7 +52,7 @@ pub enum ResignError {
     /// The agent has other elections, or another identity.
     #[error(
         "the agent at {address} has the election {elections} and the identity {identity}, not the {wanted}, so it was not asked to resign; start the \
-         right one, or give its --address, which its log has in the line \"listening\""
+         right one, or give its --address, which its log has in the line \"listening\". --all asks every agent of this host"
     )]
     OtherAgent { address: String, elections: String, identity: String, wanted: String },
     /// The agent lacks one of the named elections.
@@ -59,11 +60,14 @@ pub enum ResignError {
     UnknownElection { address: String, election: String },
     /// More than one agent fits.
     #[error(
-        "several agents run on this host ({}); name one by {}",
+        "several agents run on this host ({}); name one by {}, or give --all",
         agents.join(", "),
         if *is_one_election { "--address" } else { "--election or --address" }
     )]
     SeveralAgents { agents: Vec<String>, is_one_election: bool },
+    /// The kernel's list of sockets cannot be read.
+    #[error("cannot list the agents of this host: {SOCKET_TABLE}: {0}; mount /proc, or give each --address")]
+    NotListed(#[source] io::Error),
     /// The agent does not accept the request.
     #[error("{address} refuses: {explanation}")]
     Refused { address: String, explanation: String },

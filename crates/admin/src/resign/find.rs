@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::iter;
 
-use quorate_agent::agent_discovery::{self, reachable};
+use futures_util::future::join_all;
+use quorate_agent::agent_discovery::{self, PortChoice};
 use quorate_runtime::printable;
 
 use super::agent::Agent;
@@ -16,6 +17,14 @@ pub(super) struct Found {
     pub(super) agent: Agent,
     /// Its response to `/status`.
     pub(super) status: AgentStatus,
+}
+
+impl Found {
+    /// Its elections and its address, for people.
+    pub(super) fn label(&self) -> String {
+        let elections = Some(what(&self.status)).filter(|names| !names.is_empty());
+        format!("{} at {}", elections.as_deref().unwrap_or("the agent"), self.agent.address)
+    }
 }
 
 impl AgentFilter {
@@ -32,12 +41,14 @@ impl AgentFilter {
 /// If there is no such agent, or more than one.
 pub(super) async fn find(target: ResignTarget) -> Result<Found, ResignError> {
     let ResignTarget { agent, wanted, named, may_have_moved } = target;
-    let moved = if may_have_moved { agent_discovery::agents() } else { Vec::new() };
     let expected = identify(agent, &wanted).await;
     let mut others = Vec::new();
-    for address in moved {
-        // The token is for the configured address alone, because any process can show another one.
-        others.extend(identify(Agent::new(reachable(address).to_string(), None), &wanted).await.ok());
+    if may_have_moved {
+        others = discover(PortChoice::Moved, &wanted).await;
+        // The unit of a service may give it a port that the common file does not have.
+        if expected.is_err() && others.is_empty() && !wanted.elections.is_empty() {
+            others = discover(PortChoice::Configured, &wanted).await;
+        }
     }
     let found = match expected {
         Ok(expected) => choose(iter::once(expected).chain(others).collect())?,
@@ -51,6 +62,14 @@ pub(super) async fn find(target: ResignTarget) -> Result<Found, ResignError> {
             Err(ResignError::UnknownElection { address: found.agent.address, election: printable(name) })
         }
     }
+}
+
+/// The wanted ones among the agents that show their address.
+async fn discover(choice: PortChoice, wanted: &AgentFilter) -> Vec<Found> {
+    let addresses = agent_discovery::agents(choice).unwrap_or_default();
+    // The token is for the configured address alone, because any process can show another one.
+    let asked = addresses.iter().map(|address| identify(Agent::new(address.to_string(), None), wanted));
+    join_all(asked).await.into_iter().flatten().collect()
 }
 
 /// Reads the status of an agent, and returns it if it is a wanted one.
@@ -68,11 +87,10 @@ fn choose(mut found: Vec<Found>) -> Result<Found, ResignError> {
     }
     match <[Found; 1]>::try_from(found) {
         Ok([only]) => Ok(only),
-        Err(found) => {
-            let agents =
-                found.iter().map(|Found { agent, status }| format!("{} at {}", what(status), agent.address));
-            Err(ResignError::SeveralAgents { agents: agents.collect(), is_one_election })
-        }
+        Err(found) => Err(ResignError::SeveralAgents {
+            agents: found.iter().map(Found::label).collect(),
+            is_one_election,
+        }),
     }
 }
 

@@ -45,6 +45,11 @@ impl AgentStatus {
         all.filter_map(|status| Some((status.election.as_deref()?, status)))
     }
 
+    /// The elections that the agent leads.
+    pub(super) fn led(&self) -> impl Iterator<Item = &str> {
+        self.elections().filter(|(_, election)| election.term.is_some()).map(|(name, _)| name)
+    }
+
     pub(super) fn names(&self) -> impl Iterator<Item = &str> {
         self.elections().map(|(name, _)| name)
     }

@@ -29,7 +29,40 @@ pub struct ResignTarget {
     pub(super) may_have_moved: bool,
 }
 
+/// All agents of this host.
+pub struct Host {
+    /// The one at the configured address. It alone gets the token, and an earlier release does not show that address.
+    pub(super) configured: Option<Agent>,
+}
+
+impl Host {
+    /// `token_file` replaces the configured one.
+    ///
+    /// # Errors
+    ///
+    /// If the configuration or the token is invalid.
+    pub fn new(config_file: Option<PathBuf>, token_file: Option<&Path>) -> Result<Self, TargetError> {
+        match ResignTarget::local(config_file, &[], token_file) {
+            Ok(target) => Ok(target.host()),
+            Err(TargetError::UnknownPort) => Ok(Self { configured: None }),
+            Err(error) => Err(error),
+        }
+    }
+}
+
 impl ResignTarget {
+    /// This host, for a target that is [local](Self::local).
+    #[must_use]
+    pub fn host(&self) -> Host {
+        Host { configured: Some(self.agent.clone()) }
+    }
+
+    /// Whether the command line or the configuration gives the agent's port.
+    #[must_use]
+    pub fn has_port(&self) -> bool {
+        !self.may_have_moved
+    }
+
     /// The agent at `HOST:PORT`, which must take part in these elections. Reads no configuration.
     ///
     /// # Errors

@@ -126,7 +126,7 @@ pub(super) fn ready(
     query: Option<&str>,
     waits_for_work: bool,
 ) -> Result<(StatusCode, String), ErrorResponse> {
-    let entries = endpoints.named(query)?;
+    let entries = endpoints.named_with_slots(query)?;
     let handles = || entries.iter().map(|entry| &entry.handle);
     let now = clock::now().at;
     // Clients of an agent come and go, and it is ready without them.

@@ -45,6 +45,20 @@ impl Endpoints {
         names.iter().map(find).collect()
     }
 
+    /// Like [`Self::named`], with the other slots of each name.
+    pub(super) fn named_with_slots(
+        &self,
+        query: Option<&str>,
+    ) -> Result<Vec<Arc<ElectionEntry>>, ErrorResponse> {
+        let mut entries = self.named(query)?;
+        if !self.is_about_set(query) {
+            let names = entries.iter().map(|entry| &entry.handle.candidate_info().election);
+            let slots: Vec<_> = names.flat_map(|name| self.directory.further_slots(name)).collect();
+            entries.extend(slots);
+        }
+        Ok(entries)
+    }
+
     /// The election that a request is about. An error if there is none, or several and it does not name one.
     pub(super) fn one(&self, query: Option<&str>) -> Result<Arc<ElectionEntry>, ErrorResponse> {
         let several = || {

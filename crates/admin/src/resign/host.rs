@@ -1,0 +1,158 @@
+//! Asks all agents of this host to hand over, and reads what still leads here.
+//!
+//! A host is a network namespace. An agent that fails or does not respond keeps no other agent from being asked.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::io;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use quorate_agent::agent_discovery::{self, PortChoice};
+use quorate_runtime::printable;
+use serde::Serialize;
+
+use super::agent::Agent;
+use super::error::ResignError;
+use super::find::Found;
+use super::target::Host;
+use super::{ResignEvent, ResignReport, resign_found};
+
+/// The handovers of all agents of a host.
+#[derive(Debug, Serialize)]
+pub struct HostReport {
+    /// Those that have resigned.
+    pub agents: Vec<ResignReport>,
+    /// The state of the host afterwards, with the agents that have not resigned.
+    #[serde(flatten)]
+    pub left: HostSurvey,
+}
+
+/// What leads on a host, or may.
+#[derive(Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct HostSurvey {
+    /// The agents that lead.
+    pub still_leading: Vec<StillLeading>,
+    /// The agents that did not respond, or refused.
+    pub failures: Vec<AgentFailure>,
+}
+
+/// An agent that leads.
+#[derive(Debug, Serialize)]
+pub struct StillLeading {
+    /// Its address.
+    pub agent: String,
+    /// The names of the elections that it leads, printable.
+    pub elections: Vec<String>,
+}
+
+/// An agent that did not respond, or refused.
+#[derive(Debug, Serialize)]
+pub struct AgentFailure {
+    /// Its address.
+    pub agent: String,
+    /// The cause, for people.
+    pub error: String,
+}
+
+impl HostSurvey {
+    /// Whether every agent was seen not to lead.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.still_leading.is_empty() && self.failures.is_empty()
+    }
+}
+
+/// Asks every agent of the host to hand over, as [`super::resign`] does. `progress` also gets a label for the agent.
+///
+/// # Errors
+///
+/// If the agents cannot be listed. What goes wrong with one of them is in the report.
+pub async fn resign_all(
+    host: &Host,
+    stand_back: Duration,
+    progress: impl FnMut(&str, ResignEvent<'_>) -> io::Result<()>,
+) -> Result<HostReport, ResignError> {
+    let progress = RefCell::new(progress);
+    let ask = async |found: &Found| {
+        let label = found.label();
+        let mut progress = |event: ResignEvent<'_>| (progress.borrow_mut())(&label, event);
+        let report = resign_found(found, &[], stand_back, &mut progress).await;
+        outcome(&found.agent, report).await
+    };
+    let (found, mut failures) = read_agents(host, &[]).await?;
+    let (leaders, standbys): (Vec<_>, Vec<_>) =
+        found.iter().partition(|one| one.status.led().next().is_some());
+    let mut agents = Vec::new();
+    // Otherwise a standby of this host could take over, and start its work for a moment.
+    for group in [standbys, leaders] {
+        for outcome in join_all(group.into_iter().map(&ask)).await.into_iter().flatten() {
+            match outcome {
+                Ok(report) => agents.push(report),
+                Err(failure) => failures.push(failure),
+            }
+        }
+    }
+    // A service may have been restarted meanwhile, and a short time to stand back may be over.
+    let failed: Vec<_> = failures.iter().map(|failure| failure.agent.as_str()).collect();
+    let mut left = survey(host, &failed).await?;
+    left.failures.append(&mut failures);
+    Ok(HostReport { agents, left })
+}
+
+/// Reads what the agents of the host lead, except those at the addresses `skipped`.
+///
+/// # Errors
+///
+/// If the agents cannot be listed.
+pub async fn survey(host: &Host, skipped: &[&str]) -> Result<HostSurvey, ResignError> {
+    let (found, failures) = read_agents(host, skipped).await?;
+    let leading = found.into_iter().map(|Found { agent, status }| StillLeading {
+        agent: agent.address,
+        elections: status.led().map(printable).collect(),
+    });
+    Ok(HostSurvey { still_leading: leading.filter(|one| !one.elections.is_empty()).collect(), failures })
+}
+
+async fn read_agents(host: &Host, skipped: &[&str]) -> Result<(Vec<Found>, Vec<AgentFailure>), ResignError> {
+    let mut agents = BTreeMap::new();
+    for choice in [PortChoice::Configured, PortChoice::Moved] {
+        for address in agent_discovery::agents(choice).map_err(ResignError::NotListed)? {
+            agents.insert(address.to_string(), Agent::new(address.to_string(), None));
+        }
+    }
+    agents.extend(host.configured.iter().map(|agent| (agent.address.clone(), agent.clone())));
+    agents.retain(|address, _| !skipped.contains(&address.as_str()));
+    let read = async |agent: Agent| {
+        let status = outcome(&agent, agent.status().await).await?;
+        Some(status.map(|status| Found { agent, status }))
+    };
+    let mut found = Vec::new();
+    let mut failures = Vec::new();
+    for outcome in join_all(agents.into_values().map(read)).await.into_iter().flatten() {
+        match outcome {
+            Ok(one) => found.push(one),
+            Err(failure) => failures.push(failure),
+        }
+    }
+    Ok((found, failures))
+}
+
+/// `None` if the error shows that no agent is there, or none any more: a job may end at any time.
+async fn outcome<T>(agent: &Agent, result: Result<T, ResignError>) -> Option<Result<T, AgentFailure>> {
+    let address = &agent.address;
+    let error = match result {
+        Ok(value) => return Some(Ok(value)),
+        Err(ResignError::NotAnAgent { .. }) => return None,
+        Err(ResignError::Unreachable { .. }) if agent.is_gone().await => return None,
+        Err(ResignError::Unreachable { cause, .. }) => {
+            format!("the agent at {address} does not answer ({cause}), and may still lead; stop its service")
+        }
+        Err(error @ ResignError::Refused { .. }) => {
+            format!("{error}; ask it with --address {address} --token-file FILE")
+        }
+        Err(error) => format!("the agent at {address} has not resigned: {error}"),
+    };
+    Some(Err(AgentFailure { agent: address.clone(), error }))
+}

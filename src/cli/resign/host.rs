@@ -1,0 +1,74 @@
+//! What `quorate resign` prints about all agents of this host.
+
+use std::io;
+use std::time::Duration;
+
+use quorate_admin::resign::{self, Host, HostReport, HostSurvey, ResignEvent, ResignReport};
+use quorate_admin::wording::some_of;
+
+use super::{WAITING, text};
+use crate::cli::output::{self, OutputFormat};
+use crate::cli::{Exit, block_on};
+
+pub(super) fn resign_all(host: &Host, stand_back: Duration, format: OutputFormat) -> anyhow::Result<Exit> {
+    let resigning = resign::resign_all(host, stand_back, |agent, event| print_event(agent, event, format));
+    let report = match block_on(resigning)? {
+        Ok(report) => report,
+        Err(error) => return Ok(output::fail(&error, Exit::Failed)),
+    };
+    match format {
+        OutputFormat::Json => output::print_json(&report)?,
+        OutputFormat::Text => print_report(&report)?,
+    }
+    print_left(&report.left, "it was started meanwhile, or --for is over. Ask again, with a longer --for");
+    Ok(if report.left.is_empty() { Exit::Success } else { Exit::Failed })
+}
+
+/// Names what leads on this host, apart from the agent at the address `asked`.
+pub(super) fn name_other_leaders(host: &Host, asked: &str) -> anyhow::Result<()> {
+    // The handover has succeeded, also if the other agents cannot be listed.
+    if let Ok(left) = block_on(resign::survey(host, &[asked]))? {
+        print_left(&left, "`quorate resign --all` hands over everything");
+    }
+    Ok(())
+}
+
+fn print_event(agent: &str, event: ResignEvent<'_>, format: OutputFormat) -> io::Result<()> {
+    match event {
+        ResignEvent::Waiting => output::print_error(&format!("{agent}: {WAITING}")),
+        ResignEvent::Stopping(explanation) => output::print_error(&format!("{agent}: {explanation}")),
+        ResignEvent::Resigned { .. } if format == OutputFormat::Json => {}
+        ResignEvent::Resigned { explanation, .. } => output::print(&format!("{agent}: {explanation}\n"))?,
+    }
+    Ok(())
+}
+
+fn print_report(HostReport { agents, left }: &HostReport) -> io::Result<()> {
+    for report in agents {
+        let subject = match report {
+            ResignReport::One(report) => format!("election {}", report.election),
+            ResignReport::Several(report) => format!("the elections at {}", report.agent),
+        };
+        for line in text(report).lines() {
+            output::print(&format!("{subject}: {line}\n"))?;
+        }
+    }
+    match (left.is_empty(), agents.is_empty()) {
+        (true, true) => output::print(
+            "no agent runs on this host; one in a container with its own network is not seen from here\n",
+        ),
+        (true, false) => output::print("no agent of this host leads any more\n"),
+        (false, _) => Ok(()),
+    }
+}
+
+fn print_left(HostSurvey { still_leading, failures }: &HostSurvey, remedy: &str) {
+    for failure in failures {
+        output::print_error(&failure.error);
+    }
+    let mut names: Vec<_> = still_leading.iter().flat_map(|one| &one.elections).map(String::as_str).collect();
+    names.sort_unstable();
+    if !names.is_empty() {
+        output::print_error(&format!("this host still leads {}; {remedy}", some_of(&names)));
+    }
+}

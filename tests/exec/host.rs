@@ -1,0 +1,24 @@
+//! A host with several services. Each test has a network of its own, so the default port and all agents there are its own.
+
+mod services;
+
+use std::process::Command;
+use std::{panic, thread};
+
+use nix::sched::{CloneFlags, unshare};
+use quorate_testkit::not_tested;
+use quorate_testkit::process::said;
+
+/// Runs a test on a thread with its own network and mounts, which the processes that it starts inherit.
+fn on_own_host(test: impl FnOnce() + Send) {
+    let isolated = || {
+        if unshare(CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWNS).is_err() {
+            return not_tested("a host of its own: run as root");
+        }
+        said(Command::new("mount").args(["--make-rprivate", "/"]));
+        said(Command::new("ip").args(["link", "set", "lo", "up"]));
+        test();
+    };
+    thread::scope(|scope| scope.spawn(isolated).join())
+        .unwrap_or_else(|failure| panic::resume_unwind(failure));
+}
