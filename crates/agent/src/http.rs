@@ -28,7 +28,7 @@ use tokio_util::sync::CancellationToken;
 pub(crate) use leases::LeaseRoutes;
 use resign::Refusals;
 pub(crate) use server::CONNECTIONS_LIMIT;
-pub use server::serve;
+pub use server::{serve, serve_router};
 
 /// The most watchers at a time; each keeps a connection open.
 const WATCHERS_LIMIT: usize = 128;
@@ -90,6 +90,12 @@ pub struct BindError {
 }
 
 impl BindError {
+    /// The cause alone, for an address that does not come from `http.listen`.
+    #[must_use]
+    pub fn into_source(self) -> io::Error {
+        self.source
+    }
+
     /// Whether another process listens there.
     #[must_use]
     pub fn is_taken(&self) -> bool {

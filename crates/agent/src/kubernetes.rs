@@ -1,5 +1,5 @@
 //! Shows the leader in a Kubernetes cluster: by the pod's label, an endpoint slice, the deletion cost, Events, and a
-//! Lease for people to look at. The only module that uses kube.
+//! Lease for people to look at. The only module of a candidate that uses kube.
 //!
 //! Promise: these objects are hints for routing and for people, never fences. They are written after leadership has
 //! begun, and withdrawn at `soft` and before the lease is released; failed writes are repeated. An object of a newer
@@ -35,6 +35,7 @@ use quorate_config::{Config, PodInfo};
 use quorate_runtime::{Alarm, Directory, ElectionHandle, MetricsSink};
 use quorate_supervisor::gate::{COMMAND_QUEUE_CAPACITY, Gate, GateKind, thread, threaded};
 use server::ApiClient;
+pub use server::api_server_config;
 
 /// How long closing waits for the API server: this part of the ttl, and at most [`MAX_CLOSE_TIME`]. That is ten times
 /// what a healthy API server takes, and little compared to a ttl.

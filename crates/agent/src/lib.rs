@@ -30,7 +30,10 @@ pub use campaign::{
     AgentContext, AgentExtension, CampaignOptions, CompanionTask, GateMaker, begin, campaign, settings,
 };
 pub use exit::{Exit, StartError};
+pub use http::{BindError, bind, serve_router};
 pub use http_server::TakenPort;
+#[cfg(feature = "kubernetes")]
+pub use kubernetes::api_server_config;
 pub use lease_host::serve_leases;
 pub use quorate_leases::LeaseLimits;
 pub use supervision::{Supervision, stop_signals};

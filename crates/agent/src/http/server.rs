@@ -6,6 +6,7 @@
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
+use std::future::ready;
 use std::net::{SocketAddr, TcpListener};
 use std::os::unix::net::UnixListener;
 use std::pin::pin;
@@ -23,6 +24,7 @@ use hyper::{Request, Response, Uri};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
@@ -80,22 +82,15 @@ pub async fn serve(
     let notices = watch::notices(endpoints.directory.clone())?;
     let limit = endpoints.leases.as_ref().map_or(CONNECTIONS_LIMIT, |leases| leases.max_connections);
     let router = answers::router(endpoints);
-    let [mut of_port, mut of_socket] = [(); 2].map(|()| Connections {
-        tasks: JoinSet::new(),
-        oldest_first: VecDeque::new(),
-        limit,
-        router: router.clone(),
-        closing: closing.clone(),
-    });
+    let [mut of_port, mut of_socket] =
+        [(); 2].map(|()| Connections::new(limit, router.clone(), closing.clone()));
     let from_port = || async {
-        let (stream, peer) = listener.accept().await?;
-        // Responses are single small segments, which the kernel might delay. An error is harmless.
-        let _ = stream.set_nodelay(true);
-        Ok((stream, Peer::Tcp(peer)))
+        let (stream, peer) = accept_tcp(&listener).await?;
+        Ok((ready(Ok(stream)), peer))
     };
     let from_socket = || async {
         let Some(socket) = &socket else { return std::future::pending().await };
-        Ok((socket.accept().await?.0, Peer::Socket))
+        Ok((ready(Ok(socket.accept().await?.0)), Peer::Socket))
     };
     tokio::select! {
         () = closing.cancelled() => {}
@@ -108,6 +103,41 @@ pub async fn serve(
     let _ = tokio::time::timeout(CLOSING_LIMIT, closed).await;
     Ok(())
 }
+
+/// Like [`serve`], for other endpoints. Each connection begins with `handshake`, such as that of TLS.
+///
+/// # Errors
+///
+/// If this runtime cannot use the listener.
+pub async fn serve_router<S, H>(
+    listener: TcpListener,
+    router: Router,
+    closing: CancellationToken,
+    handshake: impl Fn(TcpStream) -> H,
+) -> io::Result<()>
+where
+    S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    H: Future<Output = io::Result<S>> + Send + 'static,
+{
+    let listener = tokio::net::TcpListener::from_std(listener)?;
+    let mut connections = Connections::new(CONNECTIONS_LIMIT, router, closing.clone());
+    let next = || async { accept_tcp(&listener).await.map(|(stream, peer)| (handshake(stream), peer)) };
+    closing.run_until_cancelled(connections.accept(next)).await;
+    let _ = tokio::time::timeout(CLOSING_LIMIT, connections.all_closed()).await;
+    Ok(())
+}
+
+async fn accept_tcp(listener: &tokio::net::TcpListener) -> io::Result<(TcpStream, Peer)> {
+    let (stream, peer) = listener.accept().await?;
+    // Responses are single small segments, which the kernel might delay. An error is harmless.
+    let _ = stream.set_nodelay(true);
+    Ok((stream, Peer::Tcp(peer)))
+}
+
+/// Gives the stream of a new connection, when it is ready for HTTP.
+trait Handshake<S>: Future<Output = io::Result<S>> + Send + 'static {}
+
+impl<S, H: Future<Output = io::Result<S>> + Send + 'static> Handshake<S> for H {}
 
 trait Stream: AsyncRead + AsyncWrite + Unpin + Send + 'static {}
 
@@ -123,10 +153,17 @@ struct Connections {
 }
 
 impl Connections {
-    async fn accept<S: Stream, F: Future<Output = io::Result<(S, Peer)>>>(&mut self, next: impl Fn() -> F) {
+    fn new(limit: usize, router: Router, closing: CancellationToken) -> Self {
+        Self { tasks: JoinSet::new(), oldest_first: VecDeque::new(), limit, router, closing }
+    }
+
+    async fn accept<S: Stream, H: Handshake<S>, F>(&mut self, next: impl Fn() -> F)
+    where
+        F: Future<Output = io::Result<(H, Peer)>>,
+    {
         loop {
             match next().await {
-                Ok((stream, peer)) => self.open(stream, peer),
+                Ok((handshake, peer)) => self.open(handshake, peer),
                 Err(error) => {
                     tracing::debug!(%error, "a connection was not accepted");
                     tokio::time::sleep(ACCEPT_PAUSE).await;
@@ -135,7 +172,7 @@ impl Connections {
         }
     }
 
-    fn open(&mut self, stream: impl Stream, peer: Peer) {
+    fn open<S: Stream>(&mut self, handshake: impl Handshake<S>, peer: Peer) {
         while self.tasks.try_join_next().is_some() {}
         // A connection's task holds one of the two references while it lives.
         self.oldest_first.retain(|connection| Arc::strong_count(connection) > 1);
@@ -151,7 +188,7 @@ impl Connections {
         let connection = Connection { is_busy: AtomicBool::new(false), end: CancellationToken::new(), peer };
         let connection = Arc::new(connection);
         self.oldest_first.push_back(Arc::clone(&connection));
-        self.tasks.spawn(converse(stream, self.router.clone(), connection, self.closing.clone()));
+        self.tasks.spawn(converse(handshake, self.router.clone(), connection, self.closing.clone()));
     }
 
     async fn all_closed(&mut self) {
@@ -159,12 +196,14 @@ impl Connections {
     }
 }
 
-async fn converse(
-    stream: impl Stream,
+async fn converse<S: Stream>(
+    handshake: impl Handshake<S>,
     router: Router,
     connection: Arc<Connection>,
     closing: CancellationToken,
 ) {
+    let handshake = tokio::time::timeout(HEADER_TIMEOUT, handshake);
+    let Some(Ok(Ok(stream))) = connection.end.run_until_cancelled(handshake).await else { return };
     let answers = TowerToHyperService::new(router);
     let mine = Arc::clone(&connection);
     let service = service_fn(move |mut request: Request<Incoming>| {

@@ -155,17 +155,30 @@ impl ApiClient {
     }
 }
 
-async fn connect(retry_after: RetryAfter) -> Connected {
-    let has_kubeconfig = std::env::var_os(KUBECONFIG).is_some_and(|path| !path.is_empty());
-    let unreadable = |error: &dyn Error| {
-        let remedy = if has_kubeconfig {
-            "check the file that KUBECONFIG names, and HTTPS_PROXY"
-        } else {
-            "is the ServiceAccount's token mounted?"
-        };
-        RequestError::new(GateErrorKind::Credentials, format!("{}: {remedy}", error_chain(error)))
+/// The address of the API server and the credentials for it: those of `KUBECONFIG`, or else those of the pod.
+///
+/// # Errors
+///
+/// They cannot be read, or requests would have to go through a proxy. The message has the remedy.
+pub async fn api_server_config() -> Result<Config, String> {
+    read_config().await.map_err(|error| error.text)
+}
+
+fn has_kubeconfig() -> bool {
+    std::env::var_os(KUBECONFIG).is_some_and(|path| !path.is_empty())
+}
+
+fn unreadable(error: &dyn Error) -> RequestError {
+    let remedy = if has_kubeconfig() {
+        "check the file that KUBECONFIG names, and HTTPS_PROXY"
+    } else {
+        "is the ServiceAccount's token mounted?"
     };
-    let mut config = if has_kubeconfig {
+    RequestError::new(GateErrorKind::Credentials, format!("{}: {remedy}", error_chain(error)))
+}
+
+async fn read_config() -> Result<Config, RequestError> {
+    let mut config = if has_kubeconfig() {
         Config::from_kubeconfig(&KubeConfigOptions::default()).await.map_err(|error| unreadable(&error))?
     } else {
         Config::incluster().map_err(|error| unreadable(&error))?
@@ -175,6 +188,11 @@ async fn connect(retry_after: RetryAfter) -> Connected {
     config.write_timeout = Some(REQUEST_LIMIT);
     // kube would retry for minutes, even if that is pointless.
     config.default_retry = false;
+    Ok(config)
+}
+
+async fn connect(retry_after: RetryAfter) -> Connected {
+    let config = read_config().await?;
     let reads_token = config.auth_info.token_file.is_some();
     let builder = ClientBuilder::try_from(config).map_err(|error| unreadable(&error))?;
     let noting = MapResponseLayer::new(move |response| {
