@@ -29,7 +29,7 @@ pub(crate) fn needed_image(pod_spec: &Value, settings: &Settings) -> Option<Stri
     command::needed_image(choose_container(pod_spec, settings).ok()?, settings).map(str::to_owned)
 }
 
-/// The workload must not have a candidate yet. The error has cause and remedy.
+/// Changes only the template of its pods, which must not have a candidate yet. The error has cause and remedy.
 pub(crate) fn add(
     workload: &Workload,
     object: &mut Value,
@@ -72,7 +72,7 @@ pub(crate) fn add(
         leader_label::note(&parts, &workload.template(&before)["metadata"]["labels"], &mut record, report)?;
     }
     match settings.readiness {
-        Readiness::Leader => rollout::allow_unready_pods(workload, object, settings, &mut record, report)?,
+        Readiness::Leader => {}
         Readiness::Candidate if workload.is_job() || items(&work["ports"]).is_empty() => {}
         Readiness::Candidate if settings.mode == Mode::Agent || settings.traffic == Traffic::Leader => {}
         Readiness::Candidate => report.warn(

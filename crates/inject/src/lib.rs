@@ -12,6 +12,7 @@ mod live;
 mod manifests;
 mod other_containers;
 mod other_kinds;
+mod pod;
 mod record;
 mod report;
 mod rollout;
@@ -28,6 +29,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 pub use image::ImageConfig;
+pub use pod::{InjectedPod, Owner, Pod, has_candidate};
 pub use report::Report;
 pub use settings::{Mode, Readiness, Settings, Traffic, Voters, Wrapping};
 
@@ -115,7 +117,10 @@ pub fn inject(manifests: &str, only: &[String], settings: &Settings) -> Result<O
         let noted = former.as_ref().and_then(|former| former.image.as_ref());
         let known =
             with_noted_image(settings, noted.filter(|noted| Some(&noted.name) == needed.as_ref()), report);
-        let record = candidate::add(workload, object, &known, report)?;
+        let mut record = candidate::add(workload, object, &known, report)?;
+        if settings.readiness == Readiness::Leader {
+            rollout::allow_unready_pods(workload, object, settings, &mut record, report)?;
+        }
         if record.image.is_some() {
             report.warn(
                 "`kubectl set image` keeps this command: if the new image has another, run inject again",

@@ -19,6 +19,10 @@ impl Report {
         self.changes.push(what.into());
     }
 
+    pub(crate) fn into_warnings(self) -> Vec<String> {
+        self.warnings
+    }
+
     pub(crate) fn warn(&mut self, what: impl Into<String>) {
         self.warnings.push(what.into());
     }

@@ -51,7 +51,7 @@ pub(crate) fn allow_unready_pods(
             "a step of the Rollout that waits for several Ready pods never ends: give --traffic leader instead of \
              --readiness leader",
         ),
-        Kind::Job | Kind::CronJob => return Ok(()),
+        Kind::Job | Kind::CronJob | Kind::Pod => return Ok(()),
     }
     report.warn(
         "only one pod is ever Ready: `kubectl rollout status` and `helm --wait` may time out, and a \
@@ -62,6 +62,21 @@ pub(crate) fn allow_unready_pods(
         record::replace(spec, key, value, &mut record.former_spec);
     }
     Ok(())
+}
+
+/// For the injector, which cannot do what [`allow_unready_pods`] does.
+pub(crate) fn warn_of_needed_strategy(workload: &Workload, settings: &Settings, report: &mut Report) {
+    let strategy = match workload.kind {
+        Kind::Deployment if settings.has_trials() => "maxUnavailable: 99%",
+        Kind::Deployment | Kind::DaemonSet => "maxUnavailable: 100%",
+        Kind::StatefulSet => "podManagementPolicy: Parallel and updateStrategy: OnDelete",
+        Kind::Rollout | Kind::Pod => "a strategy that waits for no standby",
+        Kind::Job | Kind::CronJob => return,
+    };
+    report.warn(format!(
+        "only one pod is ever Ready, so rollouts hang unless the workload has {strategy}, which the injector cannot \
+         set. --traffic leader needs no such change"
+    ));
 }
 
 /// Only a trial makes a new pod Ready while the old leader stays. Without trials a rollout would wait for ever.
@@ -134,7 +149,7 @@ pub(crate) fn warn_of_old_pods(
     let spec = &object["spec"];
     let named = workload.for_kubectl();
     let remedy = match workload.kind {
-        Kind::Job => return,
+        Kind::Job | Kind::Pod => return,
         _ if spec["strategy"]["type"] == "Recreate" => return,
         // It was scaled down a moment ago, perhaps.
         _ if spec["replicas"] == 0 => "wait until they are gone before you scale up".to_owned(),

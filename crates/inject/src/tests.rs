@@ -5,6 +5,7 @@ mod agents;
 mod candidates;
 mod formats;
 mod handlers;
+mod pods;
 mod workloads;
 
 use std::collections::BTreeMap;

@@ -19,6 +19,8 @@ pub(crate) enum Kind {
     CronJob,
     /// Of Argo Rollouts.
     Rollout,
+    /// Stands for the workload of a pod whose owner the injector does not know.
+    Pod,
 }
 
 #[derive(Clone)]
@@ -60,6 +62,7 @@ impl Workload {
             Kind::Job => "job",
             Kind::CronJob => "cj",
             Kind::Rollout => "ro",
+            Kind::Pod => "po",
         };
         let kind = kind.split('.').next().unwrap_or(kind).to_lowercase();
         let long = self.kind.to_string();
@@ -76,7 +79,7 @@ impl Workload {
             Kind::Deployment => Some("pod-template-hash"),
             Kind::StatefulSet | Kind::DaemonSet => Some("controller-revision-hash"),
             Kind::Rollout => Some("rollouts-pod-template-hash"),
-            Kind::Job | Kind::CronJob => None,
+            Kind::Job | Kind::CronJob | Kind::Pod => None,
         }
     }
 

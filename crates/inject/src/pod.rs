@@ -1,0 +1,132 @@
+//! Adds a candidate to one pod, for the injector.
+//!
+//! Promise: the pod becomes what the filter would have made of its workload's template. It is put into a stand-in for that
+//! workload, and changed by the filter's function. So a workload can move between filter and injector with one election.
+
+mod owner;
+
+use serde_json::{Value, json};
+
+use crate::candidate::{self, NAME};
+use crate::fields::{self, items};
+use crate::record::Record;
+use crate::workload::{Kind, Workload};
+use crate::{ImageConfig, Mode, Readiness, Report, Settings, rollout};
+pub use owner::Owner;
+
+/// Whether a pod has a candidate or an agent, from the filter, the injector or its author.
+///
+/// The policy in `charts/quorate/templates/injector/policy.yaml` has the same rule.
+#[must_use]
+pub fn has_candidate(pod: &Value) -> bool {
+    let runs_candidate = |container: &Value| {
+        let line = items(&container["command"]).iter().chain(items(&container["args"]));
+        let words: Vec<&str> = line.filter_map(Value::as_str).flat_map(|word| word.split(' ')).collect();
+        let wraps = |pair: &[&str]| pair[0].rsplit('/').next() == Some("quorate") && pair[1] == "exec";
+        fields::name(container) == NAME || words.windows(2).any(wraps)
+    };
+    let is_sidecar =
+        |container: &Value| fields::name(container) == NAME && container["restartPolicy"] == "Always";
+    items(&pod["spec"]["containers"]).iter().any(runs_candidate)
+        || items(&pod["spec"]["initContainers"]).iter().any(is_sidecar)
+}
+
+/// A pod that is about to be created, and is to get a candidate.
+pub struct Pod<'a> {
+    original: &'a Value,
+    workload: Workload,
+    /// A workload with the pod as its template.
+    stand_in: Value,
+    settings: Settings,
+}
+
+/// A pod with its candidate.
+#[derive(Debug)]
+pub struct InjectedPod {
+    /// The whole object.
+    pub pod: Value,
+    /// `None` for an agent. It may have `$(POD_NAMESPACE)`.
+    pub election: Option<String>,
+    /// What its author has to know.
+    pub warnings: Vec<String>,
+}
+
+impl<'a> Pod<'a> {
+    /// `owners` are the objects that [`Owner::next`] has named, in that order.
+    ///
+    /// # Errors
+    ///
+    /// The pod's election does not follow from its owners, and the settings name none.
+    pub fn new(pod: &'a Value, owners: &[Value], mut settings: Settings) -> Result<Self, String> {
+        let workload = match owner::workload(pod, owners) {
+            Ok(workload) => workload,
+            Err(_) if settings.election.is_some() || settings.mode == Mode::Agent => owner::by_itself(pod),
+            Err(cause) => {
+                return Err(format!(
+                    "{cause}, so it is not known with which other pods it shares an election: name that with --election"
+                ));
+            }
+        };
+        let controller_spec = owners.first().map_or(&Value::Null, |controller| &controller["spec"]);
+        if settings.containers.is_empty() {
+            settings.containers = own_containers(pod, &controller_spec["template"], settings.mode);
+        }
+        let mut spec = controller_spec.as_object().cloned().unwrap_or_default();
+        spec.insert("template".into(), json!({"metadata": pod["metadata"], "spec": pod["spec"]}));
+        let mut stand_in = match workload.kind {
+            Kind::CronJob => json!({"spec": {"jobTemplate": {"spec": spec}}}),
+            _ => json!({"spec": spec}),
+        };
+        // Applying the original manifest may have restored the command, and left the rest of the filter's work.
+        if let Some(record) = Record::undo(&workload, &mut stand_in)?.filter(|record| !record.is_agent()) {
+            let work =
+                items(&pod["spec"]["containers"]).iter().find(|work| fields::name(work) == record.container);
+            let command = work.map(|work| work["command"].clone()).unwrap_or_default();
+            fields::replace(workload.container(&mut stand_in, &record.container)?, "command", command);
+        }
+        Ok(Self { original: pod, workload, stand_in, settings })
+    }
+
+    /// The image whose configuration [`Self::inject`] needs.
+    #[must_use]
+    pub fn needed_image(&self) -> Option<String> {
+        candidate::needed_image(&self.workload.template(&self.stand_in)["spec"], &self.settings)
+    }
+
+    /// `image` is what the registry has for [`Self::needed_image`], or why it cannot be read.
+    ///
+    /// # Errors
+    ///
+    /// The filter would refuse the workload. The message has cause and remedy.
+    pub fn inject(mut self, image: Option<Result<ImageConfig, String>>) -> Result<InjectedPod, String> {
+        let images = self.needed_image().zip(image);
+        self.settings.images.extend(images);
+        let Self { original, workload, mut stand_in, settings } = self;
+        let mut report = Report::about(&workload);
+        let record = candidate::add(&workload, &mut stand_in, &settings, &mut report)?;
+        let is_used = |name: &&String| **name == record.container || record.clients.contains(name);
+        if let Some(name) = settings.containers.iter().find(|name| !is_used(name)) {
+            return Err(format!("--container names {name}, and the pod has no such container"));
+        }
+        if settings.readiness == Readiness::Leader {
+            rollout::warn_of_needed_strategy(&workload, &settings, &mut report);
+        }
+        record.store(&workload, &mut stand_in)?;
+
+        let mut pod = original.clone();
+        for key in ["metadata", "spec"] {
+            pod[key] = workload.template(&stand_in)[key].clone();
+        }
+        let election = (!record.is_agent()).then_some(record.election);
+        Ok(InjectedPod { pod, election, warnings: report.into_warnings() })
+    }
+}
+
+/// The containers that the filter would choose, if other webhooks have added more. Empty if there is no such choice.
+fn own_containers(pod: &Value, template: &Value, mode: Mode) -> Vec<String> {
+    let is_own =
+        |name: &&str| items(&template["spec"]["containers"]).iter().any(|own| fields::name(own) == *name);
+    let own = items(&pod["spec"]["containers"]).iter().map(fields::name).filter(is_own);
+    let own: Vec<String> = own.map(Into::into).collect();
+    if own.len() == 1 || mode == Mode::Agent { own } else { Vec::new() }
+}

@@ -1,0 +1,102 @@
+//! Finds the workload of a pod by its owner references.
+//!
+//! It never guesses from a name or a label: if two pods of one workload got different answers, both would lead.
+
+use serde_json::Value;
+
+use crate::fields::items;
+use crate::workload::{Kind, Workload};
+
+/// The owners that are read, as API group, version and kind. A Deployment or CronJob is only named.
+const READ_KINDS: [(&str, &str, &str); 5] = [
+    ("apps", "v1", "ReplicaSet"),
+    ("apps", "v1", "StatefulSet"),
+    ("apps", "v1", "DaemonSet"),
+    ("batch", "v1", "Job"),
+    ("argoproj.io", "v1alpha1", "Rollout"),
+];
+
+/// A reference to the object that controls another.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Owner<'a> {
+    /// Its API group.
+    pub group: &'a str,
+    /// The version of that group.
+    pub version: &'a str,
+    /// Its kind, such as `ReplicaSet`.
+    pub kind: &'a str,
+    /// Its name, in the same namespace.
+    pub name: &'a str,
+    /// What tells it from an earlier or later object of that name.
+    pub uid: &'a str,
+}
+
+impl<'a> Owner<'a> {
+    /// The next object that has to be read for a pod, after those in `owners`.
+    #[must_use]
+    pub fn next(pod: &'a Value, owners: &'a [Value]) -> Option<Self> {
+        let owner = match owners {
+            [] => Self::of(pod),
+            [controller] => Self::of(controller).filter(|above| above.kind == "Rollout"),
+            _ => None,
+        };
+        owner.filter(|owner| READ_KINDS.contains(&(owner.group, owner.version, owner.kind)))
+    }
+
+    fn of(object: &'a Value) -> Option<Self> {
+        // Some versions of `kubectl create job --from` do not mark the CronJob as the controller.
+        let is_controller = |owner: &&Value| owner["controller"] == true || owner["kind"] == "CronJob";
+        let owner = items(&object["metadata"]["ownerReferences"]).iter().find(is_controller)?;
+        let text = |key: &str| owner[key].as_str().unwrap_or_default();
+        let (group, version) = text("apiVersion").split_once('/').unwrap_or(("", text("apiVersion")));
+        Some(Self { group, version, kind: text("kind"), name: text("name"), uid: text("uid") })
+    }
+}
+
+/// The workload that the filter would have been given. The error says why there is none.
+pub(super) fn workload(pod: &Value, owners: &[Value]) -> Result<Workload, String> {
+    let own = Owner::of(pod).ok_or("it has no owner")?;
+    let controller =
+        owners.first().ok_or_else(|| format!("its owner is of the unknown kind {}", own.kind))?;
+    let above = Owner::of(controller).map(|above| (above.group, above.kind, above.name));
+    let (kind, name) = match (own.kind, above, owners) {
+        ("StatefulSet", ..) => (Kind::StatefulSet, own.name),
+        ("DaemonSet", ..) => (Kind::DaemonSet, own.name),
+        ("ReplicaSet", Some(("apps", "Deployment", name)), _) => (Kind::Deployment, name),
+        ("ReplicaSet", Some((.., name)), [_, rollout]) => of_rollout(name, rollout)?,
+        ("Job", Some(("batch", "CronJob", name)), _) => (Kind::CronJob, name),
+        ("Job", None, _) => (Kind::Job, written_name(controller)),
+        (kind, None, _) => return Err(format!("its {kind} has no owner")),
+        (kind, Some((_, above, _)), _) => {
+            return Err(format!("the owner of its {kind} is of the unknown kind {above}"));
+        }
+    };
+    Ok(Workload { kind, name: name.into(), namespace: namespace(pod) })
+}
+
+/// A Rollout may take its template from a Deployment, whose own pods run on until it is scaled down. All are one election.
+fn of_rollout<'a>(name: &'a str, rollout: &'a Value) -> Result<(Kind, &'a str), String> {
+    let source = &rollout["spec"]["workloadRef"];
+    match (source["kind"].as_str(), source["name"].as_str()) {
+        (_, None) => Ok((Kind::Rollout, name)),
+        (Some("Deployment"), Some(deployment)) => Ok((Kind::Deployment, deployment)),
+        _ => Err("the workloadRef of its Rollout names no Deployment".into()),
+    }
+}
+
+/// Stands for the workload of a pod whose election is given. It has no revisions, and so no trials.
+pub(super) fn by_itself(pod: &Value) -> Workload {
+    let ends = matches!(pod["spec"]["restartPolicy"].as_str(), Some("Never" | "OnFailure"));
+    let kind = if ends { Kind::Job } else { Kind::Pod };
+    Workload { kind, name: written_name(pod).into(), namespace: namespace(pod) }
+}
+
+/// The name in the object's manifest, which had only `generateName` if the API server has made one up.
+fn written_name(object: &Value) -> &str {
+    let text = |key: &str| object["metadata"][key].as_str().filter(|text| !text.is_empty());
+    text("generateName").map(|prefix| prefix.trim_end_matches('-')).or(text("name")).unwrap_or_default()
+}
+
+fn namespace(pod: &Value) -> Option<String> {
+    pod["metadata"]["namespace"].as_str().map(Into::into)
+}

@@ -1,0 +1,236 @@
+//! The injector's pods are the filter's.
+
+use proptest::prelude::*;
+use proptest::sample::{select, subsequence};
+use proptest::test_runner::RngSeed;
+use serde_json::{Value, json};
+
+use super::{deployment, injected, settings, workload};
+use crate::record::ANNOTATION;
+use crate::workload::Workload;
+use crate::{
+    ImageConfig, InjectedPod, Mode, Owner, Pod, Readiness, Settings, Traffic, Wrapping, has_candidate, inject,
+};
+
+fn owner(object: &Value) -> Value {
+    let [api_version, kind, name] = [&object["apiVersion"], &object["kind"], &object["metadata"]["name"]];
+    json!([{"apiVersion": api_version, "kind": kind, "name": name, "uid": "1", "controller": true}])
+}
+
+/// A pod and its owners, as Kubernetes makes them. `tests/kubernetes/injector.rs` has the real controllers.
+fn pod_of(workload: &Value) -> (Value, Vec<Value>) {
+    let between = |api_version, kind, spec: &Value| {
+        let metadata = json!({"name": "a-5f7c", "ownerReferences": owner(workload)});
+        json!({"apiVersion": api_version, "kind": kind, "metadata": metadata, "spec": spec})
+    };
+    let controller = match workload["kind"].as_str().unwrap() {
+        "Deployment" | "Rollout" => between("apps/v1", "ReplicaSet", &workload["spec"]),
+        "CronJob" => between("batch/v1", "Job", &workload["spec"]["jobTemplate"]["spec"]),
+        _ => workload.clone(),
+    };
+    let mut pod = controller["spec"]["template"].clone();
+    pod["metadata"]["generateName"] = "a-5f7c-".into();
+    pod["metadata"]["ownerReferences"] = owner(&controller);
+    (pod, vec![controller, workload.clone()])
+}
+
+fn admit(pod: &Value, all_owners: &[Value], settings: &Settings) -> Result<InjectedPod, String> {
+    let without_images = Settings { images: [].into(), ..settings.clone() };
+    let mut owners = Vec::new();
+    while Owner::next(pod, &owners).is_some() {
+        owners.push(all_owners[owners.len()].clone());
+    }
+    let pod = Pod::new(pod, &owners, without_images)?;
+    let image = pod.needed_image().map(|image| settings.images[&image].clone());
+    pod.inject(image)
+}
+
+/// Only the filter changes a workload's strategy, and so only its record has the former one.
+fn without_former_strategy(mut pod: Value) -> Value {
+    let record = &mut pod["metadata"]["annotations"][ANNOTATION];
+    *record = serde_json::from_str(record.as_str().unwrap()).unwrap();
+    record["formerSpec"].take();
+    pod
+}
+
+fn merged(fragments: Vec<Value>) -> Value {
+    fragments.into_iter().flat_map(|fragment| fragment.as_object().unwrap().clone()).collect()
+}
+
+fn any_workload() -> impl Strategy<Value = Value> {
+    let kinds = select(vec!["Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob", "Rollout"]);
+    let of_container = vec![
+        json!({"command": null}),
+        json!({"args": ["--queue", "$(QUEUE)"]}),
+        json!({"env": [{"name": "POD_IP", "value": "own"}]}),
+        json!({"ports": [{"name": "web", "containerPort": 9797}]}),
+        json!({"livenessProbe": {"httpGet": {"port": "web"}}}),
+        json!({"readinessProbe": {"exec": {"command": ["check"]}}}),
+        json!({"lifecycle": {"preStop": {"sleep": {"seconds": 3}}, "stopSignal": "SIGQUIT"}}),
+        json!({"resources": {"limits": {"cpu": "1"}}}),
+    ];
+    let of_pod = vec![
+        json!({"terminationGracePeriodSeconds": 300}),
+        json!({"automountServiceAccountToken": false}),
+        json!({"imagePullSecrets": [{"name": "own"}]}),
+        json!({"securityContext": {"runAsUser": 0}}),
+        json!({"initContainers": [{"name": "log", "restartPolicy": "Always", "startupProbe": {"tcpSocket": {"port": 1}}}]}),
+    ];
+    let parts = (kinds, subsequence(of_container, 0..=8), subsequence(of_pod, 0..=5), any::<bool>(), 0..20);
+    parts.prop_map(|(kind, of_container, of_pod, has_two_containers, min_ready)| {
+        let mut object = workload(kind, &merged(of_container));
+        if kind == "Rollout" {
+            object["apiVersion"] = "argoproj.io/v1alpha1".into();
+        }
+        if !kind.ends_with("Job") {
+            object["spec"]["minReadySeconds"] = min_ready.into();
+        }
+        let pod = Workload::of(&object).unwrap().in_template(&mut object, &["spec"]).unwrap();
+        pod.extend(merged(of_pod).as_object().unwrap().clone());
+        if has_two_containers {
+            pod["containers"]
+                .as_array_mut()
+                .unwrap()
+                .insert(0, json!({"name": "other", "command": ["other"]}));
+        }
+        object
+    })
+}
+
+fn any_settings() -> impl Strategy<Value = Settings> {
+    let changes: Vec<fn(&mut Settings)> = vec![
+        |settings| settings.readiness = Readiness::Leader,
+        |settings| settings.traffic = Traffic::Leader,
+        |settings| settings.wrapping = Wrapping::Former,
+        |settings| settings.election = Some("own".into()),
+        |settings| settings.containers = vec!["work".into()],
+        |settings| settings.command = vec!["given".into()],
+        |settings| settings.port = Some(9000),
+        |settings| settings.converts_probes = false,
+        |settings| settings.allows_trials = false,
+        |settings| settings.pull_secrets = vec!["ours".into()],
+        |settings| settings.options = vec!["--stop-signal=INT".into()],
+    ];
+    let modes = select(vec![Mode::Exec, Mode::Exec, Mode::Sidecar, Mode::Agent]);
+    (modes, subsequence(changes, 0..=5)).prop_map(|(mode, changes)| {
+        let entrypoint = vec!["/entry".into(), "$(TEXT)".into()];
+        let image = ImageConfig { entrypoint, cmd: vec!["serve".into()], stop_signal: Some("SIGINT".into()) };
+        let mut settings = Settings { mode, images: [("work:1".into(), Ok(image))].into(), ..settings() };
+        for change in changes {
+            change(&mut settings);
+        }
+        settings
+    })
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 512, rng_seed: RngSeed::Fixed(53), failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn filter_and_injector_give_the_same_pod_or_the_same_refusal(object in any_workload(), settings in any_settings()) {
+        let (pod, owners) = pod_of(&object);
+        prop_assert!(!has_candidate(&pod));
+        match (inject(&object.to_string(), &["a".into()], &settings), admit(&pod, &owners, &settings)) {
+            (Ok(filtered), Ok(admitted)) => {
+                let filtered = serde_json::Deserializer::from_str(&filtered.manifests).into_iter::<Value>();
+                let filtered = filtered.map(Result::unwrap).next().unwrap();
+                let filtered = if filtered["kind"] == "List" { &filtered["items"][0] } else { &filtered };
+                prop_assert!(has_candidate(&admitted.pod));
+                prop_assert_eq!(without_former_strategy(admitted.pod), without_former_strategy(pod_of(filtered).0));
+            }
+            (Err(filtered), Err(admitted)) => prop_assert!(filtered.to_string().ends_with(&admitted), "{filtered}"),
+            (filtered, admitted) => prop_assert!(false, "{filtered:?} and {admitted:?}"),
+        }
+    }
+}
+
+#[test]
+fn a_container_of_another_webhook_is_not_taken_for_the_work() {
+    let (mut pod, owners) = pod_of(&deployment(&json!({})));
+    let proxy = json!({"name": "proxy", "command": ["proxy"]});
+    pod["spec"]["containers"].as_array_mut().unwrap().insert(0, proxy.clone());
+    for mode in [Mode::Exec, Mode::Sidecar, Mode::Agent] {
+        let admitted = admit(&pod, &owners, &Settings { mode, ..settings() }).unwrap().pod;
+        assert_eq!(admitted["spec"]["containers"][0], proxy);
+        assert_ne!(admitted["spec"]["containers"][1], pod["spec"]["containers"][1]);
+    }
+    let misspelt = Settings { mode: Mode::Agent, containers: vec!["wrok".into()], ..settings() };
+    assert!(admit(&pod, &owners, &misspelt).unwrap_err().contains("names wrok"));
+}
+
+#[test]
+fn an_election_is_never_guessed() {
+    let (pod, owners) = pod_of(&deployment(&json!({})));
+    let foreign =
+        owner(&json!({"apiVersion": "apps.kruise.io/v1", "kind": "Deployment", "metadata": {"name": "a"}}));
+    let owned_by = |object: &Value, owners: &Value| {
+        let mut object = object.clone();
+        object["metadata"]["ownerReferences"] = owners.clone();
+        object
+    };
+    let cases = [
+        (owned_by(&pod, &Value::Null), owners.clone(), "it has no owner"),
+        (owned_by(&pod, &foreign), owners.clone(), "its owner is of the unknown kind"),
+        (pod.clone(), vec![owned_by(&owners[0], &Value::Null)], "its ReplicaSet has no owner"),
+        (
+            pod.clone(),
+            vec![owned_by(&owners[0], &foreign)],
+            "the owner of its ReplicaSet is of the unknown kind",
+        ),
+    ];
+    for (pod, owners, cause) in cases {
+        let refusal = admit(&pod, &owners, &settings()).unwrap_err();
+        assert!(refusal.starts_with(cause) && refusal.ends_with("--election"), "{refusal}");
+        let named = admit(&pod, &owners, &Settings { election: Some("own".into()), ..settings() }).unwrap();
+        assert_eq!(named.election.as_deref(), Some("own"));
+        assert!(
+            !named.pod.to_string().contains("--revision") && !named.pod.to_string().contains("--on-exit")
+        );
+    }
+}
+
+#[test]
+fn a_rollout_that_borrows_the_template_of_a_deployment_shares_its_election() {
+    let mut rollout = workload("Rollout", &json!({}));
+    rollout["apiVersion"] = "argoproj.io/v1alpha1".into();
+    rollout["spec"]["workloadRef"] = json!({"kind": "Deployment", "name": "lender"});
+    let (pod, owners) = pod_of(&rollout);
+    assert_eq!(
+        admit(&pod, &owners, &settings()).unwrap().election.unwrap(),
+        "$(POD_NAMESPACE)/deployment/lender"
+    );
+}
+
+#[test]
+fn jobs_with_generated_names_share_an_election_and_a_bare_pod_that_ends_is_a_job() {
+    let mut job = workload("Job", &json!({}));
+    job["metadata"] = json!({"name": "import-x7k2p", "generateName": "import-"});
+    let (mut pod, owners) = pod_of(&job);
+    assert_eq!(admit(&pod, &owners, &settings()).unwrap().election.unwrap(), "$(POD_NAMESPACE)/job/import");
+
+    pod["metadata"]["ownerReferences"].take();
+    pod["spec"]["restartPolicy"] = "Never".into();
+    let bare = admit(&pod, &owners, &Settings { election: Some("own".into()), ..settings() }).unwrap();
+    assert!(bare.pod.to_string().contains("--on-exit=exit"));
+}
+
+#[test]
+fn the_filters_record_without_its_command_is_not_taken_for_a_candidate() {
+    let original = deployment(&json!({"command": null}));
+    let mut half_undone = injected(&original, &Settings { command: vec!["old".into()], ..settings() }).0;
+    half_undone["spec"]["template"]["spec"]["containers"][0]["command"] = json!(["work"]);
+    let admitted = |object: &Value| {
+        let (pod, owners) = pod_of(object);
+        assert!(!has_candidate(&pod));
+        admit(&pod, &owners, &settings()).unwrap().pod
+    };
+    assert_eq!(admitted(&half_undone), admitted(&deployment(&json!({}))));
+}
+
+#[test]
+fn readiness_of_the_leader_alone_names_the_strategy_that_it_needs() {
+    let (pod, owners) = pod_of(&deployment(&json!({})));
+    let warnings =
+        admit(&pod, &owners, &Settings { readiness: Readiness::Leader, ..settings() }).unwrap().warnings;
+    assert!(matches!(&warnings[..], [only] if only.contains("maxUnavailable: 99%")), "{warnings:?}");
+}
