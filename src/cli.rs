@@ -14,6 +14,8 @@ mod flags;
 mod health_flags;
 mod history;
 mod inject;
+#[cfg(feature = "kubernetes")]
+mod injector;
 mod install;
 mod man;
 mod output;
@@ -111,6 +113,8 @@ enum Command {
     #[cfg(feature = "demo")]
     Demo(demo::DemoArguments),
     Inject(Box<inject::InjectArguments>),
+    #[cfg(feature = "kubernetes")]
+    Injector(Box<injector::InjectorArguments>),
     Install(install::InstallArguments),
     Completion(completion::CompletionArguments),
     Man(man::ManArguments),
@@ -243,6 +247,8 @@ fn execute(command: Command, supervision: Supervision) -> anyhow::Result<Exit> {
         #[cfg(feature = "demo")]
         Command::Demo(arguments) => demo::execute(&arguments),
         Command::Inject(arguments) => inject::execute(&arguments),
+        #[cfg(feature = "kubernetes")]
+        Command::Injector(arguments) => injector::execute(*arguments),
         Command::Install(arguments) => install::execute(&arguments),
         Command::Completion(arguments) => completion::execute(&arguments, Arguments::command()),
         Command::Man(arguments) => man::execute(&arguments, Arguments::command()),

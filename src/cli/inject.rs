@@ -203,7 +203,18 @@ fn read(file: &Path) -> anyhow::Result<String> {
 }
 
 impl InjectArguments {
-    fn settings(&self) -> Result<Settings, String> {
+    /// `None` with `--no-registry`. `timeout` is for all requests about one image.
+    #[cfg(feature = "kubernetes")]
+    pub(super) fn registries(
+        &self,
+        timeout: std::time::Duration,
+    ) -> anyhow::Result<Option<quorate_registry::Registries>> {
+        let registries =
+            (!self.no_registry).then(|| quorate_registry::Registries::new(self.registries.settings(timeout)));
+        registries.transpose().context("--registry-ca")
+    }
+
+    pub(super) fn settings(&self) -> Result<Settings, String> {
         let health = [("--health-http", &self.health_http), ("--health-cmd", &self.health_cmd)];
         let health =
             health.into_iter().filter_map(|(flag, value)| Some(format!("{flag}={}", value.as_ref()?)));

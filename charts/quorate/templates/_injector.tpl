@@ -64,6 +64,7 @@ matchExpressions:
 {{- $words = append $words (printf "--host=%s.%s.svc" (include "quorate.injectorName" .) .Release.Namespace) -}}
 {{- end -}}
 {{- range include "quorate.injectorPullSecrets" . | fromJsonArray }}{{ $words = append $words (print "--pull-secret=" .) }}{{ end -}}
+{{- range include "quorate.listed" (.Values.traffic).serviceAccounts | fromJsonArray }}{{ $words = append $words (print "--traffic-account=" .) }}{{ end -}}
 {{- with (.Values.log).level }}{{ $words = append $words (print "--log-level=" .) }}{{ end -}}
 {{- with (.Values.log).format }}{{ $words = append $words (print "--log-format=" .) }}{{ end -}}
 {{- $words = concat $words (list "--") (include "quorate.injectFlags" . | fromJsonArray) -}}

@@ -1,1 +1,88 @@
-//! The webhook that adds a candidate to labelled pods.
+//! `quorate injector`: a mutating webhook that adds a candidate to each pod with the label `quorate.dev/inject: enabled`.
+//!
+//! Promise: a pod that it admits has a candidate, in the election that `quorate inject` would give its workload. If it is
+//! not sure of that, it refuses the pod, because a pod without a candidate would be a second worker.
+//!
+//! [`quorate_inject::Pod`] changes the pod. This crate fetches what that needs, and speaks to the API server. Replicas
+//! share nothing but their certificate.
+
+mod annotations;
+mod api;
+mod certificate;
+mod images;
+mod review;
+mod routes;
+
+use std::net::TcpListener;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context;
+use quorate_inject::Settings;
+use quorate_registry::CachedRegistries;
+use tokio_rustls::TlsAcceptor;
+use tokio_util::sync::CancellationToken;
+
+pub use annotations::flag_names;
+pub use certificate::{CertificateSettings, SelfSigning};
+pub use images::{PullSecrets, REGISTRY_TIMEOUT};
+
+use api::ApiServer;
+use certificate::CertificateKeeper;
+use images::Images;
+use review::Reviewer;
+
+/// Turns the flags that a pod's annotations stand for into settings, as `quorate inject` does. The error has cause and remedy.
+pub type SettingsParser = Box<dyn Fn(Vec<String>) -> Result<Settings, String> + Send + Sync>;
+
+/// What an injector serves, and how.
+pub struct Injector {
+    /// It refuses the pods of all other namespaces.
+    pub namespaces: Vec<String>,
+    /// The service accounts that may label pods, each as `NAMESPACE/NAME`.
+    pub traffic_accounts: Vec<String>,
+    /// Adds the flags of the release to those of a pod.
+    pub parse_settings: SettingsParser,
+    /// `None` if no registry may be asked.
+    pub registries: Option<CachedRegistries>,
+    /// The Secrets that it may read to log in at a registry.
+    pub pull_secrets: PullSecrets,
+    /// Where its certificate is kept.
+    pub certificate: CertificateSettings,
+    /// For how long it still answers after `stop`. API servers learn only by and by that a pod ends.
+    pub shutdown_delay: Duration,
+}
+
+impl Injector {
+    /// Answers admission reviews until some time after `stop` has returned.
+    ///
+    /// # Errors
+    ///
+    /// There are no credentials for an API server, or the listener cannot be used.
+    pub async fn serve(self, listener: TcpListener, stop: impl Future<Output = ()>) -> anyhow::Result<()> {
+        let api = ApiServer::connect().await?;
+        let keeper = CertificateKeeper::new(api.clone(), self.certificate);
+        let tls = TlsAcceptor::from(Arc::new(keeper.server_config()));
+        let router = routes::router(Reviewer {
+            namespaces: self.namespaces,
+            traffic_accounts: self.traffic_accounts,
+            parse_settings: self.parse_settings,
+            images: Images { api: api.clone(), registries: self.registries, pull_secrets: self.pull_secrets },
+            api,
+        });
+        let closing = CancellationToken::new();
+        let close_after_stop = async {
+            tokio::select! {
+                () = stop => {}
+                () = keeper.run() => {}
+            }
+            tracing::info!(delay = ?self.shutdown_delay, "stopping");
+            tokio::time::sleep(self.shutdown_delay).await;
+            closing.cancel();
+            Ok(())
+        };
+        let serving = quorate_agent::serve_router(listener, router, closing.clone(), |tcp| tls.accept(tcp));
+        tokio::try_join!(serving, close_after_stop).context("cannot accept connections")?;
+        Ok(())
+    }
+}

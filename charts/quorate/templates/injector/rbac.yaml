@@ -65,6 +65,7 @@ metadata:
 rules:
   - {apiGroups: [apps], resources: [replicasets, statefulsets, daemonsets], verbs: [get]}
   - {apiGroups: [batch], resources: [jobs], verbs: [get]}
+  - {apiGroups: [argoproj.io], resources: [rollouts], verbs: [get]}
   {{- if $pullSecrets }}
   - {apiGroups: [""], resources: [secrets], {{ if not (has "*" $pullSecrets) }}resourceNames: {{ toJson $pullSecrets }}, {{ end }}verbs: [get]}
   {{- end }}

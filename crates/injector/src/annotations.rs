@@ -1,0 +1,154 @@
+//! Each flag of `quorate inject` that concerns a pod is an annotation: `--port 9000` is `quorate.dev/port: "9000"`.
+//!
+//! A value becomes the value of its own flag and nothing else, so no annotation can name other voters.
+
+use std::collections::BTreeMap;
+
+const PREFIX: &str = "quorate.dev/";
+
+/// What the injector has to say about a pod, for `kubectl describe pod`.
+pub(crate) const WARNINGS: &str = "quorate.dev/warnings";
+
+/// Annotations that are not options: Quorate writes them, or only the filter reads them.
+const NOT_OPTIONS: [&str; 4] = ["configuration", "inject", "injected", "warnings"];
+
+#[derive(Clone, Copy)]
+enum Shape {
+    Text,
+    /// Separated by commas or blanks. The flag is repeated.
+    List,
+    /// `true` or `false`. The flag has no value.
+    Switch,
+}
+
+const OPTIONS: [(&str, Shape); 18] = [
+    ("agent", Shape::Switch),
+    ("command", Shape::Text),
+    ("container", Shape::List),
+    ("election", Shape::Text),
+    ("health-cmd", Shape::Text),
+    ("health-http", Shape::Text),
+    ("image", Shape::Text),
+    ("image-pull-policy", Shape::Text),
+    ("image-pull-secret", Shape::List),
+    ("mode", Shape::Text),
+    ("no-health", Shape::Switch),
+    ("no-trials", Shape::Switch),
+    ("options", Shape::Text),
+    ("port", Shape::Text),
+    ("readiness", Shape::Text),
+    ("secret", Shape::List),
+    ("traffic", Shape::Text),
+    ("wrapping", Shape::Text),
+];
+
+/// The flags that can be given as annotations, without their dashes.
+pub fn flag_names() -> impl Iterator<Item = &'static str> {
+    OPTIONS.into_iter().map(|(name, _)| name)
+}
+
+/// The flags that the annotations of a pod stand for.
+///
+/// An unknown annotation is an error: a misspelt `election` would put the pod into another election.
+pub(crate) fn to_flags(annotations: &BTreeMap<String, String>) -> Result<Vec<String>, String> {
+    let mut flags = Vec::new();
+    for (key, value) in annotations {
+        let Some(name) = key.strip_prefix(PREFIX).filter(|name| !NOT_OPTIONS.contains(name)) else {
+            continue;
+        };
+        let (_, shape) = OPTIONS.iter().find(|(known, _)| *known == name).ok_or_else(|| unknown(name))?;
+        // A block of YAML ends with a line break, and a chart renders a value that is not set as nothing.
+        let value = value.trim();
+        match shape {
+            _ if value.is_empty() => {}
+            Shape::Text => flags.push(format!("--{name}={value}")),
+            Shape::List => {
+                let items = value.split(|one: char| one == ',' || one.is_whitespace());
+                flags.extend(items.filter(|item| !item.is_empty()).map(|item| format!("--{name}={item}")));
+            }
+            Shape::Switch if value.eq_ignore_ascii_case("true") => flags.push(format!("--{name}")),
+            Shape::Switch if value.eq_ignore_ascii_case("false") => {}
+            Shape::Switch => return Err(format!("the annotation {key} must be \"true\" or \"false\"")),
+        }
+    }
+    Ok(flags)
+}
+
+fn unknown(name: &str) -> String {
+    let distance = |known: &&str| strsim::damerau_levenshtein(known, &name.to_lowercase());
+    let remedy = match flag_names().min_by_key(distance).filter(|known| distance(known) <= 2) {
+        Some(known) => format!("did you mean {PREFIX}{known}?"),
+        None => format!("remove it. The options are {}", flag_names().collect::<Vec<_>>().join(", ")),
+    };
+    format!("the annotation {PREFIX}{name} is unknown: {remedy}")
+}
+
+/// Adds to a message of `quorate inject` which annotations stand for the flags that it names.
+pub(crate) fn translate(message: &str) -> String {
+    let words: Vec<&str> = message.split(|one: char| !one.is_ascii_alphanumeric() && one != '-').collect();
+    let named = flag_names().filter(|name| words.iter().any(|word| word.strip_prefix("--") == Some(name)));
+    let named: Vec<String> = named.map(|name| format!("--{name} is the annotation {PREFIX}{name}")).collect();
+    if named.is_empty() {
+        message.to_owned()
+    } else {
+        format!("{message} (in a pod, {})", named.join(", and "))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+
+    use super::*;
+
+    fn flags(annotations: &[(&str, &str)]) -> Result<Vec<String>, String> {
+        to_flags(
+            &annotations.iter().map(|(name, value)| (format!("{PREFIX}{name}"), (*value).into())).collect(),
+        )
+    }
+
+    #[test]
+    fn values_are_taken_as_people_write_them() {
+        let given = [
+            ("container", "a, b\r\nc"),
+            ("election", ""),
+            ("injected", "{}"),
+            ("no-health", "True"),
+            ("no-trials", "false"),
+            ("options", "--ttl 5s\n"),
+        ];
+        let expected =
+            ["--container=a", "--container=b", "--container=c", "--no-health", "--options=--ttl 5s"];
+        assert_eq!(flags(&given), Ok(expected.map(String::from).into()));
+        assert!(flags(&[("agent", "yes")]).is_err_and(|message| message.contains("\"true\" or \"false\"")));
+    }
+
+    #[test]
+    fn an_unknown_annotation_is_refused_with_the_nearest_one() {
+        let refusal = |name| flags(&[(name, "a")]).err().unwrap_or_default();
+        assert!(refusal("Elction").ends_with("did you mean quorate.dev/election?"));
+        assert!(refusal("release").contains("remove it. The options are agent, command,"));
+    }
+
+    #[test]
+    fn a_message_names_the_annotations_of_its_flags() {
+        assert_eq!(
+            translate("give --image-pull-secret, too"),
+            "give --image-pull-secret, too (in a pod, --image-pull-secret is the annotation quorate.dev/image-pull-secret)"
+        );
+        assert_eq!(translate("--ttl is too short"), "--ttl is too short");
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(53), failure_persistence: None, ..ProptestConfig::default() })]
+
+        #[test]
+        fn a_value_never_becomes_another_flag(index in 0..OPTIONS.len(), value in "( |,|\n|--voter=a|true|'|\\PC){0,8}") {
+            let (name, _) = OPTIONS[index];
+            for flag in flags(&[(name, &value)]).unwrap_or_default() {
+                prop_assert_eq!(flag.split('=').next().and_then(|flag| flag.strip_prefix("--")), Some(name));
+            }
+        }
+    }
+}

@@ -1,0 +1,42 @@
+//! Requests to the API server, with a limit of time and errors for people.
+
+use std::time::Duration;
+
+use anyhow::anyhow;
+use kube::Client;
+
+/// A review makes a few requests in a row, and asks a registry, all within the webhook's timeout.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(4);
+
+#[derive(Clone)]
+pub(crate) struct ApiServer {
+    pub(crate) client: Client,
+}
+
+/// Why a request has failed.
+#[derive(Debug)]
+pub(crate) struct ApiError {
+    /// The status of the response, if there was one.
+    pub(crate) code: Option<u16>,
+    pub(crate) message: String,
+}
+
+impl ApiServer {
+    pub(crate) async fn connect() -> anyhow::Result<Self> {
+        let config = quorate_agent::api_server_config().await.map_err(|message| anyhow!(message))?;
+        Ok(Self { client: Client::try_from(config)? })
+    }
+}
+
+/// Waits for the response to a request.
+pub(crate) async fn send<T>(request: impl Future<Output = kube::Result<T>>) -> Result<T, ApiError> {
+    let (code, message) = match tokio::time::timeout(REQUEST_TIMEOUT, request).await {
+        Ok(Ok(response)) => return Ok(response),
+        Ok(Err(kube::Error::Api(status))) => (Some(status.code), status.message),
+        // The parser's message could quote a Secret.
+        Ok(Err(kube::Error::SerdeError(_))) => (None, "the API server's response cannot be read".into()),
+        Ok(Err(error)) => (None, format!("{:#}", anyhow::Error::from(error))),
+        Err(_) => (None, format!("the API server has not answered within {REQUEST_TIMEOUT:?}")),
+    };
+    Err(ApiError { code, message })
+}

@@ -1,0 +1,124 @@
+//! When the injector makes a new certificate, and when it begins to show it.
+//!
+//! Each certificate signs itself. Its successor is made after half of its lifetime, and shown after three quarters. So API
+//! servers have trusted the successor for a quarter of a lifetime when they first see it, and no review fails.
+
+use std::time::Duration;
+
+use rcgen::{CertificateParams, DnType, ExtendedKeyUsagePurpose, KeyPair};
+use serde::{Deserialize, Serialize};
+
+/// An API server's clock may be so far behind.
+const MAX_CLOCK_SKEW: Duration = Duration::from_hours(24);
+
+/// The longest time between two refreshes with which each replica sees each step of a rotation.
+pub(super) fn max_interval(lifetime: Duration) -> Duration {
+    lifetime / 20
+}
+
+/// Not `Debug`, because it has the key.
+#[derive(Deserialize, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Certificate {
+    host: String,
+    /// In seconds since 1970.
+    not_after: u64,
+    /// In PEM.
+    pub(super) certificate: String,
+    /// In PEM.
+    pub(super) key: String,
+}
+
+impl Certificate {
+    /// `now` counts from 1970.
+    fn generate(host: &str, lifetime: Duration, now: Duration) -> Result<Self, rcgen::Error> {
+        let not_after = (now + lifetime).as_secs();
+        let epoch = rcgen::date_time_ymd(1970, 1, 1);
+        let mut params = CertificateParams::new([host.to_owned()])?;
+        params.distinguished_name.push(DnType::CommonName, format!("quorate injector until {not_after}"));
+        params.extended_key_usages.push(ExtendedKeyUsagePurpose::ServerAuth);
+        params.not_before = epoch + now.saturating_sub(MAX_CLOCK_SKEW);
+        params.not_after = epoch + Duration::from_secs(not_after);
+        let key = KeyPair::generate()?;
+        let certificate = params.self_signed(&key)?.pem();
+        Ok(Self { host: host.to_owned(), not_after, certificate, key: key.serialize_pem() })
+    }
+
+    fn time_left(&self, now: Duration) -> Duration {
+        Duration::from_secs(self.not_after).saturating_sub(now)
+    }
+}
+
+/// The oldest first.
+#[derive(Default, Deserialize, Serialize)]
+pub(super) struct Certificates(Vec<Certificate>);
+
+impl Certificates {
+    /// What cannot be read counts as empty, and is replaced.
+    pub(super) fn parse(json: &[u8]) -> Self {
+        serde_json::from_slice(json).unwrap_or_default()
+    }
+
+    /// Adds a successor if one is due, and then drops those that have ended. Returns whether it did.
+    pub(super) fn renew(
+        &mut self,
+        host: &str,
+        lifetime: Duration,
+        now: Duration,
+    ) -> Result<bool, rcgen::Error> {
+        self.0.retain(|certificate| certificate.host == host);
+        if self.0.iter().any(|certificate| certificate.time_left(now) > lifetime / 2) {
+            return Ok(false);
+        }
+        self.0.retain(|certificate| !certificate.time_left(now).is_zero());
+        self.0.push(Certificate::generate(host, lifetime, now)?);
+        Ok(true)
+    }
+
+    /// All certificates in PEM, for API servers to trust.
+    pub(super) fn bundle(&self) -> String {
+        self.0.iter().map(|certificate| certificate.certificate.as_str()).collect()
+    }
+
+    /// The one to show. After [`Self::renew`] there is one.
+    pub(super) fn current(&self, lifetime: Duration, now: Duration) -> Option<&Certificate> {
+        self.0.iter().find(|certificate| certificate.time_left(now) > lifetime / 4)
+    }
+}
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+mod tests {
+    use super::*;
+
+    const DAY: Duration = Duration::from_hours(24);
+    const LIFETIME: Duration = Duration::from_hours(24 * 100);
+
+    #[test]
+    fn each_successor_is_trusted_long_before_it_is_shown_and_until_its_own_successor_is() {
+        let mut certificates = Certificates::default();
+        let mut days: Vec<(String, String)> = Vec::new();
+        for day in 0..400 {
+            let now = DAY * (20_000 + day);
+            certificates.renew("injector", LIFETIME, now).unwrap();
+            let current = certificates.current(LIFETIME, now).unwrap();
+            assert!(current.time_left(now) > 25 * DAY && certificates.0.len() <= 2);
+            days.push((current.certificate.clone(), certificates.bundle()));
+        }
+        for window in days.windows(25) {
+            assert!(window.iter().all(|(shown, _)| window.iter().all(|(_, bundle)| bundle.contains(shown))));
+        }
+        days.dedup_by(|one, other| one.0 == other.0);
+        assert_eq!(days.len(), 8);
+    }
+
+    #[test]
+    fn one_that_has_ended_is_unreadable_or_is_for_another_host_is_replaced() {
+        let mut certificates = Certificates::parse(b"not JSON");
+        for (host, day) in [("a", 20_000), ("b", 20_000), ("b", 21_000)] {
+            assert!(certificates.renew(host, LIFETIME, DAY * day).unwrap());
+            assert!(!certificates.renew(host, LIFETIME, DAY * day).unwrap());
+            assert_eq!(certificates.bundle(), certificates.current(LIFETIME, DAY * day).unwrap().certificate);
+        }
+    }
+}

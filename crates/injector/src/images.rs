@@ -1,0 +1,101 @@
+//! Reads the configuration of a pod's image, with the pull secrets that the kubelet would use.
+//!
+//! The API server has given a pod those of its service account before it calls a webhook, so the pod names them all.
+
+use std::time::Duration;
+
+use k8s_openapi::api::core::v1::Secret;
+use kube::Api;
+use quorate_inject::ImageConfig;
+use quorate_registry::{CachedRegistries, Credentials, Error};
+use serde_json::Value;
+
+use crate::api::{self, ApiServer};
+
+/// For all requests about one image. The rest of the webhook's timeout is for the API server.
+pub const REGISTRY_TIMEOUT: Duration = Duration::from_secs(8);
+
+/// The keys under which pull secrets have their logins.
+const LOGIN_KEYS: [&str; 2] = [".dockerconfigjson", ".dockercfg"];
+
+const GIVE_COMMAND: &str =
+    "the image's command, without the container's args, as the annotation quorate.dev/command";
+
+/// The names of the pull secrets that the injector may read; `*` stands for all.
+#[derive(Debug)]
+pub struct PullSecrets(pub Vec<String>);
+
+impl PullSecrets {
+    fn allows(&self, name: &str) -> bool {
+        self.0.iter().any(|allowed| allowed == "*" || allowed == name)
+    }
+}
+
+pub(crate) struct Images {
+    pub(crate) api: ApiServer,
+    pub(crate) registries: Option<CachedRegistries>,
+    pub(crate) pull_secrets: PullSecrets,
+}
+
+impl Images {
+    /// The error has cause and remedy, and says which of the pod's pull secrets were not used.
+    pub(crate) async fn read(
+        &self,
+        namespace: &str,
+        pod: &Value,
+        image: &str,
+    ) -> Result<ImageConfig, String> {
+        let registries = self
+            .registries
+            .as_ref()
+            .ok_or_else(|| format!("the value injector.registry.enabled is false. Give {GIVE_COMMAND}"))?;
+        let mut credentials = Credentials::default();
+        let mut unused = Vec::new();
+        let references = pod["spec"]["imagePullSecrets"].as_array().into_iter().flatten();
+        let names: Vec<&str> = references.filter_map(|reference| reference["name"].as_str()).collect();
+        for name in names {
+            // As for the kubelet, a Secret that cannot be used is not an error: the image may be public.
+            if let Err(cause) = self.add_login(namespace, name, &mut credentials).await {
+                unused.push(format!("; the pull secret {name} was not used, because {cause}"));
+            }
+        }
+        registries
+            .read(image, &credentials)
+            .await
+            .map_err(|error| format!("{error}{}. {} {GIVE_COMMAND}", unused.concat(), remedy(&error)))
+    }
+
+    async fn add_login(
+        &self,
+        namespace: &str,
+        name: &str,
+        credentials: &mut Credentials,
+    ) -> Result<(), String> {
+        if !self.pull_secrets.allows(name) {
+            return Err(
+                "the value injector.registry.pullSecrets of Quorate's release does not list it".into()
+            );
+        }
+        let secrets = Api::<Secret>::namespaced(self.api.client.clone(), namespace);
+        let secret = api::send(secrets.get(name)).await.map_err(|error| error.message)?;
+        let data = secret.data.unwrap_or_default();
+        let logins = LOGIN_KEYS.into_iter().find_map(|key| data.get(key));
+        credentials.add_pull_secret(&logins.ok_or("it lacks the key .dockerconfigjson")?.0);
+        Ok(())
+    }
+}
+
+/// What precedes [`GIVE_COMMAND`].
+fn remedy(error: &Error) -> &'static str {
+    match error {
+        Error::NoLogin(_) | Error::Denied => "Check the image's name and the pod's pull secrets, or give",
+        Error::NoTls(_) => "List it in the value injector.registry.insecure of Quorate's release, or give",
+        Error::Certificate { .. } => {
+            "Name its authority in the value injector.registry.caConfigMap of Quorate's release, or give"
+        }
+        Error::Name | Error::NotFound => "Correct the name or push the image, or give",
+        Error::PlatformsDiffer(..) => "Name the image by the digest of one platform, or give",
+        _ if error.is_outage() => "Wait for the registry, or give",
+        _ => "Give",
+    }
+}

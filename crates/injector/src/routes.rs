@@ -1,0 +1,62 @@
+//! The HTTP endpoints: `POST /inject` for the API server, and `/livez` and `/readyz` for the kubelet.
+//!
+//! No connection gets this far before there is a certificate, so a replica that answers at all is ready.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::{Body, to_bytes};
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::routing::{get, post};
+use axum::{Json, Router};
+use kube::api::DynamicObject;
+use kube::core::admission::{AdmissionRequest, AdmissionReview};
+use tokio::sync::Semaphore;
+use tokio::time::timeout;
+
+use crate::review::Reviewer;
+
+/// etcd stores no object above 1.5 MiB, unless it is told otherwise.
+const MAX_REQUEST_BYTES: usize = 2 << 20;
+/// An API server sends the body at once.
+const BODY_TIMEOUT: Duration = Duration::from_secs(5);
+/// With [`MAX_REQUEST_BYTES`], this limits the memory. More requests wait, until the API server gives them up.
+const MAX_CONCURRENT_REVIEWS: usize = 64;
+
+struct Shared {
+    reviewer: Reviewer,
+    permits: Semaphore,
+}
+
+type Refusal = (StatusCode, String);
+
+pub(crate) fn router(reviewer: Reviewer) -> Router {
+    let shared = Shared { reviewer, permits: Semaphore::new(MAX_CONCURRENT_REVIEWS) };
+    Router::new()
+        .route("/inject", post(inject))
+        .route("/livez", get("ok\n"))
+        .route("/readyz", get("ok\n"))
+        .with_state(Arc::new(shared))
+}
+
+async fn inject(
+    State(shared): State<Arc<Shared>>,
+    body: Body,
+) -> Result<Json<AdmissionReview<DynamicObject>>, Refusal> {
+    let _permit = shared.permits.acquire().await;
+    let request = read_request(body).await?;
+    Ok(Json(shared.reviewer.review(&request).await.into_review()))
+}
+
+async fn read_request(body: Body) -> Result<AdmissionRequest<DynamicObject>, Refusal> {
+    let too_large = || format!("the request is cut off, or has more than {} MiB\n", MAX_REQUEST_BYTES >> 20);
+    let bytes = timeout(BODY_TIMEOUT, to_bytes(body, MAX_REQUEST_BYTES))
+        .await
+        .map_err(|_| (StatusCode::REQUEST_TIMEOUT, format!("no request within {BODY_TIMEOUT:?}\n")))?
+        .map_err(|_| (StatusCode::PAYLOAD_TOO_LARGE, too_large()))?;
+    // The parser's message could quote a secret of the pod.
+    let review = serde_json::from_slice::<AdmissionReview<DynamicObject>>(&bytes).ok();
+    let request = review.and_then(|review| review.try_into().ok());
+    request.ok_or((StatusCode::BAD_REQUEST, "this is not an AdmissionReview with a request\n".into()))
+}
