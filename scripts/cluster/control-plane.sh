@@ -28,13 +28,14 @@ start_etcd() {
         --advertise-client-urls http://127.0.0.1:2379 --listen-peer-urls http://127.0.0.1:2380
 }
 
-# With the plugin that OpenShift adds: it demands more rights for writing an owner.
+# With the plugin that OpenShift adds: it demands more rights for writing an owner. It calls webhooks at their pods, because only
+# the nodes reach the addresses of Services.
 start_apiserver() {
     run apiserver "$BIN/kube-apiserver" --etcd-servers http://127.0.0.1:2379 \
         --secure-port 6443 --advertise-address "$NET.0.1" --service-cluster-ip-range "$NET.128.0/17,fd00:${NET/./:}::/112" \
         --client-ca-file pki/ca.crt --tls-cert-file pki/apiserver.crt --tls-private-key-file pki/apiserver.key \
         --kubelet-client-certificate pki/admin.crt --kubelet-client-key pki/admin.key \
-        --kubelet-preferred-address-types InternalIP --authorization-mode Node,RBAC \
+        --kubelet-preferred-address-types InternalIP --authorization-mode Node,RBAC --enable-aggregator-routing \
         --enable-admission-plugins NodeRestriction,OwnerReferencesPermissionEnforcement --allow-privileged \
         --service-account-issuer https://kubernetes.default.svc --service-account-key-file pki/accounts.pub \
         --service-account-signing-key-file pki/accounts.key \

@@ -66,6 +66,9 @@ version = 2
 [plugins."io.containerd.grpc.v1.cri"]
   restrict_oom_score_adj = true
   sandbox_image = "quorate.test/pause:1"
+  # For the registries that tests start.
+  [plugins."io.containerd.grpc.v1.cri".registry]
+    config_path = "/run/cluster/state/registries"
   [plugins."io.containerd.grpc.v1.cri".cni]
     bin_dir = "$plugins"
     conf_dir = "/run/cluster/state/node-$1/cni"

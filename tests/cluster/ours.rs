@@ -2,10 +2,10 @@
 
 use std::env;
 use std::ffi::OsString;
-use std::io::{BufRead as _, BufReader};
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 
 use quorate_testkit::alone::Alone;
+use quorate_testkit::tunnel::Tunnel;
 
 use super::kubernetes::{package, said};
 
@@ -41,31 +41,12 @@ impl Ours {
     }
 
     /// A way out of the cluster, to a port of this host.
-    pub fn reach(&self, port: u16) -> Reached {
-        let mut command = self.script(&["reach", &port.to_string()]);
-        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
-        let mut address = String::new();
-        BufReader::new(child.stdout.as_mut().unwrap()).read_line(&mut address).unwrap();
-        let reached = Reached { address: address.trim().to_owned(), child };
-        assert!(!reached.address.is_empty(), "no way to port {port}");
-        reached
+    pub fn reach(&self, port: u16) -> Tunnel {
+        Tunnel::open(&self.name, port)
     }
 
     pub fn run(&self, words: &[&str]) -> String {
         said(&mut self.script(words))
-    }
-}
-
-/// Until its end.
-pub struct Reached {
-    pub address: String,
-    child: Child,
-}
-
-impl Drop for Reached {
-    fn drop(&mut self) {
-        drop(self.child.stdin.take());
-        let _ = self.child.wait();
     }
 }
 

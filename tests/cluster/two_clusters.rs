@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use quorate_testkit::candidate::{LETTERS, Voters, boot, since};
+use quorate_testkit::tunnel::Tunnel;
 
 use super::gates::routed;
 use super::kubernetes::{Space, TEST_TIMEOUT, eventually};
 use super::onlookers::Onlookers;
-use super::ours::{Ours, Reached, SecondCluster};
+use super::ours::{Ours, SecondCluster};
 use super::release::{HELMS, Release};
 use super::watch::CANDIDATES;
 
@@ -36,12 +37,12 @@ impl Drop for CutOff<'_> {
 }
 
 /// Candidates over voters outside, with a Service that leads to the leader.
-fn install<'a>(space: &'a Space, voters: &[Reached]) -> Release<'a> {
+fn install<'a>(space: &'a Space, voters: &[Tunnel]) -> Release<'a> {
     let mut values = vec![
         "--set=election=orders,timing.preset=fast,timing.voterTimeout=1s,replicas=2".to_owned(),
         "--set=gates.endpointSlice.enabled=true".to_owned(),
     ];
-    for (number, (name, Reached { address, .. })) in LETTERS.into_iter().zip(voters).enumerate() {
+    for (number, (name, Tunnel { address, .. })) in LETTERS.into_iter().zip(voters).enumerate() {
         values.push(format!("--set=voters[{number}].name={name},voters[{number}].url=redis://{address}"));
     }
     Release::over(space, HELMS[1], &values.iter().map(String::as_str).collect::<Vec<_>>())

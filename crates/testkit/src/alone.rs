@@ -8,6 +8,8 @@ static NODES: RwLock<()> = RwLock::new(());
 thread_local! {
     /// Whether the test of this thread has the nodes alone.
     static IS_ALONE: Cell<bool> = const { Cell::new(false) };
+    /// How many shares it has. Only the first takes the lock: a second read would wait behind a test that waits to be alone.
+    static SHARES: Cell<u32> = const { Cell::new(0) };
 }
 
 /// No other test runs on the nodes until this is dropped. Create it before the test's namespaces, to outlive them.
@@ -41,7 +43,14 @@ pub struct Share {
 
 impl Share {
     pub fn new() -> Self {
-        let is_shared = !IS_ALONE.get();
+        let is_shared = !IS_ALONE.get() && SHARES.get() == 0;
+        SHARES.set(SHARES.get() + 1);
         Self { _nodes: is_shared.then(|| NODES.read().unwrap_or_else(PoisonError::into_inner)) }
+    }
+}
+
+impl Drop for Share {
+    fn drop(&mut self) {
+        SHARES.set(SHARES.get() - 1);
     }
 }

@@ -24,6 +24,7 @@ pub mod registry;
 mod sentinels;
 pub mod sharded;
 mod threads;
+pub mod tunnel;
 pub mod wall_clock;
 
 use std::io::{Read, Write};
