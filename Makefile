@@ -186,8 +186,8 @@ test-go: ## the Go modules: gofmt, go vet, and tests with the race detector, rea
 	scripts/bounded.sh $(TEST_LIMIT) scripts/go.sh test '$(TESTS)'
 
 .PHONY: test-gates
-test-gates: ## what the leader shows in Kubernetes, on an API server started for it (TESTS=part_of_a_name)
-	@scripts/tools.sh root rust redis cluster
+test-gates: ## the injector, and what the leader shows in Kubernetes, on an API server started for it (TESTS=part_of_a_name)
+	@scripts/tools.sh root rust redis cluster chart registry
 	$(CARGO_TEST) --test kubernetes --no-run
 	export CLUSTER=gates; trap 'scripts/cluster.sh down' EXIT; scripts/cluster.sh up --control-plane; \
 	    KUBECONFIG=$$(scripts/cluster.sh kubeconfig) scripts/bounded.sh $(TEST_LIMIT) \
@@ -248,7 +248,7 @@ CLUSTER_SH = CLUSTER='$(CLUSTER)' scripts/cluster.sh
 .PHONY: cluster-up
 cluster-up: PROFILE = dev
 cluster-up: ## a real Kubernetes with two nodes on this machine, for `make test-cluster` (CLUSTER=name)
-	@scripts/tools.sh root rust static notices servers cluster
+	@scripts/tools.sh root rust static notices servers cluster registry
 	@$(MAKE) --no-print-directory static PROFILE='$(PROFILE)'
 	scripts/cluster/images.sh
 	@$(CLUSTER_SH) up

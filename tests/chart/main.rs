@@ -17,6 +17,7 @@ mod familiar;
 mod grace;
 mod harness;
 mod injected;
+mod injector;
 mod leftovers;
 mod manual;
 mod monitored;

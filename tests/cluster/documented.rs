@@ -7,12 +7,17 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::process::Command;
 
+use quorate_testkit::process::outcome;
 use tempfile::TempDir;
 
 use super::kubernetes::{Space, TEST_TIMEOUT, eventually, kubectl, package, said};
 
 /// A shell that finds helm, kubectl and quorate, and whose namespace is that of the test.
-pub struct Terminal(TempDir);
+pub struct Terminal {
+    folder: TempDir,
+    /// The page of the manual that its user reads.
+    page: &'static str,
+}
 
 impl Terminal {
     pub fn new(space: &Space) -> Self {
@@ -24,13 +29,17 @@ impl Terminal {
             symlink(program, folder.path().join("kubectl")).unwrap();
         }
         fs::copy(env::var_os("KUBECONFIG").unwrap(), folder.path().join("kubeconfig")).unwrap();
-        let terminal = Self(folder);
+        let terminal = Self { folder, page: "kubernetes.md" };
         terminal.run(&format!("kubectl config set-context --current --namespace={}", space.name));
         terminal
     }
 
+    pub fn at_page(self, page: &'static str) -> Self {
+        Self { page, ..self }
+    }
+
     pub fn command(&self, line: &str) -> Command {
-        let folder = self.0.path();
+        let folder = self.folder.path();
         let path: OsString = [folder.as_os_str(), &env::var_os("PATH").unwrap()].join(&OsString::from(":"));
         let mut shell = Command::new("bash");
         shell.args(["-o", "pipefail", "-c", line]).current_dir(package());
@@ -44,24 +53,30 @@ impl Terminal {
         printed
     }
 
-    /// Runs each line of the block that has these words.
-    pub fn follow(&self, words: &str) {
-        for line in block_with(words).replace("\\\n", "").lines() {
-            if line.ends_with("quorate status") {
+    /// Runs each command of the block that has these words, and returns what the last one has printed.
+    pub fn follow(&self, words: &str) -> String {
+        let mut printed = String::new();
+        // A line that continues a command is indented.
+        for line in self.block_with(words).replace("\\\n", "").replace("\n ", " ").lines() {
+            if line.contains("quorate status") {
                 // It asks each voter once, and on a busy machine a response may be late.
-                eventually(line, TEST_TIMEOUT, || self.command(line).status().unwrap().success());
+                eventually(line, TEST_TIMEOUT, || {
+                    outcome(self.command(line).output().unwrap()).map(|text| printed = text).is_ok()
+                });
+                println!("$ {line}\n{printed}");
             } else {
-                self.run(line);
+                printed = self.run(line);
             }
         }
+        printed
     }
-}
 
-/// The first block of commands on the page that has these words.
-pub fn block_with(words: &str) -> String {
-    let page = fs::read_to_string(package().join("docs/kubernetes.md")).unwrap();
-    let mut blocks = page.split("```sh\n").skip(1).map(|rest| rest.split("```").next().unwrap());
-    blocks.find(|block| block.contains(words)).unwrap().to_owned()
+    /// The first block of commands on the page that has these words.
+    pub fn block_with(&self, words: &str) -> String {
+        let page = fs::read_to_string(package().join("docs").join(self.page)).unwrap();
+        let mut blocks = page.split("```sh\n").skip(1).map(|rest| rest.split("```").next().unwrap());
+        blocks.find(|block| block.contains(words)).unwrap().to_owned()
+    }
 }
 
 #[test]

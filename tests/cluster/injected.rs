@@ -4,70 +4,14 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::documented::{Terminal, block_with};
+use super::acts::{Acts, until_old_pods_are_gone};
+use super::documented::Terminal;
 use super::kubernetes::{Space, TEST_TIMEOUT, eventually, is_ready, name};
 use super::prometheus::{self, Listening, Prometheus};
 use super::work::with_voters;
 
 const BILLING: &str = "app=billing";
 const CHURN: &str = "QuorateLeaseChurn";
-
-/// What the pods of billing.yaml have reported to the sink, in the order of arrival: term and pod.
-struct Acts<'a>(&'a Space);
-
-impl Acts<'_> {
-    fn start(space: &Space) -> Acts<'_> {
-        let objects = include_str!("voters.yaml").split("---\n");
-        space
-            .apply(&objects.filter(|object| object.contains("name: sink")).collect::<Vec<_>>().join("---\n"));
-        space.said(&["wait", "pod/sink", "--for=condition=Ready", "--timeout=3m"]);
-        Acts(space)
-    }
-
-    fn all(&self) -> Vec<(u64, String)> {
-        let listed = self.0.said(&["exec", "sink", "--", "redis-cli", "lrange", "acts", "0", "-1"]);
-        let acts = listed.lines().filter_map(|line| line.split_once(' '));
-        acts.map(|(term, pod)| (term.parse().unwrap(), pod.to_owned())).collect()
-    }
-
-    fn forget(&self) {
-        self.0.said(&["exec", "sink", "--", "redis-cli", "del", "acts"]);
-    }
-
-    fn until_three_act_without_a_term(&self) {
-        eventually("all three pods work", TEST_TIMEOUT, || {
-            self.all().into_iter().filter(|(term, _)| *term == 0).collect::<BTreeSet<_>>().len() == 3
-        });
-    }
-
-    /// The latest one, once its term is above this one.
-    fn after(&self, former: u64) -> (u64, String) {
-        let mut last = None;
-        eventually("the next leader acts", TEST_TIMEOUT, || {
-            last = self.all().pop().filter(|(term, _)| *term > former);
-            last.is_some()
-        });
-        last.unwrap()
-    }
-
-    /// Kills the worker that acts, or the candidate that is its parent, and waits for the next one.
-    fn kill(&self, whom: &str) {
-        let (term, pod) = self.after(0);
-        let line = format!("kill -KILL $(cat /tmp/{whom})");
-        // The container may end before kubectl has the exit code.
-        drop(
-            self.0.kubectl(&["exec", &pod, "--container=billing", "--", "sh", "-c", &line]).output().unwrap(),
-        );
-        self.after(term);
-    }
-}
-
-fn until_old_pods_are_gone(space: &Space, selector: &str) {
-    eventually("the old pods are gone", TEST_TIMEOUT, || {
-        let pods = space.get(&["pods", "--selector", selector]);
-        pods["items"].as_array().unwrap().iter().all(|pod| pod["metadata"]["deletionTimestamp"].is_null())
-    });
-}
 
 /// Two pods whose work crashes at once. Each crash ends the candidate's process, and its counters with it.
 fn start_crash_loop(terminal: &Terminal, space: &Space) {
@@ -113,7 +57,7 @@ fn by_the_page_a_deployment_becomes_a_singleton_and_its_churn_is_an_alert() {
     until_scraped();
 
     // The local port comes from the kernel.
-    let forward = block_with("port-forward deploy/billing").replace(" 9797\n", " :9797");
+    let forward = terminal.block_with("port-forward deploy/billing").replace(" 9797\n", " :9797");
     let page = Listening::start(&mut terminal.command(&format!("exec {forward}"))).get("/");
     assert!(page.is_some_and(|page| page.contains("<html")));
 
@@ -140,10 +84,8 @@ fn by_the_page_a_deployment_becomes_a_singleton_and_its_churn_is_an_alert() {
     }
     eventually("the alert fires for the crash loop", 2 * TEST_TIMEOUT, || has_churn("crashing"));
 
-    let mut turns = acts.all();
-    turns.dedup();
-    println!("measured: {} leaders; the alert fired after {kills} of them were killed", turns.len());
-    assert!(turns[0].0 > 0 && turns.is_sorted_by(|one, next| one.0 < next.0), "two acted at once: {turns:?}");
+    let leaders = acts.assert_one_at_a_time();
+    println!("measured: {leaders} leaders; the alert fired after {kills} of them were killed");
 
     terminal.follow("inject --remove");
     acts.until_three_act_without_a_term();

@@ -79,9 +79,20 @@ impl Space {
     /// In the cluster that a kubeconfig names.
     pub fn of(kubeconfig: OsString, test: &str) -> Self {
         static NEXT: AtomicU32 = AtomicU32::new(1);
+        Self::create(
+            kubeconfig,
+            format!("{test}-{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed)),
+        )
+    }
+
+    /// With exactly the name that a page has.
+    pub fn named(name: &str) -> Self {
+        Self::create(env::var_os("KUBECONFIG").unwrap_or_default(), name.to_owned())
+    }
+
+    fn create(kubeconfig: OsString, name: String) -> Self {
         remember_panics();
         let share = Share::new();
-        let name = format!("{test}-{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed));
         let space = Self { name, kubeconfig, _share: share };
         said(space.names(kubectl()).args(["create", "namespace", &space.name]));
         space

@@ -4,12 +4,14 @@
 //! cluster they report that they did nothing.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where something is not what it must be")]
 
+mod acts;
 mod agent;
 mod compared;
 mod documented;
 mod faults;
 mod gates;
 mod injected;
+mod injector;
 mod installed;
 mod kubernetes;
 mod lifecycle;

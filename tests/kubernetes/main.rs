@@ -4,6 +4,7 @@
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where a value is not what it must be")]
 
 mod fenced;
+mod injector;
 mod outage;
 mod repair;
 mod rights;

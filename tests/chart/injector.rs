@@ -1,0 +1,114 @@
+//! What the chart renders for the injector. `tests/kubernetes/injector.rs` tries it on an API server.
+
+use serde_json::{Value, json};
+
+use super::harness::{BUNDLED_VOTERS, HELMS, chart, in_the_box, object, rendered, template, validate};
+
+const ENABLED: &str = "--set=injector.enabled=true,replicas=0,namespaces={shop,billing}";
+
+fn with_injector(more: &[&str]) -> Vec<Value> {
+    in_the_box("helm-4", &[&[ENABLED], more].concat())
+}
+
+fn is_of_injector(one: &Value) -> bool {
+    one["metadata"]["labels"]["app.kubernetes.io/component"] == "injector"
+}
+
+/// Each as `NAMESPACE: VERBS RESOURCES NAMES`.
+fn rights(all: &[Value]) -> Vec<String> {
+    let words = |list: &Value| {
+        list.as_array().into_iter().flatten().map(|word| word.as_str().unwrap()).collect::<Vec<_>>().join(",")
+    };
+    let mut rights = Vec::new();
+    for role in all.iter().filter(|one| is_of_injector(one) && one["rules"].is_array()) {
+        let place = role["metadata"]["namespace"].as_str().unwrap_or("cluster");
+        for rule in role["rules"].as_array().unwrap() {
+            let [verbs, resources, names] =
+                ["verbs", "resources", "resourceNames"].map(|key| words(&rule[key]));
+            rights.push(format!("{place}: {verbs} {resources} {names}").trim_end().to_owned());
+        }
+    }
+    rights.sort();
+    rights
+}
+
+#[test]
+fn it_is_off_by_default() {
+    assert!(!in_the_box("helm-4", &["--set=namespaces={shop}"]).iter().any(is_of_injector));
+}
+
+#[test]
+fn rendered_twice_for_argo_cd_it_gives_the_same_valid_bytes() {
+    let for_argo =
+        "--set=renderedOnly=true,bundledVoters.enabled=true,bundledVoters.existingSecret=leader-voters";
+    let tuned = "--set=injector.certManager.enabled=true,injector.hostNetwork=true,injector.port=9443,\
+                 injector.registry.caConfigMap=ca,injector.ingressFrom[0].ipBlock.cidr=10.0.0.0/28";
+    for helm in HELMS {
+        let text = rendered(helm, &[ENABLED, for_argo, "--kube-version=1.33"]);
+        assert!(text.contains("kind: MutatingWebhookConfiguration"));
+        assert_eq!(text, rendered(helm, &[ENABLED, for_argo, "--kube-version=1.33"]));
+        // The oldest version lacks the API of policies.
+        validate(&rendered(helm, &[ENABLED, for_argo, "--kube-version=1.29"]), &[]).unwrap();
+        validate(
+            &rendered(helm, &[ENABLED, for_argo, tuned, "--kube-version=1.29"]),
+            &["Certificate", "Issuer"],
+        )
+        .unwrap();
+    }
+}
+
+#[test]
+fn it_has_the_rights_that_security_md_lists() {
+    let in_each = |right: &str| ["billing", "shop"].map(|namespace| format!("{namespace}: {right}"));
+    let mut expected =
+        [in_each("get jobs"), in_each("get rollouts"), in_each("get replicasets,statefulsets,daemonsets")]
+            .concat();
+    expected
+        .push("cluster: get,patch mutatingwebhookconfigurations release-quorate.space.quorate.dev".into());
+    expected.push("space: get,patch secrets release-quorate-injector".into());
+    expected.sort();
+    assert_eq!(rights(&with_injector(&[])), expected);
+
+    let more = |value: &str| {
+        let mut all = rights(&with_injector(&[value]));
+        all.retain(|right| !expected.contains(right));
+        all
+    };
+    assert_eq!(more("--set=injector.registry.pullSecrets={a,b}"), in_each("get secrets a,b"));
+    assert_eq!(more("--set=injector.registry.pullSecrets={*}"), in_each("get secrets"));
+    assert_eq!(more("--set=injector.registry.pullSecrets={*},injector.registry.enabled=false"), [""; 0]);
+    let managed = rights(&with_injector(&["--set=injector.certManager.enabled=true"]));
+    assert!(!managed.concat().contains("patch") && !managed.concat().contains("cluster:"), "{managed:?}");
+}
+
+#[test]
+fn it_never_waits_for_itself_and_survives_a_drain() {
+    let all = with_injector(&[r"--set=commonLabels.quorate\.dev/inject=enabled"]);
+    let deployment = &object(&all, "Deployment", "-injector")["spec"];
+    assert_eq!(deployment["template"]["metadata"]["labels"]["quorate.dev/inject"], "disabled");
+    assert_eq!(deployment["replicas"], 2);
+    assert_eq!(object(&all, "PodDisruptionBudget", "-injector")["spec"]["maxUnavailable"], 1);
+}
+
+#[test]
+fn without_a_list_it_serves_its_own_namespace_and_needs_no_other_value() {
+    let old_values = "injector.replicas=null,injector.registry=null,injector.policy=null,injector.certManager=null,\
+                      injector.port=null,namespaces=null,traffic=null";
+    let all = in_the_box("helm-4", &["--set=injector.enabled=true", "--set", old_values]);
+    let webhook = &object(&all, "MutatingWebhookConfiguration", "")["webhooks"][0];
+    assert_eq!(webhook["namespaceSelector"]["matchExpressions"][0]["values"], json!(["space"]));
+    let usual = in_the_box("helm-4", &["--set=injector.enabled=true"]);
+    assert!(all.iter().filter(|one| is_of_injector(one)).eq(usual.iter().filter(|one| is_of_injector(one))));
+}
+
+#[test]
+fn values_with_which_no_labelled_pod_would_start_are_refused() {
+    for (value, remedy) in
+        [("image.tag=0.1.0", "take the image"), ("injector.hostNetwork=true", "set injector.port")]
+    {
+        let refusal =
+            template("helm-4", &chart(), &[&BUNDLED_VOTERS[..], &[ENABLED, "--set", value]].concat())
+                .unwrap_err();
+        assert!(refusal.contains(remedy), "{refusal}");
+    }
+}

@@ -1,0 +1,80 @@
+//! The work of `billing.yaml`, as its sink sees it.
+
+use std::collections::BTreeSet;
+
+use super::kubernetes::{Space, TEST_TIMEOUT, eventually};
+
+/// What the pods of billing.yaml have reported to the sink, in the order of arrival: term and pod.
+pub struct Acts<'a> {
+    pub space: &'a Space,
+    /// The sink's list that has them.
+    pub list: &'a str,
+}
+
+impl Acts<'_> {
+    pub fn start(space: &Space) -> Acts<'_> {
+        let objects = include_str!("voters.yaml").split("---\n");
+        space
+            .apply(&objects.filter(|object| object.contains("name: sink")).collect::<Vec<_>>().join("---\n"));
+        space.said(&["wait", "pod/sink", "--for=condition=Ready", "--timeout=3m"]);
+        Acts { space, list: "acts" }
+    }
+
+    fn all(&self) -> Vec<(u64, String)> {
+        let listed = self.space.said(&["exec", "sink", "--", "redis-cli", "lrange", self.list, "0", "-1"]);
+        let acts = listed.lines().filter_map(|line| line.split_once(' '));
+        acts.map(|(term, pod)| (term.parse().unwrap(), pod.to_owned())).collect()
+    }
+
+    pub fn forget(&self) {
+        self.space.said(&["exec", "sink", "--", "redis-cli", "del", self.list]);
+    }
+
+    pub fn until_three_act_without_a_term(&self) {
+        eventually("all three pods work", TEST_TIMEOUT, || {
+            self.all().into_iter().filter(|(term, _)| *term == 0).collect::<BTreeSet<_>>().len() == 3
+        });
+    }
+
+    /// The latest one, once its term is above this one.
+    pub fn after(&self, former: u64) -> (u64, String) {
+        let mut last = None;
+        eventually("the next leader acts", TEST_TIMEOUT, || {
+            last = self.all().pop().filter(|(term, _)| *term > former);
+            last.is_some()
+        });
+        last.unwrap()
+    }
+
+    /// Each had a term, and none came after one of a later term. Returns the number of terms.
+    pub fn assert_one_at_a_time(&self) -> usize {
+        let mut turns = self.all();
+        turns.dedup();
+        assert!(
+            turns[0].0 > 0 && turns.is_sorted_by(|one, next| one.0 < next.0),
+            "two acted at once: {turns:?}"
+        );
+        turns.len()
+    }
+
+    /// Kills the worker that acts, or the candidate that is its parent, and waits for the next one.
+    pub fn kill(&self, whom: &str) {
+        let (term, pod) = self.after(0);
+        let line = format!("kill -KILL $(cat /tmp/{whom})");
+        // The container may end before kubectl has the exit code.
+        drop(
+            self.space
+                .kubectl(&["exec", &pod, "--container=billing", "--", "sh", "-c", &line])
+                .output()
+                .unwrap(),
+        );
+        self.after(term);
+    }
+}
+
+pub fn until_old_pods_are_gone(space: &Space, selector: &str) {
+    eventually("the old pods are gone", TEST_TIMEOUT, || {
+        let pods = space.get(&["pods", "--selector", selector]);
+        pods["items"].as_array().unwrap().iter().all(|pod| pod["metadata"]["deletionTimestamp"].is_null())
+    });
+}

@@ -1,0 +1,203 @@
+//! docs/cluster.md word for word: one release with the injector, for workloads in two other namespaces.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::process::Command;
+
+use quorate_testkit::registry::{Image, PASSWORD, Registry, RegistryOptions, USER};
+use quorate_testkit::tunnel::Tunnel;
+use serde_json::{Value, json};
+
+use super::acts::{Acts, until_old_pods_are_gone};
+use super::documented::Terminal;
+use super::kubernetes::{Space, TEST_TIMEOUT, eventually, kubectl, name, package, said, words};
+use super::ours::Ours;
+
+const LABEL: &str = r#"{"spec": {"template": {"metadata": {"labels": {"quorate.dev/inject": "enabled"}}}}}"#;
+
+/// A registry with a password that the nodes and the pods reach.
+struct PrivateRegistry {
+    tunnel: Tunnel,
+    _registry: Registry,
+}
+
+impl PrivateRegistry {
+    /// It has `shop:1`, a server that tells the name of its pod.
+    fn start(ours: &Ours) -> Self {
+        let options = RegistryOptions { has_password: true, ..RegistryOptions::default() };
+        let registry = tokio::runtime::Runtime::new().unwrap().block_on(Registry::start(options));
+        let line = r#"exec redis-server --protected-mode no --save "" --dir / --dbfilename "$HOSTNAME""#;
+        let config = json!({"Entrypoint": ["sh", "-c"], "Cmd": [line], "Env": ["PATH=/bin"]});
+        registry.push("shop:1", &Image { layers: vec![layer_with_redis()], ..Image::new(config) });
+        let tunnel = ours.reach(registry.host().rsplit(':').next().unwrap().parse().unwrap());
+
+        let kubeconfig = std::path::PathBuf::from(ours.kubeconfig());
+        let folder = kubeconfig.with_file_name("registries").join(&tunnel.address);
+        fs::create_dir_all(&folder).unwrap();
+        fs::write(
+            folder.join("hosts.toml"),
+            format!("server = \"http://{0}\"\n[host.\"http://{0}\"]\n", tunnel.address),
+        )
+        .unwrap();
+        Self { tunnel, _registry: registry }
+    }
+}
+
+fn layer_with_redis() -> Vec<u8> {
+    let read = |path: &str| {
+        let archive = package().join("target/cluster-images/redis.tar");
+        Command::new("tar").arg("-xOf").arg(archive).arg(path).output().unwrap().stdout
+    };
+    let manifest: Value = serde_json::from_slice(&read("manifest.json")).unwrap();
+    read(manifest[0]["Layers"][0].as_str().unwrap())
+}
+
+/// Removes what the release has outside of its namespaces, however the test ends.
+struct ClusterObjects;
+
+impl Drop for ClusterObjects {
+    fn drop(&mut self) {
+        let kinds = "mutatingwebhookconfigurations,validatingadmissionpolicybindings,validatingadmissionpolicies,\
+                     clusterrolebindings,clusterroles";
+        let selector = "--selector=app.kubernetes.io/instance=leader,app.kubernetes.io/component=injector";
+        let _ = kubectl().args(["delete", kinds, selector]).output();
+    }
+}
+
+#[test]
+fn by_the_page_one_release_makes_singletons_of_labelled_workloads_in_two_namespaces() {
+    let Some(ours) = Ours::or_not_tested("a registry for the nodes") else { return };
+    let [release, billing, shop] = ["quorate", "billing", "shop"].map(Space::named);
+    let _cluster_objects = ClusterObjects;
+    let terminal = Terminal::new(&billing).at_page("cluster.md");
+    let registry = PrivateRegistry::start(&ours);
+    let acts = Acts::start(&billing);
+    terminal.run("kubectl label namespace quorate billing pod-security.kubernetes.io/enforce=restricted");
+    terminal.run("kubectl create -f tests/cluster/billing.yaml");
+    deploy_shop(&terminal, &shop, &registry);
+
+    terminal.follow("helm install");
+    terminal.follow("patch deployment billing");
+    until_old_pods_are_gone(&billing, "app=billing");
+    acts.forget();
+
+    shop_is_refused_until_its_registry_can_be_read(&terminal, &shop, &registry);
+    terminal.follow("traffic.serviceAccounts");
+    let leader = await_requests_at_leader(&billing, &shop);
+    terminal.run(
+        "kubectl -n shop rollout restart deployment/shop && kubectl -n shop rollout status deployment/shop",
+    );
+    assert_ne!(await_requests_at_leader(&billing, &shop), leader);
+
+    a_workload_moves_from_the_filter_with_one_leader(&terminal, &billing);
+    a_broken_release_stalls(&terminal, &billing, &acts);
+    acts.assert_one_at_a_time();
+    let listed = terminal.follow("status --all");
+    for election in ["billing/deployment/billing", "billing/deployment/reports", "shop/deployment/shop"] {
+        assert!(listed.contains(election), "{listed}");
+    }
+
+    terminal.run("kubectl -n quorate scale deployment/leader-quorate-injector --replicas=0");
+    until_old_pods_are_gone(&release, "app.kubernetes.io/component=injector");
+    only_unlabelled_pods_start(&terminal, &shop, "failed calling webhook", 3);
+    terminal.follow("helm uninstall");
+    only_unlabelled_pods_start(&terminal, &shop, "no injector has given it a candidate", 4);
+    terminal.follow("delete validatingadmissionpolicybinding");
+}
+
+fn deploy_shop(terminal: &Terminal, shop: &Space, registry: &PrivateRegistry) {
+    let host = &registry.tunnel.address;
+    terminal.run(&format!(
+        "kubectl -n shop create secret docker-registry registry-login --docker-server={host} --docker-username={USER} \
+         --docker-password={PASSWORD}"
+    ));
+    let login = r#"--patch={"imagePullSecrets": [{"name": "registry-login"}]}"#;
+    eventually("the account has the login", TEST_TIMEOUT, || {
+        shop.kubectl(&["patch", "serviceaccount/default", login]).status().unwrap().success()
+    });
+    shop.apply(&include_str!("shop.yaml").replace("IMAGE", &format!("{host}/shop:1")));
+}
+
+fn await_refusal(terminal: &Terminal, cause: &str) {
+    let line = terminal.block_with("FailedCreate").replace("-n billing", "-n shop");
+    eventually(cause, TEST_TIMEOUT, || said(&mut terminal.command(&line)).contains(cause));
+}
+
+fn shop_is_refused_until_its_registry_can_be_read(
+    terminal: &Terminal,
+    shop: &Space,
+    registry: &PrivateRegistry,
+) {
+    shop.said(&["rollout", "status", "deployment/shop", "--timeout=3m"]);
+    let before: Vec<String> = shop.pods("app=shop").iter().map(name).collect();
+    shop.said(&["patch", "deployment/shop", "--patch", LABEL]);
+    await_refusal(terminal, "injector.registry.insecure");
+    assert_eq!(shop.pods("app=shop").iter().map(name).collect::<Vec<_>>(), before, "the old pods work on");
+
+    let insecure = format!("--set 'injector.registry.insecure={{{}}}'", registry.tunnel.address);
+    terminal.run(&format!("{} {insecure}", terminal.block_with("pullSecrets").trim_end()));
+}
+
+/// Waits until twenty requests to the Service in a row reach the leader, and returns its name.
+fn await_requests_at_leader(billing: &Space, shop: &Space) -> String {
+    until_old_pods_are_gone(shop, "app=shop");
+    let requests = "for _ in {1..20}; do redis-cli -h shop.shop config get dbfilename || exit; done";
+    let mut reached = BTreeSet::new();
+    eventually("all requests reach the leader", TEST_TIMEOUT, || {
+        let output = billing.kubectl(&["exec", "sink", "--", "bash", "-c", requests]).output().unwrap();
+        reached = words(&output).lines().filter(|line| *line != "dbfilename").map(str::to_owned).collect();
+        output.status.success() && reached == shop.pods("quorate.dev/role=leader").iter().map(name).collect()
+    });
+    assert_eq!((reached.len(), shop.pods("app=shop").len()), (1, 2));
+    reached.pop_first().unwrap()
+}
+
+fn a_workload_moves_from_the_filter_with_one_leader(terminal: &Terminal, billing: &Space) {
+    terminal.run(
+        "sed 's/billing/reports/; s/rpush acts/rpush reports/; s/replicas: 3/replicas: 2/' tests/cluster/billing.yaml \
+         | quorate inject --release leader | kubectl apply -f - && kubectl rollout status deployment/reports",
+    );
+    let acts = Acts { space: billing, list: "reports" };
+    let (term, _) = acts.after(0);
+    terminal.follow("inject --remove");
+    terminal.run("kubectl rollout status deployment/reports");
+    until_old_pods_are_gone(billing, "app=reports");
+    let (_, leader) = acts.after(term);
+    assert_eq!(billing.get(&["pod", &leader])["metadata"]["labels"]["quorate.dev/inject"], "enabled");
+    assert!(!billing.get(&["deployment/reports"])["spec"].to_string().contains("/opt/quorate"));
+    acts.assert_one_at_a_time();
+}
+
+fn a_broken_release_stalls(terminal: &Terminal, billing: &Space, acts: &Acts) {
+    let good: Vec<String> = billing.pods("app=billing").iter().map(name).collect();
+    let (term, _) = acts.after(0);
+    let broken = r#"--patch=[{"op": "replace", "path": "/spec/template/spec/containers/0/args", "value": ["exit 3"]}]"#;
+    billing.said(&["patch", "deployment/billing", "--type=json", broken]);
+    eventually("the new pod has failed its trial", TEST_TIMEOUT, || {
+        billing
+            .pods("app=billing")
+            .iter()
+            .any(|pod| pod["status"]["containerStatuses"][0]["lastState"]["terminated"]["exitCode"] == 3)
+    });
+    assert!(good.contains(&acts.after(term).1));
+    assert!(
+        !terminal
+            .command("kubectl rollout status deployment/billing --timeout=10s")
+            .status()
+            .unwrap()
+            .success()
+    );
+    let left: Vec<String> = billing.pods("app=billing").iter().map(name).collect();
+    assert!(good.iter().all(|pod| left.contains(pod)), "{left:?}");
+    terminal.run("kubectl rollout undo deployment/billing");
+}
+
+/// Asks for more `replicas` of the shop than its two, and starts a pod without the label.
+fn only_unlabelled_pods_start(terminal: &Terminal, shop: &Space, refusal: &str, replicas: u8) {
+    shop.said(&["scale", "deployment/shop", &format!("--replicas={replicas}")]);
+    await_refusal(terminal, refusal);
+    let plain = format!("plain-{replicas}");
+    shop.said(&["run", &plain, "--image=quorate.test/redis:7.0", "--restart=Never", "--", "sleep", "0"]);
+    shop.said(&["wait", "pod", &plain, "--for=jsonpath={.status.phase}=Succeeded", "--timeout=3m"]);
+    assert_eq!(shop.pods("app=shop").len(), 2);
+}
