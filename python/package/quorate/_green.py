@@ -98,7 +98,9 @@ class _Inbox:
     def __init__(self, hub: Any) -> None:
         self._process = os.getpid()
         self._calls: deque[Callable[[], object]] = deque()
-        self._reader, self._writer = posix.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
+        self._reader, self._writer = posix.pipe()
+        for end in self._reader, self._writer:
+            posix.set_blocking(end, False)
         hub.mark_as_reopened(self._reader)
         sys.modules["eventlet"].spawn_n(self._serve)
 
@@ -135,6 +137,15 @@ class _Inbox:
                 eventlet.spawn_n(self._calls.popleft())
 
 
+def _is_main_thread() -> bool:
+    """Asks the system, because a patched `threading` knows only greenlets."""
+    if sys.platform == "darwin":
+        import ctypes
+
+        return bool(ctypes.CDLL(None).pthread_main_np())
+    return threading.get_native_id() == os.getpid()
+
+
 class _Logs:
     """Patched locks, such as those of log handlers, work in one thread only. So the main thread's hub writes logs."""
 
@@ -148,9 +159,9 @@ class _Logs:
         if self.process != os.getpid():
             # Servers such as uWSGI fork without telling Python.
             self.__init__()  # type: ignore[misc]
-        if self.call_in_hub is not None or threading.get_native_id() != self.process:
+        if self.call_in_hub is not None:
             return False
-        return _has_threads_of_gevent() or _has_threads_of_eventlet()
+        return (_has_threads_of_gevent() or _has_threads_of_eventlet()) and _is_main_thread()
 
     def add(self, level: int, message: str) -> None:
         if self.call_in_hub is None or self.process != os.getpid():
