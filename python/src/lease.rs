@@ -1,6 +1,5 @@
 //! A lock or a leadership that this process has.
 
-use std::pin::Pin;
 use std::ptr;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -11,10 +10,10 @@ use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::PySystemExit;
 use pyo3::prelude::*;
 use quorate::{EndReason, Leadership, Lock, NotAcquired};
-use tokio::time::Sleep;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::errors;
+use crate::hold::{Hold, MinHold};
 use crate::home::ProcessLocal;
 use crate::leaderships::Leaderships;
 use crate::logs::Record;
@@ -56,16 +55,16 @@ struct Held {
     /// Empty for an election. A lock is released more quickly than a leadership.
     locks: Vec<Lock>,
     /// A block that ends without an error keeps the lease until this has passed.
-    keeping: Option<Pin<Box<Sleep>>>,
+    hold: Option<Hold>,
     /// Releases the lease after some time.
     timer: Option<AbortOnDropHandle<()>>,
 }
 
 impl Held {
-    async fn release(self, is_at_once: bool) {
-        let Self { leaderships, locks, keeping, timer: _ } = self;
-        if let Some(keeping) = keeping.filter(|_| !is_at_once) {
-            keeping.await;
+    async fn release(self) {
+        let Self { leaderships, locks, hold, timer: _ } = self;
+        if let Some(hold) = hold {
+            tokio::time::sleep_until(hold.end).await;
         }
         if locks.is_empty() {
             join_all(leaderships.0.into_iter().map(Leadership::resign)).await;
@@ -111,9 +110,17 @@ impl Shared {
         });
     }
 
-    /// Releases the lease in the background, even if the returned future is dropped.
+    /// Releases the lease in the background, even if the returned future is dropped. That future does not wait for a
+    /// hold in the background.
     fn release(&self, is_at_once: bool) -> impl Future<Output = ()> + use<> {
-        let releasing = self.take().map(|held| self.service.release(held.release(is_at_once)));
+        let releasing = self.take().and_then(|mut held| {
+            held.hold = held.hold.filter(|hold| !is_at_once && hold.lasts());
+            if held.hold.is_some_and(|hold| hold.is_in_background()) {
+                self.service.holds.spawn(held.release(), self.service.runtime.handle());
+                return None;
+            }
+            Some(self.service.release(held.release()))
+        });
         async move {
             if let Some(releasing) = releasing {
                 // An error means that the process ends.
@@ -124,15 +131,14 @@ impl Shared {
 }
 
 impl Lease {
-    pub fn of_locks(locks: Vec<Lock>, hold_at_least: Duration, service: &'static Service) -> Self {
-        let keeping = (!hold_at_least.is_zero()).then(|| Box::pin(tokio::time::sleep(hold_at_least)));
+    pub fn of_locks(locks: Vec<Lock>, min_hold: MinHold, service: &'static Service) -> Self {
         let leaderships = Leaderships(locks.iter().map(Lock::leadership).collect());
-        Self::new(Held { leaderships, locks, keeping, timer: None }, service)
+        Self::new(Held { leaderships, locks, hold: Some(min_hold.begin()), timer: None }, service)
     }
 
     pub fn for_election(leadership: Leadership, service: &'static Service) -> Self {
         let leaderships = Leaderships(vec![leadership]);
-        Self::new(Held { leaderships, locks: Vec::new(), keeping: None, timer: None }, service)
+        Self::new(Held { leaderships, locks: Vec::new(), hold: None, timer: None }, service)
     }
 
     fn new(held: Held, service: &'static Service) -> Self {

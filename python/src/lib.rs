@@ -15,6 +15,7 @@ mod election;
 mod elections;
 mod errors;
 mod events;
+mod hold;
 mod home;
 mod leaderships;
 mod lease;
@@ -39,6 +40,8 @@ mod native {
     #[pymodule_export]
     use super::events::Events;
     #[pymodule_export]
+    use super::hold::wait_for_holds;
+    #[pymodule_export]
     use super::lease::Lease;
     #[pymodule_export]
     use super::metrics::Metrics;
@@ -47,7 +50,7 @@ mod native {
     #[pymodule_export]
     use super::pending::Pending;
     #[pymodule_export]
-    use super::runtime::{after_fork, before_fork, close, forked, is_closed};
+    use super::runtime::{after_fork, before_fork, close, end_work, forked, is_closed};
     #[pymodule_export]
     use super::voters::Voters;
 

@@ -6,6 +6,7 @@ use pyo3::prelude::*;
 use quorate::{Lock, LockBuilder, LocksBuilder, NotAcquired, Voters};
 use quorate_runtime::admission::Caller;
 
+use crate::hold::MinHold;
 use crate::settings::item;
 use crate::voters::set_if_given;
 
@@ -13,7 +14,8 @@ use crate::voters::set_if_given;
 pub struct LockSettings {
     wait: Option<u64>,
     pub only_if_free: bool,
-    pub hold_at_least: u64,
+    hold_at_least: u64,
+    hold_in_background: bool,
     hold_at_most: Option<u64>,
     limit: usize,
     ttl: u64,
@@ -29,6 +31,7 @@ impl FromPyObject<'_, '_> for LockSettings {
             wait: item(&settings, "wait")?,
             only_if_free: item(&settings, "only_if_free")?,
             hold_at_least: item(&settings, "hold_at_least")?,
+            hold_in_background: item(&settings, "hold_in_background")?,
             hold_at_most: item(&settings, "hold_at_most")?,
             limit: item(&settings, "limit")?,
             ttl: item(&settings, "ttl")?,
@@ -58,6 +61,13 @@ macro_rules! describe {
 impl LockSettings {
     pub fn without_wait(self) -> Self {
         Self { wait: None, ..self }
+    }
+
+    pub fn min_hold(&self) -> MinHold {
+        MinHold {
+            duration: Duration::from_millis(self.hold_at_least),
+            is_in_background: self.hold_in_background,
+        }
     }
 
     pub fn one(&self, voters: &Voters, name: String) -> LockBuilder {

@@ -19,6 +19,7 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use crate::hold::Holds;
 use crate::home::{self, PerProcess};
 use crate::lease::Shared;
 use crate::logs::{self, Record};
@@ -44,6 +45,7 @@ pub struct Service {
     pub queue: Queue,
     /// The program ends, so nobody campaigns in the background any more.
     pub ending: CancellationToken,
+    pub holds: Holds,
     /// Closed once the threads that call Python are attached to it.
     attaching: Mutex<Receiver<Infallible>>,
     releases: TaskTracker,
@@ -96,6 +98,11 @@ impl Service {
         CURRENT.get(|| Self::start().map(|service| &*Box::leak(Box::new(service))))
     }
 
+    /// The same, if this process has used it.
+    pub fn started() -> Option<&'static Self> {
+        CURRENT.made()
+    }
+
     fn start() -> Result<Self, io::Error> {
         let (calls, callbacks) = channel();
         let (logs, records) = sync_channel(LOG_QUEUE_CAPACITY);
@@ -118,6 +125,7 @@ impl Service {
             runtime,
             queue,
             ending: CancellationToken::new(),
+            holds: Holds::default(),
             attaching: Mutex::new(attaching),
             releases: TaskTracker::new(),
             candidates: TaskTracker::new(),
@@ -260,16 +268,11 @@ pub fn stay_away_from_the_end() {
     }
 }
 
-/// The interpreter ends. Releases everything if the program's work is over, and waits for releases, the last notes
-/// of candidates, and their logs.
+/// The program ends. Ends its candidates, and begins to release everything if its work is over.
 #[pyfunction]
-pub fn close(py: Python<'_>, is_work_over: bool) {
-    let Some(service) = CURRENT.made() else {
-        IS_CLOSED.store(true, Ordering::SeqCst);
-        return;
-    };
+pub fn end_work(py: Python<'_>, is_work_over: bool) {
+    let Some(service) = CURRENT.made() else { return };
     py.detach(|| {
-        service.wait_for_threads();
         service.ending.cancel();
         if is_work_over {
             // A lease that is dropped here removes itself from the list, so the list must not be locked.
@@ -278,6 +281,18 @@ pub fn close(py: Python<'_>, is_work_over: bool) {
                 lease.end();
             }
         }
+    });
+}
+
+/// The interpreter ends, after `end_work`. Waits for releases, the last notes of candidates, and their logs.
+#[pyfunction]
+pub fn close(py: Python<'_>) {
+    let Some(service) = CURRENT.made() else {
+        IS_CLOSED.store(true, Ordering::SeqCst);
+        return;
+    };
+    py.detach(|| {
+        service.wait_for_threads();
         // A lease that is not released by then expires, and so does the note about a candidate.
         for (tasks, limit) in [(&service.releases, LAST_RELEASES), (&service.candidates, LAST_NOTES_TIMEOUT)]
         {

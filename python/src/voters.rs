@@ -1,7 +1,6 @@
 //! The voters of a program, and what it begins with them.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use futures_util::FutureExt;
 use pyo3::IntoPyObjectExt;
@@ -91,12 +90,12 @@ impl Voters {
             if is_holder { Caller::Holder } else { pace.clone().map_or(Caller::Prompt, Caller::Paced) };
         let request = settings.request(&self.connected(py)?, names, caller);
         let only_if_free = settings.only_if_free;
-        let hold_at_least = Duration::from_millis(settings.hold_at_least);
+        let min_hold = settings.min_hold();
         let service = Service::current()?;
         let take = async move {
             let locks = request.take(only_if_free).await;
             let untaken = pace.filter(|_| locks.is_ok()).map(|pace| pace.won());
-            (locks.map(|locks| Lease::of_locks(locks, hold_at_least, service)), untaken)
+            (locks.map(|locks| Lease::of_locks(locks, min_hold, service)), untaken)
         };
         Pending::begin(take, |py, (lease, _untaken)| Lease::show(py, lease))
     }

@@ -9,7 +9,7 @@ from collections.abc import Callable, Generator, Hashable
 from types import TracebackType
 from typing import Any, NamedTuple, NoReturn
 
-from . import _admission, _deadlocks, _native
+from . import _admission, _deadlocks, _ending, _native
 from ._decorator import Function, Naming, decorate
 from ._lease import AWAIT_THE_LOCK, AsyncLease, Lease
 from ._waiting import T, finish, finish_async, this_task
@@ -149,8 +149,10 @@ class Lock(_native.LockBlock):
             raise SettingError("a function makes the name of this lock, so it is a decorator only: give a name")
         return _deadlocks.Wanted(self._scope, self._names, self._settings["limit"], self._settings["identity"])
 
-    def _begin(self) -> _native.Pending[_native.Lease]:
-        return self._voters.lock(self._wanted().names, self._settings)
+    def _begin(self, pace: _native.Pace | None = None, is_holder: bool = False) -> _native.Pending[_native.Lease]:
+        if self._settings["hold_in_background"]:
+            _ending.expect_holds()
+        return self._voters.lock(self._wanted().names, self._settings, pace, is_holder)
 
     def _check(self, blocks_thread: bool, entered: list[tuple[object, Any]] | None) -> _deadlocks.Wanted:
         """One try ends by itself, so it is refused only if it would enter a block of this very object again."""
@@ -183,7 +185,7 @@ class Lock(_native.LockBlock):
         wanted, is_holder = self._check(False, entered), _admission.is_holder()
         with _deadlocks.task_waits(wanted):
             while True:
-                pending = self._voters.lock(wanted.names, self._settings, _admission.pace(), is_holder)
+                pending = self._begin(_admission.pace(), is_holder)
                 if lease := AsyncLease(await finish_async(pending), wanted, is_lock=True):
                     break
                 await lease.release()

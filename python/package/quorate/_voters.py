@@ -96,6 +96,7 @@ class Voters:
         wait: Duration | None = None,
         only_if_free: bool = False,
         hold_at_least: Duration = 0,
+        hold_in_background: bool = False,
         hold_at_most: Duration | None = None,
         limit: int = 1,
         ttl: Duration = 10,
@@ -111,7 +112,8 @@ class Voters:
         `only_if_free` gives up as soon as somebody is seen to have the lock. Then `wait` is only for servers that have
         just been started, and for a holder that crashed on another host. If only one host has to do a job, the others
         have to find the lock taken, however short the job is: a `with` block that ends without an error keeps it until
-        `hold_at_least` has passed since it was taken.
+        `hold_at_least` has passed since it was taken. The end of the block waits for that. With `hold_in_background`
+        the caller goes on at once, and the end of the program waits instead.
 
         `hold_at_most` is for work that hangs: so long after the lock was taken its lease becomes false, and about a
         third of the ttl later it is released. With a `limit`, up to 64, so many have the lock at a time.
@@ -121,7 +123,9 @@ class Voters:
         charged invoice 42
         """
         names = (lambda *arguments, **named: [name(*arguments, **named)]) if callable(name) else (text_of(name),)
-        settings = _lock_settings(wait, only_if_free, hold_at_least, hold_at_most, limit, ttl, identity, key_prefix)
+        settings = _lock_settings(
+            wait, only_if_free, hold_at_least, hold_in_background, hold_at_most, limit, ttl, identity, key_prefix
+        )
         return self._lock(names, settings)
 
     def lock_all(
@@ -131,6 +135,7 @@ class Voters:
         wait: Duration | None = None,
         only_if_free: bool = False,
         hold_at_least: Duration = 0,
+        hold_in_background: bool = False,
         hold_at_most: Duration | None = None,
         ttl: Duration = 10,
         identity: str | None = None,
@@ -144,7 +149,9 @@ class Voters:
         ...     charge("account 7", token=lease.terms["account-7"])
         charged account 7
         """
-        settings = _lock_settings(wait, only_if_free, hold_at_least, hold_at_most, 1, ttl, identity, key_prefix)
+        settings = _lock_settings(
+            wait, only_if_free, hold_at_least, hold_in_background, hold_at_most, 1, ttl, identity, key_prefix
+        )
         return self._lock(names if callable(names) else distinct(texts_of(names)), settings)
 
     def _lock(self, names: tuple[str, ...] | Naming, settings: _native.LockSettings) -> Lock:
@@ -222,6 +229,7 @@ def _lock_settings(
     wait: Duration | None,
     only_if_free: bool,
     hold_at_least: Duration,
+    hold_in_background: bool,
     hold_at_most: Duration | None,
     holders: int,
     ttl: Duration,
@@ -238,6 +246,7 @@ def _lock_settings(
         "wait": limit("wait", wait),
         "only_if_free": bool(only_if_free),
         "hold_at_least": least,
+        "hold_in_background": bool(hold_in_background),
         "hold_at_most": most,
         "limit": _number("limit", holders, _native.LOCK_LIMIT),
         "ttl": milliseconds("ttl", ttl),

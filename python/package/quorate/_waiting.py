@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import atexit
 import logging
 import math
 import os
@@ -28,15 +27,6 @@ LOGGER = logging.getLogger("quorate")
 _MAX_SECONDS = 10 * 365 * 24 * 3600
 
 os.register_at_fork(before=_native.before_fork, after_in_parent=_native.after_fork, after_in_child=_native.forked)
-
-
-@atexit.register
-def _end() -> None:
-    # What Python calls a dummy is a thread of somebody else's, such as the one that calls back from the native module.
-    threads = [thread for thread in threading.enumerate() if type(thread).__name__ != "_DummyThread"]
-    # The work is over, too, unless a thread goes on that nobody waits for.
-    _native.close(threads == [threading.main_thread()])
-    _green.write_last_logs()
 
 
 def milliseconds(setting: str, duration: Duration) -> int:
@@ -70,14 +60,14 @@ def optional_texts(**settings: object) -> None:
 
 def finish(pending: Pending[T]) -> T:
     """Waits in this thread or greenlet; the others run meanwhile."""
-    if (wait := _green.way_to_wait()) is not None and not _native.is_closed():
-        try:
+    try:
+        if (wait := _green.way_to_wait()) is not None and not _native.is_closed():
             wait(pending.then)
             return pending.result()
-        finally:
-            # Does nothing once there was a result.
-            pending.cancel()
-    return pending.wait(threading.current_thread() is threading.main_thread())
+        return pending.wait(threading.current_thread() is threading.main_thread())
+    finally:
+        # Does nothing once there was a result.
+        pending.cancel()
 
 
 async def finish_async(pending: Pending[T]) -> T:

@@ -180,14 +180,16 @@ class Lease:
         self._is_kept = self._is_held = True
         self._begun = time.monotonic()
         self._at_least = 0
+        self._is_in_background = False
         self._until = float("inf")
         self._timers: list[threading.Timer] = []
         with state.change():
             state.holders.update(dict.fromkeys(keys, self))
             self._report()
 
-    def hold(self, at_least: int, at_most: int | None) -> None:
+    def hold(self, at_least: int, is_in_background: bool, at_most: int | None) -> None:
         self._at_least = at_least
+        self._is_in_background = is_in_background
         if at_most is not None:
             # The time to stop is that of real locks.
             end = at_most + self._ttl * 35 // 100
@@ -245,18 +247,25 @@ class Lease:
 
     def release(self) -> Pending[None]:
         with self._state.change():
-            self._is_kept = False
-            self.end("released")
+            # Else it is released, or kept for `hold_at_least`.
+            if self._is_kept:
+                self._free()
         return self._state.done(None)
 
+    def _free(self) -> None:
+        self._is_kept = False
+        self.end("released")
+
     def leave(self, error: BaseException | None) -> Pending[None]:
+        if not self._is_kept:
+            return self._state.done(None)
         has_failed = error is not None and not (isinstance(error, SystemExit) and error.code in (None, 0))
         rest = self._at_least - int((time.monotonic() - self._begun) * 1000)
-        if has_failed or rest <= 0 or not (self._is_kept and self._is_held):
+        if has_failed or rest <= 0 or not self._is_held:
             return self.release()
         self._is_kept = False
         self.release_after(rest)
-        return Pending(self._state, lambda: NOT_YET if self._is_held else None)
+        return Pending(self._state, lambda: NOT_YET if self._is_held and not self._is_in_background else None)
 
     def release_after(self, limit: int) -> None:
-        self._timers.append(self._state.later(limit, self.release))
+        self._timers.append(self._state.later(limit, self._free))

@@ -28,7 +28,7 @@ class MemoryVoters:
             lease: Lease = NOT_YET
             if len(keys) == len(names):
                 lease = Lease(self.state, keys, settings["ttl"], settings["identity"])
-                lease.hold(settings["hold_at_least"], settings["hold_at_most"])
+                lease.hold(settings["hold_at_least"], settings["hold_in_background"], settings["hold_at_most"])
             return lease
 
         def give_up() -> Lease:
