@@ -9,12 +9,18 @@
 //! Nothing here is cached by `intern!` or `PyOnceLock`. They let go of the interpreter while they fill their cell, and
 //! the child of a fork at that moment would wait for the cell for ever.
 
-use std::ptr;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyList, PyTuple};
 
-use crate::errors;
+use crate::home::PerProcess;
+
+/// Fields of a `Block` of `_blocks.py`.
+const OWNER: usize = 0;
+const LEASE: usize = 1;
 
 /// The base class of Python's leases. Each has a native lease as `_native`.
 #[pyclass(frozen, subclass)]
@@ -45,7 +51,7 @@ impl LeaseBlock {
     }
 }
 
-/// The base class of Python's locks. Its list `_inside` has the threads inside of its blocks, with their leases.
+/// The base class of Python's locks. Its list `_inside` has the blocks that have not ended.
 #[pyclass(frozen, subclass)]
 pub struct LockBlock;
 
@@ -58,9 +64,9 @@ impl LockBlock {
     }
 
     fn __enter__<'py>(slf: &Bound<'py, Self>) -> PyResult<Bound<'py, PyAny>> {
-        let lease = slf.call_method0("_take")?;
-        inside(slf)?.append((this_thread(slf.py())?, &lease))?;
-        Ok(lease)
+        let block = slf.call_method0("_take")?;
+        inside(slf)?.append(&block)?;
+        block.get_item(LEASE)
     }
 
     fn __exit__(
@@ -69,25 +75,55 @@ impl LockBlock {
         error: &Bound<'_, PyAny>,
         traceback: &Bound<'_, PyAny>,
     ) -> PyResult<()> {
-        let lease = leave(&inside(slf)?)?;
+        let lease = match leave(&inside(slf)?)? {
+            Some(lease) => lease,
+            // The caller is a Python function that a signal could have interrupted as well.
+            None => slf.call_method1("_leave", (error,))?,
+        };
+        if lease.is_none() {
+            return Ok(());
+        }
         lease.call_method1("__exit__", (kind, error, traceback)).map(drop)
     }
 }
 
 /// The base class of Python's elections and sets. Each has a native one as `_native`.
 #[pyclass(frozen, subclass)]
-pub struct CandidateBlock;
+pub struct CandidateBlock {
+    /// How many blocks have not ended. They share the leadership, so only the last one stops the candidate.
+    blocks: PerProcess<Arc<AtomicUsize>>,
+}
+
+impl CandidateBlock {
+    fn blocks(&self) -> Arc<AtomicUsize> {
+        let Ok(blocks) = self.blocks.get(|| Ok::<_, Infallible>(Arc::default()));
+        blocks
+    }
+}
 
 #[pymethods]
 impl CandidateBlock {
     #[new]
     #[pyo3(signature = (*_arguments, **_named))]
     fn new(_arguments: &Bound<'_, PyTuple>, _named: Option<&Bound<'_, PyDict>>) -> Self {
-        Self
+        Self { blocks: PerProcess::new() }
+    }
+
+    fn __enter__<'py>(slf: &Bound<'py, Self>) -> PyResult<Bound<'py, PyAny>> {
+        // First, so that a block that ends in another thread meanwhile does not stop what this one starts.
+        slf.get().blocks().fetch_add(1, Ordering::SeqCst);
+        slf.call_method0("start").inspect_err(|_| drop(Self::__exit__(slf, &PyTuple::empty(slf.py()))))
     }
 
     #[pyo3(signature = (*_error))]
     fn __exit__(slf: &Bound<'_, Self>, _error: &Bound<'_, PyTuple>) -> PyResult<()> {
+        // The interpreter excludes other threads. A set does not count, and a child of a fork begins at 0.
+        let blocks = slf.get().blocks();
+        let others = blocks.load(Ordering::SeqCst).saturating_sub(1);
+        blocks.store(others, Ordering::SeqCst);
+        if others > 0 {
+            return Ok(());
+        }
         let stopping = slf.getattr("_native")?.call_method0("stop")?;
         slf.call_method1("_left", (stopping,)).map(drop)
     }
@@ -97,36 +133,18 @@ fn inside<'py>(lock: &Bound<'py, LockBlock>) -> PyResult<Bound<'py, PyList>> {
     Ok(lock.getattr("_inside")?.cast_into()?)
 }
 
-/// The lease of the block that this thread entered last, or of the only one: frameworks may leave it in another thread.
-fn leave<'py>(inside: &Bound<'py, PyList>) -> PyResult<Bound<'py, PyAny>> {
-    let thread = this_thread(inside.py())?;
-    let mut left = (inside.len() == 1).then_some(0);
-    for (place, entry) in inside.iter().enumerate() {
-        if entry.get_item(0)?.eq(thread)? {
-            left = Some(place);
+/// Removes the innermost block that a `with` statement of the calling function has entered, and returns its lease.
+///
+/// A function is known by the address of its frame, which stays the same if a generator goes on in another thread.
+fn leave<'py>(inside: &Bound<'py, PyList>) -> PyResult<Option<Bound<'py, PyAny>>> {
+    // An error means that no Python function is the caller.
+    let Ok(frame) = inside.py().import("sys")?.call_method0("_getframe") else { return Ok(None) };
+    let owner = (frame.as_ptr().addr(), true).into_pyobject(inside.py())?;
+    for (place, block) in inside.iter().enumerate().rev() {
+        if block.get_item(OWNER)?.eq(&owner)? {
+            inside.del_item(place)?;
+            return block.get_item(LEASE).map(Some);
         }
     }
-    let place = left.ok_or_else(|| errors::not_held(inside.py()))?;
-    let lease = inside.get_item(place)?.get_item(1)?;
-    inside.del_item(place)?;
-    Ok(lease)
-}
-
-thread_local! {
-    /// Its address names the thread. gevent and eventlet replace Python's `get_ident` by Python code.
-    static THREAD: u8 = const { 0 };
-}
-
-/// This thread, and the address of its running greenlet; 0 for its first one, which it has without the module, too.
-fn this_thread(py: Python<'_>) -> PyResult<(usize, usize)> {
-    let modules = py.import("sys")?.getattr("modules")?.cast_into::<PyDict>()?;
-    let mut address = 0;
-    // Another thread may be importing it.
-    if let Some(Ok(current)) = modules.get_item("greenlet")?.map(|module| module.getattr("getcurrent")) {
-        let greenlet = current.call0()?;
-        if !greenlet.getattr("parent")?.is_none() {
-            address = greenlet.as_ptr().addr();
-        }
-    }
-    Ok(THREAD.with(|thread| (ptr::from_ref(thread).addr(), address)))
+    Ok(None)
 }

@@ -51,11 +51,6 @@ pub fn forked(py: Python<'_>) -> PyErr {
     exception(py, "ForkedError", ())
 }
 
-/// The caller released a lock, or left its block, without holding it.
-pub fn not_held(py: Python<'_>) -> PyErr {
-    exception(py, "NotHeldError", ())
-}
-
 /// Nobody would call the event loop back.
 pub fn closed(py: Python<'_>) -> PyErr {
     let text = "the program ends, so nothing wakes its event loops any more: use a lock without asyncio here, or \

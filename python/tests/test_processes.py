@@ -405,7 +405,7 @@ class Block(_native.LockBlock):
     def __init__(self):
         self._inside = []
     def _take(self):
-        return self
+        return None, self
 
 sys.setswitchinterval(1e-6)
 go = threading.Event()

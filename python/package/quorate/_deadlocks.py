@@ -22,14 +22,14 @@ from contextlib import contextmanager
 from types import CodeType, FrameType
 from typing import TYPE_CHECKING, NamedTuple
 
+from ._blocks import EXIT_STACKS, exit_stack_of
 from .errors import DeadlockError
 
 if TYPE_CHECKING:
     from ._lease import _AnyLease
 
 #: Functions that enter a block for their caller, and return while it lasts.
-_ENTERING = frozenset({"_take", "__enter__", "__aenter__", "enter_context", "enter_async_context"})
-_EXIT_STACKS = frozenset({"enter_context", "enter_async_context"})
+_ENTERING = frozenset({"_take", "__enter__", "__aenter__"})
 _GENERATORS = inspect.CO_GENERATOR | inspect.CO_ASYNC_GENERATOR
 #: By how many bytes the place of one call in a function varies, as Python specializes it.
 _SAME_CALL = 4
@@ -76,8 +76,8 @@ class _Hold:
         self.places: list[_Place] = []
         while frame is not None:
             code = frame.f_code
-            if code.co_name in _EXIT_STACKS:
-                if (stack := frame.f_locals.get("self")) is not None and hasattr(stack, "_exit_callbacks"):
+            if code.co_name in EXIT_STACKS:
+                if (stack := exit_stack_of(frame)) is not None:
                     self.exit_stack = weakref.ref(stack), id(stack._exit_callbacks)
             elif code.co_name not in _ENTERING:
                 self.places.append(_Place(id(frame), code, frame.f_lasti))
@@ -86,9 +86,9 @@ class _Hold:
             frame = frame.f_back
 
     def lasts(self) -> bool:
-        """False once it is released, and in the child of a fork."""
+        """False once it is released or only waits for its threads, and in the child of a fork."""
         lease = self.lease()
-        return lease is not None and lease._native.is_kept()
+        return lease is not None and lease._native.is_kept() and not lease._is_ending
 
     def holder(self) -> tuple[str, int]:
         return socket.gethostname() if self.identity is None else self.identity, self.term
@@ -104,7 +104,7 @@ class _Hold:
         is_entered_anew = False
         frame: FrameType | None = sys._getframe()
         while frame is not None:
-            if stack is not None and frame.f_code.co_name in _EXIT_STACKS and frame.f_locals.get("self") is stack:
+            if stack is not None and frame.f_code.co_name in EXIT_STACKS and frame.f_locals.get("self") is stack:
                 return True
             for place in self.places:
                 if frame.f_code is not place.code:

@@ -117,9 +117,6 @@ class Election(_native.CandidateBlock):
         """Ends the background and releases its leadership. Call this when the work has stopped."""
         self._left(self._native.stop())
 
-    def __enter__(self) -> Election:
-        return self.start()
-
     def _left(self, stopping: Pending[None] | None) -> None:
         """What is left to do once `__exit__` of the native module has begun to stop."""
         if stopping is not None:
@@ -141,5 +138,5 @@ class _AsyncLeaderships(AsyncIterator[AsyncLease]):
 
     def __del__(self) -> None:
         lease = getattr(self, "_lease", None)
-        if lease is not None and lease._native.is_ours():
-            lease._native.release()
+        if lease is not None:
+            lease._release_soon()

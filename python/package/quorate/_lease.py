@@ -3,19 +3,26 @@
 from __future__ import annotations
 
 import asyncio
+import functools
+import inspect
 import sys
 import weakref
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from types import FrameType, TracebackType
 from typing import TYPE_CHECKING, NoReturn
 
 from . import _deadlocks, _native
 from ._names import Name, text_of
-from ._waiting import Duration, call_back, finish, finish_async, limit, this_task
+from ._threads import Threads
+from ._waiting import Duration, T, call_back, finish, finish_async, limit, this_task
 from .errors import ForkedError, LeaseLostError, NotHeldError, SettingError
 
 if TYPE_CHECKING:
+    from typing_extensions import ParamSpec
+
     from ._native import Pending
+
+    P = ParamSpec("P")
 
 #: How often a body is cancelled at most, and how many seconds lie in between at least.
 _MAX_CUTS, _AGAIN = 100, 0.01
@@ -48,6 +55,9 @@ class _Terms(Mapping[Name, int]):
 
 class _AnyLease:
     """What can be asked without waiting."""
+
+    #: Whether its release only waits for the functions of `to_thread`.
+    _is_ending = False
 
     def __init__(self, native: _native.Lease, wanted: _deadlocks.Wanted, is_lock: bool = False) -> None:
         self._native = native
@@ -103,6 +113,11 @@ class _AnyLease:
         # The work ends with the block, also if its event loop is closed inside of it.
         self._native.set_needs_release(False)
         self._note_hold(sys._getframe(1))
+
+    def _leave_soon(self, error: BaseException | None) -> None:
+        """Ends its block without waiting."""
+        if self._native.is_ours():
+            self._native.leave(error)
 
     def _note_hold(self, entering: FrameType | None = None) -> None:
         self._noted = _deadlocks.note_hold(self, self._wanted, entering)
@@ -176,6 +191,33 @@ class AsyncLease(_AnyLease):
     _cuts = 0
     _others = 0
 
+    def __init__(self, native: _native.Lease, wanted: _deadlocks.Wanted, is_lock: bool = False) -> None:
+        super().__init__(native, wanted, is_lock)
+        self._threads = Threads()
+
+    async def to_thread(self, function: Callable[P, T], /, *arguments: P.args, **named: P.kwargs) -> T:
+        """As `asyncio.to_thread`, but the lease is not released before the function has returned.
+
+        If the task is cancelled, a function that has not begun is dropped, and one that runs is waited for. A second
+        cancellation ends that wait, and the lease is released when the function returns. A lease can still be lost
+        meanwhile, so a long function asks `if lease:` between its steps.
+
+        >>> import asyncio
+        >>> async def pay():
+        ...     async with voters.lock("invoice-42", wait=5) as lease:
+        ...         await lease.to_thread(charge, "invoice 42", token=lease.term)
+        >>> asyncio.run(pay())
+        charged invoice 42
+        """
+        if inspect.iscoroutinefunction(function):
+            raise TypeError("to_thread() is for blocking functions, and would not run a coroutine: await it directly")
+        if not self._native.is_ours():
+            raise ForkedError
+        if self._is_ending or not self._native.is_kept():
+            raise NotHeldError("this lease has been released: call to_thread() before its block or its turn ends")
+        # The thread refers to the lease, which garbage collection would release.
+        return await self._threads.run(lambda: (function(*arguments, **named), self)[0])
+
     async def verify(self) -> bool:
         """As `Lease.verify`."""
         return await finish_async(self._native.verify())
@@ -185,8 +227,30 @@ class AsyncLease(_AnyLease):
         return await finish_async(self._native.wait(limit("timeout", timeout)))
 
     async def release(self) -> None:
-        """As `Lease.release`."""
+        """As `Lease.release`, once the functions of `to_thread` have returned."""
+        if self._native.is_ours():
+            await self._wait_for_threads(self._release_soon)
         await finish_async(self._native.release())
+
+    async def _wait_for_threads(self, if_cancelled: Callable[[], None]) -> None:
+        self._is_ending = True
+        try:
+            await self._threads.wait()
+        except BaseException:
+            if_cancelled()
+            raise
+
+    def _release_soon(self) -> None:
+        self._after_threads(self._native.release)
+
+    def _leave_soon(self, error: BaseException | None) -> None:
+        self._task = None
+        self._after_threads(functools.partial(self._native.leave, error))
+
+    def _after_threads(self, release: Callable[[], object]) -> None:
+        self._is_ending = True
+        if self._native.is_ours():
+            self._threads.then(release)
 
     async def __aenter__(self) -> AsyncLease:
         self._begin_block()
@@ -225,11 +289,19 @@ class AsyncLease(_AnyLease):
             for _ in range(self._cuts):
                 task.uncancel()
             is_cut = is_cut and task.cancelling() <= self._others
-        is_lost = self._native.is_lost()
-        if self._native.is_ours():
-            releasing = self._native.leave(error)
-            if this_task() is not None:
-                await finish_async(releasing)
+        is_lost = await self._leave(error)
         if self._is_lock and (is_cut or (is_lost and kind is None)):
             raise LeaseLostError(self.name, self._native.term) from error
         return is_cut
+
+    async def _leave(self, error: BaseException | None) -> bool:
+        """Releases it at the end of its block. Returns whether it was lost before."""
+        is_cancelled = isinstance(error, (asyncio.CancelledError, KeyboardInterrupt))
+        if not self._native.is_ours() or this_task() is None or (is_cancelled and self._threads.running()):
+            is_lost = self._native.is_lost()
+            self._leave_soon(error)
+            return is_lost
+        await self._wait_for_threads(functools.partial(self._leave_soon, error))
+        is_lost = self._native.is_lost()
+        await finish_async(self._native.leave(error))
+        return is_lost

@@ -4,16 +4,17 @@ from __future__ import annotations
 
 import asyncio
 import sys
-import threading
 from collections.abc import Callable, Generator, Hashable
 from types import TracebackType
 from typing import Any, NamedTuple, NoReturn
 
 from . import _admission, _deadlocks, _ending, _native
+from ._acquired import Acquired
+from ._blocks import Block, Blocks, new_block
 from ._decorator import Function, Naming, decorate
 from ._lease import AWAIT_THE_LOCK, AsyncLease, Lease
-from ._waiting import T, finish, finish_async, this_task
-from .errors import NotHeldError, SettingError
+from ._waiting import T, finish, finish_async
+from .errors import SettingError
 
 
 class Holder(NamedTuple):
@@ -28,8 +29,8 @@ class Holder(NamedTuple):
 class Lock(_native.LockBlock):
     """A lock, for `with`, `async with`, `acquire()`, `await`, and as a decorator. Made by `Voters.lock`.
 
-    Several threads and tasks may use the same object, each for a lease of its own. A framework that enters and leaves
-    blocks in different threads or tasks needs an object for each block.
+    Threads, tasks and generators may use the same object. Each block has a lease of its own and releases that one, also
+    if it ends in another thread or task than it began in.
 
     >>> nightly = voters.lock("nightly", wait=0)
     >>> with nightly as lease:
@@ -44,12 +45,9 @@ class Lock(_native.LockBlock):
         self, voters: _native.Voters, scope: Hashable, names: tuple[str, ...] | Naming, settings: _native.LockSettings
     ) -> None:
         self._voters, self._scope, self._names, self._settings = voters, scope, names, settings
-        # The threads that are inside of a `with` block, with their leases. Only the native module changes it.
-        self._inside: list[tuple[object, Lease]] = []
-        # The tasks that are inside of an `async with` block, with their leases.
-        self._tasks: list[tuple[object, AsyncLease]] = []
-        # What each thread has acquired, and releases by this object.
-        self._acquired = threading.local()
+        # The `with` blocks, which the native module adds and removes, and the `async with` blocks.
+        self._inside, self._tasks = Blocks(), Blocks()
+        self._acquired = Acquired(settings["limit"])
 
     def __bool__(self) -> NoReturn:
         """Else `if lock:` would do the work without the lock."""
@@ -85,24 +83,23 @@ class Lock(_native.LockBlock):
         if is_in_loop and _deadlocks.is_awaited(sys._getframe(1)):
             raise TypeError(AWAIT_THE_LOCK)
         lease = self._obtain()
-        self._acquired.leases = [*self._still_acquired(), lease]
-        lease._native.set_needs_release(True)
-        if is_in_loop:
-            lease._note_hold()
-        return lease
-
-    def _still_acquired(self) -> list[Lease]:
-        """Several only with a `limit`: else the next lease replaces one that was lost."""
-        leases: list[Lease] = getattr(self._acquired, "leases", [])
-        return [lease for lease in leases[-self._settings["limit"] :] if lease._native.is_kept()]
+        try:
+            self._acquired.add(lease, sys._getframe().f_back)
+            lease._native.set_needs_release(True)
+            if is_in_loop:
+                lease._note_hold()
+            return lease
+        except BaseException:
+            # The caller does not get the lease, so it cannot release it.
+            lease._native.release()
+            raise
 
     def release(self) -> None:
-        """Releases what this thread has acquired last. Raises a `LeaseLostError` if it was lost before."""
-        if not (leases := self._still_acquired()):
-            raise NotHeldError
-        lease = leases.pop()
-        self._acquired.leases = leases
-        lease.__exit__(None, None, None)
+        """Releases what the calling generator or coroutine has acquired last, or else what this thread has.
+
+        Raises a `LeaseLostError` if it was lost before.
+        """
+        self._acquired.last(sys._getframe().f_back).__exit__(None, None, None)
 
     def locked(self) -> bool:
         """Asks the voters whether a try would find the lock taken: with a `limit` all its slots, else any of its names.
@@ -154,23 +151,43 @@ class Lock(_native.LockBlock):
             _ending.expect_holds()
         return self._voters.lock(self._wanted().names, self._settings, pace, is_holder)
 
-    def _check(self, blocks_thread: bool, entered: list[tuple[object, Any]] | None) -> _deadlocks.Wanted:
+    def _check(self, blocks_thread: bool, entered: Blocks | None) -> _deadlocks.Wanted:
         """One try ends by itself, so it is refused only if it would enter a block of this very object again."""
         wanted, wait = self._wanted(), self._settings["wait"]
         if entered or (wait != 0 and not self._settings["only_if_free"]):
             _deadlocks.refuse_endless_wait(wanted, stops_event_loop=blocks_thread and wait is None)
         return wanted
 
-    def _obtain(self, entered: list[tuple[object, Any]] | None = None) -> Lease:
+    def _obtain(self, entered: Blocks | None = None) -> Lease:
         wanted = self._check(True, entered)
-        while not (lease := Lease(finish(self._begin()), wanted, is_lock=True)):
+        while True:
+            native = None
+            pending = self._begin()
+            try:
+                native = finish(pending)
+                if native.may_work():
+                    return Lease(native, wanted, is_lock=True)
+            except BaseException:
+                # Such as Ctrl-C. Its traceback refers to both, and may be kept.
+                pending.cancel()
+                if native is not None:
+                    native.release()
+                raise
             # This process was stopped since the lock was granted, and has lost it.
-            lease.release()
-        return lease
+            finish(native.release())
 
-    def _take(self) -> Lease:
+    def _take(self) -> Block:
         """For `__enter__` of the native module."""
-        return self._obtain(self._inside).__enter__()
+        lease = self._obtain(self._inside)
+        try:
+            return new_block(lease.__enter__(), sys._getframe().f_back)
+        except BaseException:
+            lease._native.release()
+            raise
+
+    def _leave(self, error: BaseException | None) -> object:
+        """For `__exit__` of the native module, unless a `with` statement calls that."""
+        return self._inside.leave(sys._getframe().f_back, error)
 
     def __await__(self) -> Generator[Any, None, AsyncLease]:
         return self._acquire().__await__()
@@ -181,7 +198,7 @@ class Lock(_native.LockBlock):
         lease._note_hold()
         return lease
 
-    async def _obtain_async(self, entered: list[tuple[object, Any]] | None = None) -> AsyncLease:
+    async def _obtain_async(self, entered: Blocks | None = None) -> AsyncLease:
         wanted, is_holder = self._check(False, entered), _admission.is_holder()
         with _deadlocks.task_waits(wanted):
             while True:
@@ -195,19 +212,15 @@ class Lock(_native.LockBlock):
 
     async def __aenter__(self) -> AsyncLease:
         lease = await self._obtain_async(self._tasks)
-        self._tasks.append((asyncio.current_task(), lease))
-        return await lease.__aenter__()
+        await lease.__aenter__()
+        self._tasks.append(new_block(lease, sys._getframe().f_back))
+        return lease
 
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
-        task, entries = this_task(), list(self._tasks)
-        # Frameworks may leave a block in another task.
-        own = entries if len(entries) == 1 else [entry for entry in entries if entry[0] is task]
-        if not own:
-            raise NotHeldError
-        self._tasks.remove(own[-1])
-        await own[-1][1].__aexit__(kind, error, traceback)
+        if (lease := self._tasks.leave(sys._getframe().f_back, error)) is not None:
+            await lease.__aexit__(kind, error, traceback)
 
 
 def distinct(names: list[str]) -> tuple[str, ...]:

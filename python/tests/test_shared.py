@@ -1,0 +1,269 @@
+"""One object for many blocks: each releases its own lease, and what is interrupted leaves no name locked."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import itertools
+import random
+import sys
+import uuid
+from collections.abc import AsyncIterator, Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+import pytest
+import quorate
+import quorate.testing
+from conftest import WAIT_TIMEOUT, Servers, eventually
+
+SLOTS = 3
+
+
+@pytest.fixture
+def lock(one: Servers) -> quorate.Lock:
+    return one.voters().lock(uuid.uuid4().hex, limit=SLOTS, wait=WAIT_TIMEOUT, ttl=600)
+
+
+@pytest.fixture
+def threads() -> Iterator[list[ThreadPoolExecutor]]:
+    with contextlib.ExitStack() as stack:
+        yield [stack.enter_context(ThreadPoolExecutor(1)) for _ in range(3)]
+
+
+class Wrapper:
+    """As a program adds logs or metrics to a lock."""
+
+    def __init__(self, lock: Any) -> None:
+        self.lock = lock
+
+    def __enter__(self) -> Any:
+        return self.lock.__enter__()
+
+    def __exit__(self, *error: object) -> None:
+        self.lock.__exit__(*error)
+
+    async def __aenter__(self) -> Any:
+        return await self.lock.__aenter__()
+
+    async def __aexit__(self, *error: object) -> None:
+        await self.lock.__aexit__(*error)
+
+
+def by_statement(lock: quorate.Lock) -> Iterator[quorate.Lease]:
+    with lock as lease:
+        yield lease
+
+
+def by_long_statement(lock: quorate.Lock) -> Iterator[quorate.Lease]:
+    """Before Python 3.11 the instruction of a long block has a prefix."""
+    names: dict[str, Any] = {}
+    exec("def long(lock):\n with lock as lease:\n" + "  slot = lease.slot\n" * 200 + "  yield lease", names)
+    yield from names["long"](lock)
+
+
+def by_wrapper(lock: quorate.Lock) -> Iterator[quorate.Lease]:
+    with Wrapper(lock) as lease:
+        yield lease
+
+
+def by_context_manager(lock: quorate.Lock) -> Iterator[quorate.Lease]:
+    with contextlib.contextmanager(by_statement)(lock) as lease:
+        yield lease
+
+
+def by_exit_stack(lock: quorate.Lock) -> Iterator[quorate.Lease]:
+    with contextlib.ExitStack() as stack:
+        lease = stack.enter_context(lock)
+        later = stack.pop_all()
+    yield lease
+    later.close()
+
+
+def by_acquire(lock: quorate.Lock) -> Iterator[quorate.Lease]:
+    yield lock.acquire()
+    lock.release()
+
+
+@pytest.mark.parametrize(
+    "request_", [by_statement, by_long_statement, by_wrapper, by_context_manager, by_exit_stack, by_acquire]
+)
+def test_generators_in_a_pool_release_their_own_slots(
+    lock: quorate.Lock, threads: list[ThreadPoolExecutor], request_: Callable[[quorate.Lock], Iterator[quorate.Lease]]
+) -> None:
+    chance = random.Random(54)
+    running: list[tuple[Iterator[quorate.Lease], quorate.Lease]] = []
+    for step in itertools.count():
+        if step < 30 and len(running) < SLOTS:
+            generator = request_(lock)
+            running.append((generator, chance.choice(threads).submit(generator.__next__).result()))
+        elif running:
+            generator, lease = running.pop(chance.randrange(len(running)))
+            assert chance.choice(threads).submit(list, generator).result() == []
+            assert not lease and all(other for _, other in running), step
+        else:
+            break
+    assert lock.holders() == []
+
+
+async def by_async_statement(lock: quorate.Lock) -> AsyncIterator[quorate.AsyncLease]:
+    async with lock as lease:
+        yield lease
+
+
+async def by_async_wrapper(lock: quorate.Lock) -> AsyncIterator[quorate.AsyncLease]:
+    async with Wrapper(lock) as lease:
+        yield lease
+
+
+async def by_async_exit_stack(lock: quorate.Lock) -> AsyncIterator[quorate.AsyncLease]:
+    async with contextlib.AsyncExitStack() as stack:
+        yield await stack.enter_async_context(lock)
+
+
+@pytest.mark.parametrize("has_tasks", [False, True])
+@pytest.mark.parametrize("request_", [by_async_statement, by_async_wrapper, by_async_exit_stack])
+def test_async_generators_release_their_own_slots(lock: quorate.Lock, request_: Any, has_tasks: bool) -> None:
+    async def advance(generator: AsyncIterator[quorate.AsyncLease]) -> quorate.AsyncLease | None:
+        async for lease in generator:
+            return lease
+        return None
+
+    def step(generator: AsyncIterator[quorate.AsyncLease]) -> Any:
+        return asyncio.create_task(advance(generator)) if has_tasks else advance(generator)
+
+    async def main() -> None:
+        generators = [request_(lock) for _ in range(SLOTS)]
+        leases = [await step(generator) for generator in generators]
+        for ending, expected in (1, [True, False, True]), (0, [False, False, True]), (2, [False] * 3):
+            await step(generators[ending])
+            assert list(map(bool, leases)) == expected
+        assert await lock.holders_async() == []
+
+    asyncio.run(main())
+
+
+def test_a_block_that_has_lost_its_lock_leaves_that_of_the_next_block() -> None:
+    voters = quorate.testing.Voters()
+    lock = voters.lock("lost")
+    first, second = by_statement(lock), by_statement(lock)
+    with ThreadPoolExecutor(1) as thread:
+        thread.submit(next, first).result()
+    voters.lose("lost")
+    lease = next(second)
+    with pytest.raises(quorate.LeaseLostError, match="term 1"):
+        next(first)
+    assert lease
+
+
+@pytest.mark.parametrize("leaving", [1, 2], ids=["the thread of another block", "a third thread"])
+def test_blocks_that_cannot_be_told_apart_keep_their_slots_until_the_last_has_ended(
+    lock: quorate.Lock, threads: list[ThreadPoolExecutor], leaving: int
+) -> None:
+    with lock as own:
+        leases = [thread.submit(lock.__enter__).result() for thread in threads[:2]]
+        threads[leaving].submit(lock.__exit__, None, None, None).result()
+        assert all(leases)
+        threads[leaving].submit(lock.__exit__, None, None, None).result()
+        assert own and not any(leases)
+    eventually("all are free", lambda: lock.holders() == [])
+
+
+def test_hooks_that_enter_and_leave_in_one_thread_release_its_slot(
+    lock: quorate.Lock, threads: list[ThreadPoolExecutor]
+) -> None:
+    leases = [thread.submit(lambda: lock.__enter__()).result() for thread in threads[:2]]
+    for thread, expected in zip(threads, ([False, True], [False, False])):
+        thread.submit(lambda: lock.__exit__(None, None, None)).result()
+        assert list(map(bool, leases)) == expected
+
+
+def test_an_election_goes_on_until_its_last_block_has_ended(one: Servers) -> None:
+    election = one.voters().election("shared blocks", ttl=600)
+    with election:
+        with election:
+            leadership = eventually("it leads", lambda: election.leadership)
+        assert leadership
+    assert not leadership
+
+
+@pytest.mark.parametrize("form", ["block", "await", "decorator", "campaign"])
+def test_a_cancellation_at_each_await_leaves_no_name_locked(one: Servers, form: str) -> None:
+    name = uuid.uuid4().hex
+    voters = one.voters()
+    lock = voters.lock(name, ttl=600, wait=WAIT_TIMEOUT)
+
+    async def work() -> None:
+        if form == "block":
+            async with lock as lease:
+                await lease.to_thread(int)
+        elif form == "await":
+            await (await lock).release()
+        elif form == "decorator":
+            await lock(asyncio.sleep)(0)
+        else:
+            async for leadership in voters.election(name, ttl=600):
+                async with leadership:
+                    await asyncio.sleep(0)
+                break
+
+    class Cancelled:
+        """Cancels its task when the work is about to go on from an `await`: its result is there, and gets lost."""
+
+        def __init__(self, at: int) -> None:
+            self.at = at
+
+        def __await__(self) -> Any:
+            steps = work().__await__()
+            with contextlib.suppress(StopIteration):
+                for number in itertools.count():
+                    yield steps.send(None)
+                    if number == self.at:
+                        yield steps.throw(asyncio.CancelledError())
+
+    async def main() -> None:
+        errors = []
+        for at in itertools.count():
+            try:
+                await Cancelled(at)
+                break
+            except asyncio.CancelledError as error:
+                errors.append(error)
+            await (await lock).release()
+        assert len(errors) >= 2
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("has_block", [True, False])
+def test_ctrl_c_at_each_call_leaves_no_name_locked(one: Servers, has_block: bool) -> None:
+    lock = one.voters().lock(uuid.uuid4().hex, ttl=600, wait=WAIT_TIMEOUT)
+    # As a prompt or an error tracker keeps them, with all variables of their tracebacks.
+    errors = []
+
+    def interrupt(at: int) -> Callable[[Any, str, object], None]:
+        calls = itertools.count()
+
+        def trace(frame: Any, event: str, _: object) -> None:
+            if "quorate" in frame.f_globals["__name__"] and frame.f_code.co_name[0] != "<" and next(calls) == at:
+                raise KeyboardInterrupt
+
+        return trace
+
+    for at in itertools.count():
+        sys.settrace(interrupt(at))
+        try:
+            if has_block:
+                with lock:
+                    pass
+            else:
+                lease = lock.acquire()
+                sys.settrace(None)
+                lease.release()
+            break
+        except KeyboardInterrupt as error:
+            errors.append(error)
+        finally:
+            sys.settrace(None)
+        eventually(f"it is free after call {at}", lambda: not lock.locked())
+    assert len(errors) > 5
