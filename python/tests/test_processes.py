@@ -146,7 +146,34 @@ with lock as lease:
     print(bool(lease), lease.verify())
 """)
     assert [program.line() for _ in range(7)] == ["False 0.0", *["True"] * 3, "the parent has it", "True", "True True"]
-    assert program.ended() == (0, "")
+    code, output = program.ended()
+    assert code == 0 and output.count("\n") == 1 and "'inherited' belongs to the parent process" in output
+
+
+def test_a_child_is_told_once_that_the_election_was_started_before_the_fork(start: Callable[..., Program]) -> None:
+    program = start("""
+election = voters.election("preloaded")
+def ask():
+    return [election.leadership for _ in range(3)]
+def own_block():
+    with election:
+        while not election.leadership:
+            time.sleep(0.01)
+    print("stopped", election.leadership)
+def in_child(function):
+    (child := multiprocessing.get_context("fork").Process(target=function)).start()
+    return child
+in_child(ask).join()
+with election:
+    ask()
+    in_child(ask).join()
+    last = in_child(own_block)
+last.join()
+in_child(ask).join()
+""")
+    code, output = program.ended()
+    assert code == 0 and output.count("\n") == 2 and output.startswith("stopped None\n")
+    assert "'preloaded' was started before a fork" in output and "call start() after the fork" in output
 
 
 def test_a_child_that_goes_on_with_its_parents_loop_is_told(start: Callable[..., Program]) -> None:

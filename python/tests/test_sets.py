@@ -163,7 +163,9 @@ with quorate.Voters(sys.argv[1]).elections(["a"], ttl=3, key_prefix=sys.argv[2],
         one[0].url,
         prefix,
     )
-    assert program.ended() == (0, "child: False False\nparent: 0 True True\n")
+    code, output = program.ended()
+    assert code == 0 and output.startswith("child: False False\nparent: 0 True True\nthe lease of 'a' belongs to the")
+    assert output.count("\n") == 3
 
 
 @pytest.mark.parametrize(

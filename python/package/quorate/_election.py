@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import sys
 import weakref
 from collections.abc import AsyncIterator, Iterator
@@ -11,7 +12,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 from . import _deadlocks, _green, _native
 from ._lease import AsyncLease, Lease
 from ._observing import Events, Leader
-from ._waiting import Duration, finish, finish_async, limit
+from ._waiting import LOGGER, Duration, finish, finish_async, limit
 
 if TYPE_CHECKING:
     from ._native import Pending
@@ -38,6 +39,8 @@ class Election(_native.CandidateBlock):
         self._native, self._wanted = native, wanted
         # What `campaign` has returned last, and the means to release it once the program has dropped it.
         self._last: tuple[weakref.ref[Lease], _native.Lease] | None = None
+        # The process that has called `start`, or that was warned that another one has.
+        self._started_in: int | None = None
 
     def __bool__(self) -> NoReturn:
         """Else `if election:` would do the work on every host."""
@@ -101,16 +104,26 @@ class Election(_native.CandidateBlock):
         >>> leadership = election.leadership       # before each act; None while somebody else leads
         >>> election.stop()                        # when the work has stopped
 
-        `with voters.election("beat") as election:` does both.
+        `with voters.election("beat") as election:` does both. If several blocks share the object, the last one to end
+        stops it. A child of a fork takes part only once it has called `start()` itself.
         """
         _green.expect_logs()
         self._native.start()
+        self._started_in = os.getpid()
         return self
 
     @property
     def leadership(self) -> Lease | None:
         """The leadership that the background has, while its work may go on."""
         native = self._native.leadership()
+        if native is None and self._started_in not in (None, os.getpid()):
+            self._started_in = os.getpid()
+            LOGGER.warning(
+                "the election %r was started before a fork, so this child (pid %d) takes no part and never leads: "
+                "call start() after the fork, such as in gunicorn's post_fork or Celery's worker_process_init",
+                self._wanted.names[0],
+                os.getpid(),
+            )
         return None if native is None else Lease(native, self._wanted)
 
     def stop(self) -> None:
@@ -119,6 +132,7 @@ class Election(_native.CandidateBlock):
 
     def _left(self, stopping: Pending[None] | None) -> None:
         """What is left to do once `__exit__` of the native module has begun to stop."""
+        self._started_in = None
         if stopping is not None:
             finish(stopping)
 

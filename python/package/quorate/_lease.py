@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import functools
 import inspect
+import os
 import sys
 import weakref
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -14,7 +15,7 @@ from typing import TYPE_CHECKING, NoReturn
 from . import _deadlocks, _native
 from ._names import Name, text_of
 from ._threads import Threads
-from ._waiting import Duration, T, call_back, finish, finish_async, limit, this_task
+from ._waiting import LOGGER, Duration, T, call_back, finish, finish_async, limit, this_task
 from .errors import ForkedError, LeaseLostError, NotHeldError, SettingError
 
 if TYPE_CHECKING:
@@ -65,6 +66,7 @@ class _AnyLease:
         # If a lock is lost, its block ends with an error. A candidate campaigns again.
         self._is_lock = is_lock
         self._has_block = False
+        self._warned_in: int | None = None
 
     @property
     def name(self) -> str:
@@ -98,7 +100,17 @@ class _AnyLease:
         unless the process was suspended. Compares the time at each call, so it needs no network and is right after a
         pause. Once false it stays false.
         """
-        return self._native.may_work()
+        if self._native.may_work():
+            return True
+        if not self._native.is_ours() and self._warned_in != os.getpid():
+            self._warned_in = os.getpid()
+            LOGGER.warning(
+                "the lease of %r belongs to the parent process, so it is always false in this child of a fork "
+                "(pid %d): take the lock or campaign after the fork, or pass on its term",
+                self.name,
+                os.getpid(),
+            )
+        return False
 
     def remaining(self) -> float:
         """For how many seconds certainly nobody else has the name: a timeout for requests that must not last longer."""

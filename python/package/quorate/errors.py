@@ -48,12 +48,12 @@ class NotHeldError(QuorateError, RuntimeError):
 
 
 class ForkedError(QuorateError, RuntimeError):
-    """A lease or a loop of the parent process was used in a child of a fork."""
+    """A lease, a loop, a set or a reader of events of the parent process was used in a child of a fork."""
 
     def __init__(
         self,
-        text: str = "this lease or loop belongs to the parent process: begin a lock or an election of the child's own, "
-        "for which it can use the same Voters",
+        text: str = "this lease, loop, set or reader of events was begun before a fork, and belongs to the parent "
+        "process: begin a lock or an election of the child's own, for which it can use the same Voters",
     ) -> None:
         super().__init__(text)
 
