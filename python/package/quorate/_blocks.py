@@ -1,6 +1,6 @@
 """Finds out which block of a shared lock ends, because Python does not tell `__exit__`.
 
-The thread or task is no guide: generators take turns in one thread, and move between those of a pool. But a `with`
+The thread or task does not show it: generators take turns in a thread, and move between those of a pool. But a `with`
 statement enters and leaves in the same frame, and an `ExitStack` with the same callbacks. That is the block's owner.
 Only its address is kept: a frame would keep a generator, and with it its lock.
 
