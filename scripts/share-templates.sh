@@ -11,7 +11,7 @@ mkdir -p "$folder/templates" "$folder/files"
 {
     printf '{{/* Written from templates of charts/quorate by scripts/share-templates.sh: change those, not this. */}}\n'
     for name in platform timing configuration rollout probes variables voter-keys guard-election guard-timing guard-voters \
-        guard-upgrade guard-change guard-rendered guard-siblings removal rollback rules; do
+        guard-upgrade guard-change guard-rendered guard-siblings removal rollback namespaces rules; do
         printf '\n'
         # Templates only: an annotation such as "quorate.dev/voters" is the same in both charts.
         sed -E 's/\b(define|include) "quorate\./\1 "quorate-sidecar./g' "charts/quorate/templates/_$name.tpl"

@@ -153,6 +153,7 @@ extraArgs: []
 ## @param voters The independent Redis servers: 3, 5, 7 or 9 of `{name, url, auth, tls, sentinelAuth}`. A `redis+sentinel://` or `redis+cluster://` URL is one voter; required unless `bundledVoters.enabled`
 ## `auth: {existingSecret, username, passwordKey, previousPasswordKey}` and `tls: {existingSecret, serverName}` of a voter
 ## override the common ones. `sentinelAuth: {existingSecret, username, passwordKey}` is the login at its Sentinels.
+## `qualifiedUrl` is the same server as `namespaces` reach it, if its `url` does not lead there from them.
 voters: []
 ## @param formerVoters To change the voters while candidates run: the list that they have had, with entries like `voters`. For bundled ones, set `bundledVoters.formerReplicas`
 formerVoters: []
@@ -316,7 +317,7 @@ gates:
     ## @param gates.leaseMirror.name The name of the Lease; empty: the election's, with a hash where Kubernetes would not take it
     name: ""
 rbac:
-  ## @param rbac.create Whether to make the Role and its binding that the gates need; without a gate there is none
+  ## @param rbac.create Whether to make the Role and its binding that the gates need, and those of `traffic.serviceAccounts`
   create: true
 
 ## @section Pods
@@ -517,7 +518,7 @@ prometheusRule:
   alertLabels: {}
   ## @param prometheusRule.alertAnnotations More annotations on every alert
   alertAnnotations: {}
-  ## @param prometheusRule.injected Whether the alerts cover the Pods of `quorate inject`, each election by itself: `true`, `false`, or `auto` for a release with `replicas=0`
+  ## @param prometheusRule.injected Whether the alerts cover the Pods of `quorate inject`, each election by itself: `true`, `false`, or `auto` for a release with `replicas=0`, `namespaces` or the injector
   injected: auto
   ## @param prometheusRule.alerts By alert, without the prefix: `LeaseChurn: {threshold: 6, window: 30m}`. Also `enabled`, `for`, `severity`, `labels` and `annotations`
   alerts: {}

@@ -815,6 +815,24 @@ data:
 {{- end }}
 {{- end -}}
 
+{{/* The namespaces that a release serves. */}}
+
+{{/* The release's own namespace and the listed ones, unique and sorted. Returns a JSON list. */}}
+{{- define "quorate-sidecar.namespaces" -}}
+{{- append (include "quorate-sidecar.listed" .Values.namespaces | fromJsonArray) .Release.Namespace | uniq | sortAlpha | toJson -}}
+{{- end -}}
+
+{{/* The same without the release's own. Returns a JSON list. */}}
+{{- define "quorate-sidecar.otherNamespaces" -}}
+{{- without (include "quorate-sidecar.namespaces" . | fromJsonArray) .Release.Namespace | toJson -}}
+{{- end -}}
+
+{{/* The entries of a list of names, which may also be one text with commas or blanks. `--set 'KEY={}'` gives one empty entry, and the
+values of an earlier version have no list. Returns a JSON list. */}}
+{{- define "quorate-sidecar.listed" -}}
+{{- regexSplit `[\s,]+` (default list . | join ",") -1 | compact | uniq | toJson -}}
+{{- end -}}
+
 {{/* By how much the counter ${2} has grown in the window, as the replacement of a regular expression; ${1} is the indentation.
 increase() misses the first value of a series, misses a restart after which the counter is as high as before, and extrapolates.
 This adds up steps of five seconds. From each sample it subtracts the first of these that exists:
@@ -942,8 +960,10 @@ ${1})[$$window:5s])
 {{- $groups := list (dict "name" (printf "quorate.%s" $election) "scope" (printf `election="%s"` $matched) "labels" dict
       "variant" (or .Values.elections $isAgent | empty | ternary "" "several") "replicas" $replicas) -}}
 {{- $injected := dig "injected" "auto" $values | toString -}}
-{{- if or (eq $injected "true") (and (eq $injected "auto") (eq $replicas "0")) -}}
-{{- $scope := printf `namespace="%s",quorate_dev_release="%s",election!="%s"` .Release.Namespace .Release.Name $matched -}}
+{{- $served := include "quorate-sidecar.namespaces" . | fromJsonArray -}}
+{{- $isShared := gt (len $served) 1 -}}
+{{- if or (eq $injected "true") (and (eq $injected "auto") (or (eq $replicas "0") $isShared (.Values.injector).enabled)) -}}
+{{- $scope := printf `namespace%s"%s",quorate_dev_release="%s",election!="%s"` (ternary "=~" "=" $isShared) (join "|" $served) .Release.Name $matched -}}
 {{- $groups = append $groups (dict "name" (printf "quorate-injected.%s" .Release.Name) "scope" $scope
       "labels" (dict "quorate_dev_release" .Release.Name) "variant" "injected" "replicas" "") -}}
 {{- end -}}

@@ -25,6 +25,7 @@ could not correct. Other mistakes are left to values.schema.json, to the API ser
 {{- include "quorate.guardVoters" . -}}
 {{- include "quorate.guardHooks" . -}}
 {{- include "quorate.guardInjector" . -}}
+{{- include "quorate.guardNamespaces" . -}}
 {{- include "quorate.guardElections" (list . "") -}}
 {{- include "quorate.guardUpgrade" . -}}
 {{- include "quorate.guardSiblings" . -}}

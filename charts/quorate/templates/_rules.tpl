@@ -125,8 +125,10 @@ ${1})[$$window:5s])
 {{- $groups := list (dict "name" (printf "quorate.%s" $election) "scope" (printf `election="%s"` $matched) "labels" dict
       "variant" (or .Values.elections $isAgent | empty | ternary "" "several") "replicas" $replicas) -}}
 {{- $injected := dig "injected" "auto" $values | toString -}}
-{{- if or (eq $injected "true") (and (eq $injected "auto") (eq $replicas "0")) -}}
-{{- $scope := printf `namespace="%s",quorate_dev_release="%s",election!="%s"` .Release.Namespace .Release.Name $matched -}}
+{{- $served := include "quorate.namespaces" . | fromJsonArray -}}
+{{- $isShared := gt (len $served) 1 -}}
+{{- if or (eq $injected "true") (and (eq $injected "auto") (or (eq $replicas "0") $isShared (.Values.injector).enabled)) -}}
+{{- $scope := printf `namespace%s"%s",quorate_dev_release="%s",election!="%s"` (ternary "=~" "=" $isShared) (join "|" $served) .Release.Name $matched -}}
 {{- $groups = append $groups (dict "name" (printf "quorate-injected.%s" .Release.Name) "scope" $scope
       "labels" (dict "quorate_dev_release" .Release.Name) "variant" "injected" "replicas" "") -}}
 {{- end -}}

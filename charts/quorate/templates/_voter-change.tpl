@@ -52,15 +52,14 @@ keep the installed ones in formerVoters
 
 {{/* For the upgrade that removes the former voters. */}}
 {{- define "quorate.guardFinished" -}}
-{{- $full := include "quorate.fullname" . -}}
-{{- $space := .Release.Namespace -}}
-{{- $seen := dict "map" (lookup "v1" "ConfigMap" $space (printf "%s-injected" $full)) "pods" (lookup "v1" "Pod" $space "").items -}}
-{{- $_ := set $seen "job" (lookup "batch/v1" "Job" $space (printf "%s-change-voters" $full)) -}}
-{{- include "quorate.guardSeen" (list . $seen) -}}
+{{- $job := lookup "batch/v1" "Job" .Release.Namespace (printf "%s-change-voters" (include "quorate.fullname" .)) -}}
+{{- range include "quorate.namespaces" . | fromJsonArray -}}
+{{- include "quorate.guardSeen" (list $ (set (include "quorate.seenIn" (list $ .) | fromJson) "job" $job)) -}}
+{{- end -}}
 {{- end -}}
 
-{{/* Takes the root and what was found: the `map` with the configuration of injected Pods, the hook's `job`, and all `pods`. What is
-older than that configuration belongs to the time before the change. All times are the API server's, in UTC, so they compare as text. */}}
+{{/* Takes the root and what was found: the hook's `job`, and a namespace's `pods` and `map` with the configuration of injected Pods.
+What is older than that configuration belongs to the time before the change. All times are the API server's, in UTC, so they compare as text. */}}
 {{- define "quorate.guardSeen" -}}
 {{- $root := first . -}}
 {{- $seen := last . -}}
@@ -77,8 +76,10 @@ older than that configuration belongs to the time before the change. All times a
 {{- range $seen.pods -}}
 {{- $labels := default dict .metadata.labels -}}
 {{- $isOurs := or (eq (get $labels "quorate.dev/release") $root.Release.Name) (deepEqual $candidate (pick $labels "app.kubernetes.io/name" "app.kubernetes.io/instance" "app.kubernetes.io/component")) -}}
-{{- $runs := not (or .metadata.deletionTimestamp (has (.status).phase (list "Succeeded" "Failed"))) -}}
-{{- if and $isOurs $runs (lt .metadata.creationTimestamp $since) }}{{ $older = append $older .metadata.name }}{{ end -}}
+{{- if and $isOurs (include "quorate.isRunning" .) (lt .metadata.creationTimestamp $since) -}}
+{{- $space := default $root.Release.Namespace .metadata.namespace -}}
+{{- $older = append $older (eq $space $root.Release.Namespace | ternary .metadata.name (printf "%s/%s" $space .metadata.name)) -}}
+{{- end -}}
 {{- end -}}
 {{- with $older -}}
 {{- fail (printf "quorate: these Pods are older than the release's configuration, and may know only the former voters: %s. If those voters restart empty, such a Pod can lead next to the real leader: restart the Pods first" (join ", " .)) -}}

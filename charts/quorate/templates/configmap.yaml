@@ -13,6 +13,9 @@ metadata:
     {{- with include "quorate.trust" . }}
     quorate.dev/trust-servers: {{ . }}
     {{- end }}
+    {{- with include "quorate.otherNamespaces" . | fromJsonArray }}
+    quorate.dev/namespaces: {{ join " " . | quote }}
+    {{- end }}
     {{- if include "quorate.guardsRollback" . }}
     quorate.dev/voter-history: {{ include "quorate.listHistory" . | quote }}
     {{- end }}

@@ -5,18 +5,27 @@ the ConfigMap `…-injected`, the Secret `…-voters`, the label `quorate.dev/re
 {{- $injected := dict "quorate.dev/release" .Release.Name | toYaml -}}
 {{- $flags := include "quorate.injectFlags" . | fromJsonArray -}}
 {{- $all := include "quorate.configuration" . | fromYaml -}}
+{{- $configuration := pick $all "keyPrefix" "cluster" "priority" "failback" "voters" "formerVoters" "allowSingleVoter" "trustServers" "auth" "tls" "timing" "onEpochReset" "log" -}}
+{{- $others := include "quorate.otherNamespaces" . | fromJsonArray -}}
+{{- $elsewhere := include "quorate.configurationElsewhere" (list . $configuration) -}}
+{{- $served := prepend $others .Release.Namespace -}}
+{{- range $index, $space := $served }}
+{{- if $index }}
+---
+{{ end -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels: {{- include "quorate.labels" . | nindent 4 }}
+  namespace: {{ quote $space }}
+  labels: {{- include "quorate.labels" $ | nindent 4 }}
 data:
   # The flags that this release needs.
   command: {{ printf "quorate inject %s" (join " " $flags) | quote }}
   # Each workload brings its own election, readiness and port.
   quorate.yaml: |
-    {{- pick $all "keyPrefix" "cluster" "priority" "failback" "voters" "formerVoters" "allowSingleVoter" "trustServers" "auth" "tls" "timing" "onEpochReset" "log" | toYaml | nindent 4 }}
+    {{- eq $index 0 | ternary (toYaml $configuration) $elsewhere | nindent 4 }}
+{{- end }}
 {{- if and (include "quorate.bundledPods" .) .Values.networkPolicy.enabled }}
 ---
 # It selects the voters. A policy that selected the injected Pods would cut them off from all that it does not list.
@@ -34,17 +43,25 @@ spec:
     - from:
         - podSelector:
             matchLabels: {{- $injected | nindent 14 }}
+        {{- with $others }}
+        - namespaceSelector:
+            matchExpressions:
+              - {key: kubernetes.io/metadata.name, operator: In, values: {{ toJson . }}}
+          podSelector:
+            matchLabels: {{- $injected | nindent 14 }}
+        {{- end }}
       ports:
         - {port: redis, protocol: TCP}
 {{- end }}
 {{- if .Values.serviceMonitor.enabled }}
+{{- range $served }}
 ---
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels: {{- include "quorate.labels" . | nindent 4 }}
+  namespace: {{ quote . }}
+  labels: {{- include "quorate.labels" $ | nindent 4 }}
     app.kubernetes.io/component: injected
 spec:
   type: ClusterIP
@@ -53,6 +70,7 @@ spec:
   selector: {{- $injected | nindent 4 }}
   ports:
     - {name: quorate, port: 9797, targetPort: quorate}
+{{- end }}
 {{- end }}
 {{- range $kind, $monitor := dict "PodMonitor" .Values.podMonitor "ServiceMonitor" .Values.serviceMonitor }}
 {{- if $monitor.enabled }}
@@ -66,6 +84,10 @@ metadata:
 spec:
   # Their series get the label quorate_dev_release.
   podTargetLabels: [quorate.dev/release]
+  {{- if $others }}
+  namespaceSelector:
+    matchNames: {{ include "quorate.namespaces" $ }}
+  {{- end }}
   selector:
     {{- if eq $kind "PodMonitor" }}
     matchLabels: {{- $injected | nindent 6 }}

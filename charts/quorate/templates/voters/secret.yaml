@@ -12,5 +12,19 @@ metadata:
     # An uninstall and a new install meet the same voters' users.
     helm.sh/resource-policy: keep
 type: Opaque
-data: {{- include "quorate.voterPasswords" (list .Values.bundledVoters.passwordRotation (lookup "v1" "Secret" .Release.Namespace $name)) | nindent 2 }}
+{{- /* Once for all namespaces: each call makes other passwords. */}}
+{{- $passwords := include "quorate.voterPasswords" (list .Values.bundledVoters.passwordRotation (lookup "v1" "Secret" .Release.Namespace $name)) }}
+data: {{- $passwords | nindent 2 }}
+{{- range include "quorate.otherNamespaces" . | fromJsonArray }}
+---
+# A copy for injected Pods. It is not kept: a namespace that is no longer served loses the password.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ $name }}
+  namespace: {{ quote . }}
+  labels: {{- include "quorate.labels" $ | nindent 4 }}
+type: Opaque
+data: {{- $passwords | nindent 2 }}
+{{- end }}
 {{- end }}
