@@ -121,7 +121,7 @@ fn the_pods_of_real_controllers_are_those_that_the_filter_makes() {
 fn annotations_are_flags_and_a_pod_that_cannot_be_injected_is_refused_with_the_remedy() {
     let installation = Installation::new("options", &[]);
     let replica = installation.start(&[]);
-    let text = r#"a"}, {{.Values}} --voter=x `id`"#;
+    let text = r#"a", "b": --voter=x `id` <%= c %>"#;
     let options = json!({
         "quorate.dev/election": text, "quorate.dev/image": "quorate:own", "quorate.dev/options": "--ttl 5s\n",
         "quorate.dev/traffic": "leader",
