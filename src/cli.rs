@@ -157,6 +157,12 @@ fn print_clap_error(mut error: clap::Error, line: &[OsString]) -> Exit {
     }
 }
 
+/// Why clap has refused flags that come from elsewhere than the command line, without its usage and tips.
+fn reason(mut error: clap::Error) -> String {
+    mask(&mut error);
+    error.to_string().split("\n\n").next().unwrap_or_default().trim_start_matches("error: ").to_owned()
+}
+
 /// Masks passwords in the error, because the refused argument may be a URL with one, or a probe with a header.
 fn mask(error: &mut clap::Error) {
     if error.kind() == ErrorKind::ValueValidation

@@ -12,7 +12,7 @@ use quorate_injector::{CertificateSettings, Injector, PullSecrets, REGISTRY_TIME
 use quorate_registry::CachedRegistries;
 
 use super::inject::InjectArguments;
-use super::{Exit, block_on, mask, output};
+use super::{Exit, block_on, output, reason};
 
 /// A certificate's times are whole seconds, and a rotation has four steps.
 const MIN_CERTIFICATE_LIFETIME: Duration = Duration::from_secs(8);
@@ -142,12 +142,8 @@ fn parse_inject_flags(flags: &[String]) -> Result<InjectArguments, String> {
         InjectArguments::augment_args(Command::new("inject")).no_binary_name(true).args_override_self(true);
     let parsed =
         command.try_get_matches_from(flags).and_then(|matches| InjectArguments::from_arg_matches(&matches));
-    parsed.map_err(|mut error| {
-        mask(&mut error);
-        let error = error.to_string();
-        let reason = error.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ");
-        reason.split_whitespace().collect::<Vec<_>>().join(" ")
-    })
+    // An event has one line.
+    parsed.map_err(|error| reason(error).replace("\n ", ""))
 }
 
 #[cfg(test)]

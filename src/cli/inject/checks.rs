@@ -10,7 +10,7 @@ use quorate_supervisor::gate::lifecycle::{ContainerProbe, Hook};
 use rustix::fs::{MemfdFlags, memfd_create};
 
 use super::InjectArguments;
-use crate::cli::{Arguments, Command, mask};
+use crate::cli::{Arguments, Command, reason};
 
 impl InjectArguments {
     pub(super) fn refuse_conflicts(&self, settings: &Settings) -> Result<(), String> {
@@ -93,12 +93,7 @@ impl InjectArguments {
             Ok(Command::Agent(agent)) => Ok(agent.config.0),
             Ok(Command::Run(run)) => Ok(run.config.0),
             Ok(_) => Ok(Flags::default()),
-            Err(mut error) => {
-                mask(&mut error);
-                let error = error.to_string();
-                let reason = error.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ");
-                Err(format!("`quorate {name}` would refuse its options: {reason}"))
-            }
+            Err(error) => Err(format!("`quorate {name}` would refuse its options: {}", reason(error))),
         }
     }
 }

@@ -76,7 +76,8 @@ fn any_workload() -> impl Strategy<Value = Value> {
         json!({"securityContext": {"runAsUser": 0}}),
         json!({"initContainers": [{"name": "log", "restartPolicy": "Always", "startupProbe": {"tcpSocket": {"port": 1}}}]}),
     ];
-    let parts = (kinds, subsequence(of_container, 0..=8), subsequence(of_pod, 0..=5), any::<bool>(), 0..20_u32);
+    let parts =
+        (kinds, subsequence(of_container, 0..=8), subsequence(of_pod, 0..=5), any::<bool>(), 0..20_u32);
     parts.prop_map(|(kind, of_container, of_pod, has_two_containers, min_ready)| {
         let mut object = workload(kind, &merged(of_container));
         if kind == "Rollout" {
