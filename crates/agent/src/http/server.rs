@@ -9,18 +9,20 @@ use std::convert::Infallible;
 use std::future::ready;
 use std::net::{SocketAddr, TcpListener};
 use std::os::unix::net::UnixListener;
-use std::pin::pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use std::{fmt, io};
 
 use axum::Router;
+use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
+use axum::response::IntoResponse;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::{Service, service_fn};
-use hyper::{Request, Response, Uri};
+use hyper::{Method, Request, Response, Uri};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -42,6 +44,9 @@ const BUFFER_LIMIT: usize = 16 * 1024;
 const CLOSING_LIMIT: Duration = Duration::from_secs(1);
 /// The time until the next attempt if the process has no descriptor left.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+
+type Answer = Result<axum::response::Response, Infallible>;
+type Answering = Pin<Box<dyn Future<Output = Answer> + Send>>;
 
 /// What the code that may close a connection needs to know.
 pub(super) struct Connection {
@@ -213,7 +218,10 @@ async fn converse<S: Stream>(
         if request.uri().path() == "*" {
             *request.uri_mut() = Uri::from_static("/");
         }
+        // hyper drops the future when the client hangs up, even before its first poll. A lease must end all the same.
+        let outlasts_client = request.method() == Method::DELETE;
         let answering = answers.call(request);
+        let answering: Answering = if outlasts_client { detached(answering) } else { Box::pin(answering) };
         let connection = Arc::clone(&connection);
         async move {
             let response = answering.await?;
@@ -232,6 +240,12 @@ async fn converse<S: Stream>(
         () = closing.cancelled() => conversation.as_mut().graceful_shutdown(),
     }
     let _ = conversation.await;
+}
+
+/// Runs a request to its end, also if the returned future is dropped.
+fn detached(answering: impl Future<Output = Answer> + Send + 'static) -> Answering {
+    let task = tokio::spawn(answering);
+    Box::pin(async { task.await.unwrap_or_else(|_| Ok(StatusCode::INTERNAL_SERVER_ERROR.into_response())) })
 }
 
 fn is_stream<B>(response: &Response<B>) -> bool {
