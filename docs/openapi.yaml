@@ -29,6 +29,13 @@ paths:
         Without `waitMs`, `onlyIfFree` and `limit` this is a campaign: it waits until it has the lease, and pause,
         switchover, priority and history apply. Otherwise it is a lock. Closing the connection gives the wait up.
       security: [{}, token: []]
+      parameters:
+        - name: Quorate-Lease-Id
+          in: header
+          description: |
+            The id that the lease is to have: random, and new for each request. With it the client can delete a lease
+            whose response it never got. Earlier agents ignore the header, so use the `id` of a response.
+          schema: { $ref: "#/components/schemas/ChosenLeaseId" }
       requestBody:
         required: true
         content: { application/json: { schema: { $ref: "#/components/schemas/LeaseRequest" } } }
@@ -36,12 +43,13 @@ paths:
         "200":
           description: The client holds the lease. The durations include the wait.
           content: { application/json: { schema: { $ref: "#/components/schemas/Lease" } } }
-        "400": { $ref: "#/components/responses/Error", description: "`bad-request`: a field is missing, unknown or wrong." }
+        "400": { $ref: "#/components/responses/Error", description: "`bad-request`: a field is missing, unknown or wrong, or the id has been used." }
         "403": { $ref: "#/components/responses/Error", description: "`forbidden`: see who may ask in docs/leases.md." }
         "408": { $ref: "#/components/responses/Error", description: "`timeout`: the body did not arrive within 10 s." }
         "409":
           description: The lease was not taken.
           content: { application/json: { schema: { $ref: "#/components/schemas/NotTaken" } } }
+        "410": { $ref: "#/components/responses/Error", description: "`over`: the id was deleted while the request waited." }
         "413": { $ref: "#/components/responses/Error", description: "`too-large`: the body has more than 4096 bytes." }
         "415": { $ref: "#/components/responses/Error", description: "`unsupported-media-type`: the body is not `application/json`." }
         "429":
@@ -86,12 +94,41 @@ paths:
     delete:
       tags: [leases]
       operationId: releaseLease
-      summary: Say that the work has ended
+      summary: Say that the work has ended, or will not begin
+      description: It also ends a request with this `Quorate-Lease-Id`. It takes effect even if the client hangs up.
       security: [{}, token: []]
       parameters: [$ref: "#/components/parameters/LeaseId"]
       responses:
         "204": { description: Others can take the name. Also if the lease was over or unknown. }
         "403": { $ref: "#/components/responses/Error", description: "`forbidden`: see who may ask in docs/leases.md." }
+
+  /holder:
+    get:
+      tags: [leases]
+      operationId: getHolder
+      summary: Ask the voters who holds a name, without taking it
+      description: A holder that has crashed is shown until its lease has expired. Only taking a name excludes others.
+      security: [{}, token: []]
+      parameters:
+        - { name: name, in: query, required: true, schema: { type: string, minLength: 1, maxLength: 200 } }
+        - { name: limit, in: query, description: The `limit` of the lock., schema: { type: integer, minimum: 1, maximum: 64, default: 1 } }
+      responses:
+        "200":
+          description: What a majority of the voters showed.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [name, holder, holders]
+                properties:
+                  name: { type: string, description: In Unicode's form NFC. }
+                  holder: { $ref: "#/components/schemas/Leader", description: The holder of the lowest slot that is held; null if nobody holds the name. }
+                  holders: { type: array, items: { $ref: "#/components/schemas/Leader" }, description: One for each slot. }
+        "400": { $ref: "#/components/responses/Error", description: "`bad-request`: a parameter is missing, unknown or wrong." }
+        "403": { $ref: "#/components/responses/Error", description: "`forbidden`: see who may ask in docs/leases.md." }
+        "409": { $ref: "#/components/responses/Error", description: "`locked`: another kind of Redis lock has the name, and names no holder." }
+        "500": { $ref: "#/components/responses/Error", description: "`internal`." }
+        "503": { $ref: "#/components/responses/Error", description: "`voters-missing`: too few voters respond to tell." }
 
   /leaderz:
     get:
@@ -323,7 +360,7 @@ components:
       name: id
       in: path
       required: true
-      schema: { $ref: "#/components/schemas/LeaseId" }
+      schema: { $ref: "#/components/schemas/ChosenLeaseId" }
 
   headers:
     Term:
@@ -379,6 +416,7 @@ components:
       enum: [observing, electing, leading, jeopardy, stopping, resigned, paused]
 
     LeaseId: { type: string, pattern: "^[0-9a-f]{32}$", description: A secret. Anyone who has it can end the lease. }
+    ChosenLeaseId: { type: string, pattern: "^-*([0-9a-fA-F]-*){32}$", description: "A `LeaseId` in any case, also as a UUID." }
     StopIn:
       $ref: "#/components/schemas/Milliseconds"
       description: When to begin to stop the work, counted from the agent's receipt of the request.

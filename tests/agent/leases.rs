@@ -1,7 +1,9 @@
 //! `quorate agent` and its clients, on real servers. No two clients believe that they hold a name, and terms grow.
 
 mod bursts;
+mod cancelled;
 mod faults;
+mod holders;
 mod locks;
 mod operators;
 mod requests;
@@ -39,6 +41,13 @@ fn campaign() -> Value {
 
 fn lock() -> Value {
     json!({ "name": "orders", "waitMs": 50_000 })
+}
+
+/// Takes the name as a Redlock client does.
+pub fn set_foreign_lock(voters: &Voters, name: &str) {
+    for server in &voters.servers {
+        server.command(&["SET", &format!("quorate:{{{name}}}:lease"), "theirs", "PX", "600000"]).unwrap();
+    }
 }
 
 fn socket_in(directory: &TempDir) -> PathBuf {

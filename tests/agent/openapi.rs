@@ -17,9 +17,9 @@ use serde_json::{Value, json};
 use recorder::Recorder;
 
 const TTL: Duration = Duration::from_secs(10);
-/// The documented responses that are not provoked: two take a minute, and two need a bug.
-const UNPROVOKED: [&str; 4] =
-    ["POST /resign 202", "POST /switchover 202", "GET /metrics 500", "POST /leases 500"];
+/// The documented responses that are not provoked: two take a minute, and three need a bug.
+const UNPROVOKED: [&str; 5] =
+    ["POST /resign 202", "POST /switchover 202", "GET /metrics 500", "POST /leases 500", "GET /holder 500"];
 const BROWSER: &str = "origin: http://localhost\r\n";
 
 fn package() -> &'static Path {
@@ -51,6 +51,7 @@ fn the_document_describes_every_route_and_response_and_no_other() {
         scope.spawn(|| without_voters(&recorder));
         scope.spawn(|| stuck(&recorder, &voters));
         scope.spawn(|| leases::taken_and_refused(&recorder, &voters, &routes));
+        scope.spawn(|| leases::without_a_known_holder(&recorder, &voters));
         scope.spawn(|| leases::at_the_limit_and_ending(&recorder, &voters));
     });
     let tools = package().join(".tools/chart");

@@ -1,7 +1,7 @@
 //! All leases of the agent: takes them within the limits, finds them by their ids, and releases them when they end.
 //!
 //! Promise: two clients of this agent never have one name at a time, whatever the voters grant. A request that is
-//! dropped before its response leaves nothing behind.
+//! dropped before its response, or whose id is deleted, leaves nothing behind.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -12,6 +12,7 @@ use quorate_library::hosting::{self, Host, LeadershipView};
 use quorate_library::{Error, Leadership};
 use quorate_proto::lease::{Lease, Promise, StopReason};
 use quorate_proto::{EndReason, Moment, Mutation};
+use quorate_runtime::Leader;
 use quorate_runtime::admission::{Full, Places};
 use quorate_runtime::metrics::{LeaseFailure, LeaseKind, LeaseMetrics, LockSink};
 use tokio::runtime::Handle;
@@ -20,13 +21,16 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 
 use super::campaigns::{Campaigns, Turn};
+use super::chosen_ids::ChosenIds;
 use super::held::{Held, LeaseId};
 use super::refusal::Refusal;
-use super::request::Wanted;
+use super::request::{Named, Wanted};
 use super::{LeaseContext, LeaseLimits};
 
 /// At the end of the process, the time for a lock that was waited for to leave its queue. No task can be awaited for that.
 const LEAVING_TIME: Duration = Duration::from_millis(50);
+/// How many slots the voters are polled for at a time, to find holders. More would delay renewals. At least `MAX_SLOTS`.
+const MAX_POLLED_SLOTS: usize = 256;
 
 /// Clones are the same leases.
 #[derive(Clone)]
@@ -36,9 +40,11 @@ struct Shared {
     host: Host,
     campaigns: Arc<Campaigns>,
     table: Mutex<Table>,
+    chosen_ids: ChosenIds,
     limits: LeaseLimits,
     lease_places: Arc<Semaphore>,
     waiting_places: Places,
+    polling_places: Semaphore,
     ttl: Duration,
     drain_timeout: Duration,
     metrics: LeaseMetrics,
@@ -62,7 +68,7 @@ struct Won {
     turn: Option<Turn>,
 }
 
-/// A lease on its way to the client. Dropping it deletes the lease: without the id no work has begun.
+/// A lease on its way to the client. Dropping it deletes the lease: without the response no work has begun.
 pub(super) struct Grant {
     held: Arc<Held>,
     promise: Promise,
@@ -98,9 +104,11 @@ impl Leases {
             host: Host::new(node, &voters, &key_prefix, settings, preference, lock_sink),
             campaigns: Campaigns::new(directory, tasks.clone()),
             table: Mutex::default(),
+            chosen_ids: ChosenIds::default(),
             limits,
             lease_places: Arc::new(Semaphore::new(limits.leases.into())),
             waiting_places: Places::new(limits.waiting.into(), limits.waiting_for_name().into()),
+            polling_places: Semaphore::new(MAX_POLLED_SLOTS),
             metrics,
             shutdown,
             runtime: Handle::current(),
@@ -113,11 +121,41 @@ impl Leases {
     }
 
     /// Waits for a lease, for a request that was `received` then. Dropping the future gives up.
-    pub(super) async fn take(&self, wanted: Wanted, received: Moment) -> Result<Grant, Refusal> {
-        let mut waiting = Waiting::begin(&self.0.metrics, wanted.kind());
-        let taken = self.take_within_limits(wanted, received).await;
-        waiting.failure = taken.as_ref().err().and_then(|refusal| refusal.failure);
-        taken
+    pub(super) async fn take(
+        &self,
+        wanted: Wanted,
+        chosen: Option<LeaseId>,
+        received: Moment,
+    ) -> Result<Grant, Refusal> {
+        let Some(id) = chosen else {
+            return self.take_counted(LeaseId::new().map_err(Refusal::internal)?, wanted, received).await;
+        };
+        let open = self.0.chosen_ids.open(id).filter(|_| self.find(id).is_none()).ok_or_else(|| {
+            Refusal::bad_request(
+                "this Quorate-Lease-Id has been used: send a new random one with each request",
+            )
+        })?;
+        let taken = open.unless_deleted(self.take_counted(id, wanted, received)).await;
+        taken.ok_or_else(|| Refusal::over("this lease was deleted before it was granted"))?
+    }
+
+    /// Ends the lease with this id, or the request for it. Returns when others can take the name of a lease.
+    pub(super) async fn delete(&self, id: LeaseId) {
+        // In this order: a request lists its lease first, and then checks whether its id was deleted.
+        self.0.chosen_ids.delete(id);
+        if let Some(held) = self.find(id) {
+            held.delete();
+            held.released().await;
+        }
+    }
+
+    /// Asks the voters who holds each slot of a name.
+    pub(super) async fn holders(&self, named: &Named) -> Result<Vec<Option<Leader>>, Refusal> {
+        let Shared { host, ttl, polling_places, runtime, .. } = &*self.0;
+        let _places = polling_places.acquire_many(named.slots.into()).await.map_err(Refusal::internal)?;
+        let lock = host.lock(&named.name, *ttl).limit(named.slots.into());
+        let polling = AbortOnDropHandle::new(runtime.spawn(async move { lock.holders().await }));
+        Ok(polling.await.map_err(Refusal::internal)??)
     }
 
     /// Returns after the shutdown, when nothing is held or waited for any more.
@@ -126,7 +164,19 @@ impl Leases {
         self.0.tasks.wait().await;
     }
 
-    async fn take_within_limits(&self, wanted: Wanted, received: Moment) -> Result<Grant, Refusal> {
+    async fn take_counted(&self, id: LeaseId, wanted: Wanted, received: Moment) -> Result<Grant, Refusal> {
+        let mut waiting = Waiting::begin(&self.0.metrics, wanted.kind());
+        let taken = self.take_within_limits(id, wanted, received).await;
+        waiting.failure = taken.as_ref().err().and_then(|refusal| refusal.failure);
+        taken
+    }
+
+    async fn take_within_limits(
+        &self,
+        id: LeaseId,
+        wanted: Wanted,
+        received: Moment,
+    ) -> Result<Grant, Refusal> {
         let Shared { limits, lease_places, waiting_places, runtime, tasks, .. } = &*self.0;
         let place = Arc::clone(lease_places).try_acquire_owned().map_err(|_| {
             let message = format!(
@@ -148,7 +198,7 @@ impl Leases {
         let shared = Arc::clone(&self.0);
         let taking = async move {
             if let Some(taken) =
-                shared.shutdown.run_until_cancelled(shared.take(&wanted, received, place)).await
+                shared.shutdown.run_until_cancelled(shared.take(id, &wanted, received, place)).await
             {
                 return taken;
             }
@@ -162,11 +212,11 @@ impl Leases {
 impl Shared {
     async fn take(
         self: &Arc<Self>,
+        id: LeaseId,
         wanted: &Wanted,
         received: Moment,
         place: OwnedSemaphorePermit,
     ) -> Result<Grant, Refusal> {
-        let id = LeaseId::new().map_err(Refusal::internal)?;
         let ttl = wanted.ttl.unwrap_or(self.ttl);
         let elapsed = || clock::now().at.observer_elapsed(received);
         let mut wait = wanted.wait;

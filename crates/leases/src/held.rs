@@ -45,8 +45,11 @@ impl LeaseId {
         Ok(Self(u128::from_ne_bytes(bits)))
     }
 
+    /// Takes hexadecimal digits in any case, also with the dashes of a UUID.
     pub(super) fn parse(text: &str) -> Option<Self> {
-        u128::from_str_radix(text, 16).ok().filter(|_| text.len() == ID_DIGITS).map(Self)
+        let digits = text.replace('-', "");
+        let is_id = digits.len() == ID_DIGITS && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
+        u128::from_str_radix(&digits, 16).ok().filter(|_| is_id).map(Self)
     }
 
     /// For the client alone.
@@ -165,5 +168,28 @@ impl Held {
         }
         lease.check(now, claim);
         act(&mut lease, now, claim)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_id_is_read_in_each_spelling_and_with_no_character_more_or_less() {
+        let mut bits = 54_u128;
+        for round in 0..1000 {
+            bits = bits.wrapping_mul(0x2360_ed05_1fc6_5da4_4385_df64_9fcc_f645).wrapping_add(1);
+            let text = LeaseId(bits >> (round % 128)).reveal();
+            let uuid = [&text[..8], &text[8..12], &text[12..16], &text[16..20], &text[20..]].join("-");
+            for spelling in [&text, &text.to_uppercase(), &uuid] {
+                assert_eq!(LeaseId::parse(spelling).map(LeaseId::reveal).as_ref(), Some(&text));
+            }
+            let at = round % ID_DIGITS;
+            for wrong in ["", "00", "+", "g", " ", "é"] {
+                let changed = [&text[..at], wrong, &text[at + 1..]].concat();
+                assert!(LeaseId::parse(&changed).is_none(), "{changed}");
+            }
+        }
     }
 }

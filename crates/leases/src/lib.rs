@@ -6,6 +6,7 @@
 
 mod broker;
 mod campaigns;
+mod chosen_ids;
 mod held;
 mod refusal;
 mod request;

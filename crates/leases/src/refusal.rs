@@ -27,6 +27,10 @@ impl Refusal {
         Self::new(StatusCode::BAD_REQUEST, "bad-request", message)
     }
 
+    pub(super) fn over(message: &str) -> Self {
+        Self::new(StatusCode::GONE, "over", message)
+    }
+
     pub(super) fn internal(cause: impl std::fmt::Display) -> Self {
         Self::new(StatusCode::INTERNAL_SERVER_ERROR, "internal", format!("the agent has failed: {cause}"))
     }
@@ -55,6 +59,9 @@ impl From<NotAcquired> for Refusal {
             Error::OtherVoters { .. } => (LeaseFailure::OtherVoters, None),
             Error::OtherFormat { .. } => (LeaseFailure::OtherFormat, None),
             Error::OtherTrustServers { .. } => (LeaseFailure::OtherTrustServers, None),
+            error @ Error::HolderUnknown { .. } => {
+                return Self::new(StatusCode::SERVICE_UNAVAILABLE, "voters-missing", error.to_string());
+            }
             error @ Error::Setting { .. } => return Self::bad_request(error.to_string()),
             error => return Self::internal(error),
         };

@@ -1,17 +1,18 @@
-//! Reads and checks the bodies of requests about leases.
+//! Reads and checks the bodies, queries and headers of requests about leases.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use axum::body::to_bytes;
-use axum::extract::Request;
-use axum::http::StatusCode;
+use axum::extract::{Query, Request};
 use axum::http::header::CONTENT_TYPE;
+use axum::http::{HeaderMap, StatusCode, Uri};
 use quorate_proto::{MAX_TTL, MIN_TTL, whole_ms};
 use quorate_redis::{InvalidText, MAX_SLOTS, check_election};
 use quorate_runtime::metrics::LeaseKind;
 use serde_json::{Map, Value};
 
+use super::held::LeaseId;
 use super::refusal::Refusal;
 
 /// Room for the longest name with every byte escaped.
@@ -34,8 +35,23 @@ pub(super) struct Wanted {
     pub(super) limit: Option<u16>,
 }
 
-/// The fields of a JSON object; none if the body is empty.
+/// The name whose holders a client asks for.
+pub(super) struct Named {
+    /// In NFC.
+    pub(super) name: String,
+    pub(super) slots: u16,
+}
+
+/// The fields of a JSON object or of a query; none if that is empty.
 pub(super) struct Fields(Map<String, Value>);
+
+/// The id that the client has chosen for its lease. It is in a header, because earlier agents refuse unknown fields.
+pub(super) fn chosen_id(headers: &HeaderMap) -> Result<Option<LeaseId>, Refusal> {
+    let Some(text) = headers.get("quorate-lease-id") else { return Ok(None) };
+    text.to_str().ok().and_then(LeaseId::parse).map(Some).ok_or_else(|| {
+        Refusal::bad_request("Quorate-Lease-Id must be 32 random hexadecimal digits, or a random UUID")
+    })
+}
 
 impl Wanted {
     pub(super) fn slots(&self) -> u16 {
@@ -81,23 +97,37 @@ impl Fields {
         }
     }
 
+    /// The query of `GET /holder`.
+    pub(super) fn named(uri: &Uri) -> Result<Named, Refusal> {
+        let Query(pairs) = Query::<Vec<(String, String)>>::try_from_uri(uri)
+            .map_err(|error| Refusal::bad_request(error.body_text()))?;
+        let count = pairs.len();
+        let typed = |(key, text): (String, String)| {
+            let value =
+                if key == "limit" { text.trim().parse::<u64>().unwrap_or(0).into() } else { text.into() };
+            (key, value)
+        };
+        let fields = Self(pairs.into_iter().map(typed).collect());
+        fields.check_known(&["name", "limit"])?;
+        if fields.0.len() < count {
+            return Err(Refusal::bad_request("a parameter is given twice: ask for one name at a time"));
+        }
+        Ok(Named { name: fields.name("/holder?name=invoice-42")?, slots: fields.limit()?.unwrap_or(1) })
+    }
+
     /// The body of `POST /leases`.
     pub(super) fn wanted(self) -> Result<Wanted, Refusal> {
         self.check_known(&["name", "waitMs", "ttlMs", "onlyIfFree", "limit"])?;
-        let name = self.get("name").and_then(Value::as_str);
-        let name = name
-            .ok_or_else(|| Refusal::bad_request(r#"name must be given, as text: {"name": "invoice-42"}"#))?;
-        let name = check_election(name)
-            .map_err(|InvalidText { rule, remedy }| Refusal::bad_request(format!("name {rule}: {remedy}")))?;
+        let name = self.name(r#"{"name": "invoice-42"}"#)?;
         let only_if_free = self.get("onlyIfFree").map_or(Some(false), Value::as_bool);
-        let limit = self.number("limit", 1..=MAX_SLOTS as u64)?;
+        let limit = self.limit()?;
         Ok(Wanted {
             name,
             wait: self.number("waitMs", WAIT_MS)?.map(Duration::from_millis),
             ttl: self.number("ttlMs", whole_ms(MIN_TTL)..=whole_ms(MAX_TTL))?.map(Duration::from_millis),
             only_if_free: only_if_free
                 .ok_or_else(|| Refusal::bad_request("onlyIfFree must be true or false"))?,
-            limit: limit.and_then(|limit| limit.try_into().ok()),
+            limit,
         })
     }
 
@@ -112,6 +142,18 @@ impl Fields {
         let Some(unknown) = self.0.keys().find(|key| !known.contains(&key.as_str())) else { return Ok(()) };
         let shown: String = unknown.chars().take(SHOWN_CHARACTERS).collect();
         Err(Refusal::bad_request(format!("the field {shown:?} is unknown: use {}", known.join(", "))))
+    }
+
+    fn name(&self, example: &str) -> Result<String, Refusal> {
+        let name = self.get("name").and_then(Value::as_str);
+        let name =
+            name.ok_or_else(|| Refusal::bad_request(format!("name must be given, as text: {example}")))?;
+        check_election(name)
+            .map_err(|InvalidText { rule, remedy }| Refusal::bad_request(format!("name {rule}: {remedy}")))
+    }
+
+    fn limit(&self) -> Result<Option<u16>, Refusal> {
+        Ok(self.number("limit", 1..=MAX_SLOTS as u64)?.and_then(|limit| limit.try_into().ok()))
     }
 
     fn get(&self, field: &str) -> Option<&Value> {

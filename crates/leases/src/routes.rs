@@ -1,23 +1,24 @@
-//! `POST /leases`, `POST /leases/ID/keep` and `DELETE /leases/ID`. The caller checks who may ask.
+//! `POST /leases`, `POST /leases/ID/keep`, `DELETE /leases/ID` and `GET /holder`. The caller checks who may ask.
 //!
-//! Each handler reads the clock first: the durations of its response count from there.
+//! A handler that promises time reads the clock first: the durations of its response count from there.
 
 use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, Request, State};
-use axum::http::StatusCode;
 use axum::http::header::CACHE_CONTROL;
+use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
-use axum::routing::{delete, post};
+use axum::routing::{delete, get, post};
 use axum::{Json, Router};
 use quorate_host::clock;
 use quorate_proto::lease::{Promise, StopReason};
 use quorate_proto::{Term, whole_ms};
 use serde::Serialize;
+use serde_json::json;
 
 use super::broker::Leases;
 use super::held::LeaseId;
 use super::refusal::Refusal;
-use super::request::Fields;
+use super::request::{Fields, chosen_id};
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -55,20 +56,22 @@ impl From<Promise> for Times {
 
 pub(super) fn router(leases: Leases) -> Router {
     let other_method = async || {
-        let message = "use POST /leases, POST /leases/ID/keep or DELETE /leases/ID";
+        let message = "use POST /leases, POST /leases/ID/keep, DELETE /leases/ID or GET /holder";
         Refusal::new(StatusCode::METHOD_NOT_ALLOWED, "method-not-allowed", message)
     };
     Router::new()
         .route("/leases", post(take).fallback(other_method))
         .route("/leases/{id}/keep", post(keep).fallback(other_method))
         .route("/leases/{id}", delete(release).fallback(other_method))
+        .route("/holder", get(holder).options(holder).fallback(other_method))
         .with_state(leases)
 }
 
 async fn take(State(leases): State<Leases>, request: Request) -> Result<Response, Refusal> {
     let received = clock::now().at;
+    let chosen = chosen_id(request.headers());
     let wanted = Fields::read(request).await?.wanted()?;
-    let (held, promise) = leases.take(wanted, received).await?.deliver();
+    let (held, promise) = leases.take(wanted, chosen?, received).await?.deliver();
     Ok(json(Granted {
         id: held.id.reveal(),
         name: &held.name,
@@ -82,20 +85,24 @@ async fn take(State(leases): State<Leases>, request: Request) -> Result<Response
 async fn keep(State(leases): State<Leases>, id: IdInPath, request: Request) -> Result<Response, Refusal> {
     let received = clock::now().at;
     let timeout = Fields::read(request).await?.timeout()?;
-    let over = || {
-        let message = "this lease is over, or was not granted by this run of the agent: stop the work";
-        Refusal::new(StatusCode::GONE, "over", message)
-    };
+    let over =
+        || Refusal::over("this lease is over, or was not granted by this run of the agent: stop the work");
     let held = parse(id).and_then(|id| leases.find(id)).ok_or_else(over)?;
     Ok(json(Times::from(held.keep(received, timeout).await.ok_or_else(over)?)))
 }
 
 async fn release(State(leases): State<Leases>, id: IdInPath) -> StatusCode {
-    if let Some(held) = parse(id).and_then(|id| leases.find(id)) {
-        held.delete();
-        held.released().await;
+    if let Some(id) = parse(id) {
+        leases.delete(id).await;
     }
     StatusCode::NO_CONTENT
+}
+
+async fn holder(State(leases): State<Leases>, uri: Uri) -> Result<Response, Refusal> {
+    let named = Fields::named(&uri)?;
+    let holders = leases.holders(&named).await?;
+    let holder = holders.iter().flatten().next();
+    Ok(json(json!({ "name": named.name, "holder": holder, "holders": holders })))
 }
 
 fn parse(id: IdInPath) -> Option<LeaseId> {

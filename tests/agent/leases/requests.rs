@@ -132,9 +132,12 @@ fn only_programs_of_this_host_and_those_with_the_token_may_ask() {
         (&port, &["Authorization: Bearer other"], false),
     ];
     for (client, headers, may) in cases {
-        for (method, path, code) in
-            [("POST", "/leases", 400), ("POST", "/leases/0/keep", 410), ("DELETE", "/leases/0", 204)]
-        {
+        for (method, path, code) in [
+            ("POST", "/leases", 400),
+            ("POST", "/leases/0/keep", 410),
+            ("DELETE", "/leases/0", 204),
+            ("GET", "/holder", 400),
+        ] {
             let response = client.send_request(method, path, headers, b"");
             assert_eq!(response.code, if may { code } else { 403 }, "{path} {headers:?}: {}", response.text);
         }

@@ -1,13 +1,14 @@
 //! The responses of `quorate agent`.
 
 use nix::sys::signal::Signal;
-use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
+use quorate_testkit::candidate::{Agent, Launch, NOWHERE, Voters, eventually};
 use serde_json::{Value, json};
 
 use super::recorder::Recorder;
 use super::{BROWSER, TTL, read_all};
 
 const JSON: &str = "content-type: application/json\r\n";
+const CHOSEN_ID: &str = "3f2c1b9e-7a41-4d0c-9b57-e1d2a6c08f13";
 const UNKNOWN_ID: &str = "00000000000000000000000000000000";
 
 fn post(recorder: &Recorder, agent: &Agent, path: &str, body: &Value) -> (u16, Value) {
@@ -33,6 +34,7 @@ pub fn taken_and_refused(recorder: &Recorder, voters: &Voters, routes: &[String]
         recorder.send(&agent, request, BROWSER, "").finish();
     }
     recorder.send(&agent, &format!("DELETE /leases/{UNKNOWN_ID}"), BROWSER, "").finish();
+    recorder.send(&agent, "GET /holder?name=campaign", BROWSER, "").finish();
     read_all(recorder, &agent);
 
     let lease = take(recorder, &agent, &json!({"name": "campaign"}));
@@ -41,6 +43,12 @@ pub fn taken_and_refused(recorder: &Recorder, voters: &Voters, routes: &[String]
     read_all(recorder, &agent);
     recorder.send_request(&agent, "GET /status?election=campaign");
     post(recorder, &agent, "/leases", &json!({"name": "campaign", "onlyIfFree": true}));
+    let chosen = format!("{JSON}quorate-lease-id: {CHOSEN_ID}\r\n");
+    let waiting = recorder.send(&agent, "POST /leases", &chosen, r#"{"name": "campaign"}"#);
+    eventually("it waits", || agent.metric(r#"quorate_leases_waiting{kind="campaign"}"#) > 0.0);
+    recorder.send_request(&agent, &format!("DELETE /leases/{CHOSEN_ID}"));
+    waiting.finish();
+    recorder.send_request(&agent, "GET /holder?name=campaign&limit=2");
     recorder.send_request(&agent, &format!("DELETE {lease}"));
 
     let slot = |wait_ms| json!({"name": "exports", "limit": 2, "ttlMs": 10_000, "waitMs": wait_ms, "onlyIfFree": null});
@@ -74,4 +82,10 @@ pub fn at_the_limit_and_ending(recorder: &Recorder, voters: &Voters) {
         recorder.send_request(&agent, &format!("POST {lease}/keep")).1["reason"].is_string()
     });
     another();
+}
+
+pub fn without_a_known_holder(recorder: &Recorder, voters: &Voters) {
+    crate::leases::set_foreign_lock(voters, "foreign");
+    recorder.send_request(&Launch::agent("three", voters.urls(), TTL).start(), "GET /holder?name=foreign");
+    recorder.send_request(&Launch::agent("four", NOWHERE, TTL).start(), "GET /holder?name=orders");
 }

@@ -39,7 +39,7 @@ pub(super) fn router(endpoints: Endpoints) -> Router {
     // Only GET returns the endless stream.
     let no_stream = async || text_response(StatusCode::OK, "GET this path for a stream of changes");
     let leases = leases::guarded(&endpoints);
-    let more = if leases.is_some() { " /leases" } else { "" };
+    let more = if leases.is_some() { " /leases, or GET /holder" } else { "" };
     Router::new()
         .route("/", only(on(READS, root::root)))
         .route("/page.css", only(on(READS, root::style)))

@@ -1,0 +1,115 @@
+//! The ids that clients choose for their leases, so that they can delete one whose response they never got.
+//!
+//! Promise: a `DELETE` ends the request with its id, whichever of the two arrives first. An id serves one request, so a
+//! late `DELETE` does not end the lease of another. Both hold for the latest [`MAX_REMEMBERED`] ids.
+
+use std::collections::{HashMap, HashSet, VecDeque};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use tokio_util::sync::CancellationToken;
+
+use super::held::LeaseId;
+
+/// Seconds of the fastest clients, in 200 KiB. Two requests that were sent one after the other arrive closer than that.
+const MAX_REMEMBERED: usize = 4096;
+
+#[derive(Default)]
+pub(super) struct ChosenIds(Mutex<State>);
+
+#[derive(Default)]
+struct State {
+    /// The requests that have no response yet.
+    open: HashMap<LeaseId, CancellationToken>,
+    used: HashSet<LeaseId>,
+    oldest_first: VecDeque<LeaseId>,
+}
+
+/// A request with a chosen id, until it is dropped.
+pub(super) struct OpenRequest<'a> {
+    ids: &'a ChosenIds,
+    id: LeaseId,
+    deleted: CancellationToken,
+}
+
+impl ChosenIds {
+    /// `None` if a request or a `DELETE` has had this id.
+    pub(super) fn open(&self, id: LeaseId) -> Option<OpenRequest<'_>> {
+        let mut state = self.state();
+        if state.open.contains_key(&id) || !state.remember(id) {
+            return None;
+        }
+        let deleted = CancellationToken::new();
+        state.open.insert(id, deleted.clone());
+        Some(OpenRequest { ids: self, id, deleted })
+    }
+
+    /// Ends the request with this id, now or when it arrives.
+    pub(super) fn delete(&self, id: LeaseId) {
+        let mut state = self.state();
+        state.remember(id);
+        if let Some(deleted) = state.open.get(&id) {
+            deleted.cancel();
+        }
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl State {
+    /// Returns whether the id is new.
+    fn remember(&mut self, id: LeaseId) -> bool {
+        if !self.used.insert(id) {
+            return false;
+        }
+        if self.oldest_first.len() == MAX_REMEMBERED
+            && let Some(oldest) = self.oldest_first.pop_front()
+        {
+            self.used.remove(&oldest);
+        }
+        self.oldest_first.push_back(id);
+        true
+    }
+}
+
+impl OpenRequest<'_> {
+    /// `None` if the id is deleted first. A result is dropped then, because the `DELETE` may have looked for the lease
+    /// just before it was listed.
+    pub(super) async fn unless_deleted<T>(self, taking: impl Future<Output = T>) -> Option<T> {
+        self.deleted.run_until_cancelled(taking).await.filter(|_| !self.deleted.is_cancelled())
+    }
+}
+
+impl Drop for OpenRequest<'_> {
+    fn drop(&mut self) {
+        self.ids.state().open.remove(&self.id);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn old_ids_are_forgotten_unless_their_request_is_open() {
+        let ids = ChosenIds::default();
+        let [waiting, ended] = [(); 2].map(|()| LeaseId::new().unwrap());
+        let _open = ids.open(waiting).unwrap();
+        drop(ids.open(ended).unwrap());
+        assert!(ids.open(ended).is_none());
+        for _ in 0..MAX_REMEMBERED {
+            ids.delete(LeaseId::new().unwrap());
+        }
+        assert_eq!(ids.state().used.len(), MAX_REMEMBERED);
+        assert!(ids.open(ended).is_some() && ids.open(waiting).is_none());
+    }
+
+    #[tokio::test]
+    async fn a_lease_that_is_granted_at_the_moment_of_its_deletion_is_not_delivered() {
+        let ids = ChosenIds::default();
+        let id = LeaseId::new().unwrap();
+        let granted_too_late = async { ids.delete(id) };
+        assert_eq!(ids.open(id).unwrap().unless_deleted(granted_too_late).await, None);
+    }
+}
