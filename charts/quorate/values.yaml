@@ -51,7 +51,7 @@ traffic:
 ## @section Injector
 
 injector:
-  ## @param injector.enabled Run a webhook that gives a candidate to each Pod with the label `quorate.dev/inject: enabled`. It serves `namespaces`, or the release's own if that is empty
+  ## @param injector.enabled Run a webhook that gives a candidate to each Pod with the label `quorate.dev/inject: enabled`. It serves the release's namespace and `namespaces`
   enabled: false
   ## @param injector.replicas While none of them runs, no labelled Pod is created
   replicas: 2

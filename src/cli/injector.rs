@@ -66,7 +66,7 @@ Examples:
   # as the chart runs it with injector.enabled=true
   quorate injector --namespace billing --namespace shop \\
     --certificate-secret leader-quorate-injector \\
-    --webhook-configuration leader-quorate.quorate.quorate.dev \\
+    --webhook-configuration 0-leader-quorate.quorate.quorate.dev \\
     --host leader-quorate-injector.quorate.svc -- --release leader
 
 A pod with the label quorate.dev/inject: enabled gets what `quorate inject` gives its workload, or it is refused. Each \

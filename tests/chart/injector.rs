@@ -59,12 +59,12 @@ fn rendered_twice_for_argo_cd_it_gives_the_same_valid_bytes() {
 
 #[test]
 fn it_has_the_rights_that_security_md_lists() {
-    let in_each = |right: &str| ["billing", "shop"].map(|namespace| format!("{namespace}: {right}"));
+    let in_each = |right: &str| ["billing", "shop", "space"].map(|namespace| format!("{namespace}: {right}"));
     let mut expected =
         [in_each("get jobs"), in_each("get rollouts"), in_each("get replicasets,statefulsets,daemonsets")]
             .concat();
     expected
-        .push("cluster: get,patch mutatingwebhookconfigurations release-quorate.space.quorate.dev".into());
+        .push("cluster: get,patch mutatingwebhookconfigurations 0-release-quorate.space.quorate.dev".into());
     expected.push("space: get,patch secrets release-quorate-injector".into());
     expected.sort();
     assert_eq!(rights(&with_injector(&[])), expected);

@@ -72,7 +72,7 @@ fn the_pods_of_real_controllers_are_those_that_the_filter_makes() {
     let _replica = installation.start(&[]);
     // It serves only its own namespace, so the filter's pods are made without it.
     let filtered = Installation::new("kinds-filtered", &["--set=injector.policy.enabled=false"]);
-    filtered.kubectl(&["delete", "mutatingwebhookconfiguration", &filtered.cluster_name()]).unwrap();
+    filtered.kubectl(&["delete", &filtered.webhook()]).unwrap();
     for kind in ["Deployment", "StatefulSet", "Job", "CronJob"] {
         let name = kind.to_lowercase();
         let object = workload(kind, &name);

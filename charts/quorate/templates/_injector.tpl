@@ -23,15 +23,15 @@ app.kubernetes.io/component: injector
 app.kubernetes.io/component: injector
 {{- end -}}
 
-{{/* The namespaces whose Pods it injects: the listed ones, or else the release's own. So releases for different tenants can share a
-namespace. Returns a JSON list. */}}
-{{- define "quorate.injectorNamespaces" -}}
-{{- include "quorate.listed" .Values.namespaces | fromJsonArray | default (list .Release.Namespace) | sortAlpha | toJson -}}
+{{/* The API server calls webhooks in the order of these names. Others are to see the Pod as after the filter: a mesh has to rewrite
+the candidate's probes, or they fail under strict mTLS. */}}
+{{- define "quorate.webhookName" -}}
+0-{{ include "quorate.injectorClusterName" . }}
 {{- end -}}
 
 {{- define "quorate.injectorNamespaceSelector" -}}
 matchExpressions:
-  - {key: kubernetes.io/metadata.name, operator: In, values: {{ include "quorate.injectorNamespaces" . }}}
+  - {key: kubernetes.io/metadata.name, operator: In, values: {{ include "quorate.namespaces" . }}}
 {{- end -}}
 
 {{- define "quorate.injectorPort" -}}
@@ -57,10 +57,10 @@ matchExpressions:
 {{- define "quorate.injectorArguments" -}}
 {{- $registry := default dict .Values.injector.registry -}}
 {{- $words := list "injector" (printf "--listen=[::]:%s" (include "quorate.injectorPort" .)) -}}
-{{- range include "quorate.injectorNamespaces" . | fromJsonArray }}{{ $words = append $words (print "--namespace=" .) }}{{ end -}}
+{{- range include "quorate.namespaces" . | fromJsonArray }}{{ $words = append $words (print "--namespace=" .) }}{{ end -}}
 {{- $words = append $words (print "--certificate-secret=" (include "quorate.injectorSecret" .)) -}}
 {{- if not (.Values.injector.certManager).enabled -}}
-{{- $words = append $words (print "--webhook-configuration=" (include "quorate.injectorClusterName" .)) -}}
+{{- $words = append $words (print "--webhook-configuration=" (include "quorate.webhookName" .)) -}}
 {{- $words = append $words (printf "--host=%s.%s.svc" (include "quorate.injectorName" .) .Release.Namespace) -}}
 {{- end -}}
 {{- range include "quorate.injectorPullSecrets" . | fromJsonArray }}{{ $words = append $words (print "--pull-secret=" .) }}{{ end -}}

@@ -118,6 +118,7 @@ pub fn inject(manifests: &str, only: &[String], settings: &Settings) -> Result<O
         let known =
             with_noted_image(settings, noted.filter(|noted| Some(&noted.name) == needed.as_ref()), report);
         let mut record = candidate::add(workload, object, &known, report)?;
+        pod::refuse_other_election(workload.template(object), &record)?;
         if settings.readiness == Readiness::Leader {
             rollout::allow_unready_pods(workload, object, settings, &mut record, report)?;
         }

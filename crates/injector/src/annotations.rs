@@ -1,6 +1,6 @@
 //! Each flag of `quorate inject` that concerns a pod is an annotation: `--port 9000` is `quorate.dev/port: "9000"`.
 //!
-//! A value becomes the value of its own flag and nothing else, so no annotation can name other voters.
+//! A value becomes the value of its own flag, and never a further flag.
 
 use std::collections::BTreeMap;
 

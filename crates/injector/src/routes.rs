@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::body::{Body, to_bytes};
+use axum::body::{Body, HttpBody, to_bytes};
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::routing::{get, post};
@@ -21,18 +21,22 @@ use crate::review::Reviewer;
 const MAX_REQUEST_BYTES: usize = 2 << 20;
 /// An API server sends the body at once.
 const BODY_TIMEOUT: Duration = Duration::from_secs(5);
-/// With [`MAX_REQUEST_BYTES`], this limits the memory. More requests wait, until the API server gives them up.
-const MAX_CONCURRENT_REVIEWS: usize = 64;
+/// The requests that are handled at a time have so many bytes together; parsed, they take many times that. More requests
+/// wait, until the API server gives them up.
+const MAX_BYTES_IN_REVIEW: usize = MAX_REQUEST_BYTES;
+/// What a smaller request counts for, so 64 are handled at a time.
+const MIN_COUNTED_BYTES: usize = MAX_BYTES_IN_REVIEW / 64;
 
 struct Shared {
     reviewer: Reviewer,
+    /// One for each byte.
     permits: Semaphore,
 }
 
 type Refusal = (StatusCode, String);
 
 pub(crate) fn router(reviewer: Reviewer) -> Router {
-    let shared = Shared { reviewer, permits: Semaphore::new(MAX_CONCURRENT_REVIEWS) };
+    let shared = Shared { reviewer, permits: Semaphore::new(MAX_BYTES_IN_REVIEW) };
     Router::new()
         .route("/inject", post(inject))
         .route("/livez", get("ok\n"))
@@ -44,7 +48,9 @@ async fn inject(
     State(shared): State<Arc<Shared>>,
     body: Body,
 ) -> Result<Json<AdmissionReview<DynamicObject>>, Refusal> {
-    let _permit = shared.permits.acquire().await;
+    let announced = body.size_hint().upper().and_then(|bytes| usize::try_from(bytes).ok());
+    let counted = announced.unwrap_or(MAX_REQUEST_BYTES).clamp(MIN_COUNTED_BYTES, MAX_REQUEST_BYTES);
+    let _permits = shared.permits.acquire_many(u32::try_from(counted).unwrap_or(u32::MAX)).await;
     let request = read_request(body).await?;
     Ok(Json(shared.reviewer.review(&request).await.into_review()))
 }

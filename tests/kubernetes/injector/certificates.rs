@@ -35,7 +35,7 @@ fn two_replicas_renew_their_certificate_and_no_pod_is_refused() {
         installation.kubectl(&["patch", object, "--type=json", "--patch", &patch]).unwrap();
     };
     remove(&format!("secret/{NAME}"), "/data");
-    let webhook = format!("mutatingwebhookconfiguration/{}", installation.cluster_name());
+    let webhook = installation.webhook();
     remove(&webhook, "/webhooks/0/clientConfig/caBundle");
     eventually("it has repaired both", || {
         called.log().matches(SERVING).count() > shown && installation.try_pod(&bare_pod("own")).is_ok()
@@ -63,7 +63,7 @@ fn it_serves_the_certificate_of_cert_manager_and_follows_its_renewal() {
         let bundle = k8s_openapi::ByteString(pair.cert.pem().into());
         let patch =
             json!([{"op": "add", "path": "/webhooks/0/clientConfig/caBundle", "value": bundle}]).to_string();
-        let webhook = format!("mutatingwebhookconfiguration/{}", installation.cluster_name());
+        let webhook = installation.webhook();
         installation.kubectl(&["patch", &webhook, "--type=json", "--patch", &patch]).unwrap();
         eventually("it injects", || {
             replica.log().matches(SERVING).count() == issued && installation.try_pod(&bare_pod("own")).is_ok()

@@ -99,9 +99,13 @@ impl Installation {
         fs::write(self.folder.path().join("kubeconfig"), config.to_string()).unwrap();
     }
 
-    /// The name of the objects that have no namespace.
-    pub fn cluster_name(&self) -> String {
+    fn cluster_name(&self) -> String {
         format!("leader-quorate.{}.quorate.dev", self.space.name)
+    }
+
+    /// The webhook's configuration, as kubectl names it.
+    pub fn webhook(&self) -> String {
+        format!("mutatingwebhookconfiguration/0-{}", self.cluster_name())
     }
 
     /// The address by which the API server calls the injector.
@@ -178,8 +182,9 @@ impl Installation {
 
 impl Drop for Installation {
     fn drop(&mut self) {
-        let kinds = "mutatingwebhookconfigurations,validatingadmissionpolicybindings,validatingadmissionpolicies,\
-                     clusterrolebindings,clusterroles";
+        let _ = self.kubectl(&["delete", &self.webhook()]);
+        let kinds =
+            "validatingadmissionpolicybindings,validatingadmissionpolicies,clusterrolebindings,clusterroles";
         let name = self.cluster_name();
         let _ = self.kubectl(&["delete", kinds, &name, &format!("hints.{name}"), "--ignore-not-found"]);
     }

@@ -41,7 +41,7 @@ metadata:
 rules:
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations]
-    resourceNames: [{{ $clusterName }}]
+    resourceNames: [{{ include "quorate.webhookName" . }}]
     verbs: [get, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -52,7 +52,7 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $clusterName }}}
 subjects: [{{ $subject }}]
 {{- end }}
-{{- range include "quorate.injectorNamespaces" . | fromJsonArray }}
+{{- range include "quorate.namespaces" . | fromJsonArray }}
 ---
 # Every release takes this name, so Helm refuses a second injector for a namespace. With two, the Pods of one workload could get
 # different voters, and so two leaders.

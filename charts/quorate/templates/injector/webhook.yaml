@@ -3,7 +3,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 metadata:
-  name: {{ include "quorate.injectorClusterName" . }}
+  name: {{ include "quorate.webhookName" . }}
   labels: {{- include "quorate.injectorLabels" . | nindent 4 }}
   {{- if (.Values.injector.certManager).enabled }}
   annotations:

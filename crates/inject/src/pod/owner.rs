@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::fields::items;
 use crate::workload::{Kind, Workload};
 
-/// The owners that are read, as API group, version and kind. A Deployment or CronJob is only named.
+/// The owners that are read, as API group, version and kind. A Deployment or `CronJob` is only named.
 const READ_KINDS: [(&str, &str, &str); 5] = [
     ("apps", "v1", "ReplicaSet"),
     ("apps", "v1", "StatefulSet"),
@@ -65,6 +65,7 @@ pub(super) fn workload(pod: &Value, owners: &[Value]) -> Result<Workload, String
         ("ReplicaSet", Some(("apps", "Deployment", name)), _) => (Kind::Deployment, name),
         ("ReplicaSet", Some((.., name)), [_, rollout]) => of_rollout(name, rollout)?,
         ("Job", Some(("batch", "CronJob", name)), _) => (Kind::CronJob, name),
+        ("Job", None, _) if is_of_cron_job(controller) => return Err("its Job has lost its CronJob".into()),
         ("Job", None, _) => (Kind::Job, written_name(controller)),
         (kind, None, _) => return Err(format!("its {kind} has no owner")),
         (kind, Some((_, above, _)), _) => {
@@ -72,6 +73,12 @@ pub(super) fn workload(pod: &Value, owners: &[Value]) -> Result<Workload, String
         }
     };
     Ok(Workload { kind, name: name.into(), namespace: namespace(pod) })
+}
+
+/// A restore from a backup drops owner references, and a `CronJob` adopts no Jobs.
+fn is_of_cron_job(job: &Value) -> bool {
+    let marks = ["batch.kubernetes.io/cronjob-scheduled-timestamp", "cronjob.kubernetes.io/instantiate"];
+    marks.iter().any(|mark| job["metadata"]["annotations"][mark].is_string())
 }
 
 /// A Rollout may take its template from a Deployment, whose own pods run on until it is scaled down. All are one election.

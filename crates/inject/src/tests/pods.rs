@@ -203,6 +203,23 @@ fn a_rollout_that_borrows_the_template_of_a_deployment_shares_its_election() {
 }
 
 #[test]
+fn a_job_that_has_lost_its_cron_job_gets_no_election_of_its_own() {
+    let mut restored = workload("Job", &json!({}));
+    restored["metadata"]["annotations"] =
+        json!({"batch.kubernetes.io/cronjob-scheduled-timestamp": "2026-01-01T00:00:00Z"});
+    let (pod, owners) = pod_of(&restored);
+    assert!(admit(&pod, &owners, &settings()).unwrap_err().starts_with("its Job has lost its CronJob"));
+}
+
+#[test]
+fn the_filter_refuses_to_move_a_labelled_workload_to_another_election() {
+    let mut labelled = deployment(&json!({}));
+    labelled["spec"]["template"]["metadata"] = json!({"labels": {"quorate.dev/inject": "enabled"}, "annotations": {"quorate.dev/election": "own\n"}});
+    assert!(super::refusal(&labelled, &settings()).ends_with("give --election 'own'"));
+    injected(&labelled, &Settings { election: Some("own".into()), ..settings() });
+}
+
+#[test]
 fn jobs_with_generated_names_share_an_election_and_a_bare_pod_that_ends_is_a_job() {
     let mut job = workload("Job", &json!({}));
     job["metadata"] = json!({"name": "import-x7k2p", "generateName": "import-"});
