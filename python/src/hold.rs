@@ -29,12 +29,14 @@ pub struct Hold {
 }
 
 impl MinHold {
+    #[expect(clippy::disallowed_methods, reason = "only when to release; no validity rests on it")]
     pub fn begin(self) -> Hold {
         Hold { end: Instant::now() + self.duration, is_in_background: self.is_in_background }
     }
 }
 
 impl Hold {
+    #[expect(clippy::disallowed_methods, reason = "only when to release; no validity rests on it")]
     pub fn lasts(&self) -> bool {
         Instant::now() < self.end
     }
