@@ -134,7 +134,7 @@ impl CertificateKeeper {
             return Ok(());
         }
         let current = certificates.current(signing.lifetime, now).context("there is no certificate")?;
-        self.serve(current.certificate.as_bytes(), current.key.as_bytes())
+        self.serve(current.chain.as_bytes(), current.key.as_bytes())
     }
 
     /// Returns whether the webhook now trusts the bundle.

@@ -24,7 +24,7 @@ pub(super) struct Certificate {
     /// In seconds since 1970.
     not_after: u64,
     /// In PEM.
-    pub(super) certificate: String,
+    pub(super) chain: String,
     /// In PEM.
     pub(super) key: String,
 }
@@ -40,8 +40,8 @@ impl Certificate {
         params.not_before = epoch + now.saturating_sub(MAX_CLOCK_SKEW);
         params.not_after = epoch + Duration::from_secs(not_after);
         let key = KeyPair::generate()?;
-        let certificate = params.self_signed(&key)?.pem();
-        Ok(Self { host: host.to_owned(), not_after, certificate, key: key.serialize_pem() })
+        let chain = params.self_signed(&key)?.pem();
+        Ok(Self { host: host.to_owned(), not_after, chain, key: key.serialize_pem() })
     }
 
     fn time_left(&self, now: Duration) -> Duration {
@@ -77,7 +77,7 @@ impl Certificates {
 
     /// All certificates in PEM, for API servers to trust.
     pub(super) fn bundle(&self) -> String {
-        self.0.iter().map(|certificate| certificate.certificate.as_str()).collect()
+        self.0.iter().map(|certificate| certificate.chain.as_str()).collect()
     }
 
     /// The one to show. After [`Self::renew`] there is one.
@@ -103,7 +103,7 @@ mod tests {
             certificates.renew("injector", LIFETIME, now).unwrap();
             let current = certificates.current(LIFETIME, now).unwrap();
             assert!(current.time_left(now) > 25 * DAY && certificates.0.len() <= 2);
-            days.push((current.certificate.clone(), certificates.bundle()));
+            days.push((current.chain.clone(), certificates.bundle()));
         }
         for window in days.windows(25) {
             assert!(window.iter().all(|(shown, _)| window.iter().all(|(_, bundle)| bundle.contains(shown))));
@@ -118,7 +118,7 @@ mod tests {
         for (host, day) in [("a", 20_000), ("b", 20_000), ("b", 21_000)] {
             assert!(certificates.renew(host, LIFETIME, DAY * day).unwrap());
             assert!(!certificates.renew(host, LIFETIME, DAY * day).unwrap());
-            assert_eq!(certificates.bundle(), certificates.current(LIFETIME, DAY * day).unwrap().certificate);
+            assert_eq!(certificates.bundle(), certificates.current(LIFETIME, DAY * day).unwrap().chain);
         }
     }
 }
