@@ -1,10 +1,14 @@
-//! Wakes a task at an instant of `CLOCK_BOOTTIME`, with an error of some ten microseconds.
+//! Wakes a task at an instant of the boot clock, with an error of some ten microseconds on Linux.
 //!
 //! tokio's timers stop while the host is suspended and count whole milliseconds; the core pauses for a few hundred
 //! microseconds. Waking early or twice is harmless here. The task that waits measures how late it wakes.
 //!
-//! All alarms of a runtime share one timer of the kernel, because a process may have as many alarms as elections.
+//! All alarms of a runtime share one timer, because a process may have as many alarms as elections.
 
+#[cfg(target_os = "linux")]
+mod kernel_timer;
+mod polling_timer;
+mod timer;
 mod timer_queue;
 
 use std::future::poll_fn;
@@ -15,6 +19,7 @@ use std::time::Duration;
 
 use quorate_proto::Moment;
 
+use self::timer::Timer;
 use self::timer_queue::{TimerKey, TimerQueue};
 
 /// The shortest wait. It leaves the processor to other tasks even if the core always wants to wake now, and 50 µs are
@@ -42,7 +47,16 @@ impl Alarm {
     ///
     /// The kernel has no descriptor or no memory left.
     pub fn new() -> io::Result<Self> {
-        Ok(Self { timer_queue: TimerQueue::present()?, armed: None })
+        Ok(Self { timer_queue: TimerQueue::present(Timer::new)?, armed: None })
+    }
+
+    /// For tests: the first alarm of a runtime, on the timer that macOS has. While it exists, all others share that timer.
+    ///
+    /// # Errors
+    ///
+    /// As [`new`](Self::new).
+    pub fn portable() -> io::Result<Self> {
+        Ok(Self { timer_queue: TimerQueue::present(|| Ok(Timer::polling()))?, armed: None })
     }
 
     /// Returns when a clock that was before `instant` at `now` reaches it. Dropping the future and calling this again
@@ -121,6 +135,19 @@ mod tests {
 
     #[tokio::test]
     async fn alarms_share_a_timer_and_each_rings_at_its_own_instant() {
+        ring_three().await;
+    }
+
+    #[tokio::test]
+    async fn alarms_ring_on_the_portable_timer_also_if_it_was_set_for_later() {
+        let mut first = Alarm::portable().unwrap();
+        let start = clock::now().at;
+        let later = first.wait(start.plus(Duration::from_hours(1)), start);
+        assert!(tokio::time::timeout(Duration::from_millis(1), later).await.is_err());
+        tokio::time::timeout(Duration::from_secs(30), ring_three()).await.unwrap();
+    }
+
+    async fn ring_three() {
         let start = clock::now().at;
         let wait = |ms: u64| async move {
             let mut alarm = Alarm::new().unwrap();

@@ -1,12 +1,21 @@
 //! The host's clocks, read together, and the id that tells which processes share them.
 
-use std::fs;
+#[cfg(target_os = "linux")]
+mod linux;
+#[cfg(any(target_os = "macos", test))]
+mod macos;
+
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use nix::sys::time::TimeValLike;
 use nix::time::{self, clock_gettime};
 use quorate_proto::{ClockId, Moment, Now};
+
+#[cfg(target_os = "linux")]
+use self::linux as system;
+#[cfg(target_os = "macos")]
+use self::macos as system;
 
 /// If the wall clock and the boot clock diverge by more, the process may have been restored from a checkpoint.
 const DIVERGENCE_MS: u64 = 250;
@@ -15,45 +24,39 @@ static CLOCK_ID: AtomicU64 = AtomicU64::new(0);
 /// The wall clock less the boot clock, when the id was read.
 static BOOTED_MS: AtomicU64 = AtomicU64::new(u64::MAX);
 
-/// Reads the clocks of the lease protocol.
+/// Reads the clocks of the lease protocol: the boot clock, which counts the time of a suspend, and the raw clock.
 ///
-/// Every Linux that Quorate runs on has `CLOCK_BOOTTIME` and `CLOCK_MONOTONIC_RAW`. If the kernel refused one, its
-/// reading would be the end of time: no leadership is valid then, and no wait of an observer begins.
+/// Every system that Quorate runs on has both. If the kernel refused one, its reading would be the end of time: no
+/// leadership is valid then, and no wait of an observer begins.
 #[must_use]
 pub fn now() -> Now {
-    let boot_ns = nanos(time::ClockId::CLOCK_BOOTTIME);
-    let raw_ns = nanos(time::ClockId::CLOCK_MONOTONIC_RAW);
-    let wall_us = nanos(time::ClockId::CLOCK_REALTIME) / 1000;
+    let now = read();
+    let boot_ns = now.at.boot_ns();
     // Shifted, so that a wall clock of 1970 gives no negative number.
-    let booted_ms = (u64::MAX / 2 + wall_us / 1000) - boot_ns / 1_000_000;
-    if BOOTED_MS.load(Ordering::Acquire).abs_diff(booted_ms) > DIVERGENCE_MS {
-        CLOCK_ID.store(id_of_host().unwrap_or_else(|_| id_of_process(boot_ns)), Ordering::Relaxed);
-        BOOTED_MS.store(booted_ms, Ordering::Release);
+    let booted_ms = (u64::MAX / 2 + now.wall_us / 1000) - boot_ns / 1_000_000;
+    if BOOTED_MS.load(Ordering::Acquire).abs_diff(booted_ms) <= DIVERGENCE_MS {
+        return Now { clock: ClockId(CLOCK_ID.load(Ordering::Relaxed)), ..now };
     }
-    Now { at: Moment::from_nanos(boot_ns, raw_ns), wall_us, clock: ClockId(CLOCK_ID.load(Ordering::Relaxed)) }
+    let id = id_of_host().unwrap_or_else(|_| id_of_process(boot_ns));
+    CLOCK_ID.store(id, Ordering::Relaxed);
+    BOOTED_MS.store(booted_ms, Ordering::Release);
+    // Reading the id may have taken milliseconds.
+    Now { clock: ClockId(id), ..read() }
+}
+
+/// The clocks without their id.
+fn read() -> Now {
+    let at = Moment::from_nanos(nanos(system::BOOT), nanos(system::RAW));
+    Now { at, wall_us: nanos(time::ClockId::CLOCK_REALTIME) / 1000, clock: ClockId::default() }
 }
 
 fn nanos(clock: time::ClockId) -> u64 {
     clock_gettime(clock).ok().and_then(|time| u64::try_from(time.num_nanoseconds()).ok()).unwrap_or(u64::MAX)
 }
 
-/// A hash of the kernel's boot id and of the offsets of this process's time namespace.
+/// A hash of what the processes have in common that read the same clocks.
 fn id_of_host() -> io::Result<u64> {
-    let mut text = fs::read("/proc/sys/kernel/random/boot_id")?;
-    if text.len() < 32 {
-        return Err(io::Error::other("the boot id is masked"));
-    }
-    match fs::read_link("/proc/self/ns/time") {
-        // The file of offsets describes the namespace of future children.
-        Ok(own) if own == fs::read_link("/proc/self/ns/time_for_children")? => {
-            text.extend(fs::read("/proc/self/timens_offsets")?);
-        }
-        Ok(_) => return Err(io::Error::other("the offsets are those of another namespace")),
-        // A kernel without time namespaces, unless this process is missing in `/proc`.
-        Err(error) if error.kind() == io::ErrorKind::NotFound => drop(fs::read_link("/proc/self/ns/pid")?),
-        Err(error) => return Err(error),
-    }
-    let digest = ring::digest::digest(&ring::digest::SHA256, &text);
+    let digest = ring::digest::digest(&ring::digest::SHA256, &system::describe_clocks()?);
     Ok(digest.as_ref().iter().take(8).fold(0, |id, &byte| id << 8 | u64::from(byte)))
 }
 

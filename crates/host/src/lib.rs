@@ -1,7 +1,14 @@
 //! What Quorate uses of the machine that it runs on: clocks, timers, files and the terminal.
 
-#[cfg(not(target_os = "linux"))]
-compile_error!("Quorate runs on Linux only: its validity rests on CLOCK_BOOTTIME and CLOCK_MONOTONIC_RAW");
+#[cfg(not(any(target_os = "linux", target_os = "macos")))]
+compile_error!("Quorate needs Linux, or macOS for its libraries: it knows the clocks of no other system");
+
+// Here, because every other crate waits for this one: no error about a missing system call comes first.
+#[cfg(all(feature = "program", target_os = "macos"))]
+compile_error!(
+    "the program `quorate` runs on Linux only: use its image, or a virtual machine. The Rust library builds for macOS \
+     with `default-features = false` (--no-default-features), and so does the Python package"
+);
 
 pub mod alarm;
 pub mod clock;

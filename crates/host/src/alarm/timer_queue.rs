@@ -1,22 +1,18 @@
-//! The one timer of the kernel that all alarms of a runtime share.
+//! The one timer that all alarms of a runtime share.
 
 use std::collections::BTreeMap;
 use std::io;
-use std::os::fd::{AsFd, AsRawFd, RawFd};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::task::Waker;
-use std::time::Duration;
 
-use nix::sys::time::TimeSpec;
-use nix::sys::timerfd::{ClockId, Expiration, TimerFd, TimerFlags, TimerSetTimeFlags};
-use tokio::io::unix::AsyncFd;
 use tokio::runtime::{self, Handle};
 use tokio::task::AbortHandle;
 
+use super::timer::Timer;
 use crate::clock;
 
-/// When an alarm rings, in nanoseconds of `CLOCK_BOOTTIME`, and its unique number.
+/// When an alarm rings, in nanoseconds of the boot clock, and its unique number.
 pub(super) type TimerKey = (u64, u64);
 
 /// All alarms of a runtime. Dropped with the last of them.
@@ -26,18 +22,10 @@ pub(super) struct TimerQueue {
     wake_task: AbortHandle,
 }
 
-struct Timer(TimerFd);
-
-impl AsRawFd for Timer {
-    fn as_raw_fd(&self) -> RawFd {
-        self.0.as_fd().as_raw_fd()
-    }
-}
-
 struct TimerState {
-    timer: AsyncFd<Timer>,
+    timer: Timer,
     waiting: Mutex<PendingTimers>,
-    /// All alarms up to this time of `CLOCK_BOOTTIME` are due.
+    /// All alarms up to this time of the boot clock are due.
     fired_until: AtomicU64,
 }
 
@@ -45,17 +33,18 @@ struct TimerState {
 struct PendingTimers {
     last_number: u64,
     by_time: BTreeMap<TimerKey, Waker>,
-    /// When the kernel's timer expires, if it is armed.
+    /// When the timer expires, if it is armed.
     armed: Option<u64>,
 }
 
 impl TimerQueue {
-    /// The clockwork of the current runtime. A timer works only as long as the runtime that it was made on.
+    /// The queue of the current runtime, or a new one with `new_timer`. A timer works only as long as the runtime
+    /// that it was made on.
     ///
     /// # Errors
     ///
     /// The kernel has no descriptor or no memory left.
-    pub(super) fn present() -> io::Result<Arc<Self>> {
+    pub(super) fn present(new_timer: fn() -> io::Result<Timer>) -> io::Result<Arc<Self>> {
         static ALL: Mutex<Vec<(runtime::Id, Weak<TimerQueue>)>> = Mutex::new(Vec::new());
         let runtime = Handle::current();
         let mut all = lock(&ALL);
@@ -64,17 +53,16 @@ impl TimerQueue {
         if let Some(timer_queue) = own.and_then(|(_, timer_queue)| timer_queue.upgrade()) {
             return Ok(timer_queue);
         }
-        let flags = TimerFlags::TFD_NONBLOCK | TimerFlags::TFD_CLOEXEC;
-        let timer = watched(TimerFd::new(ClockId::CLOCK_BOOTTIME, flags)?)?;
+        let timer = new_timer()?;
         let shared =
             Arc::new(TimerState { timer, waiting: Mutex::default(), fired_until: AtomicU64::new(0) });
-        let wake_task = runtime.spawn(timer_key(Arc::clone(&shared))).abort_handle();
+        let wake_task = runtime.spawn(wake_when_due(Arc::clone(&shared))).abort_handle();
         let timer_queue = Arc::new(Self { shared, wake_task });
         all.push((runtime.id(), Arc::downgrade(&timer_queue)));
         Ok(timer_queue)
     }
 
-    /// An alarm that wakes `waker` at this time of `CLOCK_BOOTTIME`.
+    /// An alarm that wakes `waker` at this time of the boot clock.
     ///
     /// # Errors
     ///
@@ -110,8 +98,7 @@ impl TimerState {
         if waiting.armed.is_some_and(|armed| armed <= first) {
             return Ok(());
         }
-        let at = TimeSpec::from_duration(Duration::from_nanos(first));
-        self.timer.get_ref().0.set(Expiration::OneShot(at), TimerSetTimeFlags::TFD_TIMER_ABSTIME)?;
+        self.timer.set(first)?;
         waiting.armed = Some(first);
         Ok(())
     }
@@ -131,22 +118,10 @@ impl TimerState {
 }
 
 /// Wakes the tasks whose alarms are due whenever the timer expires, until the runtime shuts down.
-async fn timer_key(shared: Arc<TimerState>) {
-    while let Ok(mut ready) = shared.timer.readable().await {
-        // An error means that the timer has not expired, because it was set anew in between.
-        if ready.try_io(|timer| timer.get_ref().0.wait().map_err(io::Error::from)).is_ok() {
-            shared.due().into_values().for_each(Waker::wake);
-        }
+async fn wake_when_due(shared: Arc<TimerState>) {
+    while shared.timer.expired().await.is_ok() {
+        shared.due().into_values().for_each(Waker::wake);
     }
-}
-
-#[expect(
-    deprecated,
-    reason = "its successor is `unsafe`, which this crate forbids; a `Timer` is the same open descriptor for as long as \
-              it lives, which is all that the successor asks for"
-)]
-fn watched(timer: TimerFd) -> io::Result<AsyncFd<Timer>> {
-    AsyncFd::new(Timer(timer))
 }
 
 /// Ignores poisoning: a panic leaves these values consistent, because they are replaced, never edited in steps.

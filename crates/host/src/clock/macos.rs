@@ -1,0 +1,48 @@
+//! The clocks of macOS, whose names mean something else than on Linux (`man 3 clock_gettime` there).
+
+use std::io;
+use std::process::Command;
+
+#[cfg(target_os = "macos")]
+use nix::{libc, time::ClockId};
+
+/// Goes on while the host sleeps. So does `CLOCK_MONOTONIC`, but that is computed from the wall clock.
+#[cfg(target_os = "macos")]
+pub(super) const BOOT: ClockId = ClockId::from_raw(libc::CLOCK_MONOTONIC_RAW);
+/// Stops while the host sleeps, as the raw clock of Linux does.
+#[cfg(target_os = "macos")]
+pub(super) const RAW: ClockId = ClockId::from_raw(libc::CLOCK_UPTIME_RAW);
+
+/// The UUID that the kernel draws at each boot. A program reads it, because `sysctlbyname` needs `unsafe`.
+#[cfg(target_os = "macos")]
+pub(super) fn describe_clocks() -> io::Result<Vec<u8>> {
+    printed_uuid(Command::new("/usr/sbin/sysctl").args(["-n", "kern.bootsessionuuid"]))
+}
+
+/// Refuses all other output, which other hosts might print, too.
+fn printed_uuid(command: &mut Command) -> io::Result<Vec<u8>> {
+    let printed = command.output()?.stdout;
+    let digits: Vec<u8> = printed.trim_ascii().iter().copied().filter(|&byte| byte != b'-').collect();
+    let is_uuid = digits.len() == 32 && digits.iter().all(u8::is_ascii_hexdigit);
+    if is_uuid && digits.iter().any(|&digit| digit != b'0') {
+        Ok(digits)
+    } else {
+        Err(io::Error::other("the kernel shows no id of this boot"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_uuid_tells_hosts_apart() {
+        let read = |text: &str| printed_uuid(Command::new("echo").arg(text)).ok();
+        let digits = b"5B3E0A5C7D114F0E9A421C6D8E2F7B90".to_vec();
+        assert_eq!(read("5B3E0A5C-7D11-4F0E-9A42-1C6D8E2F7B90"), Some(digits));
+        for shared in ["", "sysctl: unknown oid, and 32 long", "00000000-0000-0000-0000-000000000000"] {
+            assert_eq!(read(shared), None, "{shared}");
+        }
+        assert!(printed_uuid(&mut Command::new("/no/such/program")).is_err());
+    }
+}
