@@ -17,6 +17,7 @@ mod settings;
 mod short_tries;
 mod spread;
 mod stream;
+mod timers;
 mod trust;
 mod turns;
 

@@ -10,6 +10,7 @@ use quorate_runtime::{
     self as driver, CandidateControl, ElectionProgress, ForeignRecord, JoinedElection, Leader, Node,
     REQUESTS_OF_ONE_TRY, Snapshot, Verifier, VoterStatus,
 };
+use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
@@ -54,6 +55,8 @@ pub(super) struct SharedElection {
     pub(super) ended: Arc<OnceLock<String>>,
     pub(super) shutdown: CancellationToken,
     node: Node,
+    /// Where the task runs.
+    pub(super) runtime: Handle,
     /// How long a single try may take.
     pub(super) longest_try: Duration,
     /// Cancelled when the election has ended and its last notes are written, if it has a candidacy of its own.
@@ -75,6 +78,7 @@ impl Election {
             ended: Arc::default(),
             shutdown: CancellationToken::new(),
             node: joined.node.clone(),
+            runtime: Handle::current(),
             longest_try: voter_timeout * REQUESTS_OF_ONE_TRY,
             has_left: joined.candidacy_ended(),
         };

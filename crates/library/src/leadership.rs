@@ -7,11 +7,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
+use futures_util::future::OptionFuture;
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Term};
 use quorate_runtime::{Claim, ElectionProgress};
 
 use self::hold_limit::HoldLimit;
+use super::deadline::pass;
 use super::election::SharedElection;
 use super::leadership_slot::SlotState;
 
@@ -82,7 +84,7 @@ impl Leadership {
     pub fn may_work(&self) -> bool {
         let inner = &self.guard.inner;
         matches!(inner.slot.state(), SlotState::Held { ending: None, .. })
-            && inner.time_to_work(self.guard.term).is_some()
+            && inner.work_deadline(self.guard.term).is_some()
             && self.guard.limit.get().is_none_or(HoldLimit::allows_work)
     }
 
@@ -125,8 +127,8 @@ impl Leadership {
     /// the other candidates are notified. Returns when every voter has acknowledged, or its timeout passed.
     ///
     /// Renewals go on until then, so a part of the work that keeps its clone keeps the lease. Stop the work, and
-    /// drop what it holds, before this call or on return of `wait`. If the future is dropped, leadership is given up
-    /// all the same once the clones are gone.
+    /// drop what it holds, before this call or on return of `wait`. If the future is dropped at an await, leadership is
+    /// given up all the same once the clones are gone.
     pub async fn resign(self) {
         self.release_lease(|progress| progress.settled).await;
     }
@@ -185,12 +187,11 @@ impl SharedElection {
         self.handle.claim().filter(|claim| claim.term == term)
     }
 
-    /// How long the work may go on without a renewal. Ends a lapsed leadership: a late renewal does not bring it back.
-    fn time_to_work(&self, term: Term) -> Option<Duration> {
+    /// Until when the work may go on without a renewal. Ends a lapsed leadership: a late renewal does not bring it back.
+    fn work_deadline(&self, term: Term) -> Option<Moment> {
         let claim = self.claim_of(term)?;
-        let now = clock::now().at;
-        if claim.leads_before_soft(now) {
-            return Some(claim.soft.observer_elapsed(now));
+        if claim.leads_before_soft(clock::now().at) {
+            return Some(claim.soft);
         }
         self.slot.end(term, EndReason::Lapsed);
         self.control.end(term);
@@ -217,8 +218,12 @@ impl SharedElection {
             }
             // If no time is left, that call has ended the leadership, which is a change. Renewals only add time, so
             // waking at the old end is early enough. Whatever takes time away ends the leadership, too.
-            let left = self.time_to_work(term).unwrap_or(Duration::MAX);
-            let _ = tokio::time::timeout(left, changes.changed()).await;
+            let deadline = self.work_deadline(term).map(|soft| pass(soft, &self.runtime));
+            tokio::select! {
+                Some(()) = OptionFuture::from(deadline) => {}
+                // Cannot fail: `self` has the sender.
+                _ = changes.changed() => {}
+            }
         }
     }
 }

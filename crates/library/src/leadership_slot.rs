@@ -6,15 +6,13 @@
 //! Each change is one step under one lock, so a leadership that is being given up is never handed out.
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Term};
 use quorate_runtime::{BoxFuture, Work};
+use tokio::runtime::Handle;
 use tokio::sync::watch;
 
-/// The shortest sleep between two readings of the host's clocks, which decide. tokio's clock may be ahead of them.
-const MIN_SLEEP: Duration = Duration::from_millis(1);
+use super::deadline::pass;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SlotState {
@@ -90,7 +88,7 @@ impl LeadershipSlot {
             let state = *changes.borrow_and_update();
             match state {
                 SlotState::Held { .. } => {}
-                SlotState::Gone { until: Some(until) } => pass(until).await,
+                SlotState::Gone { until: Some(until) } => pass(until, &Handle::current()).await,
                 SlotState::Vacant | SlotState::Elected(_) | SlotState::Gone { until: None } => break,
             }
             if matches!(state, SlotState::Gone { .. }) {
@@ -100,17 +98,6 @@ impl LeadershipSlot {
             let _ = changes.changed().await;
         }
         self.state.send_replace(SlotState::Vacant);
-    }
-}
-
-/// Returns when the first clock has reached this instant, which ends a validity.
-pub(super) async fn pass(until: Moment) {
-    loop {
-        let now = clock::now().at;
-        if !now.is_before(until) {
-            return;
-        }
-        tokio::time::sleep(until.observer_elapsed(now).max(MIN_SLEEP)).await;
     }
 }
 

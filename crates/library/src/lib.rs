@@ -5,6 +5,7 @@
 //! `pub` method of the types below is public API. What only `quorate agent` needs is in [`hosting`], which is not exported.
 
 mod builder;
+mod deadline;
 mod election;
 mod elections;
 mod error;

@@ -15,7 +15,8 @@ use tracing::instrument::WithSubscriber;
 use tracing::warn;
 
 use super::{Leadership, LeadershipGuard};
-use crate::leadership_slot::{SlotState, pass};
+use crate::deadline::pass;
+use crate::leadership_slot::SlotState;
 
 pub(super) struct HoldLimit {
     /// From here on the work must be stopping.
@@ -53,10 +54,11 @@ impl Leadership {
             let guard = Arc::downgrade(&self.guard);
             let reason = Arc::new(OnceLock::new());
             let noted = Arc::clone(&reason);
+            let runtime = self.guard.inner.runtime.clone();
             let timer = async move {
-                pass(soft).await;
+                pass(soft, &runtime).await;
                 stop_work(&guard, longest, &noted);
-                pass(until).await;
+                pass(until, &runtime).await;
                 if let Some(guard) = guard.upgrade() {
                     guard.inner.slot.let_go(None);
                 }
