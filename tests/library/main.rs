@@ -2,9 +2,11 @@
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where something is not what it must be")]
 
 mod asking;
+mod cancelled;
 mod example;
 mod former_voters;
 mod giving_up;
+mod lead;
 mod lock_forms;
 mod locks;
 mod many;

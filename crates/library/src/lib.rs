@@ -11,6 +11,7 @@ mod elections;
 mod error;
 mod events;
 pub mod hosting;
+mod lead;
 mod leadership;
 mod leadership_slot;
 mod lock;
