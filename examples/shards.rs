@@ -54,7 +54,7 @@ async fn serve(leadership: Leadership) {
 }
 
 async fn act(leadership: &Leadership) {
-    while leadership.holds() {
+    while leadership.may_work() {
         // Here the work is done. Send the term with it, and let the resource refuse smaller ones.
         tokio::time::sleep(Duration::from_millis(100)).await;
     }

@@ -7,10 +7,10 @@
 //!   stops unnoticed (a paused virtual machine, a restored checkpoint) may believe for a while that it still leads.
 //! - **A request that was sent cannot be called back.** It may arrive after the lease has ended. [`Leadership::term`]
 //!   protects a resource that compares terms, once it has seen the newer one: claim first, then read, then act.
-//! - **This crate cannot stop your work.** Ask [`Leadership::holds`] before every act, limit every request by
-//!   [`Leadership::remaining`], and stop when [`Leadership::wait`] returns. A thread that blocks or does not ask goes
-//!   on. Keep a clone of the [`Leadership`] wherever work runs: the lease is not released before the last clone is
-//!   dropped.
+//! - **This crate cannot stop your work.** [`Election::lead`] drops a future in time, but a thread that blocks goes on,
+//!   and so does a task that was spawned. Ask [`Leadership::may_work`] before every act, limit every request by
+//!   [`Leadership::remaining`], and stop when [`Leadership::wait`] returns.
+//!   Keep a clone of the [`Leadership`] wherever work runs: the lease is not released before the last clone is dropped.
 //! - **Without a majority of the voters in reach, nobody leads.** If a majority loses its data at once, the order of
 //!   terms depends on wall clocks.
 //!
@@ -33,30 +33,21 @@
 //! ])?;
 //! let mut election =
 //!     Election::builder("orders-writer").ttl(Duration::from_secs(10)).identity("orders-1").start(&voters)?;
-//! loop {
-//!     let leadership = election.campaign().await?;
-//!     tokio::select! {
-//!         () = write_orders(&leadership) => {}
-//!         reason = leadership.wait() => eprintln!("stopped: {reason:?}"),
-//!     }
-//!     // The work has stopped: the next leader may start at once.
-//!     leadership.resign().await;
-//! }
+//! // Campaigns, runs the work, drops it when the leadership ends, and campaigns again.
+//! election.lead(write_orders).await
 //! # }
 //!
-//! async fn write_orders(leadership: &Leadership) {
-//!     while leadership.holds() {
-//!         // The resource refuses a smaller term than it has seen, and the request ends with the leadership.
-//!         let write = write_one_order(leadership.term());
-//!         if tokio::time::timeout(leadership.remaining(), write).await.is_err() {
-//!             break;
-//!         }
+//! async fn write_orders(leadership: Leadership) {
+//!     while leadership.may_work() {
+//!         // The resource refuses a smaller term than it has seen.
+//!         write_one_order(leadership.term()).await;
 //!     }
 //! }
 //! # async fn write_one_order(_: u64) {}
 //! ```
 //!
-//! `examples/lead.rs` is a complete program.
+//! [`Election::campaign`] wins a single leadership. `examples/lead.rs` is a complete program, and `examples/controller.rs`
+//! is one with kube-rs.
 //!
 //! # Locking
 //!
@@ -76,7 +67,8 @@
 //! # Features
 //!
 //! Without default features (`default-features = false`) this is the library alone, without the binary's command line,
-//! HTTP and configuration. Add the feature `metrics` for `Metrics`. Needs Linux, and Rust 1.95 or later.
+//! HTTP and configuration. Add the feature `metrics` for `Metrics`, and `config` for `Voters::from_env`. Needs Rust 1.95 or
+//! later, and Linux. Without default features it also compiles for macOS, where it has not been run.
 
 #[cfg(feature = "metrics")]
 pub use quorate_library::Metrics;

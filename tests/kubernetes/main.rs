@@ -3,6 +3,7 @@
 #![expect(clippy::float_cmp, reason = "what is counted is whole")]
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where a value is not what it must be")]
 
+mod controller;
 mod fenced;
 mod injector;
 mod outage;

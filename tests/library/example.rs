@@ -1,6 +1,7 @@
 //! The example programs, as processes.
 
 use std::collections::BTreeSet;
+use std::fmt::Display;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::sync::mpsc::Receiver;
@@ -13,11 +14,16 @@ use quorate_testkit::process::Process;
 use crate::{TTL, WAIT_TIMEOUT};
 
 /// Built with the tests by `cargo test`; a test that is run alone does not build it.
-fn program(name: &str) -> PathBuf {
+pub fn program(name: &str) -> PathBuf {
     let here = std::env::current_exe().unwrap();
     let program = here.parent().and_then(|deps| deps.parent()).unwrap().join("examples").join(name);
     assert!(program.exists(), "build {} with `cargo test --no-run`", program.display());
     program
+}
+
+/// The value of `QUORATE_VOTERS`.
+pub fn voters_variable(voters: impl IntoIterator<Item = (impl Display, impl Display)>) -> String {
+    voters.into_iter().map(|(name, url)| format!("{name}={url}")).collect::<Vec<_>>().join(",")
 }
 
 pub struct Program {
@@ -32,9 +38,17 @@ impl Program {
 
     pub fn start_with(name: &str, arguments: &[&str], servers: &Servers) -> Self {
         let voters = servers.urls().into_iter().map(|(name, url)| format!("{name}={url}"));
-        let mut command = Command::new(program(name));
-        let child = command.args(arguments).args(voters).stdout(Stdio::piped()).spawn().unwrap();
-        let mut process = Process(child);
+        Self::spawn(Command::new(program(name)).args(arguments).args(voters))
+    }
+
+    fn lead(servers: &Servers) -> Self {
+        let mut command = Command::new(program("lead"));
+        command.arg("orders").env_clear().env("QUORATE_VOTERS", voters_variable(servers.urls()));
+        Self::spawn(command.env("QUORATE_TIMING_TTL", "2s"))
+    }
+
+    fn spawn(command: &mut Command) -> Self {
+        let mut process = Process(command.stdout(Stdio::piped()).spawn().unwrap());
         let lines = process.lines();
         Self { process, lines }
     }
@@ -57,16 +71,16 @@ impl Program {
 #[test]
 fn the_example_leads_hands_over_at_sigterm_and_takes_over_after_a_crash() {
     let servers = Servers::experienced(3, TTL);
-    let mut first = Program::start("lead", &servers);
+    let mut first = Program::lead(&servers);
     let term = first.term();
     assert_eq!(first.line("acting in term "), term.to_string());
-    let second = Program::start("lead", &servers);
+    let second = Program::lead(&servers);
     first.process.signal(Signal::SIGTERM);
     first.line("released");
     assert!(first.process.wait().unwrap().success());
     let next = second.term();
     assert!(next > term);
-    let third = Program::start("lead", &servers);
+    let third = Program::lead(&servers);
     second.process.signal(Signal::SIGKILL);
     assert!(third.term() > next);
     third.line("acting in term ");

@@ -5,6 +5,7 @@ mod asking;
 mod cancelled;
 mod example;
 mod former_voters;
+mod from_env;
 mod giving_up;
 mod lead;
 mod lock_forms;

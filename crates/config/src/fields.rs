@@ -8,12 +8,13 @@ use quorate_proto::{ResetPolicy, TrustServers};
 use quorate_redis::{DEFAULT_KEY_PREFIX, InvalidText, check_display_text, check_election, check_key_prefix};
 use quorate_settings::would_never_halt;
 
+use super::environment::Environment;
 use super::keys::{HARD_FENCE, WATCHDOG};
 use super::log::{Log, LogFormat, LogLevel};
 use super::problem::ProblemNoted;
 use super::validator::{Validator, checked_file};
 use super::values::SourcedValue;
-use super::{Http, MetricsConfig, Watchdog};
+use super::{Http, MetricsConfig, RESET_POLICIES, Watchdog, reset_policy};
 
 const DEFAULT_LISTEN: &str = "[::]:9797";
 const DEFAULT_SET_NAME: &str = "several";
@@ -31,6 +32,24 @@ pub(super) fn display_name(validator: &mut Validator<'_>, key: &str) -> Result<O
     let Some(entry) = validator.text(key) else { return Ok(None) };
     fit(validator, key, check_display_text(&entry.value)).ok_or(ProblemNoted)?;
     Ok(Some(entry.value.clone()))
+}
+
+/// The configured identity, else the name of the pod, else that of the host.
+pub(super) fn identity(validator: &mut Validator<'_>, environment: &Environment) -> Option<String> {
+    if let Some(given) = display_name(validator, "identity").ok()? {
+        return Some(given);
+    }
+    let rule = match environment.text("POD_NAME").or(environment.host_name()) {
+        Some(name) if !name.is_empty() && !name.contains(char::is_control) => return Some(name.to_owned()),
+        Some(_) => "is POD_NAME, which must be text without control characters",
+        None => "must be given, because there is neither POD_NAME nor a host name",
+    };
+    validator.refuse("identity", rule, "set --identity");
+    None
+}
+
+pub(super) fn on_epoch_reset(validator: &mut Validator<'_>) -> Option<ResetPolicy> {
+    validator.choice("onEpochReset", ResetPolicy::default(), RESET_POLICIES, reset_policy)
 }
 
 fn fit<T>(validator: &mut Validator<'_>, key: &str, checked: Result<T, InvalidText>) -> Option<T> {

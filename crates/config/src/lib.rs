@@ -6,6 +6,7 @@
 //! [`quorate_settings`].
 
 mod advertise;
+mod client;
 mod credentials;
 pub mod duration;
 mod elections;
@@ -43,6 +44,7 @@ pub use values::LIST;
 use values::Values;
 
 pub use advertise::Advertise;
+pub use client::{ClientConfig, load_client};
 pub use elections::{
     ElectionName, ElectionNames, ElectionSet, names as election_names, read as read_elections,
 };
@@ -311,15 +313,13 @@ fn validate(
     let priority = preference::priority(&mut validator);
     let failback = preference::failback(&mut validator);
     let key_prefix = fields::key_prefix(&mut validator);
-    let default_identity = environment.text("POD_NAME").or(environment.host_name());
-    let identity = fields::display_name(&mut validator, "identity");
+    let identity = fields::identity(&mut validator, environment);
     let cluster = fields::display_name(&mut validator, "cluster");
     let advertise = fields::display_name(&mut validator, "advertise");
     let allow_single = validator.switch("allowSingleVoter", false);
     let timing = timing::validate(&mut validator);
     let readiness = validator.choice("readiness", Readiness::default(), Readiness::ALL, Readiness::word);
-    let on_epoch_reset =
-        validator.choice("onEpochReset", ResetPolicy::default(), RESET_POLICIES, reset_policy);
+    let on_epoch_reset = fields::on_epoch_reset(&mut validator);
     let trust = fields::trust_servers(&mut validator, on_epoch_reset);
     let watchdog = fields::watchdog(&mut validator);
     let status_file = fields::status_file(&mut validator);
@@ -327,21 +327,6 @@ fn validate(
     let metrics = fields::metrics(&mut validator);
     let log = fields::log(&mut validator);
     let gates = gates::gates(&mut validator, election.as_deref());
-    let is_unfit = default_identity.is_some_and(|name| name.is_empty() || name.chars().any(char::is_control));
-    if values.get("identity").is_none() && is_unfit {
-        validator.refuse(
-            "identity",
-            "is POD_NAME, which must be text without control characters",
-            "set --identity",
-        );
-    }
-    if values.get("identity").is_none() && default_identity.is_none() {
-        validator.refuse(
-            "identity",
-            "must be given, because there is neither POD_NAME nor a host name",
-            "set --identity",
-        );
-    }
     let voters = voters::validate(values, environment, allow_single.unwrap_or(true), problems, warnings);
     let (watchdog_name, watchdog) = watchdog.ok()?;
     let trust = trust?;
@@ -351,7 +336,7 @@ fn validate(
         priority: priority?,
         failback,
         key_prefix: key_prefix?,
-        identity: identity.ok()?.or_else(|| default_identity.map(str::to_owned))?,
+        identity: identity?,
         cluster: cluster.ok()?,
         advertise: advertise.ok()?.map_or_else(|| default_advertise(environment), Advertise::Given),
         voters: voters?.into_iter().map(|voter| VoterSettings { trust, ..voter }).collect(),

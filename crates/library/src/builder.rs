@@ -1,12 +1,13 @@
 //! How a candidate is described and started.
 
 mod configured;
+mod defaults;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-use quorate_proto::{DEFAULT_TTL, LeasePolicy, ResetPolicy, Timing};
+use quorate_proto::{LeasePolicy, ResetPolicy, Timing};
 use quorate_redis::{DEFAULT_KEY_PREFIX, check_display_text, check_election, check_key_prefix, slot_name};
 use quorate_runtime::{
     self as driver, CandidateInfo, Directory, ElectionSet, LockLog, Margins, MetricsSink, Mode, Preference,
@@ -18,6 +19,7 @@ use tracing::Dispatch;
 use tracing::subscriber::NoSubscriber;
 
 pub(super) use self::configured::Configured;
+pub(super) use self::defaults::Defaults;
 use super::election::Election;
 use super::error::Error;
 use super::lock::LockRequest;
@@ -29,7 +31,7 @@ use super::voters::Voters;
 /// so a log statement that first runs under it would stay disabled for the rest of the program.
 pub(super) static SILENCE: LazyLock<Dispatch> = LazyLock::new(|| Dispatch::new(NoSubscriber::new()));
 
-/// Describes a candidate before it starts.
+/// Describes a candidate before it starts. Voters from `Voters::from_env` bring their own defaults.
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct ElectionBuilder {
@@ -39,12 +41,13 @@ pub struct ElectionBuilder {
     identity: Option<String>,
     cluster: Option<String>,
     address: Option<String>,
-    key_prefix: String,
-    ttl: Duration,
+    key_prefix: Option<String>,
+    ttl: Option<Duration>,
     voter_timeout: Option<Duration>,
     stop_grace: Option<Duration>,
-    on_epoch_reset: ResetPolicy,
-    preference: Preference,
+    on_epoch_reset: Option<ResetPolicy>,
+    priority: Option<u16>,
+    failback: Option<Duration>,
     #[cfg(feature = "metrics")]
     metrics: Option<Metrics>,
     /// Only in `quorate agent`.
@@ -70,12 +73,13 @@ impl ElectionBuilder {
             identity: None,
             cluster: None,
             address: None,
-            key_prefix: DEFAULT_KEY_PREFIX.to_owned(),
-            ttl: DEFAULT_TTL,
+            key_prefix: None,
+            ttl: None,
             voter_timeout: None,
             stop_grace: None,
-            on_epoch_reset: ResetPolicy::Continue,
-            preference: Preference::default(),
+            on_epoch_reset: None,
+            priority: None,
+            failback: None,
             #[cfg(feature = "metrics")]
             metrics: None,
             configured: None,
@@ -86,7 +90,7 @@ impl ElectionBuilder {
     /// crashes, the next one takes over about one ttl later. All other durations derive from the ttl. Candidates of one
     /// election may differ by at most a factor of two.
     pub fn ttl(mut self, ttl: Duration) -> Self {
-        self.ttl = ttl;
+        self.ttl = Some(ttl);
         self
     }
 
@@ -110,7 +114,7 @@ impl ElectionBuilder {
 
     /// The prefix of every key on the voters: `quorate` by default, the same at all candidates.
     pub fn key_prefix(mut self, prefix: impl Into<String>) -> Self {
-        self.key_prefix = prefix.into();
+        self.key_prefix = Some(prefix.into());
         self
     }
 
@@ -132,21 +136,21 @@ impl ElectionBuilder {
     /// the default, or wait for an operator. A candidate that starts when all voters are empty cannot tell that from a
     /// first start, so it begins a new epoch in any case.
     pub fn on_epoch_reset(mut self, policy: ResetPolicy) -> Self {
-        self.on_epoch_reset = policy;
+        self.on_epoch_reset = Some(policy);
         self
     }
 
     /// A candidate with a higher priority leads if it is able to: 0 to 1000, 0 by default. Others leave a free election
     /// to it for a fifth of the ttl. In a set, the programs of the highest priority share the elections.
     pub fn priority(mut self, priority: u16) -> Self {
-        self.preference.priority = priority;
+        self.priority = Some(priority);
         self
     }
 
     /// Takes the leadership back from a lower priority, once this candidate has been able to lead for so long. By
     /// default it waits until that leadership ends.
     pub fn failback_after(mut self, after: Duration) -> Self {
-        self.preference.failback = Some(after);
+        self.failback = Some(after);
         self
     }
 
@@ -163,13 +167,14 @@ impl ElectionBuilder {
     /// # Errors
     ///
     /// [`Error::Setting`] for the first invalid setting, [`Error::NoRuntime`].
-    pub fn start(self, voters: &Voters) -> Result<Election, Error> {
+    pub fn start(mut self, voters: &Voters) -> Result<Election, Error> {
+        self = self.or(&voters.defaults);
         let settings = self.settings(voters, &self.election, LeasePolicy::Election)?;
         let voter_timeout = settings.timing.voter_timeout;
         let (joined, in_metrics) = self.with_metrics(&settings.candidate_info, voters, |sink| {
             let joined = voters
-                .node(&self.key_prefix)
-                .join(settings.clone(), self.preference, sink)
+                .node(self.prefix())
+                .join(settings.clone(), self.preference(), sink)
                 .map_err(|error| Error::for_election(&error))?;
             let directory = joined.directory().cloned();
             Ok((joined, directory))
@@ -193,7 +198,7 @@ impl ElectionBuilder {
     ) -> Result<LockRequest, Error> {
         Ok(LockRequest {
             settings: self.lock_settings(voters)?,
-            node: voters.node(&self.key_prefix),
+            node: voters.node(self.prefix()),
             lock_log: LockLog { dispatch: tracing::dispatcher::get_default(Dispatch::clone), is_one_try },
             takes_turns,
             metrics_sink: self.configured.as_ref().map(|configured| Arc::clone(&configured.lock_sink)),
@@ -202,18 +207,19 @@ impl ElectionBuilder {
 
     /// As [`start`](Self::start), for a set of elections.
     pub(super) fn start_set(
-        self,
+        mut self,
         voters: &Voters,
         name: &str,
         names: BTreeSet<String>,
         weight: Option<u16>,
     ) -> Result<StartedSet, Error> {
+        self = self.or(&voters.defaults);
         let settings = self.settings(voters, name, LeasePolicy::Election)?;
         let ((set, directory), in_metrics) = self.with_metrics(&settings.candidate_info, voters, |sink| {
             let directory = Directory::new(settings.candidate_info.clone(), Mode::Set { weight }, sink);
-            let node = voters.node(&self.key_prefix);
+            let node = voters.node(self.prefix());
             let set = node
-                .join_set(names, settings.clone(), self.preference, directory.clone())
+                .join_set(names, settings.clone(), self.preference(), directory.clone())
                 .map_err(|error| Error::for_election(&error))?;
             Ok(((set, directory.clone()), Some(directory)))
         })?;
@@ -231,7 +237,24 @@ impl ElectionBuilder {
     }
 
     pub(super) fn prefix(&self) -> &str {
-        &self.key_prefix
+        self.key_prefix.as_deref().unwrap_or(DEFAULT_KEY_PREFIX)
+    }
+
+    fn preference(&self) -> Preference {
+        Preference { priority: self.priority.unwrap_or_default(), failback: self.failback }
+    }
+
+    /// Takes from `defaults` what it was not given. The durations are in [`timing`](Self::timing).
+    pub(super) fn or(self, defaults: &Defaults) -> Self {
+        Self {
+            identity: self.identity.or_else(|| defaults.identity.clone()),
+            cluster: self.cluster.or_else(|| defaults.cluster.clone()),
+            key_prefix: self.key_prefix.or_else(|| defaults.key_prefix.clone()),
+            on_epoch_reset: self.on_epoch_reset.or(defaults.on_epoch_reset),
+            priority: self.priority.or(defaults.priority),
+            failback: self.failback.or(defaults.failback),
+            ..self
+        }
     }
 
     /// The checked settings of a lock.
@@ -266,23 +289,24 @@ impl ElectionBuilder {
         policy: LeasePolicy,
     ) -> Result<driver::ElectionSettings, Error> {
         let election = check_election(name).map_err(|unfit| Error::unfit(policy.noun(), name, unfit))?;
-        if !PRIORITY.contains(&self.preference.priority) {
+        let Preference { priority, .. } = self.preference();
+        if !PRIORITY.contains(&priority) {
             let error = Error::out_of_range("priority", &PRIORITY, "give the preferred candidates 100");
-            return Err(error.with_value(&self.preference.priority.to_string()));
+            return Err(error.with_value(&priority.to_string()));
         }
-        if would_never_halt(self.on_epoch_reset, voters.trust()) {
+        let on_epoch_reset = self.on_epoch_reset.unwrap_or_default();
+        if would_never_halt(on_epoch_reset, voters.trust()) {
             let rule = "would never halt: TrustServers::All takes voters that lost their data for new ones";
             return Err(Error::setting("on_epoch_reset", rule, "leave it out, or trust the servers less"));
         }
-        check_key_prefix(&self.key_prefix)
-            .map_err(|unfit| Error::unfit("key_prefix", &self.key_prefix, unfit))?;
+        check_key_prefix(self.prefix()).map_err(|unfit| Error::unfit("key_prefix", self.prefix(), unfit))?;
         for (setting, text) in
             [("identity", &self.identity), ("cluster", &self.cluster), ("address", &self.address)]
         {
             let text = text.as_deref().unwrap_or_default();
             check_display_text(text).map_err(|unfit| Error::unfit(setting, text, unfit))?;
         }
-        let (timing, margins) = self.timing()?;
+        let (timing, margins) = self.timing(&voters.defaults)?;
         if let Some(configured) = &self.configured {
             return Ok(configured.settings_of(slot_name(&election, self.slot), timing, margins, policy));
         }
@@ -293,24 +317,18 @@ impl ElectionBuilder {
             namespace: None,
             node: None,
             address: self.address.clone(),
-            voters: Arc::clone(voters.node(&self.key_prefix).lists()),
-            ttl: self.ttl,
+            voters: Arc::clone(voters.node(self.prefix()).lists()),
+            ttl: timing.ttl,
             margins,
         };
         Handle::try_current().map_err(|_| Error::NoRuntime)?;
         // The task shuts down after the last `Leadership` is dropped, when no work is left to drain.
         let drain_timeout = Duration::ZERO;
-        Ok(driver::ElectionSettings {
-            candidate_info: info,
-            timing,
-            on_epoch_reset: self.on_epoch_reset,
-            drain_timeout,
-            policy,
-        })
+        Ok(driver::ElectionSettings { candidate_info: info, timing, on_epoch_reset, drain_timeout, policy })
     }
 
-    fn timing(&self) -> Result<(Timing, Margins), Error> {
-        let ttl = self.ttl;
+    fn timing(&self, defaults: &Defaults) -> Result<(Timing, Margins), Error> {
+        let ttl = self.ttl.unwrap_or_else(|| defaults.ttl());
         let refuse = |setting, value, rule: String, remedy| {
             Err(Error::setting(setting, rule, remedy).with_value(&format!("{value:?}")))
         };
@@ -318,7 +336,7 @@ impl ElectionBuilder {
             let rule = format!("must be whole milliseconds from {:?} to {:?}", TTL.start(), TTL.end());
             return refuse("ttl", ttl, rule, "10 s is right for most");
         }
-        let mut timing = ElectionTiming::from_ttl(ttl);
+        let mut timing = defaults.timing_for(ttl);
         timing.core.voter_timeout = self.voter_timeout.unwrap_or(timing.core.voter_timeout);
         timing.stop_grace = self.stop_grace.unwrap_or(timing.stop_grace);
         let ElectionTiming { core, stop_grace, fence_margin, drain_timeout: _ } = timing;

@@ -29,6 +29,12 @@ pub enum Error {
         /// What to do.
         remedy: String,
     },
+    /// The variables or the file that `Voters::from_env` reads are invalid.
+    #[error("{message}")]
+    Configuration {
+        /// One line for each problem, with the key, where it was set, and what to do.
+        message: String,
+    },
     /// The call was made outside of a tokio runtime.
     #[error("there is no tokio runtime here: start the election inside one that has I/O and time enabled")]
     NoRuntime,

@@ -10,6 +10,8 @@ mod election;
 mod elections;
 mod error;
 mod events;
+#[cfg(feature = "config")]
+mod from_env;
 pub mod hosting;
 mod lead;
 mod leadership;

@@ -57,7 +57,7 @@ impl Voters {
         // Not in a task: if the process forks during the initialization, the child gets a mutex that nobody unlocks.
         LazyLock::force(&SILENCE);
         LockBuilder {
-            candidate: ElectionBuilder::new(name.into()),
+            candidate: ElectionBuilder::new(name.into()).or(&self.defaults),
             voters: self.clone(),
             wait: None,
             hold_at_most: None,

@@ -18,6 +18,7 @@ use quorate_settings::{
     merge_credentials, with_former_voters,
 };
 
+use super::builder::Defaults;
 use super::error::Error;
 use super::lock::{HeldLocks, WaitingRooms, WatchedNames};
 
@@ -38,6 +39,8 @@ pub struct Voters {
     pub(super) rooms: Arc<WaitingRooms>,
     /// The names that its calls of `lock_all` watch before their turn.
     pub(super) watched: Arc<WatchedNames>,
+    /// For what the builders of its elections and locks are not given.
+    pub(super) defaults: Arc<Defaults>,
 }
 
 impl Voters {
@@ -57,7 +60,7 @@ impl Voters {
         voters.into_iter().fold(Self::builder(), |builder, (name, url)| builder.voter(name, url)).build()
     }
 
-    fn of(voters: impl Iterator<Item = Voter>) -> Self {
+    pub(super) fn of(voters: impl Iterator<Item = Voter>) -> Self {
         Self {
             all: voters.collect(),
             nodes: Arc::default(),
@@ -65,6 +68,7 @@ impl Voters {
             held: Arc::default(),
             rooms: Arc::default(),
             watched: Arc::default(),
+            defaults: Arc::default(),
         }
     }
 

@@ -44,7 +44,13 @@ impl fmt::Debug for Configured {
 
 impl super::ElectionBuilder {
     pub(crate) fn configured(configured: Configured, preference: quorate_runtime::Preference) -> Self {
-        Self { preference, configured: Some(Arc::new(configured)), ..Self::new(String::new()) }
+        let quorate_runtime::Preference { priority, failback } = preference;
+        Self {
+            priority: Some(priority),
+            failback,
+            configured: Some(Arc::new(configured)),
+            ..Self::new(String::new())
+        }
     }
 
     /// As [`start`](Self::start), and returns the election's entry for another directory.
@@ -56,8 +62,8 @@ impl super::ElectionBuilder {
         let settings = self.settings(voters, &self.election, LeasePolicy::Election)?;
         let voter_timeout = settings.timing.voter_timeout;
         let (joined, entry) = voters
-            .node(&self.key_prefix)
-            .join_listed(settings, self.preference, sink)
+            .node(self.prefix())
+            .join_listed(settings, self.preference(), sink)
             .map_err(|error| crate::Error::for_election(&error))?;
         let (election, run) = crate::Election::new(joined, voter_timeout);
         tokio::spawn(run);

@@ -1,0 +1,101 @@
+//! The part of the configuration that a program with the Rust library reads.
+//!
+//! Sources and rules are those of `quorate` itself, without flags. Keys that only it acts on are not validated, so that one
+//! file serves both.
+
+use std::time::Duration;
+
+use quorate_proto::ResetPolicy;
+use quorate_redis::VoterSettings;
+
+use super::environment::{self, Environment};
+use super::keys::{CONFIG_ENVIRONMENT, VOTERS};
+use super::problem::{ConfigError, Problem, Problems};
+use super::validator::Validator;
+use super::values::Values;
+use super::{DEFAULT_FILE, ElectionTiming, Flags, fields, preference, read_file, timing, voters};
+
+/// The voters, and what applies to every candidate at them. The fields are those of [`Config`](super::Config).
+#[derive(Clone, Debug)]
+pub struct ClientConfig {
+    /// Those of both lists, each with the mode of `trustServers`.
+    pub voters: Vec<VoterSettings>,
+    /// What every key on the voters begins with.
+    pub key_prefix: String,
+    /// The name of a candidate, for people.
+    pub identity: String,
+    /// The name of its cluster, for people.
+    pub cluster: Option<String>,
+    /// Durations that leave room for one missed renewal.
+    pub timing: ElectionTiming,
+    /// What to do when a majority of voters has lost its data.
+    pub on_epoch_reset: ResetPolicy,
+    /// A candidate leads only if no candidate with a higher priority is able to.
+    pub priority: u16,
+    /// When it replaces a leader with a lower priority; `None`: never.
+    pub failback: Option<Duration>,
+    /// Warnings for the log.
+    pub warnings: Vec<String>,
+}
+
+/// Reads the file and the variables.
+///
+/// # Errors
+///
+/// Everything that is wrong with these keys, or with the format of a source, without secrets.
+pub fn load_client(environment: &Environment) -> Result<ClientConfig, ConfigError> {
+    let mut values = Values::default();
+    let mut problems = Problems::default();
+    read_file(&Flags::default(), environment, &mut values, &mut problems)?;
+    let warnings = environment::read(environment, &mut values, &mut problems);
+    let config = if values.lists.contains_key(VOTERS) {
+        validate(&values, environment, &mut problems, warnings)
+    } else {
+        problems.push(no_voters());
+        None
+    };
+    problems.into_result()?;
+    config.ok_or_else(|| {
+        Problem::new("the configuration", "could not be validated", "report this as a bug").into()
+    })
+}
+
+/// Without the remedies that need a command line.
+fn no_voters() -> Problem {
+    let remedy = format!(
+        "set QUORATE_VOTERS=\"a=redis://…,b=redis://…,c=redis://…\", or write the key voters into {DEFAULT_FILE} or \
+         into the file that {CONFIG_ENVIRONMENT} names"
+    );
+    Problem::new(VOTERS, "must be given", remedy)
+}
+
+fn validate(
+    values: &Values,
+    environment: &Environment,
+    problems: &mut Problems,
+    mut warnings: Vec<String>,
+) -> Option<ClientConfig> {
+    let mut validator = Validator::new(values, problems);
+    let priority = preference::priority(&mut validator);
+    let failback = preference::failback(&mut validator);
+    let key_prefix = fields::key_prefix(&mut validator);
+    let identity = fields::identity(&mut validator, environment);
+    let cluster = fields::display_name(&mut validator, "cluster");
+    let allow_single = validator.switch("allowSingleVoter", false);
+    let timing = timing::validate(&mut validator);
+    let on_epoch_reset = fields::on_epoch_reset(&mut validator);
+    let trust = fields::trust_servers(&mut validator, on_epoch_reset);
+    let voters = voters::validate(values, environment, allow_single.unwrap_or(true), problems, &mut warnings);
+    let trust = trust?;
+    Some(ClientConfig {
+        voters: voters?.into_iter().map(|voter| VoterSettings { trust, ..voter }).collect(),
+        key_prefix: key_prefix?,
+        identity: identity?,
+        cluster: cluster.ok()?,
+        timing: timing?,
+        on_epoch_reset: on_epoch_reset?,
+        priority: priority?,
+        failback,
+        warnings,
+    })
+}
