@@ -71,7 +71,7 @@ test: ## core, voters, agent, exec, inject and library on this machine's redis-s
 
 # What `make test-all` and .ci/run run after `make test`. In CI the first ones mostly wait, while what later ones need is compiled.
 # The last two run alongside the tests on the cluster.
-SUITES = test-servers test-gates test-chart test-go test-more test-python test-release test-cluster test-proof spin
+SUITES = test-servers test-gates test-chart test-go check-macos test-more test-python test-release test-cluster test-proof spin
 
 .PHONY: test-all
 test-all: ## all tests, which takes over an hour on two cores and needs root
@@ -179,6 +179,11 @@ test-python-busy: QUICK = yes
 test-python-busy: AROUND = $(BUSY)
 test-python-busy: test-python ## the Python tests next to four busy processes (RUNS=10, TESTS=part_of_a_name)
 
+.PHONY: check-macos
+check-macos: ## that the Rust library and the Python package compile for macOS, as far as that shows without Apple's SDK
+	@scripts/tools.sh rust macos
+	scripts/check-macos.sh
+
 .PHONY: test-go
 test-go: ## the Go modules: gofmt, go vet, and tests with the race detector, real agents and an API server (TESTS=PartOfAName)
 	@scripts/tools.sh rust redis apiserver
@@ -186,9 +191,10 @@ test-go: ## the Go modules: gofmt, go vet, and tests with the race detector, rea
 	scripts/bounded.sh $(TEST_LIMIT) scripts/go.sh test '$(TESTS)'
 
 .PHONY: test-gates
-test-gates: ## the injector, and what the leader shows in Kubernetes, on an API server started for it (TESTS=part_of_a_name)
+test-gates: ## the injector, a controller of kube-rs, and what the leader shows in Kubernetes, on an API server started for it (TESTS=part_of_a_name)
 	@scripts/tools.sh root rust redis cluster chart registry
 	$(CARGO_TEST) --test kubernetes --no-run
+	cargo build --locked --workspace --profile test --example controller
 	export CLUSTER=gates; trap 'scripts/cluster.sh down' EXIT; scripts/cluster.sh up --control-plane; \
 	    KUBECONFIG=$$(scripts/cluster.sh kubeconfig) scripts/bounded.sh $(TEST_LIMIT) \
 	    $(CARGO_TEST) --test kubernetes -- --nocapture --test-threads=$(CLUSTER_THREADS) $(TESTS)

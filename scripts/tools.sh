@@ -4,6 +4,7 @@
 #
 # usage: scripts/tools.sh NAME…
 #   rust        the toolchain of rust-toolchain.toml and a C compiler           (what building needs)
+#   macos       its standard library for macOS, if rustup can fetch it          (what the check for macOS needs)
 #   static      the C library as an archive                                     (what the static program needs)
 #   notices     Python, certificate authorities, licences of the C libraries    (what the image needs)
 #   dpkg        dpkg, on a system whose C library it has installed              (what the Debian package needs)
@@ -145,6 +146,12 @@ rust() {
     fi
     compiler
     [ -d target/debug ] || scripts/dependencies.sh get
+}
+
+macos() {
+    local target=aarch64-apple-darwin
+    [ -d "$(rustc --print target-libdir --target "$target")" ] || { have rustup && rustup target add "$target"; } ||
+        printf 'macOS: "rustup target add %s" is not possible here: make check-macos does nothing\n' "$target" | not_tested
 }
 
 static() { [ -f "$(cc -print-file-name=libc.a)" ] || debian libc6-dev; }

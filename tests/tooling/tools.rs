@@ -45,3 +45,14 @@ fn all_that_make_test_lacks_is_named_at_once() {
     let message = install(&checkout, "basics").unwrap_err();
     assert!(message.contains("missing: gcc libc6-dev redis-server redis-tools python3 git"), "{message}");
 }
+
+#[test]
+fn without_the_target_for_macos_its_check_passes_and_says_that_it_has_checked_nothing() {
+    let checkout = Checkout::with(&["scripts/tools.sh", "scripts/check-macos.sh"]);
+    checkout.run(
+        "mkdir bin; ln -s $(type -P bash dirname flock grep mkdir tee) bin; ln -s /bin/false bin/rustup",
+    );
+    checkout.run("echo 'echo /no/such/folder' >bin/rustc; chmod +x bin/rustc");
+    checkout.run("PATH=$PWD/bin; scripts/tools.sh macos && scripts/check-macos.sh");
+    assert!(checkout.run("cat target/not-tested").starts_with("macOS: "));
+}
