@@ -43,6 +43,9 @@ volumes:
 {{- $metadata := dict "labels" $labels -}}
 {{- with $check.podAnnotations }}{{ $_ := set $metadata "annotations" . }}{{ end -}}
 {{- $spec := include "quorate.commandPod" (list . $name "[status, --all]") | fromYaml -}}
+{{- /* The default limit is for one candidate, and the list may have thousands of elections. */ -}}
+{{- $limits := ((first $spec.containers).resources).limits | default dict -}}
+{{- if eq (toString $limits.memory) "64Mi" }}{{ $_ := set $limits "memory" "256Mi" }}{{ end -}}
 {{- /* In JSON an apostrophe can be written so that it does not end the shell's quotes. */ -}}
 {{- $overrides := dict "apiVersion" "v1" "metadata" $metadata "spec" $spec | toJson | replace "'" `\u0027` -}}
 kubectl --namespace {{ .Release.Namespace }} run {{ $name }} --rm --attach --quiet --restart=Never --image={{ (first $spec.containers).image }} --overrides='{{ $overrides }}'
