@@ -6,7 +6,7 @@ use std::fs;
 use quorate_testkit::process::said;
 use serde_json::{Value, json};
 
-use super::alerts::{exported, recorded, series};
+use super::alerts::{assert_cases, exported, recorded, series};
 use super::harness::{chart, object, objects, rendered_with, tool, values};
 
 fn dashboard() -> Value {
@@ -114,4 +114,48 @@ fn the_chart_ships_it() {
     let shipped: Value = serde_json::from_str(map["data"]["quorate.json"].as_str().unwrap()).unwrap();
     assert_eq!(shipped, dashboard());
     assert_eq!(map["metadata"]["labels"]["grafana_dashboard"], "1");
+}
+
+/// Grafana joins the columns by their labels, so all queries must have the same ones for a row.
+#[test]
+fn the_table_has_a_row_for_each_election() {
+    let input = [
+        ("set_size", "billing", "a", "", 1),
+        ("set_size", "billing", "b", "", 1),
+        ("set_led", "billing", "a", "", 1),
+        ("set_led", "billing", "b", "", 0),
+        ("leader_tenure_seconds", "billing", "a", "", 20),
+        ("leader_tenure_seconds", "billing", "b", "", 0),
+        ("work_state", "billing", "a", "ready", 0),
+        ("work_state", "billing", "a", "starting", 1),
+        ("work_state", "billing", "b", "stopping", 1),
+        ("paused_until_timestamp_seconds", "billing", "a", "", 0),
+        ("set_size", "mail", "c", "", 1),
+        ("set_led", "mail", "c", "", 0),
+        ("paused_until_timestamp_seconds", "mail", "c", "", 900),
+    ]
+    .map(|(name, election, pod, state, value)| {
+        let series =
+            format!(r#"quorate_{name}{{namespace="n",election="{election}",pod="{pod}",state="{state}"}}"#);
+        json!({"series": series.replace(r#",state="""#, ""), "values": format!("{value}x2")})
+    });
+    let billing =
+        |value: u32| json!({"labels": r#"{namespace="n",election="billing",pod="a"}"#, "value": value});
+    let mail = |value: u32| json!({"labels": r#"{namespace="n",election="mail"}"#, "value": value});
+    let columns = json!({
+        "Leads": [billing(1), mail(0)], "Since": [billing(40_000)], "Work": [billing(3)],
+        "Candidates": [billing(2), mail(1)], "Paused until": [mail(900_000)],
+    });
+    let dashboard = dashboard();
+    let table = panels(&dashboard).into_iter().find(|panel| panel["type"] == "table").unwrap();
+    let check = |target: &Value| {
+        let field = format!("Value #{}", target["refId"].as_str().unwrap());
+        let column = table["transformations"][1]["options"]["renameByName"][field].as_str().unwrap();
+        let query = target["expr"].as_str().unwrap().replace("$namespace", ".*").replace("$election", ".*");
+        json!({"expr": query, "eval_time": "1m", "exp_samples": columns[column]})
+    };
+    let checks: Vec<_> = table["targets"].as_array().unwrap().iter().map(check).collect();
+    assert_eq!(checks.len(), 5);
+    let cases = json!({"tests": [{"interval": "1m", "input_series": input, "promql_expr_test": checks}]});
+    assert_cases(&cases.to_string(), &json!({"groups": []}));
 }

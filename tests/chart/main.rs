@@ -23,6 +23,7 @@ mod manual;
 mod monitored;
 mod monitoring;
 mod named;
+mod namespaces;
 mod placed;
 mod platforms;
 mod printed;

@@ -1,8 +1,11 @@
-//! The `quorate inject` line that a release prints gives Pods what the release's own have.
+//! The command lines that a release prints give Pods what the release's own have.
 
+use std::process::Command;
+
+use quorate_testkit::process::said;
 use serde_json::{Value, json};
 
-use super::harness::object;
+use super::harness::{assert_restricted, object, validate};
 use super::injected::{injected, template};
 use super::work_release::{WorkRelease, option, options};
 
@@ -57,4 +60,31 @@ fn the_notes_print_the_whole_line() {
     let line =
         "| quorate inject --release release --image quorate:own --image-pull-secret registry | kubectl";
     assert!(notes.contains(line), "{notes}");
+}
+
+#[test]
+fn the_notes_list_all_elections_from_a_pod_like_that_of_helm_test() {
+    let release =
+        WorkRelease::new(&json!({"replicas": 0, "check": {"podAnnotations": {"note": "it's $HOME"}}}));
+    let notes = release.notes();
+    let line = notes.lines().find(|line| line.contains(" run release-quorate-status ")).unwrap();
+    let words = said(Command::new("sh").arg("-c").arg(line.replacen("kubectl", r"printf '%s\n'", 1)));
+    let overrides = words.lines().find_map(|word| word.strip_prefix("--overrides=")).unwrap();
+    let mut pod: Value = serde_json::from_str(overrides).unwrap();
+    pod["kind"] = "Pod".into();
+    pod["metadata"]["name"] = "release-quorate-status".into();
+    validate(&pod.to_string(), &[]).unwrap();
+    assert_restricted("status", &pod["spec"], &[]);
+    assert_eq!(pod["spec"]["containers"][0]["args"], json!(["status", "--all"]));
+    assert_eq!(pod["metadata"]["annotations"]["note"], "it's $HOME");
+
+    let all = release.objects();
+    let volumes = &pod["spec"]["volumes"];
+    assert_eq!(volumes[0]["configMap"]["name"], "release-quorate");
+    assert_eq!(volumes[1]["secret"], json!({"secretName": "release-quorate-voters", "defaultMode": 0o440}));
+    let admitted = &object(&all, "NetworkPolicy", "-voters")["spec"]["ingress"][0]["from"][0]["podSelector"];
+    let labels = &pod["metadata"]["labels"];
+    assert!(admitted["matchLabels"].as_object().unwrap().iter().all(|(key, value)| labels[key] == *value));
+    let components = admitted["matchExpressions"][0]["values"].as_array().unwrap();
+    assert!(components.contains(&labels["app.kubernetes.io/component"]));
 }

@@ -1,0 +1,188 @@
+//! A release that serves other namespaces: what each gets, what stays as it was, and what is refused.
+
+use std::fs;
+use std::time::Duration;
+
+use quorate_testkit::candidate::{Launch, Voters, eventually};
+use serde_json::{Value, json};
+
+use super::alerts::{assert_cases, spec};
+use super::harness::{
+    BUNDLED_VOTERS, HELMS, chart, in_the_box, object, objects, package, rendered, template, validate,
+};
+use super::upgrades::parent;
+use super::work_release::WorkRelease;
+
+const LISTED: &str = "--set=namespaces={shop,billing,space,shop}";
+
+fn within(all: &[Value], namespace: &str) -> Vec<Value> {
+    all.iter().filter(|one| one["metadata"]["namespace"] == namespace).cloned().collect()
+}
+
+/// The configuration of injected Pods in a namespace.
+fn configuration(all: &[Value], namespace: &str) -> Value {
+    let there = within(all, namespace);
+    serde_yaml::from_str(object(&there, "ConfigMap", "-injected")["data"]["quorate.yaml"].as_str().unwrap())
+        .unwrap()
+}
+
+#[test]
+fn each_namespace_gets_the_voters_and_the_same_password() {
+    for helm in HELMS {
+        let text = rendered(helm, &[&BUNDLED_VOTERS[..], &[LISTED]].concat());
+        validate(&text, &[]).unwrap();
+        let all = objects(&text);
+        let own = within(&all, "space");
+        for namespace in ["billing", "shop"] {
+            let there = within(&all, namespace);
+            assert_eq!(there.len(), 2, "{there:?}");
+            let secret = object(&there, "Secret", "release-quorate-voters");
+            assert_eq!(secret["data"], object(&own, "Secret", "-voters")["data"]);
+            assert!(secret["metadata"]["annotations"].is_null(), "an uninstall removes the copy");
+            let command = |all| &object(all, "ConfigMap", "-injected")["data"]["command"];
+            assert_eq!(command(&there), command(&own));
+            let mut wanted = configuration(&all, "space");
+            for voter in wanted["voters"].as_array_mut().unwrap() {
+                voter["url"] = voter["url"].as_str().unwrap().replace(":6379", ".space.svc:6379").into();
+            }
+            assert_eq!(configuration(&all, namespace), wanted);
+        }
+        let peer = &object(&own, "NetworkPolicy", "-injected")["spec"]["ingress"][0]["from"][1];
+        assert_eq!(peer["podSelector"]["matchLabels"], json!({"quorate.dev/release": "release"}));
+        assert_eq!(peer["namespaceSelector"]["matchExpressions"][0]["values"], json!(["billing", "shop"]));
+    }
+}
+
+#[test]
+fn adding_namespaces_restarts_nothing_and_changes_nothing_that_upgrades_compare() {
+    let before = in_the_box("helm-4", &[]);
+    let after = within(&in_the_box("helm-4", &[LISTED]), "space");
+    for (kind, name) in [("Deployment", ""), ("StatefulSet", ""), ("ConfigMap", "-injected")] {
+        assert_eq!(object(&after, kind, name), object(&before, kind, name));
+    }
+    let mut map = object(&before, "ConfigMap", "release-quorate").clone();
+    map["metadata"]["annotations"]["quorate.dev/namespaces"] = "billing shop".into();
+    assert_eq!(*object(&after, "ConfigMap", "release-quorate"), map);
+}
+
+#[test]
+fn a_voter_under_another_address_is_the_same_voter() {
+    let ttl = Duration::from_secs(10);
+    let voters = Voters::experienced(3, ttl);
+    let urls = voters.urls();
+    let other_urls = urls.iter().map(|(name, url)| (*name, url.replace("127.0.0.1", "localhost")));
+    let start = |identity, urls| Launch::new(identity, urls, ttl).start();
+    let here = start("here", urls.clone());
+    eventually("the first leads", || here.holds(3));
+    let there = start("there", other_urls.collect());
+    eventually("the second follows it", || there.sees("here") && there.code("/readyz") == 200);
+}
+
+#[test]
+fn short_names_of_voters_are_qualified_in_both_lists_of_a_change() {
+    let voter = |name: &str, url: &str| json!({"name": name, "url": url});
+    let kept =
+        [voter("a", "rediss://redis-a:6380/1"), voter("b", "redis+sentinel://s1,s2.example.internal:1/main")];
+    let told = json!({"name": "d", "url": "redis://d", "qualifiedUrl": "redis://d.example.internal"});
+    let values = json!({
+        "namespaces": ["shop"], "bundledVoters": {}, "auth": {"existingSecret": "login"}, "imagePullSecrets": ["pull"],
+        "voters": [kept[0], kept[1], told], "formerVoters": [kept[0], kept[1], voter("c", "redis://c-0.c")],
+    });
+    let release = WorkRelease::new(&values);
+    let there = configuration(&release.objects(), "shop");
+    let urls =
+        |list: &str| there[list].as_array().unwrap().iter().map(|one| one["url"].clone()).collect::<Vec<_>>();
+    let [a, b] =
+        ["rediss://redis-a.space.svc:6380/1", "redis+sentinel://s1.space.svc,s2.example.internal:1/main"];
+    assert_eq!(urls("voters"), [a, b, "redis://d.example.internal"]);
+    assert_eq!(urls("formerVoters"), [a, b, "redis://c-0.c"]);
+    assert_eq!(there["voters"][0]["tls"], json!({"serverName": "redis-a"}));
+    assert!(there["formerVoters"][0]["tls"].is_null(), "a voter of both lists has its settings once");
+    let notes = release.notes();
+    assert!(notes.contains("as in space: login, pull\n") && notes.contains("of these voters: c."), "{notes}");
+}
+
+#[test]
+fn monitors_and_alerts_cover_the_namespaces() {
+    for kind in ["PodMonitor", "ServiceMonitor"] {
+        let enabled = format!("--set={}.enabled=true", kind.replace('P', "p").replace('S', "s"));
+        let all = in_the_box("helm-4", &[LISTED, &enabled]);
+        let selected = &object(&all, kind, "-injected")["spec"]["namespaceSelector"]["matchNames"];
+        assert_eq!(*selected, json!(["billing", "shop", "space"]));
+        let services = within(&all, "shop").into_iter().filter(|one| one["kind"] == "Service");
+        assert_eq!(services.count(), usize::from(kind == "ServiceMonitor"));
+    }
+    let leaderless = ["space", "shop", "shop-2"].map(|namespace| {
+        let labels = format!(r#"namespace="{namespace}",quorate_dev_release="release",election="x""#);
+        json!({"series": format!("quorate_observed_leader{{{labels}}}"), "values": "0x3"})
+    });
+    let firing =
+        ["shop", "space"].map(|name| json!({"labels": format!(r#"{{namespace="{name}"}}"#), "value": 1}));
+    let query = r#"count by (namespace) (ALERTS{alertname="QuorateNoLeader",alertstate="firing"})"#;
+    let check = json!({"expr": query, "eval_time": "3m", "exp_samples": firing});
+    let case = json!({"interval": "1m", "input_series": leaderless, "promql_expr_test": [check]});
+    assert_cases(&json!({"rule_files": ["rules.yaml"], "tests": [case]}).to_string(), &spec(&[LISTED]));
+}
+
+#[test]
+fn listed_accounts_get_the_rights_of_the_pod_label_in_their_namespace_alone() {
+    let accounts = "--set=traffic.serviceAccounts={shop/web,shop/default,space/web}";
+    let all = in_the_box("helm-4", &[LISTED, accounts]);
+    let least = objects(&fs::read_to_string(package().join("deploy/rbac/label.yaml")).unwrap());
+    let shop = within(&all, "shop");
+    assert_eq!(object(&shop, "Role", "-traffic")["rules"], object(&least, "Role", "")["rules"]);
+    let subjects =
+        ["default", "web"].map(|name| json!({"kind": "ServiceAccount", "name": name, "namespace": "shop"}));
+    assert_eq!(object(&shop, "RoleBinding", "-traffic")["subjects"], json!(subjects));
+    assert_eq!(all.iter().filter(|one| one["kind"] == "Role").count(), 2);
+}
+
+#[test]
+fn rendered_twice_for_argo_cd_it_gives_the_same_bytes() {
+    let page = fs::read_to_string(package().join("docs/platforms.md")).unwrap();
+    let application = page.split("```yaml\n").nth(1).unwrap().split("```").next().unwrap();
+    let application: Value = serde_yaml::from_str(application).unwrap();
+    let mut values = application["spec"]["source"]["helm"]["valuesObject"].clone();
+    values["namespaces"] = json!(["shop", "billing"]);
+    values["traffic"] = json!({"serviceAccounts": ["shop/web", "billing/default"]});
+    let release = WorkRelease::new(&values);
+    for helm in HELMS {
+        let [first, second] = [(); 2].map(|()| release.rendered_by(helm, &chart()).unwrap());
+        assert_eq!(first, second);
+        assert!(!within(&objects(&first), "shop").is_empty());
+    }
+}
+
+#[test]
+fn what_cannot_work_is_refused_with_the_remedy() {
+    for (values, remedy) in [
+        (json!({"namespaces": ["team-*"]}), "Patterns are not supported"),
+        (json!({"namespaces": "billing, Shop"}), r#"has "Shop""#),
+        (json!({"traffic": {"serviceAccounts": ["web"]}}), "write NAMESPACE/NAME"),
+        (json!({"traffic": {"serviceAccounts": ["shop/web"]}}), "add it to namespaces"),
+    ] {
+        let refusal = WorkRelease::new(&values).rendered_by("helm-4", &chart()).unwrap_err();
+        assert!(refusal.contains(remedy), "{refusal}");
+    }
+}
+
+/// The template gets what a cluster would have, because only a cluster could look it up.
+#[test]
+fn a_namespace_stays_on_the_list_while_pods_there_use_the_release() {
+    let folder = tempfile::tempdir().unwrap();
+    parent(
+        folder.path(),
+        "{{ include \"quorate.guardLeft\" (list .Subcharts.quorate \"shop\" .Values.seen) }}\n",
+    );
+    let refusal = |owner: &str, release: &str, phase: &str| {
+        let map =
+            json!({"metadata": {"name": "map", "annotations": {"meta.helm.sh/release-namespace": owner}}});
+        let pod = json!({"metadata": {"name": "web-1", "labels": {"quorate.dev/release": release}}, "status": {"phase": phase}});
+        let seen = json!({"map": map, "pods": [pod, {"metadata": {"name": "bare"}}]});
+        template("helm-4", folder.path(), &["--set-json", &format!("seen={seen}")]).err()
+    };
+    assert!(refusal("space", "release", "Running").unwrap().contains("use the release: web-1."));
+    assert_eq!(refusal("space", "release", "Succeeded"), None);
+    assert_eq!(refusal("space", "another", "Running"), None);
+    assert_eq!(refusal("shop", "release", "Running"), None);
+}
