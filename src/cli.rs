@@ -222,7 +222,8 @@ fn execute(command: Command, supervision: Supervision) -> anyhow::Result<Exit> {
         }),
         Command::Wait(arguments) => configured(&arguments.config, |loaded| wait::execute(loaded, &arguments)),
         Command::Status(arguments) => {
-            configured(&arguments.config, |loaded| status::execute(loaded, &arguments))
+            let name = if arguments.all { ElectionName::Optional } else { ElectionName::Required };
+            configured_with(&arguments.config, name, |loaded| status::execute(loaded, &arguments))
         }
         Command::Check(arguments) => configured_with(&arguments.config, ElectionName::Optional, |loaded| {
             check::execute(&loaded, &arguments)

@@ -1,5 +1,6 @@
 //! `quorate status`: ask the voters who leads.
 
+mod all;
 mod candidates;
 pub(super) mod change;
 pub(super) mod groups;
@@ -29,6 +30,9 @@ use super::{Exit, block_on, output, warned};
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, mut_args = of_asking)]
 pub(super) struct StatusArguments {
+    /// List all elections of the key prefix, and the locks that are held
+    #[arg(long, conflicts_with = "watch")]
+    pub(super) all: bool,
     /// A table for people, or JSON for programs
     #[arg(short, long, value_enum, default_value_t = TableFormat::Table)]
     pub(super) output: TableFormat,
@@ -53,6 +57,9 @@ Examples:
   # which candidate leads how many of many shards, and which have no leader
   quorate status --config quorate.yaml --election=shard-{0..63}
 
+  # every election that has the same keyPrefix and voters
+  quorate status --config quorate.yaml --all
+
   # the leader's name, for a script
   quorate status -o json | jq -r .leader.identity
 
@@ -67,8 +74,11 @@ const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 const REDRAW: &str = "\x1b[H\x1b[2J";
 
 pub(super) fn execute(loaded: Loaded, arguments: &StatusArguments) -> anyhow::Result<Exit> {
-    let StatusArguments { output, watch, config: _ } = arguments;
+    let StatusArguments { all, output, watch, config: _ } = arguments;
     let config = warned(loaded);
+    if *all {
+        return block_on(all::print(&config, *output))?;
+    }
     if *watch { block_on(keep_printing(&config, *output))? } else { block_on(print_once(&config, *output))? }
 }
 

@@ -11,5 +11,6 @@ mod inject;
 mod reset;
 mod sharded;
 mod status;
+mod status_all;
 mod trust;
 mod usage;

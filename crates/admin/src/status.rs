@@ -2,6 +2,7 @@
 //!
 //! Changes nothing at the voters, except that a poll removes stale lease keys of Quorate, as candidates' polls do.
 
+mod all;
 mod candidate;
 pub(crate) mod change;
 #[cfg(any(test, feature = "test-support"))]
@@ -18,6 +19,7 @@ pub(crate) mod voter;
 use quorate_proto::TrustServers;
 use serde::{Serialize, Serializer};
 
+pub use self::all::{ElectionSummary, Listing, SetSummary};
 pub use self::candidate::CandidateReport;
 pub use self::change::{Part, from_to, needed};
 pub use self::groups::{GroupReport, MemberReport};

@@ -140,29 +140,38 @@ impl VoterClients {
         join_all(self.all.iter().map(async |one| self.poll_one(one, is_fresh).await)).await
     }
 
-    /// Polls all voters about each of these elections, and reports in the same order.
-    pub(crate) async fn reports(&self, elections: &[&str]) -> Vec<Report> {
-        let polling = self.all.iter().map(async |one| self.poll_each(one, elections).await);
-        let mut by_voter: Vec<_> = join_all(polling).await.into_iter().map(Vec::into_iter).collect();
-        let report = |election: &&str| {
-            Report::new(election, &by_voter.iter_mut().filter_map(Iterator::next).collect::<Vec<_>>())
-        };
-        elections.iter().map(report).collect()
+    /// Polls all voters about each of these elections, and reports in the same order. A `T` that is smaller than a report
+    /// saves memory: only the responses to one batch exist at a time.
+    pub(crate) async fn reports<T: From<Report>>(&self, elections: &[&str]) -> Vec<T> {
+        let mut silences = vec![None; self.all.len()];
+        let mut reports = Vec::with_capacity(elections.len());
+        for batch in elections.chunks(AT_ONCE) {
+            let voters = self.all.iter().zip(&mut silences);
+            let polling = voters.map(|(one, silence)| self.poll_batch(one, batch, silence));
+            let mut by_voter: Vec<_> = join_all(polling).await.into_iter().map(Vec::into_iter).collect();
+            for election in batch {
+                let polls: Vec<_> = by_voter.iter_mut().filter_map(Iterator::next).collect();
+                reports.push(Report::new(election, &polls).into());
+            }
+        }
+        reports
     }
 
-    /// A voter that is silent about a whole batch counts as silent about the rest. Otherwise a stopped server would cost
-    /// a timeout for each batch.
-    async fn poll_each(&self, one: &ScopedVoter, elections: &[&str]) -> Vec<PollResult> {
+    /// A voter that is silent about a whole batch counts as silent about the rest, and `silence` keeps that result.
+    /// Otherwise a stopped server would cost a timeout for each batch.
+    async fn poll_batch(
+        &self,
+        one: &ScopedVoter,
+        elections: &[&str],
+        silence: &mut Option<PollResult>,
+    ) -> Vec<PollResult> {
+        if let Some(silence) = silence {
+            return vec![silence.clone(); elections.len()];
+        }
         let poll = async |election: &&str| self.poll_one(&one.for_election(election), false).await;
-        let mut results = Vec::with_capacity(elections.len());
-        for batch in elections.chunks(AT_ONCE) {
-            let batch = join_all(batch.iter().map(poll)).await;
-            let is_silent = batch.iter().all(|result| result.response == VoterResponse::Silent);
-            results.extend(batch);
-            if let Some(silence) = results.last().filter(|_| is_silent).cloned() {
-                results.resize(elections.len(), silence);
-                break;
-            }
+        let results = join_all(elections.iter().map(poll)).await;
+        if results.iter().all(|result| result.response == VoterResponse::Silent) {
+            *silence = results.last().cloned();
         }
         results
     }

@@ -4,6 +4,7 @@
 //! names, so it is read in pages, which keeps each command short.
 
 mod listeners;
+mod names;
 mod removal;
 mod survey;
 
@@ -15,6 +16,7 @@ use super::redis::{SURVEY, Script, VoterConnection};
 use super::{Scope, Voter, format_1};
 
 pub use self::listeners::Listeners;
+pub use self::names::KeyedNames;
 pub use self::removal::Removal;
 pub(crate) use self::survey::Owner;
 use self::survey::surveyed;

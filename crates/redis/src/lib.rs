@@ -52,7 +52,7 @@ use self::shared_connection::ConnectionState;
 use self::subscriptions::{ChangedChannels, Listener};
 use self::transport::Route;
 
-pub use self::admin::{Fingerprint, Listeners, Removal, Survey, SurveyedKey, SurveyedRecord};
+pub use self::admin::{Fingerprint, KeyedNames, Listeners, Removal, Survey, SurveyedKey, SurveyedRecord};
 pub use self::error::{VoterError, VoterErrorKind};
 pub use self::group::{GroupSurvey, MemberInfo};
 pub use self::inspection::{Backend, Inspection};

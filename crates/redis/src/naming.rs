@@ -7,8 +7,8 @@ use std::net::{IpAddr, Ipv6Addr};
 
 use super::settings::Address;
 
-pub(super) use self::election::in_key;
 pub use self::election::{MAX_SLOTS, check_election, is_dns_label, object_name, slot_name, without_slot};
+pub(super) use self::election::{from_key, in_key};
 
 const KEY_PREFIX_LIMIT: usize = 64;
 /// A voter's name is a label of metrics, and every voter stores it.

@@ -42,7 +42,7 @@ use quorate_proto::balance::MemberId;
 pub use self::history::{Tenure, gap_text};
 pub use self::history_query::{read as read_history, read_settled as read_settled_history};
 pub use self::local_candidate::Preference;
-pub use self::note_store::NoteStore;
+pub use self::note_store::{BulkReader, ListedSet, NoteStore};
 pub use self::operator_requests::{OperatorRequests, Pause, Switchover, SwitchoverCause};
 pub(super) use self::ports::{EventPort, Schedulers, SteeringPort};
 pub use self::refusal::SwitchoverError;

@@ -19,6 +19,13 @@ fn shows_the_leader(rollout: &Rollout, reader: Program) {
                 && shown["voter"].as_array().unwrap().iter().all(|voter| voter["state"] == "member")
         });
     }
+    if reader == Present {
+        eventually("status --all lists the election with its leader", || {
+            let (_, table) = rollout.command(Present, &["status", "--all"]);
+            let mut elections = table.lines().skip_while(|line| !line.starts_with("ELECTION"));
+            elections.nth(1).is_some_and(|row| row.starts_with("orders ") && row.contains(identity))
+        });
+    }
 }
 
 /// The severities of the findings of `check` about programs of format 1.

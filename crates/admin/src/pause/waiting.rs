@@ -78,7 +78,8 @@ pub(super) async fn nobody_leads(
     loop {
         let polled = clock::now().at;
         let names: Vec<&str> = awaited.iter().map(|one| one.election.as_str()).collect();
-        let (reports, has_ended) = tokio::join!(client.voters.reports(&names), is_over(client, all));
+        let (reports, has_ended) =
+            tokio::join!(client.voters.reports::<Report>(&names), is_over(client, all));
         // A candidate that does not know of the pause yet may take over from one that does, so one poll is not enough.
         let still = awaited.into_iter().zip(&reports).filter_map(|(one, report)| {
             let was_free = !may_be_led(report);

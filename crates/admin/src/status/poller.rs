@@ -6,12 +6,12 @@ use quorate_config::Config;
 use quorate_host::clock;
 use quorate_proto::TrustServers;
 use quorate_runtime::steering::{CandidateStatus, OperatorRequests};
-use quorate_runtime::{Leader, VoterChangeStatus};
+use quorate_runtime::{Leader, VoterChangeStatus, WorkState};
 use serde::Serialize;
 
 use super::candidate::CandidateReport;
 use super::groups::GroupReport;
-use super::report::Report;
+use super::report::{LeaderReport, Report};
 use crate::voters::VoterClients;
 
 /// The elections of a configuration, at its voters.
@@ -99,7 +99,7 @@ impl<'a> ElectionPoller<'a> {
         let others: Vec<&str> = set.names.iter().skip(1).map(String::as_str).collect();
         let notes = notes.for_names(&set.names);
         let (others, candidates, _) =
-            tokio::join!(voters.reports(&others), notes.candidates(), notes.read(&mut requests));
+            tokio::join!(voters.reports::<Report>(&others), notes.candidates(), notes.read(&mut requests));
         let all = config.named_election().map(|_| first).into_iter().chain(others);
         let all: Vec<Report> =
             all.map(|report| with_pause(with_work(report, &candidates), &requests)).collect();
@@ -114,11 +114,18 @@ impl<'a> ElectionPoller<'a> {
 }
 
 fn with_work(mut report: Report, candidates: &[CandidateStatus]) -> Report {
-    report.work = report.leader.as_ref().and_then(|shown| {
-        let leader = CandidateStatus::for_leader(candidates.iter(), &report.election, &shown.leader)?;
-        leader.work_state(&report.election, shown.leader.term)
-    });
+    report.work = work_of(&report.election, report.leader.as_ref(), candidates.iter());
     report
+}
+
+/// The state of the leader's work, as it has published it among these candidates.
+pub(super) fn work_of<'a>(
+    election: &str,
+    leader: Option<&LeaderReport>,
+    candidates: impl Iterator<Item = &'a CandidateStatus>,
+) -> Option<WorkState> {
+    let leader = &leader?.leader;
+    CandidateStatus::for_leader(candidates, election, leader)?.work_state(election, leader.term)
 }
 
 fn with_pause(mut report: Report, requests: &OperatorRequests) -> Report {

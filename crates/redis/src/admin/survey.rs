@@ -141,7 +141,7 @@ impl Survey {
 
 impl SurveyedRecord {
     /// Parses a field of the memory; parts that cannot be parsed are absent.
-    fn from_field(text: &str) -> Self {
+    pub(super) fn from_field(text: &str) -> Self {
         let mut parts = text.splitn(6, ' ').skip(1);
         let mut next = || parts.next().unwrap_or_default();
         let released = next();

@@ -108,6 +108,11 @@ pub(crate) fn in_key(election: &str) -> Cow<'_, str> {
     }
 }
 
+/// The inverse of [`in_key`].
+pub(crate) fn from_key(tag: &str) -> String {
+    tag.replace("%7D", "}").replace("%7B", "{").replace("%25", "%")
+}
+
 /// The name of an election for an object or a label's value in Kubernetes: a DNS label stays as it is, other names
 /// become their ASCII letters and digits and a hash of the whole. The chart computes the same (`quorate.objectName`).
 #[must_use]

@@ -142,6 +142,19 @@ impl VoterConnection {
         paged(self.call(cmd("SCAN").arg(cursor).arg("MATCH").arg(pattern).arg("COUNT").arg(PAGE)).await?)
     }
 
+    /// As [`Self::keys`], for the keys that begin with a key prefix, also in a cluster. `pattern` and the keys that are
+    /// returned are without the prefix.
+    pub(crate) async fn keys_below(
+        &self,
+        prefix: &str,
+        pattern: &str,
+        cursor: &str,
+    ) -> Result<(String, Vec<String>), VoterError> {
+        let prefix = self.naming.key(prefix);
+        let (next, keys) = self.keys(&format!("{prefix}{pattern}"), cursor).await?;
+        Ok((next, keys.iter().filter_map(|key| key.strip_prefix(&*prefix)).map(str::to_owned).collect()))
+    }
+
     /// The given sections of the server's `INFO`, or the default ones.
     pub(crate) async fn info(&self, sections: &[&str]) -> Result<String, VoterError> {
         lossy(self.call(cmd("INFO").arg(sections)).await?)

@@ -1,5 +1,6 @@
 //! Notes at the voters: each voter has a copy of every note, and the newest counts.
 
+mod bulk_read;
 mod quorum_read;
 
 use std::collections::BTreeSet;
@@ -15,10 +16,11 @@ use quorate_redis::{Note, NotesAbout, NotesKey, Notification, Scope, VoterError,
 use ring::digest::{Context, SHA256};
 use tokio::sync::mpsc;
 
+pub use self::bulk_read::{BulkReader, ListedSet};
 pub(super) use self::quorum_read::{Announcement, NotesRead, Reading};
 use super::local_candidate;
 use super::operator_requests::OperatorRequests;
-use super::roster::{CandidateStatus, Roster};
+use super::roster::{CandidateStatus, ranked};
 use crate::events::Leader;
 use crate::port::ScopedVoter;
 
@@ -45,6 +47,8 @@ pub(super) enum Bucket {
     Sets(u8),
 }
 
+/// The kind of the notes about the candidates of a single election.
+const CANDIDATES: &str = "candidates";
 /// How many buckets there are for the elections of sets.
 const SET_BUCKETS: u8 = 64;
 
@@ -88,15 +92,8 @@ impl NoteStore {
     /// The notes of the candidates that name these elections.
     #[must_use]
     pub fn for_names(mut self, names: &BTreeSet<String>) -> Self {
-        let mut all = Context::new(&SHA256);
-        for name in names {
-            all.update(name.as_bytes());
-            all.update(b"\n");
-        }
-        // 64 bits are enough: two sets with the same number would only be spread less evenly.
-        let digits =
-            all.finish().as_ref()[..8].iter().fold(0, |digits, &byte| (digits << 8) | u64::from(byte));
-        (self.set, self.is_several) = (format!("{digits:016x}"), names.len() != 1);
+        self.set = set_id(names);
+        self.is_several = names.len() != 1;
         self.only = names.first().filter(|_| !self.is_several).cloned();
         self
     }
@@ -197,15 +194,7 @@ impl NoteStore {
     /// The candidates that have responded lately, the highest priority first.
     pub async fn candidates(&self) -> Vec<CandidateStatus> {
         let responses = self.exchange(&[NoteKind::Candidates], &[]).await;
-        let mut roster = Roster::default();
-        let now = clock::now().at;
-        roster.learn(
-            now,
-            &responses.into_iter().flatten().filter_map(|mut kinds| kinds.pop()).collect::<Vec<_>>(),
-        );
-        let mut candidates: Vec<_> = roster.present(now).cloned().collect();
-        candidates.sort_by(|a, b| (b.priority, &a.identity).cmp(&(a.priority, &b.identity)));
-        candidates
+        ranked(&responses.into_iter().flatten().filter_map(|mut kinds| kinds.pop()).collect::<Vec<_>>())
     }
 
     /// The voters whose notes cannot be read, and why.
@@ -348,13 +337,25 @@ impl NoteStore {
         match (kind, &self.only) {
             (NoteKind::Requests, _) => of_prefix("wishes"),
             (NoteKind::Candidates, _) if self.is_several => of_prefix(&format!("candidates:{}", self.set)),
-            (NoteKind::Candidates, Some(only)) => place.scope.notes_of(only, "candidates"),
-            (NoteKind::Candidates, None) => place.scope.notes(NotesAbout::Election, "candidates"),
+            (NoteKind::Candidates, Some(only)) => place.scope.notes_of(only, CANDIDATES),
+            (NoteKind::Candidates, None) => place.scope.notes(NotesAbout::Election, CANDIDATES),
             (NoteKind::Sets, _) => of_prefix("sets"),
             (NoteKind::History(Bucket::Singles), _) => of_prefix("history"),
             (NoteKind::History(Bucket::Sets(number)), _) => of_prefix(&format!("history:{number}")),
         }
     }
+}
+
+/// The number of a set of names, in hexadecimal digits.
+fn set_id(names: &BTreeSet<String>) -> String {
+    let mut all = Context::new(&SHA256);
+    for name in names {
+        all.update(name.as_bytes());
+        all.update(b"\n");
+    }
+    // 64 bits are enough: two sets with the same number would only be spread less evenly.
+    let digits = all.finish().as_ref()[..8].iter().fold(0, |digits, &byte| (digits << 8) | u64::from(byte));
+    format!("{digits:016x}")
 }
 
 /// The notes of the first kind from each voter that has responded, by its number.

@@ -177,6 +177,18 @@ impl Roster {
     }
 }
 
+/// The candidates in these responses of voters, the highest priority first.
+pub(super) fn ranked(responses: &[Vec<Note>]) -> Vec<CandidateStatus> {
+    let now = Moment::default();
+    let mut roster = Roster::default();
+    roster.learn(now, responses);
+    // A command may keep thousands of these lists, so each gets no spare capacity.
+    let mut candidates = Vec::with_capacity(roster.0.len());
+    candidates.extend(roster.present(now).cloned());
+    candidates.sort_by(|a, b| (b.priority, &a.identity).cmp(&(a.priority, &b.identity)));
+    candidates
+}
+
 #[cfg(test)]
 mod tests {
     #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]

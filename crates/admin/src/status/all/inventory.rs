@@ -1,0 +1,179 @@
+//! The names of a key prefix, with their candidates and pauses.
+//!
+//! A held name has a record at a quorum of voters, so any quorum shows it. A released name has none. It is found by the
+//! key of its candidates if the user may `SCAN`, and by the history and the pauses.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use quorate_host::clock;
+use quorate_proto::VoterSet;
+use quorate_redis::{KeyedNames, SurveyedRecord, VoterErrorKind};
+use quorate_runtime::steering::{BulkReader, CandidateStatus, ListedSet, OperatorRequests};
+use quorate_runtime::{HolderInfo, Tenure};
+
+use crate::client::AdminClient;
+use crate::status::Report;
+
+/// How long the keys of a server are gone through. That is enough for about two million, from a nearby host.
+const SCAN_LIMIT: Duration = Duration::from_secs(3);
+/// How many locks are polled. More would make the elections wait for seconds.
+const MAX_LOCKS: usize = 10_000;
+
+/// What the voters have that names an election or a lock.
+pub(super) struct Inventory {
+    stored: Stored,
+    /// The candidates that name an election alone, by election.
+    pub(super) candidates: BTreeMap<String, Vec<CandidateStatus>>,
+    pub(super) sets: Vec<ListedSet>,
+    pub(super) requests: OperatorRequests,
+    last_tenures: BTreeMap<String, Tenure>,
+    /// The elections that have a pause of their own.
+    pub(super) paused: BTreeSet<String>,
+    /// Whether a quorum of voters has shown its notes.
+    has_notes: bool,
+}
+
+/// The names in the voters' memories and keys.
+#[derive(Default)]
+struct Stored {
+    /// The names with a record, and whether its holder is a member of a set.
+    records: BTreeMap<String, bool>,
+    keyed: BTreeSet<String>,
+    /// Whether a quorum of voters has shown its records.
+    has_records: bool,
+    /// Whether a quorum of voters has shown all of its keys.
+    has_keys: bool,
+    /// A line for each voter whose records could not be read.
+    failures: Vec<String>,
+}
+
+impl Inventory {
+    /// Asks the voters that have responded to the poll `voters`.
+    pub(super) async fn read(client: &AdminClient, voters: &Report) -> Self {
+        let mut reader = BulkReader::new(&client.note_store, voters.answering);
+        let of_prefix = async { (reader.requests().await, reader.last_tenures().await, reader.sets().await) };
+        let (stored, (requests, last_tenures, sets)) = tokio::join!(Stored::read(client, voters), of_prefix);
+        let paused: BTreeSet<_> = requests.paused_elections(clock::now().at).into_iter().collect();
+        let names = stored.records.keys().chain(&stored.keyed).chain(last_tenures.keys()).chain(&paused);
+        let names: BTreeSet<&str> = names.map(String::as_str).collect();
+        let candidates = reader.candidates(&Vec::from_iter(names)).await;
+        Self { stored, candidates, sets, requests, last_tenures, paused, has_notes: reader.has_quorum() }
+    }
+
+    /// The elections that may have a leader or candidates, in the order of their names.
+    pub(super) fn elections(&self) -> Vec<&str> {
+        let recorded = self.stored.records.keys().filter(|name| !self.is_lock(name));
+        let waiting = self
+            .last_tenures
+            .keys()
+            .filter(|name| self.last_set(name).is_some() || self.ended_by_pause(name));
+        let names = recorded.chain(waiting).chain(&self.stored.keyed).chain(self.candidates.keys());
+        let names: BTreeSet<&str> = names.chain(&self.paused).map(String::as_str).collect();
+        names.into_iter().collect()
+    }
+
+    /// The first [`MAX_LOCKS`] locks that have a record.
+    pub(super) fn locks(&self) -> Vec<&str> {
+        self.all_locks().take(MAX_LOCKS).collect()
+    }
+
+    /// How many locks have a record, and are not among [`Self::locks`].
+    pub(super) fn more_locks(&self) -> usize {
+        self.all_locks().skip(MAX_LOCKS).count()
+    }
+
+    fn all_locks(&self) -> impl Iterator<Item = &str> {
+        self.stored.records.keys().map(String::as_str).filter(|name| self.is_lock(name))
+    }
+
+    /// Locks and elections have the same records. Only elections have notes.
+    fn is_lock(&self, name: &str) -> bool {
+        let is_election = self.stored.records.get(name) == Some(&true)
+            || self.stored.keyed.contains(name)
+            || self.candidates.contains_key(name)
+            || self.last_tenures.contains_key(name)
+            || self.paused.contains(name);
+        self.has_notes && !is_election
+    }
+
+    /// The set that probably has this election: one of its candidates led last. Voters do not store the names of a set.
+    pub(super) fn last_set(&self, election: &str) -> Option<usize> {
+        let tenure = self.last_tenures.get(election).filter(|_| !self.candidates.contains_key(election))?;
+        self.sets.iter().position(|set| set.candidates.iter().any(|one| one.identity == tenure.identity))
+    }
+
+    /// Whether a pause has ended the last leadership, and is still in force.
+    pub(super) fn ended_by_pause(&self, election: &str) -> bool {
+        self.last_tenures.get(election).is_some_and(|tenure| tenure.ended.as_deref() == Some("pause"))
+            && self.requests.pause(election, clock::now().at).is_some()
+    }
+
+    /// Whether every name that is held has been found.
+    pub(super) fn has_quorum(&self) -> bool {
+        self.stored.has_records
+    }
+
+    /// What could not be read, and what follows from that.
+    pub(super) fn notes(&self) -> Vec<String> {
+        let mut notes = self.stored.failures.clone();
+        if self.has_quorum() && !self.has_notes {
+            notes.push(
+                "too few voters show their notes, so candidates and pauses may be missing, and locks are listed as \
+                 elections; run `quorate check`"
+                    .to_owned(),
+            );
+        }
+        if self.has_quorum() && !self.stored.has_keys {
+            notes.push(format!(
+                "an election may be missing if nobody leads it, or if a program of record format 1 does: the user \
+                 lacks +scan, or the voters have too many keys to go through in {} s",
+                SCAN_LIMIT.as_secs()
+            ));
+        }
+        notes
+    }
+}
+
+impl Stored {
+    async fn read(client: &AdminClient, voters: &Report) -> Self {
+        let timeout = client.voters.timeout;
+        let asked = client.voters.all().iter().enumerate();
+        let asked = asked.filter(|(number, _)| voters.answering.contains(*number));
+        let responses = join_all(asked.map(async |(number, one)| {
+            let records = one.voter.records(&one.scope, timeout);
+            let keyed = one.voter.keyed_names(&one.scope, timeout, SCAN_LIMIT);
+            (number, one.voter.name(), tokio::join!(records, keyed))
+        }));
+        let mut stored = Self::default();
+        let mut with_records = VoterSet::EMPTY;
+        let mut with_keys = VoterSet::EMPTY;
+        for (number, voter, (records, KeyedNames { elections, is_complete })) in responses.await {
+            stored.keyed.extend(elections);
+            if is_complete {
+                with_keys.insert(number);
+            }
+            match records {
+                Ok(records) => {
+                    stored.add(records);
+                    with_records.insert(number);
+                }
+                Err(error) if error.kind == VoterErrorKind::NoPerm => {
+                    stored.failures.push(format!("{voter}: cannot list the elections; give the user +hscan"));
+                }
+                Err(error) => stored.failures.push(format!("{voter}: cannot list the elections: {error}")),
+            }
+        }
+        stored.has_records = voters.list.is_quorum(with_records);
+        stored.has_keys = voters.list.is_quorum(with_keys);
+        stored
+    }
+
+    fn add(&mut self, records: Vec<(String, SurveyedRecord)>) {
+        for (name, record) in records {
+            let is_of_set = self.records.entry(name).or_default();
+            *is_of_set = *is_of_set || HolderInfo::parse(&record.who).member.is_some();
+        }
+    }
+}

@@ -1,0 +1,192 @@
+//! Concludes from the names that were found, and from their polls, which elections and locks there are.
+
+use std::collections::BTreeSet;
+
+use quorate_host::clock;
+use quorate_proto::Term;
+use quorate_runtime::steering::ListedSet;
+use quorate_runtime::{Pause, WorkState};
+use serde::Serialize;
+
+use super::inventory::Inventory;
+use crate::status::poller::work_of;
+use crate::status::{CandidateReport, LeaderReport, Report, State};
+use crate::wording::some_of;
+
+/// All that `quorate status --all` shows.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Listing {
+    /// The elections that have a leader, candidates, a pause or an expired lease, in the order of their names.
+    pub elections: Vec<ElectionSummary>,
+    /// The sets of elections that have candidates.
+    pub sets: Vec<SetSummary>,
+    /// The locks that are held, in the order of their names.
+    pub locks: Vec<ElectionSummary>,
+    /// How many more locks have a record. They were not polled.
+    pub more_locks: usize,
+    /// The pause of all elections.
+    pub pause: Option<Pause>,
+    /// A line for each voter that needs attention, and for what the list may lack.
+    pub notes: Vec<String>,
+    /// A poll that shows the state of the voters.
+    #[serde(skip)]
+    pub voters: Report,
+    /// Whether a quorum of voters has listed its records, and responded to every poll.
+    #[serde(skip)]
+    pub has_quorum: bool,
+}
+
+/// One election or lock. Fields that [`Report`] has, too, mean the same.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ElectionSummary {
+    /// Its name.
+    pub election: String,
+    /// Whether somebody leads.
+    pub state: State,
+    /// The leader's term.
+    pub term: Option<Term>,
+    /// When the leader was elected.
+    pub since: Option<String>,
+    /// The leader, if it is certain that somebody leads.
+    pub leader: Option<LeaderReport>,
+    /// The last holder of the lease, if it is not certain that somebody leads.
+    pub last_holder: Option<LeaderReport>,
+    /// The state of the leader's work, if it publishes one.
+    pub work: Option<WorkState>,
+    /// How many candidates it has, those of its set included.
+    pub candidate_count: usize,
+    /// The candidates that name this election alone.
+    pub candidates: Vec<CandidateReport>,
+    /// The number of its set, which has the other candidates.
+    pub set: Option<String>,
+    /// The pause in force.
+    pub pause: Option<Pause>,
+}
+
+/// The processes that have the same set of names.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct SetSummary {
+    /// Its number.
+    pub id: String,
+    /// Whether the elections with this number are exactly its names.
+    pub complete: bool,
+    /// Its processes.
+    pub candidates: Vec<CandidateReport>,
+}
+
+impl Listing {
+    pub(super) fn new(
+        voters: Report,
+        inventory: &Inventory,
+        elections: Vec<ElectionSummary>,
+        locks: Vec<ElectionSummary>,
+    ) -> Self {
+        let has_quorum =
+            inventory.has_quorum() && elections.iter().chain(&locks).all(|one| one.state != State::NoQuorum);
+        let sets = sets_of(&elections, inventory);
+        let elections =
+            elections.into_iter().zip(sets).map(|(report, set)| with_notes(report, set, inventory));
+        let elections: Vec<_> = elections.filter(|election| is_in_use(election, inventory)).collect();
+        let is_held =
+            |lock: &ElectionSummary| matches!(lock.state, State::Leading | State::Unclear | State::NoQuorum);
+        let sets: Vec<_> = inventory.sets.iter().map(|set| SetSummary::new(set, &elections)).collect();
+        let incomplete = sets.iter().filter(|set| !set.complete).map(SetSummary::note_on_missing_names);
+        Self {
+            notes: voters.notes.iter().cloned().chain(inventory.notes()).chain(incomplete).collect(),
+            elections,
+            sets,
+            locks: locks.into_iter().filter(is_held).collect(),
+            more_locks: inventory.more_locks(),
+            pause: inventory.requests.pause_of_all(clock::now().at).map(|(pause, _)| pause),
+            voters,
+            has_quorum,
+        }
+    }
+}
+
+impl From<Report> for ElectionSummary {
+    fn from(report: Report) -> Self {
+        let Report { election, state, term, since, leader, last_holder, work, pause, candidates, .. } =
+            report;
+        let candidate_count = candidates.len();
+        Self {
+            election,
+            state,
+            term,
+            since,
+            leader,
+            last_holder,
+            work,
+            candidate_count,
+            candidates,
+            set: None,
+            pause,
+        }
+    }
+}
+
+impl SetSummary {
+    fn new(set: &ListedSet, elections: &[ElectionSummary]) -> Self {
+        let own = elections.iter().filter(|election| election.set.as_ref() == Some(&set.id));
+        Self {
+            id: set.id.clone(),
+            complete: set.consists_of(&own.map(|one| one.election.clone()).collect()),
+            candidates: set.candidates.iter().cloned().map(CandidateReport::from).collect(),
+        }
+    }
+
+    fn note_on_missing_names(&self) -> String {
+        let names: Vec<_> = self.candidates.iter().map(|one| one.identity.as_str()).collect();
+        format!(
+            "the set of {} may have elections that are not listed, because none of its processes leads them; \
+             `quorate status` with its configuration shows all",
+            some_of(&names)
+        )
+    }
+}
+
+/// The set of each election: that of its holder, or else that of its last leader in the history. The history also has
+/// names that a set has given up, so it is not used for a set whose holders show all of its names.
+fn sets_of<'a>(reports: &[ElectionSummary], inventory: &'a Inventory) -> Vec<Option<&'a ListedSet>> {
+    let sets = &inventory.sets;
+    let of_holder = |report: &ElectionSummary| {
+        sets.iter().position(|set| report.leader.as_ref().is_some_and(|one| set.has(&one.leader)))
+    };
+    let known: Vec<_> = reports.iter().map(of_holder).collect();
+    let is_complete = |(index, set): (usize, &ListedSet)| {
+        let own = reports.iter().zip(&known).filter(|(_, known)| **known == Some(index));
+        set.consists_of(&own.map(|(report, _)| report.election.clone()).collect::<BTreeSet<_>>())
+    };
+    let complete: Vec<bool> = sets.iter().enumerate().map(is_complete).collect();
+    let set = |(report, known): (&ElectionSummary, &Option<usize>)| {
+        let guess =
+            || inventory.last_set(&report.election).filter(|index| complete.get(*index) == Some(&false));
+        sets.get(known.or_else(guess)?)
+    };
+    reports.iter().zip(&known).map(set).collect()
+}
+
+/// Adds what the notes say to the result of a poll.
+fn with_notes(report: ElectionSummary, set: Option<&ListedSet>, inventory: &Inventory) -> ElectionSummary {
+    let own = inventory.candidates.get(&report.election).map_or(&[][..], Vec::as_slice);
+    let all = || own.iter().chain(set.into_iter().flat_map(|set| &set.candidates));
+    ElectionSummary {
+        work: work_of(&report.election, report.leader.as_ref(), all()),
+        candidate_count: all().count(),
+        candidates: own.iter().cloned().map(CandidateReport::from).collect(),
+        set: set.map(|set| set.id.clone()),
+        pause: inventory.requests.pause(&report.election, clock::now().at).map(|(pause, _)| pause),
+        ..report
+    }
+}
+
+/// An election whose candidates have all ended in order is over, whatever a voter that was away still stores.
+fn is_in_use(election: &ElectionSummary, inventory: &Inventory) -> bool {
+    !matches!(election.state, State::Released | State::Vacant)
+        || election.candidate_count > 0
+        || inventory.paused.contains(&election.election)
+        || inventory.ended_by_pause(&election.election)
+}

@@ -1,0 +1,115 @@
+//! `quorate status --all`: every election of the key prefix.
+
+use std::fmt::Write as _;
+
+use quorate_admin::status::{ElectionSummary, Listing, State};
+use quorate_config::Config;
+use quorate_runtime::{Pause, WorkState, printable};
+
+use super::{change, table, trust};
+use crate::cli::Exit;
+use crate::cli::output::{self, TableFormat};
+use crate::cli::style::{Mark, Paint};
+
+const HEADINGS: [&str; 6] = ["ELECTION", "LEADER", "SINCE", "WORK", "CANDIDATES", "PAUSED"];
+/// How many locks are listed for people.
+const LISTED_LOCKS: usize = 20;
+
+pub(super) async fn print(config: &Config, format: TableFormat) -> anyhow::Result<Exit> {
+    let listing = Listing::read(config).await;
+    output::print(&match format {
+        TableFormat::Table => as_table(&listing, &config.key_prefix, Paint::for_stdout()),
+        TableFormat::Json => serde_json::to_string_pretty(&listing)? + "\n",
+    })?;
+    Ok(if listing.has_quorum { Exit::Success } else { Exit::NoQuorum })
+}
+
+fn as_table(listing: &Listing, key_prefix: &str, paint: Paint) -> String {
+    let mut parts = vec![facts(listing, key_prefix, paint)];
+    if !listing.elections.is_empty() {
+        parts.push(paint.table(HEADINGS, listing.elections.iter().map(|one| (mark(one), row(one)))));
+    }
+    if !listing.locks.is_empty() || listing.more_locks > 0 {
+        parts.push(locks(listing, paint));
+    }
+    if !listing.notes.is_empty() {
+        parts.push(listing.notes.join("\n") + "\n");
+    }
+    parts.join("\n")
+}
+
+fn facts(listing: &Listing, key_prefix: &str, paint: Paint) -> String {
+    let mut text = String::new();
+    let mut fact = |name: &str, value: &str, mark: Mark| {
+        // Writing to a string cannot fail.
+        let _ = writeln!(text, "{name:<11}{}", paint.on(value, mark));
+    };
+    let all = listing.elections.len();
+    let without = listing.elections.iter().filter(|one| one.leader.is_none()).count();
+    if !listing.has_quorum {
+        fact("elections", &format!("unknown: too few voters can be read; {all} were found"), Mark::Bad);
+    } else if all == 0 {
+        fact("elections", &format!("none with the key prefix {key_prefix}"), Mark::None);
+    } else {
+        let mark = if without == 0 { Mark::Good } else { Mark::Bad };
+        fact("elections", &format!("{all}, {without} without a leader"), mark);
+    }
+    if let Some(pause) = &listing.pause {
+        fact("paused", &format!("all, {}", pause.details()), Mark::Warn);
+    }
+    let voters = &listing.voters;
+    fact("voters", &table::voters(voters), voters.margin.may_fail.map_or(Mark::Bad, |_| Mark::None));
+    change::line(voters, &mut fact);
+    trust::line(voters.trust_servers, &mut fact);
+    text
+}
+
+fn row(election: &ElectionSummary) -> [String; 6] {
+    let shared = if election.set.is_some() { " (set)" } else { "" };
+    [
+        printable(&election.election),
+        holder(election),
+        since(election),
+        election.work.map_or("-", WorkState::word).to_owned(),
+        format!("{}{shared}", election.candidate_count),
+        election.pause.as_ref().map_or_else(|| "-".to_owned(), Pause::details),
+    ]
+}
+
+fn mark(election: &ElectionSummary) -> Mark {
+    match (&election.leader, election.work) {
+        _ if election.pause.is_some() => Mark::Warn,
+        (Some(_), None | Some(WorkState::Ready)) => Mark::None,
+        (Some(_), Some(_)) => Mark::Warn,
+        (None, _) => Mark::Bad,
+    }
+}
+
+fn holder(election: &ElectionSummary) -> String {
+    let identity = election.leader.as_ref().and_then(|shown| shown.leader.identity.as_deref());
+    let word = match election.state {
+        State::Leading => identity.unwrap_or("(without a name)"),
+        State::Unclear => "(unclear)",
+        State::Electing => "(electing)",
+        State::Expired => "(expired)",
+        State::Released | State::Vacant => "(none)",
+        State::NoQuorum => "(unknown)",
+    };
+    word.to_owned()
+}
+
+fn since(election: &ElectionSummary) -> String {
+    election.since.clone().unwrap_or_else(|| "-".to_owned())
+}
+
+fn locks(listing: &Listing, paint: Paint) -> String {
+    let row = |lock: &ElectionSummary| (Mark::None, [printable(&lock.election), holder(lock), since(lock)]);
+    let table = paint.table(["LOCK", "HOLDER", "SINCE"], listing.locks.iter().take(LISTED_LOCKS).map(row));
+    match (listing.locks.len().saturating_sub(LISTED_LOCKS), listing.more_locks) {
+        (0, 0) => table,
+        (more, 0) => format!("{table}and {more} more; -o json names all\n"),
+        (more, unread) => {
+            format!("{table}and {more} more that -o json names, and {unread} that were not polled\n")
+        }
+    }
+}
