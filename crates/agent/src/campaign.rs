@@ -39,7 +39,7 @@ use crate::gates::Gates;
 use crate::kubernetes::Cluster;
 use crate::status_file_handle::StatusFileHandle;
 use crate::supervised::LocalElection;
-use crate::{planted, telemetry};
+use crate::{planted, reduced_safety, telemetry};
 
 /// Starts the log of a process that campaigns. The process may have several threads from here on.
 ///
@@ -77,6 +77,7 @@ pub fn begin(loaded: Loaded) -> anyhow::Result<(Config, impl Drop)> {
         trust_servers,
         "configuration loaded"
     );
+    reduced_safety::log_for_voters(&config);
     Ok((config, written_at_the_end))
 }
 

@@ -23,7 +23,9 @@ use self::extension::SingleCommand;
 use self::settings::watchdog;
 pub use self::settings::{ExecSettings, RolloutSettings};
 pub use self::validation::validate;
-use crate::{AgentContext, CampaignOptions, Exit, Supervision, TakenPort, begin, campaign, supervision};
+use crate::{
+    AgentContext, CampaignOptions, Exit, Supervision, TakenPort, begin, campaign, reduced_safety, supervision,
+};
 
 /// Campaigns, and runs the command while leading, until the process ends. The settings must have passed [`validate`].
 /// Must be called before there is a second thread.
@@ -44,6 +46,7 @@ pub fn run(loaded: Loaded, settings: &ExecSettings, supervision: Supervision) ->
     let isolation = isolation::choose(settings.pid_namespace, settings.lifecycle.runs_commands())?;
     let (mut config, _written_at_the_end) = begin(loaded)?;
     protections::log(&config.election, watchdog(&config), isolation, &deadline_sender);
+    reduced_safety::log_for_exec(&config, settings);
     if settings.limit > 1 {
         config.election_set = Some(slots::elections(&config.election, settings.limit));
     }

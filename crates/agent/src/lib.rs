@@ -18,6 +18,7 @@ mod name_file;
 #[cfg(not(feature = "kubernetes"))]
 mod no_cluster;
 mod planted;
+mod reduced_safety;
 pub mod sidecar;
 mod socket;
 mod status_file;

@@ -52,6 +52,7 @@ pub use environment::Environment;
 pub use gates::{GateSettings, PodInfo};
 pub use log::{Log, LogFormat, LogLevel};
 pub use problem::{ConfigError, Origin, Problem};
+pub use quorate_settings::risk_of_trust;
 pub use quorate_settings::timing::ElectionTiming;
 pub use socket::Socket;
 

@@ -257,6 +257,9 @@ impl VotersBuilder {
         let former = self.former_voters.iter().map(|(name, url)| self.settings(name, url));
         let all = with_former_voters(all, former.collect::<Result<_, _>>()?)
             .map_err(|unfit| Error::setting("former_voters", unfit.rule, unfit.remedy))?;
+        if let Some(risk) = quorate_settings::risk_of_trust(self.trust) {
+            tracing::warn!(setting = "trust_servers", value = self.trust.word(), "reduced safety: {risk}");
+        }
         Ok(Voters::of(all.into_iter().map(Voter::new)))
     }
 

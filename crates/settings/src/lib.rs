@@ -32,3 +32,13 @@ pub const LOCK_LIMIT: RangeInclusive<usize> = 1..=quorate_redis::MAX_SLOTS;
 pub fn would_never_halt(on_epoch_reset: ResetPolicy, trust: TrustServers) -> bool {
     on_epoch_reset == ResetPolicy::Halt && trust == TrustServers::All
 }
+
+/// What can happen in this mode of `trustServers` and not in the default one; `None` for the default.
+#[must_use]
+pub fn risk_of_trust(trust: TrustServers) -> Option<&'static str> {
+    match trust {
+        TrustServers::None => None,
+        TrustServers::Data => Some("two may lead if a server goes back to older data"),
+        TrustServers::All => Some("two may lead if a server loses data or its clock steps"),
+    }
+}

@@ -1,0 +1,43 @@
+//! Logs a warning for each setting that turns off a protection which is on by default.
+//!
+//! docs/safety.md lists these settings. They are not warnings of the configuration, because `quorate check --strict` must
+//! accept what was chosen on purpose.
+
+use quorate_config::{Config, Watchdog, risk_of_trust};
+use quorate_redis::Listed;
+use quorate_supervisor::gate::runner::{OnExit, OnLost};
+use quorate_supervisor::isolation::PidNamespace;
+
+use crate::exec::ExecSettings;
+
+/// The settings that `run`, `exec` and `agent` share.
+pub(crate) fn log_for_voters(config: &Config) {
+    if let Some(risk) = risk_of_trust(config.trust_servers) {
+        warn("trustServers", config.trust_servers.word(), risk);
+    }
+    if config.voters.iter().filter(|voter| voter.listed != Listed::Former).count() == 1 {
+        let risk = "there is one voter, so nobody leads while it is down, and each of its restarts ends the leadership";
+        warn("allowSingleVoter", "true", risk);
+    }
+}
+
+/// The settings of `exec` alone.
+pub(crate) fn log_for_exec(config: &Config, settings: &ExecSettings) {
+    if let Some(kind @ (Watchdog::None | Watchdog::Exit)) = config.watchdog {
+        let risk = "if this process is suspended, the command runs on while another candidate leads";
+        warn(config.watchdog_name, kind.word(), risk);
+    }
+    let is_job = settings.acquire_timeout.is_some();
+    // A cron job needs the host's processes, and cron would mail the warning after each run.
+    if settings.pid_namespace == PidNamespace::Never && !is_job {
+        let risk = "if both processes of exec are killed, the children of the command run on";
+        warn("--pid-namespace", "never", risk);
+    }
+    if is_job && settings.on_exit == OnExit::Exit && settings.on_lost == Some(OnLost::Restandby) {
+        warn("--on-lost", "restandby", "a job that was cut off may begin a second time");
+    }
+}
+
+fn warn(setting: &str, value: &str, risk: &str) {
+    tracing::warn!(setting, value, "reduced safety: {risk}");
+}
