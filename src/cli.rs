@@ -217,7 +217,7 @@ fn execute(command: Command, supervision: Supervision) -> anyhow::Result<Exit> {
         Command::Exec(arguments) => campaigning(&arguments.config, supervision, |loaded| {
             exec::execute(loaded, &arguments, supervision)
         }),
-        Command::Agent(arguments) => configured_with(&arguments.config, ElectionName::Optional, |loaded| {
+        Command::Agent(arguments) => configured_with(&arguments.config, ElectionName::Ignored, |loaded| {
             agent::execute(loaded, &arguments, supervision)
         }),
         Command::Wait(arguments) => configured(&arguments.config, |loaded| wait::execute(loaded, &arguments)),

@@ -79,8 +79,5 @@ fn ignored(config: &Config) -> impl Iterator<Item = String> + use<> {
         (WATCHDOG, config.watchdog.is_some_and(|kind| kind != Watchdog::None)),
     ];
     let given = keys.into_iter().filter(|(_, is_given)| *is_given);
-    let election = config
-        .named_election()
-        .map(|_| format!("{ELECTION} is ignored: the clients of an agent name theirs"));
-    given.map(|(key, _)| format!("{key} is ignored: only `run` and `exec` use it")).chain(election)
+    given.map(|(key, _)| format!("{key} is ignored: only `run` and `exec` use it"))
 }

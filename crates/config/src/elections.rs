@@ -16,9 +16,9 @@ use quorate_redis::{InvalidText, check_election};
 use quorate_settings::WEIGHT;
 
 use self::pattern::Pattern;
-use super::problem::shown;
+use super::problem::{Origin, shown};
 use super::validator::Validator;
-use super::values::LIST;
+use super::values::{LIST, SourcedValue};
 
 /// More elections are a typing error in a range.
 const MAX_ELECTIONS: usize = 10_000;
@@ -56,6 +56,8 @@ pub enum ElectionName {
     Required,
     /// It is about all elections of the key prefix, or only about the voters.
     Optional,
+    /// Its clients name their elections. The file may be shared with commands that need one.
+    Ignored,
 }
 
 /// The election; of several elections the first one, and all of them. The name is empty if there is none.
@@ -80,8 +82,12 @@ pub(super) fn elections(
         }
         written => written,
     };
+    let is_for_this_process = |given: &SourcedValue| !matches!(given.origin, Origin::File { .. });
+    if name == ElectionName::Ignored && written.0.or(written.1).is_some_and(is_for_this_process) {
+        warnings.push("election is ignored: the clients of an agent name theirs".to_owned());
+    }
     match written {
-        (None, None) if name == ElectionName::Optional => Some((String::new(), None)),
+        (None, None) if name != ElectionName::Required => Some((String::new(), None)),
         (None, None) => {
             validator.refuse(
                 "election",
