@@ -104,7 +104,8 @@ fn before_the_first_start_all_is_well_also_strictly_and_nothing_is_written() {
     let (text, code) = said(&urls, &["--strict"]);
     for part in [
         "3 of 3 answer, quorum 2",
-        "amnesia",
+        "empty",
+        "safety    full",
         "Redis 6.2.",
         &format!("Redis {}", Version::Redis70.number()),
         "Valkey 8.1.",

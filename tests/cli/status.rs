@@ -105,7 +105,14 @@ fn says(text: &str, all: &[&str]) {
 fn before_the_first_election_it_says_so_and_writes_nothing() {
     let trio = Trio::new();
     let (text, code) = trio.reported();
-    says(&text, &["too few voters can vote yet", "amnesia", "quorum 2"]);
+    says(
+        &text,
+        &["none yet", "3 of 3 answer, quorum 2", "a      empty", "safety     full", "This is normal"],
+    );
+    assert!(!text.contains("too few") && !text.contains("a: "), "{text}");
+    let (json, _) = trio.json();
+    assert_eq!(json["voter"][0]["state"], "amnesia");
+    assert_eq!(json["notes"][0], "a: stores nothing yet, or lost its data; a running candidate lets it join");
     assert_eq!(code, Some(0));
     assert!(trio.servers.iter().all(|server| server.command(&["DBSIZE"]).unwrap() == "0"));
 }

@@ -89,7 +89,7 @@ fn every_command_works_with_data_on_servers_without_info() {
     assert!(leader.log().contains(r#""trust_servers":"data""#), "{}", leader.log());
     assert!(voters.servers.iter().all(|server| field(server, ":format") == "2-data"));
     for command in ["status", "check"] {
-        assert!(succeeds(&[command]).contains("data (trustServers): two may lead if"), "{command}");
+        assert!(succeeds(&[command]).contains("reduced (trustServers: data): two may lead if"), "{command}");
         let said = succeeds(&[command, "-o", "json"]);
         let report = serde_json::Deserializer::from_str(&said).into_iter::<Value>().next().unwrap().unwrap();
         assert_eq!(report["trustServers"], "data", "{command}");
@@ -151,7 +151,7 @@ fn all_leads_at_once_on_new_flushed_and_restarted_servers_and_terms_grow() {
         let term = leader.term().unwrap();
         assert!(term > std::mem::replace(&mut before, term), "round {round}");
         let (code, said) = send_request(&urls, "all", &["status"]);
-        assert!(code == Some(0) && said.contains("all (trustServers): two may lead if"), "{said}");
+        assert!(code == Some(0) && said.contains("reduced (trustServers: all): two may lead if"), "{said}");
         leader.crash();
         for server in &mut voters.servers {
             match round {

@@ -12,7 +12,7 @@ use crate::cli::status::{change, groups};
 use crate::cli::style::{Mark, Paint};
 
 const HEADINGS: [&str; 9] =
-    ["VOTER", "STANDING", "ROLE", "ROUND TRIP", "CONNECT", "CLOCK", "EVICTION", "LISTEN", "SERVER"];
+    ["VOTER", "STANDING", "ROLE", "ROUND TRIP", "CONNECT", "CLOCK", "EVICTION", "SUBSCRIBERS", "SERVER"];
 /// The indentation of a finding's further lines.
 const INDENT: &str = "         ";
 

@@ -20,7 +20,8 @@ pub(super) fn table(set: &SetReport, paint: Paint) -> String {
     };
     let all = set.elections.len();
     let without = set.without_leader.len();
-    let mark = if without == 0 { Mark::Good } else { Mark::Bad };
+    let worst = set.elections.iter().find(|report| report.leader.is_none());
+    let mark = worst.map_or(Mark::Good, table::leader_mark);
     let state = if set.has_quorum {
         format!("{all}, {without} without a leader")
     } else {
@@ -31,7 +32,7 @@ pub(super) fn table(set: &SetReport, paint: Paint) -> String {
         fact("work", &unready, Mark::Bad);
     }
     if let Some(first) = set.elections.first() {
-        fact("voters", &table::voters(first), first.margin.may_fail.map_or(Mark::Bad, |_| Mark::None));
+        fact("voters", &table::voters(first), table::voters_mark(first));
         change::line(first, &mut fact);
     }
     if !set.candidates.is_empty() {
@@ -51,14 +52,16 @@ pub(super) fn table(set: &SetReport, paint: Paint) -> String {
     if without().next().is_some() {
         let why =
             |report: &Report| report.pause.as_ref().map_or_else(|| table::verdict(report), Pause::sentence);
-        let rows = without().take(LISTED).map(|report| (Mark::Bad, [report.election.clone(), why(report)]));
+        let rows = without()
+            .take(LISTED)
+            .map(|report| (table::leader_mark(report), [report.election.clone(), why(report)]));
         text.push('\n');
         text.push_str(&paint.table(["WITHOUT A LEADER", ""], rows));
         if let Some(more @ 1..) = without().count().checked_sub(LISTED) {
             let _ = writeln!(text, "and {more} more; -o json names all");
         }
     }
-    let notes = set.elections.first().map(|first| first.notes.as_slice()).unwrap_or_default();
+    let notes = set.elections.first().map(|first| first.notes_for_people.as_slice()).unwrap_or_default();
     if !notes.is_empty() {
         text.push('\n');
         for note in notes {

@@ -10,7 +10,7 @@ use super::{candidates, change};
 use crate::cli::style::{Mark, Paint};
 
 const HEADINGS: [&str; 9] =
-    ["VOTER", "STANDING", "LEADER'S", "LEASE LEFT", "RECORD", "MEMORY", "ROUND TRIP", "CLOCK", "SERVER"];
+    ["VOTER", "STANDING", "HOLDS LEADER", "LEASE LEFT", "RECORD", "MEMORY", "ROUND TRIP", "CLOCK", "SERVER"];
 
 /// The whole table; `wall_us` is this host's Unix time, for how long ago something was.
 pub(super) fn table(report: &Report, wall_us: u64, paint: Paint) -> String {
@@ -19,9 +19,8 @@ pub(super) fn table(report: &Report, wall_us: u64, paint: Paint) -> String {
         // Writing to a string cannot fail.
         let _ = writeln!(text, "{name:<11}{}", paint.on(value, mark));
     };
-    let is_well = report.state == State::Leading;
     fact("election", &report.election, Mark::Bold);
-    fact("leader", &verdict(report), if is_well { Mark::Good } else { Mark::Bad });
+    fact("leader", &verdict(report), leader_mark(report));
     if let Some(state) = report.work {
         fact("work", state.word(), report.unready_work().map_or(Mark::Good, |_| Mark::Bad));
     }
@@ -39,7 +38,7 @@ pub(super) fn table(report: &Report, wall_us: u64, paint: Paint) -> String {
         fact("candidates", &candidates::names(&report.candidates), Mark::None);
     }
     candidates::revision_lines(&report.candidates, &mut fact);
-    fact("voters", &voters(report), if report.margin.may_fail.is_some() { Mark::None } else { Mark::Bad });
+    fact("voters", &voters(report), voters_mark(report));
     if let Some(spare) = report.margin.spare {
         let held = report.voters_held;
         fact("margin", &format!("{held} hold the leader, {spare} more than needed"), Mark::None);
@@ -48,9 +47,9 @@ pub(super) fn table(report: &Report, wall_us: u64, paint: Paint) -> String {
     super::trust::line(report.trust_servers, &mut fact);
     text.push('\n');
     text.push_str(&paint.table(HEADINGS, report.voter.iter().map(|voter| (mark(voter), row(voter)))));
-    if !report.notes.is_empty() {
+    if !report.notes_for_people.is_empty() {
         text.push('\n');
-        report.notes.iter().for_each(|note| {
+        report.notes_for_people.iter().for_each(|note| {
             let _ = writeln!(text, "{note}");
         });
     }
@@ -104,6 +103,9 @@ pub(in crate::cli) fn verdict(report: &Report) -> String {
         State::Vacant if report.margin.may_fail.is_some() || report.trust_servers == TrustServers::All => {
             "none: nobody holds this name".to_owned()
         }
+        State::Vacant if report.are_voters_new => {
+            "none yet: the first one is elected about one ttl after a candidate has started".to_owned()
+        }
         State::Vacant => {
             "none: too few voters can vote yet in an election. A running candidate lets them in within one or two ttls, or logs \
              why not. A lock may not have to wait"
@@ -114,6 +116,18 @@ pub(in crate::cli) fn verdict(report: &Report) -> String {
             format!("unknown: {answering} of {voters} voters answer, and {quorum} are needed")
         }
     }
+}
+
+pub(super) fn leader_mark(report: &Report) -> Mark {
+    match report.state {
+        State::Leading => Mark::Good,
+        _ if report.are_voters_new => Mark::None,
+        _ => Mark::Bad,
+    }
+}
+
+pub(super) fn voters_mark(report: &Report) -> Mark {
+    if report.margin.may_fail.is_some() || report.are_voters_new { Mark::None } else { Mark::Bad }
 }
 
 fn since(leader: &LeaderReport, wall_us: u64) -> String {
@@ -132,6 +146,14 @@ pub(super) fn voters(report: &Report) -> String {
     let members = report.members.len();
     let voters = report.voters;
     let quorum = needed(report);
+    if report.are_voters_new {
+        let wait = if report.trust_servers == TrustServers::All {
+            "at the first request"
+        } else {
+            "after a first wait"
+        };
+        return format!("{voters} of {voters} answer, quorum {quorum}: they are new, and vote {wait}");
+    }
     let margin = match report.margin.may_fail {
         Some(0) => "no more may fail".to_owned(),
         Some(count) => format!("{count} more may fail"),

@@ -1,6 +1,9 @@
 //! Tables from invented responses of voters.
 
-use quorate_admin::status::fixtures::{WALL_US, expired, held, led_by, observed, released};
+use std::time::Duration;
+
+use quorate_admin::status::fixtures::{WALL_US, expired, held, led_by, observed, released, report};
+use quorate_proto::{Memory, Observation, VoterResponse};
 
 use super::table::{line, table};
 use crate::cli::style::Paint;
@@ -31,4 +34,26 @@ fn colours_are_for_terminals_and_names_cannot_bring_their_own() {
     assert!(!table(&report, WALL_US, Paint::Plain).contains('\x1b'));
     assert!(table(&report, WALL_US, Paint::Plain).contains(r"\u{1b}[31mred"));
     assert!(table(&report, WALL_US, Paint::Colours).contains("\x1b[32m"));
+}
+
+#[test]
+fn voters_read_as_new_only_if_all_are_empty_or_wait_with_a_floor() {
+    let joining = |has_floor| {
+        let memory = Memory { has_floor, age: Duration::ZERO, ..held(1, 1, 0).memory };
+        VoterResponse::Observed(Observation::without_record(memory, held(1, 1, 0).run))
+    };
+    let member = VoterResponse::Observed(released(2, 1));
+    let empty = VoterResponse::Amnesia;
+    for (responses, are_new) in [
+        ([empty, empty, empty], true),
+        ([joining(true), empty, empty], true),
+        ([joining(false), empty, empty], false),
+        ([member, empty, empty], false),
+        ([VoterResponse::Silent, empty, empty], false),
+    ] {
+        let text = table(&report(&responses), WALL_US, Paint::Colours);
+        let is_alarming =
+            text.contains("too few") && text.contains("\x1b[31m") && text.contains("b: stores nothing");
+        assert_eq!((text.contains("This is normal"), is_alarming), (are_new, !are_new), "{text}");
+    }
 }

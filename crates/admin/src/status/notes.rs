@@ -1,15 +1,47 @@
 //! Messages about voters that need attention, and what to do.
 
-use quorate_proto::{LeaseKey, TrustServers, whole_ms};
+use quorate_proto::{LeaseKey, ListStage, TrustServers, whole_ms};
 
-use super::change::remedy_for_other_list;
+use super::change::{Part, remedy_for_other_list};
 use super::voter::{Condition, PollResult, same_server};
 
 /// Each message begins with the voter's name.
 pub(super) fn notes(polls: &[PollResult], conditions: &[Condition]) -> Vec<String> {
-    let notes_of = |(poll, condition): (&PollResult, &Condition)| {
+    notes_with(polls, conditions, |index| standing(&polls[index], conditions[index], polls))
+}
+
+/// The same for people: a voter that is expected to have no data needs no attention.
+pub(super) fn for_people(
+    polls: &[PollResult],
+    conditions: &[Condition],
+    are_voters_new: bool,
+) -> Vec<String> {
+    let standing = |index: usize| {
+        let poll = &polls[index];
+        let list = poll.lists.list();
+        let is_awaited = Part::of(index, list) == Part::New && list.version().stage == ListStage::Former;
+        match conditions[index] {
+            Condition::Amnesia | Condition::Joining if are_voters_new => None,
+            Condition::Amnesia | Condition::Joining if is_awaited => {
+                Some("is new; a candidate with both lists lets it join within about one ttl".to_owned())
+            }
+            condition => standing(poll, condition, polls),
+        }
+    };
+    let first_start = "This is normal at the first start. If this key prefix was in use before, all voters have lost their data.";
+    let first_start = are_voters_new.then(|| first_start.to_owned());
+    first_start.into_iter().chain(notes_with(polls, conditions, standing)).collect()
+}
+
+/// `standing` gives the message about the condition of a voter, by its index.
+fn notes_with(
+    polls: &[PollResult],
+    conditions: &[Condition],
+    standing: impl Fn(usize) -> Option<String>,
+) -> Vec<String> {
+    let notes_of = |(index, (poll, condition)): (usize, (&PollResult, &Condition))| {
         let mut notes = Vec::new();
-        notes.extend(standing(poll, *condition, polls));
+        notes.extend(standing(index));
         if *condition != Condition::Retired {
             notes.extend(remedy_for_other_list(poll));
             notes.extend(foreign_key(poll));
@@ -18,7 +50,7 @@ pub(super) fn notes(polls: &[PollResult], conditions: &[Condition]) -> Vec<Strin
         }
         notes.into_iter().map(|note| format!("{}: {note}", poll.name)).collect::<Vec<_>>()
     };
-    polls.iter().zip(conditions).flat_map(notes_of).collect()
+    polls.iter().zip(conditions).enumerate().flat_map(notes_of).collect()
 }
 
 /// The limits of a single voter, which the configuration has allowed.

@@ -116,6 +116,13 @@ pub struct Report {
     pub voter: Vec<VoterReport>,
     /// A line for each voter that needs attention, with the remedy.
     pub notes: Vec<String>,
+    /// The same for a table, without those about voters that are expected to have no data.
+    #[serde(skip)]
+    pub notes_for_people: Vec<String>,
+    /// Whether all voters are empty, or only wait until their first data is old enough. So it is at the first start, and
+    /// after all of them have lost their data.
+    #[serde(skip)]
+    pub are_voters_new: bool,
     /// Those that have responded lately, of a single election.
     pub candidates: Vec<CandidateReport>,
     /// The pause in force.
@@ -148,6 +155,13 @@ impl Report {
         let classified = polls.iter().zip(&conditions).enumerate();
         let voter =
             classified.map(|(index, (poll, &one))| voter(poll, Part::of(index, list), one, ballot)).collect();
+        let is_new = |voter: usize| match conditions.get(voter) {
+            Some(Condition::Amnesia) => true,
+            // Without a floor it waits for candidates that may be halted.
+            Some(Condition::Joining) => polls[voter].observation().is_some_and(|seen| seen.memory.has_floor),
+            _ => false,
+        };
+        let are_voters_new = state == State::Vacant && list.deciding().iter().all(is_new);
         Self {
             election: election.to_owned(),
             identity: (),
@@ -172,6 +186,8 @@ impl Report {
             leader,
             voter,
             notes: notes::notes(polls, &conditions),
+            notes_for_people: notes::for_people(polls, &conditions, are_voters_new),
+            are_voters_new,
             work: None,
             candidates: Vec::new(),
             pause: None,
@@ -209,6 +225,8 @@ impl Report {
             }
         }
         rest.notes.clear();
+        rest.notes_for_people.clear();
+        rest.are_voters_new = false;
         rest
     }
 }

@@ -71,13 +71,13 @@ impl Condition {
         }
     }
 
-    /// As in JSON.
+    /// For tables. JSON has `amnesia` in place of `empty`, although a new server is in that state, too.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
             Self::Member => "member",
             Self::Joining => "joining",
-            Self::Amnesia => "amnesia",
+            Self::Amnesia => "empty",
             Self::Mismatch => "mismatch",
             Self::Replica => "replica",
             Self::Duplicate => "duplicate",

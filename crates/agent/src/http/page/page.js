@@ -72,7 +72,7 @@ const holder = (voter, leader) => {
 const state = (voter) => {
   if (voter.error) return [voter.error, 'bad'];
   if (!voter.reachable) return ['does not answer', 'bad'];
-  return voter.standing === 'joining' ? ['lost its data, cannot vote yet', 'bad'] : 'can vote';
+  return voter.standing === 'joining' ? 'new or lost its data, cannot vote yet' : 'can vote';
 };
 
 const headline = (text, about) => {
