@@ -14,6 +14,7 @@ pub(super) fn headline(model: &Model, now: Duration) -> (Tone, String) {
     match (model.leader(), model.believer(now)) {
         (Some(reign), _) => led(model, NAMES[reign.candidate]),
         (None, Some((candidate, until))) => fading(model, candidate, until.saturating_sub(now)),
+        (None, None) if is_starting(model) => (Tone::Plain, starting(model)),
         (None, None) => (Tone::Bad, vacant(model)),
     }
 }
@@ -61,6 +62,21 @@ fn fading(model: &Model, candidate: usize, left: Duration) -> (Tone, String) {
         ),
     };
     (Tone::Bad, text)
+}
+
+/// Whether nobody has led yet, and the user has broken nothing.
+fn is_starting(model: &Model) -> bool {
+    let runs = |state: ProcessState| matches!(state, ProcessState::Up | ProcessState::Starting);
+    model.leaderships.reigns.is_empty()
+        && model.voters.iter().all(|voter| runs(voter.state) && voter.forgot.is_none())
+        && model.candidates.iter().any(|candidate| runs(candidate.state))
+}
+
+fn starting(model: &Model) -> String {
+    let watch = named("O", model.times.watch);
+    format!(
+        "Starting: the first leader is elected after {watch}. Candidates cannot distinguish new voters from ones that have forgotten a leader."
+    )
 }
 
 /// No candidate leads, and none may believe that it does.

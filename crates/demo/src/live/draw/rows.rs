@@ -131,6 +131,9 @@ fn voter(voter: &Voter, times: Times, now: Duration, palette: Palette) -> Vec<Sp
                 SeenStanding::Member if is_asked => {
                     ("member", Style::new(), remembers(recollection, times, now))
                 }
+                SeenStanding::Blank | SeenStanding::Joining if voter.forgot.is_none() => {
+                    ("new", palette.faint(), "may vote after the first wait".to_owned())
+                }
                 SeenStanding::Blank => ("blank", palette.warning(), "has no data".to_owned()),
                 SeenStanding::Joining | SeenStanding::Member => {
                     ("joining", palette.warning(), "lost its data, and may not vote yet".to_owned())
