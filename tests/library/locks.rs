@@ -204,6 +204,20 @@ fn without_voters_the_error_names_them_and_a_lock_that_is_had_is_lost_in_time() 
 }
 
 #[test]
+fn a_voter_that_still_has_time_to_respond_is_not_blamed_if_the_others_have_failed() {
+    let slow = Servers::new(1);
+    slow.stop(0..1);
+    let url = slow.servers[0].url();
+    let voters = Voters::new([("a", url.as_str()), NOWHERE[1], NOWHERE[2]]).unwrap();
+    eventually("only the failed voters are named", || {
+        // A voter has half a minute to respond.
+        let lock = voters.lock(NAME).ttl(Duration::from_mins(10)).wait(Duration::from_millis(300));
+        let refused = block_on(lock.take()).unwrap_err();
+        matches!(&refused, Error::VotersMissing { missing, .. } if missing.keys().eq(["b", "c"]))
+    });
+}
+
+#[test]
 fn refused_connections_are_named_also_after_a_short_wait() {
     let voters = Voters::new(NOWHERE).unwrap();
     // A voter has half a minute to respond.

@@ -310,7 +310,12 @@ impl SharedElection {
             Error::Undecided { lock, waited }
         } else if !self.handle.has_quorum() {
             let cause = |voter: VoterStatus| voter.error.unwrap_or_else(|| NO_RESPONSE_YET.to_owned());
-            let missing = silent.into_iter().map(|voter| (voter.name.clone(), cause(voter))).collect();
+            // If the failed voters alone prevent a quorum, one whose response is still on its way is not to blame.
+            let not_failed = answering.iter().chain(silent.iter().filter(|voter| voter.error.is_none()));
+            let names = not_failed.map(|voter| voter.name.as_str());
+            let needs_pending = self.handle.candidate_info().voters.is_quorum(names);
+            let blamed = silent.into_iter().filter(|voter| needs_pending || voter.error.is_some());
+            let missing = blamed.map(|voter| (voter.name.clone(), cause(voter))).collect();
             Error::VotersMissing { lock, missing }
         } else if holder.is_some() || self.handle.is_taken() {
             Error::Locked { lock, holder }
