@@ -18,7 +18,7 @@
 #   servers     that one, Redis 6.2 and Valkey 8.1                              (what the tests need)
 #   newer       Redis 7.2, 7.4 and 8.8 and Valkey 9.1, if there is a micromamba (what the tests of servers need)
 #   neighbours  other people's Redis locks, for Python                          (what the tests need)
-#   resources   PostgreSQL, openssl and curl                                    (what the tests need)
+#   resources   PostgreSQL, openssl, curl and jq                                (what the tests need)
 #   registry    docker-registry, a registry of images                           (what the tests need)
 #   lint        shellcheck, luacheck and actionlint
 #   etcd        etcd and etcdctl                                                (what the comparison needs)
@@ -310,6 +310,7 @@ resources() {
     fi
     have openssl || debian openssl
     have curl || debian curl
+    have jq || debian jq
 }
 
 lint() {

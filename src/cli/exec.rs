@@ -77,7 +77,8 @@ pub(super) struct ExecArguments {
     )]
     limit: usize,
     /// Run the command in a PID namespace of its own, so that the kernel kills all of its processes at once; auto: if
-    /// one can be made, shows no more of /proc than this process sees, and no probe or hook is a command
+    /// one can be made, shows no more of /proc than this process sees, and no probe or hook is a command. In a namespace
+    /// the command cannot see or signal other processes of the host
     #[arg(long, value_enum, default_value_t = Namespace::Auto)]
     pid_namespace: Namespace,
     #[command(flatten)]
@@ -129,7 +130,8 @@ Examples:
   # a nightly job runs once if this is a script that the crontabs of three
   # hosts start by its path, such as `0 2 * * * /usr/local/bin/nightly`
   /usr/local/bin/quorate exec --election nightly --acquire-timeout 0 \\
-    --on-exit exit --hold-at-least 1m -- /usr/local/bin/report
+    --on-exit exit --hold-at-least 1m --pid-namespace never \\
+    --listen 127.0.0.1:0 -- /usr/local/bin/report
 
   # at most three exports at a time, each for an hour at most
   quorate exec --election export --limit 3 --hold-at-most 1h \\

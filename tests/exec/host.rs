@@ -1,5 +1,7 @@
 //! A host with several services. Each test has a network of its own, so the default port and all agents there are its own.
 
+mod machine;
+mod samples;
 mod services;
 
 use std::process::Command;

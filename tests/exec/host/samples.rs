@@ -1,0 +1,203 @@
+//! Runs the sample files and lines of the manual for hosts as they stand, as root.
+//!
+//! A new line on one of these pages is run, too, and must succeed.
+
+use std::fs;
+use std::io::{BufRead, BufReader, Write};
+use std::net::{SocketAddr, TcpListener};
+
+use quorate_testkit::candidate::{eventually, send_request};
+use quorate_testkit::process::said;
+use rcgen::generate_simple_self_signed;
+
+use super::machine::{Machine, Started, blocks};
+use super::on_own_host;
+
+/// In this order `switchover` has a leader, and `resign` comes last.
+const PAGES: [&str; 9] = [
+    "http-api.md",
+    "configuration.md",
+    "troubleshooting.md",
+    "exec.md",
+    "locks.md",
+    "many-elections.md",
+    "operations.md",
+    "hosts.md",
+    "commands.md",
+];
+/// Lines that need a package, systemd, a cluster, or a second list of voters. Other tests have those.
+const NOT_RUN: [&str; 6] = ["#", "apt ", "tar ", "systemctl ", "kubectl ", "quorate change-voters "];
+/// Lines that set the machine up.
+const SETUP: [&str; 2] = ["(umask ", "useradd "];
+const DAEMONS: [&str; 4] = ["exec -- sleep 600", "run", "agent", "exec --acquire-timeout 1m -- sleep 600"];
+
+/// The lines of each block of shell.
+fn samples() -> Vec<Vec<String>> {
+    let lines = |block: String| {
+        let joined = block.replace("\\\n", " ");
+        let is_run = |line: &&str| !line.is_empty() && !NOT_RUN.iter().any(|start| line.starts_with(start));
+        joined.lines().filter(is_run).map(str::to_owned).collect::<Vec<_>>()
+    };
+    PAGES.iter().flat_map(|page| blocks(page, "sh")).map(lines).filter(|lines| !lines.is_empty()).collect()
+}
+
+fn is_candidate(line: &str) -> bool {
+    (line.contains("quorate exec ") || line.contains("quorate run ")) && !line.contains("--print-config")
+}
+
+fn is_setup(line: &str) -> bool {
+    SETUP.iter().any(|start| line.starts_with(start))
+}
+
+fn passes(port: u16, path: &str) -> bool {
+    send_request(SocketAddr::from(([127, 0, 0, 1], port)), path).is_ok_and(|(code, _)| code == 200)
+}
+
+/// A stall of the machine may cost a response of a voter, but the settings must not cause a warning.
+fn assert_no_warning_at_start(log: &str) {
+    let (start, _) = log.split_once("\"listening\"").unwrap_or_else(|| panic!("{log}"));
+    assert!(!start.contains("\"WARN\"") && !start.contains("\"ERROR\""), "{log}");
+}
+
+fn set_up() -> Machine {
+    let machine = Machine::new();
+    for line in samples().concat().iter().filter(|line| is_setup(line)) {
+        said(&mut machine.shell(&format!("echo SECRET | {line}")));
+    }
+    said(&mut machine.shell("useradd --system reports"));
+    machine
+}
+
+/// The worker's endpoint that a sample checks. It ends with the tests.
+fn serve_health() {
+    let listener = TcpListener::bind("127.0.0.1:8080").unwrap();
+    std::thread::spawn(move || {
+        for mut stream in listener.incoming().flatten() {
+            BufReader::new(&stream).lines().map_while(Result::ok).find(String::is_empty);
+            let _ = stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n");
+        }
+    });
+}
+
+fn run_cron_line(machine: &Machine, line: &str) {
+    let command = line.splitn(6, ' ').last().unwrap();
+    assert!(!command.contains('%'), "cron ends the command there: {line}");
+    let mut job = machine.start(&mut machine.shell(&format!("exec {command}")));
+    job.until(line, |_| machine.ran().contains("QUORATE_TERM"));
+    assert!(machine.ran().contains("sees the host"), "{line}");
+    assert!(!passes(9797, "/livez"), "it has the port of the services: {line}");
+    let mail = job.stop();
+    assert!(!mail.contains("reduced safety") && !mail.contains("\"INFO\""), "{mail}");
+}
+
+/// Starts a candidate, and runs the rest of its block while it leads.
+fn run_candidate(machine: &Machine, line: &str, rest: &[String]) {
+    let mut candidate = machine.start(&mut machine.shell(&format!("exec {line}")));
+    if line.contains("quorate exec ") {
+        candidate.until(line, |_| machine.ran().contains("QUORATE_TERM"));
+    } else {
+        candidate.until(line, |_| passes(9797, "/readyz?role=leader"));
+    }
+    if line.contains("--on-exit exit") {
+        eventually(line, || candidate.has_succeeded() == Some(true));
+    }
+    for line in rest {
+        eventually(line, || machine.shell(line).output().unwrap().status.success());
+    }
+    assert_no_warning_at_start(&candidate.stop());
+}
+
+/// The services of the page, and a standby of `orders` that stands for another machine.
+fn start_services(machine: &Machine) -> Vec<Started> {
+    let files = blocks("hosts.md", "ini");
+    let mut started = Vec::new();
+    // The one that starts first must not take the port of the other.
+    for (name, file, port) in [("reports", &files[1], 9798), ("orders", &files[0], 9797)] {
+        machine.forget_runs();
+        let mut service = machine.service(name, file);
+        let check = format!("/readyz?role=leader&election={name}");
+        service.until(name, |_| passes(port, &check) && machine.ran().contains("QUORATE_TERM"));
+        assert_no_warning_at_start(&service.output());
+        started.push(service);
+    }
+    let other = format!("{}QUORATE_IDENTITY=orders-2\nQUORATE_HTTP_LISTEN=127.0.0.1:0\n", files[0]);
+    started.push(machine.service("orders", &other));
+    let able = "quorate switchover --dry-run --to orders-2";
+    eventually("a standby", || machine.shell(able).output().unwrap().status.success());
+    started
+}
+
+#[test]
+#[ignore = "needs curl and jq"]
+fn every_line_for_hosts_works_on_a_machine_that_is_set_up_by_the_manual() {
+    on_own_host(|| {
+        let machine = set_up();
+        serve_health();
+        let (candidates, commands): (Vec<_>, Vec<_>) =
+            samples().into_iter().partition(|block| is_candidate(&block[0]));
+        assert!(candidates.len() >= 7 && commands.len() >= 10, "{candidates:?} {commands:?}");
+        for block in &candidates {
+            machine.forget_runs();
+            if block[0].starts_with("quorate ") {
+                run_candidate(&machine, &block[0], &block[1..]);
+            } else {
+                run_cron_line(&machine, &block[0]);
+            }
+        }
+        let services = start_services(&machine);
+        let variables = machine.ran();
+        let variables = variables.split_whitespace().filter_map(|pair| pair.split_once('='));
+        for line in commands.concat().iter().filter(|line| !is_setup(line)) {
+            if line.contains("--watch") {
+                machine.start(&mut machine.shell(line)).until(line, |output| output.contains("quorum"));
+            } else {
+                said(machine.shell(line).envs(variables.clone()));
+            }
+        }
+        assert!(!passes(9798, "/leaderz"), "the line for maintenance has left a leader");
+        for service in services {
+            service.stop();
+        }
+    });
+}
+
+/// The files that docs/configuration.md names.
+fn with_secrets(machine: &Machine, yaml: &str) -> String {
+    let certified = generate_simple_self_signed(vec!["redis".to_owned()]).unwrap();
+    let certificate = certified.cert.pem();
+    let key = certified.signing_key.serialize_pem();
+    let passwords = ["password", "previous", "c", "resign"].map(|name| (name, "SECRET"));
+    let tls = [("ca.crt", &*certificate), ("tls.crt", &*certificate), ("tls.key", &*key)];
+    for (name, text) in passwords.into_iter().chain(tls) {
+        fs::write(machine.path(name), text).unwrap();
+    }
+    yaml.replace("/secrets/", "").replace("/tls/", "")
+}
+
+#[test]
+fn every_sample_file_starts_every_kind_of_process_without_a_warning() {
+    on_own_host(|| {
+        let machine = set_up();
+        let common = &blocks("hosts.md", "yaml")[0];
+        let preferred = format!("{common}{}", blocks("operations.md", "yaml")[0]);
+        let all_keys = with_secrets(&machine, &blocks("configuration.md", "yaml")[0]);
+        for yaml in [common, &preferred] {
+            machine.configure(yaml);
+            for command in ["check", "status", "history", "pause --for 1s", "resume", "resign --all"] {
+                said(&mut machine.shell(&format!("quorate {command}")));
+            }
+        }
+        // The voters of the last file are not those of this machine.
+        for yaml in [common, &preferred, &all_keys] {
+            machine.configure(yaml);
+            for command in DAEMONS {
+                // With the timing of the file.
+                let line =
+                    format!("unset QUORATE_TIMING_TTL QUORATE_TIMING_VOTER_TIMEOUT; exec quorate {command}");
+                let mut daemon = machine.start(&mut machine.shell(&line));
+                daemon.until(command, |log| log.contains("\"listening\""));
+                assert_no_warning_at_start(&daemon.stop());
+            }
+        }
+    });
+}
