@@ -105,7 +105,7 @@ fn before_the_first_start_all_is_well_also_strictly_and_nothing_is_written() {
     for part in [
         "3 of 3 answer, quorum 2",
         "empty",
-        "safety    full",
+        "safety    safest mode",
         "Redis 6.2.",
         &format!("Redis {}", Version::Redis70.number()),
         "Valkey 8.1.",

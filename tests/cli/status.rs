@@ -107,7 +107,7 @@ fn before_the_first_election_it_says_so_and_writes_nothing() {
     let (text, code) = trio.reported();
     says(
         &text,
-        &["none yet", "3 of 3 answer, quorum 2", "a      empty", "safety     full", "This is normal"],
+        &["none yet", "3 of 3 answer, quorum 2", "a      empty", "safety     safest mode", "This is normal"],
     );
     assert!(!text.contains("too few") && !text.contains("a: "), "{text}");
     let (json, _) = trio.json();

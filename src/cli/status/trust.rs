@@ -8,7 +8,7 @@ use crate::cli::style::Mark;
 /// Passes the line about the mode to `fact`, with the risk that it adds.
 pub(in crate::cli) fn line(trust: TrustServers, fact: &mut impl FnMut(&str, &str, Mark)) {
     match risk_of_trust(trust) {
-        None => fact("safety", &format!("full (trustServers: {trust})"), Mark::None),
+        None => fact("safety", &format!("safest mode (trustServers: {trust})"), Mark::None),
         Some(risk) => fact("safety", &format!("reduced (trustServers: {trust}): {risk}"), Mark::Warn),
     }
 }
