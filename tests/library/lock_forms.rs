@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use quorate::{EndReason, Error, LockBuilder, LocksBuilder, Voters};
+use quorate::{EndReason, Error, LockBuilder, LocksBuilder, TrustServers, Voters};
 use quorate_testkit::candidate::{NOWHERE, Voters as Servers, boot, since};
 use tracing::instrument::WithSubscriber;
 
@@ -254,6 +254,22 @@ fn a_task_that_waits_for_its_own_lock_is_warned_and_not_refused() {
         });
         assert!(second.unwrap().holds());
     });
+}
+
+#[test]
+fn a_weaker_mode_of_trust_is_logged_as_a_warning() {
+    let warnings = [TrustServers::None, TrustServers::Data, TrustServers::All].map(|trust| {
+        let log = Log::default();
+        let writer = log.clone();
+        let logger = tracing_subscriber::fmt()
+            .with_max_level(tracing::Level::WARN)
+            .with_writer(move || writer.clone());
+        let (name, url) = NOWHERE[0];
+        let voters = Voters::builder().allow_single_voter().voter(name, url).trust_servers(trust);
+        tracing::subscriber::with_default(logger.finish(), || voters.build().unwrap());
+        String::from_utf8_lossy(&log.0.lock().unwrap()).matches("reduced safety: two may lead").count()
+    });
+    assert_eq!(warnings, [0, 1, 1]);
 }
 
 #[test]
