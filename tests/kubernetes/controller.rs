@@ -118,14 +118,14 @@ fn a_reconciliation_that_outlives_its_controller_keeps_the_lease() {
     let _inside = runtime.enter();
     let mut election =
         Election::builder("orders").ttl(TTL).start(&quorate::Voters::new(servers.urls()).unwrap()).unwrap();
-    let (begin, begun) = channel();
+    let (report, begun) = channel();
     let (unblock, blocked) = channel::<()>();
     let blocked = Arc::new(Mutex::new(blocked));
     let reconcile = move |_, leadership: Arc<Leadership>| {
-        let begin = begin.clone();
+        let report = report.clone();
         let blocked = Arc::clone(&blocked);
         async move {
-            begin.send(leadership.term()).unwrap();
+            report.send(leadership.term()).unwrap();
             let _ = tokio::task::block_in_place(|| blocked.lock().unwrap().recv());
             Ok::<_, Infallible>(Action::await_change())
         }

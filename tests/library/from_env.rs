@@ -120,7 +120,7 @@ fn mount_as_the_page_does(root: &Path) {
 fn a_pod_with_the_volumes_of_the_page_logs_in_at_the_voters_of_the_chart() {
     if is_child() {
         return block_on(async {
-            soon(Voters::from_env().unwrap().lock("orders").take()).await.unwrap().release().await
+            soon(Voters::from_env().unwrap().lock("orders").take()).await.unwrap().release().await;
         });
     }
     let servers = Servers::experienced(3, LONG_TTL);
