@@ -16,7 +16,7 @@ use quorate_runtime::{HolderInfo, Tenure};
 use crate::client::AdminClient;
 use crate::status::Report;
 
-/// How long the keys of a server are gone through. That is enough for about two million, from a nearby host.
+/// How long the keys of a server are gone through. A page of 1000 takes a round trip, and a shared server may have millions.
 const SCAN_LIMIT: Duration = Duration::from_secs(3);
 /// How many locks are polled. More would make the elections wait for seconds.
 const MAX_LOCKS: usize = 10_000;
