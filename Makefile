@@ -187,6 +187,7 @@ check-macos: ## that the Rust library and the Python package compile for macOS, 
 .PHONY: test-go
 test-go: ## the Go modules: gofmt, go vet, and tests with the race detector, real agents and an API server (TESTS=PartOfAName)
 	@scripts/tools.sh rust redis apiserver
+	@scripts/released.sh a473ba2 >/dev/null || [ $$? -eq 3 ]
 	cargo build --locked
 	scripts/bounded.sh $(TEST_LIMIT) scripts/go.sh test '$(TESTS)'
 

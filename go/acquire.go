@@ -85,6 +85,9 @@ func (r request) waiting(ctx context.Context, withoutDeadline time.Duration) req
 //
 // ctx limits the wait only: the lease lasts until [Lease.Release]. If ctx ends first, the error matches ctx.Err(), and
 // after a deadline also the agent's last refusal, such as [ErrLocked].
+//
+// A call that fails leaves the name free, even if it was granted in that moment. To release it, the call may return up
+// to 100 ms after ctx has ended. The same holds for [Client.TryLock] and [Client.Campaign].
 func (c *Client) Lock(ctx context.Context, name string, options ...Option) (*Lease, error) {
 	for {
 		r := newRequest(name, options).waiting(ctx, maxWait)
@@ -179,16 +182,12 @@ func (l *Lease) run(ctx context.Context, work func(context.Context) error) (wasS
 
 // acquire asks once. An error that matches ErrStopped is about a lease that ended before the work could begin.
 func (c *Client) acquire(ctx context.Context, r request) (*Lease, error) {
-	// JSON would replace the bad bytes, and so make one name of several.
-	if !utf8.ValidString(r.Name) {
-		return nil, fmt.Errorf("quorate: the name %q is not UTF-8", r.Name)
+	if err := checkName(r.Name); err != nil {
+		return nil, err
 	}
-	var granted grant
 	sent := c.now()
-	if err := c.call(ctx, http.MethodPost, "/leases", r, &granted); err != nil {
-		if ctx.Err() != nil {
-			return nil, fmt.Errorf("quorate: waiting for %q: %w", r.Name, ctx.Err())
-		}
+	granted, err := c.take(ctx, r)
+	if err != nil {
 		return nil, err
 	}
 	if granted.ID == "" {
@@ -197,8 +196,16 @@ func (c *Client) acquire(ctx context.Context, r request) (*Lease, error) {
 	lease := newLease(ctx, c, granted)
 	if err := lease.begin(ctx, sent, r.exitAtEnd); err != nil {
 		// If this fails too, the lease expires.
-		_ = lease.Release()
+		cleanUp(ctx, func() { _ = lease.Release() })
 		return nil, errors.Join(err, ctx.Err())
 	}
 	return lease, nil
+}
+
+// checkName refuses bytes that would be replaced on their way, which would make one name of several.
+func checkName(name string) error {
+	if !utf8.ValidString(name) {
+		return fmt.Errorf("quorate: the name %q is not UTF-8", name)
+	}
+	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"net/url"
 	"os"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -24,6 +25,10 @@ const (
 	idleConnections = 64
 	// The largest response, a refusal with 64 holders, has some 50 KiB.
 	responseLimit = 1 << 20
+	// The agent responds to DELETE within a few voter timeouts, unless its /verify has promised time to somebody.
+	releaseTimeout = 5 * time.Second
+	// Of a DELETE whose connection breaks. Only the first can meet a connection that had broken while it was idle.
+	releaseTries = 3
 )
 
 // Config says where the agent is. The zero value means the socket that $QUORATE_SOCKET names.
@@ -34,7 +39,8 @@ type Config struct {
 	Address string
 	// Token is the content of the agent's http.resignTokenFile. An agent on another host demands it.
 	Token string
-	// Logger gets a line when a campaign has to wait for the agent, or a release fails. Default: slog.Default().
+	// Logger gets a line when a campaign has to wait for the agent, or a name may stay locked.
+	// Default: slog.Default().
 	Logger *slog.Logger
 }
 
@@ -45,6 +51,10 @@ type Client struct {
 	token     string
 	logger    *slog.Logger
 	now       func() instant
+	// Whether the latest lease had the id that this client chose.
+	acceptsIDs atomic.Bool
+	// Whether a name that may stay locked has been logged since the latest lease. A campaign tries four times a second.
+	hasWarned atomic.Bool
 }
 
 // New returns a client. It does not connect yet, so the agent may start later.
@@ -76,7 +86,7 @@ func New(config Config) (*Client, error) {
 // call sends one request, and decodes a successful response into reply, unless that is nil.
 //
 // It does without http.Client, which would follow redirects, and put the lease's secret id into its errors.
-func (c *Client) call(ctx context.Context, method, path string, body, reply any) error {
+func (c *Client) call(ctx context.Context, method, path string, body, reply any, changes ...func(*http.Request)) error {
 	var sent []byte
 	if body != nil {
 		var err error
@@ -91,6 +101,9 @@ func (c *Client) call(ctx context.Context, method, path string, body, reply any)
 	request.Header.Set("Content-Type", "application/json")
 	if c.token != "" {
 		request.Header.Set("Authorization", "Bearer "+c.token)
+	}
+	for _, change := range changes {
+		change(request)
 	}
 	response, err := c.transport.RoundTrip(request)
 	if err != nil {
@@ -110,6 +123,21 @@ func (c *Client) call(ctx context.Context, method, path string, body, reply any)
 	}
 	return refusal
 }
+
+// release deletes a lease. It may be repeated, because no other lease has that id.
+func (c *Client) release(id string) error {
+	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
+	defer cancel()
+	for try := 1; ; try++ {
+		err := c.call(ctx, http.MethodDelete, leasePath(id), nil, nil)
+		if !isLost(err) || try == releaseTries || ctx.Err() != nil {
+			return err
+		}
+		c.transport.CloseIdleConnections()
+	}
+}
+
+func leasePath(id string) string { return "/leases/" + url.PathEscape(id) }
 
 // sleep reports false if the context ended first.
 func sleep(ctx context.Context, duration time.Duration) bool {

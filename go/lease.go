@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/url"
 	"sync"
 	"time"
 )
@@ -14,8 +13,6 @@ const (
 	maxSleep = 50 * time.Millisecond
 	// Before the first keep, so that a short lock costs two requests; and after a keep that failed.
 	keepPause = 20 * time.Millisecond
-	// The agent responds to DELETE within a few voter timeouts, unless its /verify has promised time to somebody.
-	releaseTimeout = 5 * time.Second
 )
 
 // Lease is a name that this process holds. It is renewed in the background until [Lease.Release], also while the work
@@ -78,6 +75,12 @@ func (l *Lease) Err() error { return l.update(nil).stopped }
 func (l *Lease) Release() error { return l.release() }
 
 func (l *Lease) delete() error {
+	l.end()
+	return l.client.release(l.granted.ID)
+}
+
+// end is the part of the release that happens in this process.
+func (l *Lease) end() {
 	l.mutex.Lock()
 	l.exit.disarm()
 	l.exit = nil
@@ -87,12 +90,7 @@ func (l *Lease) delete() error {
 		d.halt(ErrReleased)
 		d.over = true
 	})
-	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
-	defer cancel()
-	return l.client.call(ctx, http.MethodDelete, l.path(), nil, nil)
 }
-
-func (l *Lease) path() string { return "/leases/" + url.PathEscape(l.granted.ID) }
 
 // begin starts the lease's timers, or says why no work may begin.
 func (l *Lease) begin(ctx context.Context, sent instant, exitAtEnd bool) error {
@@ -184,6 +182,6 @@ func (l *Lease) renew() {
 func (l *Lease) keep(ctx context.Context, wait time.Duration) (deadlines, error) {
 	var p promise
 	sent := l.client.now()
-	err := l.client.call(ctx, http.MethodPost, l.path()+"/keep", map[string]int64{"waitMs": wait.Milliseconds()}, &p)
+	err := l.client.call(ctx, http.MethodPost, leasePath(l.granted.ID)+"/keep", map[string]int64{"waitMs": wait.Milliseconds()}, &p)
 	return promised(sent, p), err
 }

@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"testing"
 )
 
 // Voters are three Redis servers.
@@ -36,6 +37,16 @@ func StartVoters(t T) *Voters {
 		v.sockets = append(v.sockets, socket)
 	}
 	return v
+}
+
+// Released returns the same voters for the program of an earlier commit. It skips the test in a checkout without history.
+func (v *Voters) Released(t *testing.T, commit string) *Voters {
+	script := Start(t, nil, filepath.Join(Checkout(t), "scripts/released.sh"), commit)
+	if script.Wait(t) == "exit status 3" {
+		t.Skip(script.Output())
+	}
+	lines := strings.Split(strings.TrimSpace(script.Succeeds(t)), "\n")
+	return &Voters{program: lines[len(lines)-1], sockets: v.sockets}
 }
 
 // command is one of quorate that reaches the voters through this network, and reads no file of this machine.

@@ -12,6 +12,7 @@ import (
 type Network struct {
 	isCut atomic.Bool
 	delay atomic.Int64
+	check atomic.Pointer[func(data string) bool]
 }
 
 // Cut drops everything from now on. The connections do not notice.
@@ -19,6 +20,9 @@ func (n *Network) Cut() { n.isCut.Store(true) }
 
 // Delay holds each response back.
 func (n *Network) Delay(delay time.Duration) { n.delay.Store(int64(delay)) }
+
+// Intercept shows each piece of a request or response to passes first. If that says no, the connection breaks.
+func (n *Network) Intercept(passes func(data string) bool) { n.check.Store(&passes) }
 
 // Relay returns an address of loopback that leads to the socket.
 func (n *Network) Relay(t T, socket string) string {
@@ -36,19 +40,29 @@ func (n *Network) Relay(t T, socket string) string {
 				near.Close()
 				continue
 			}
-			go n.pass(near, far, new(atomic.Int64))
-			go n.pass(far, near, &n.delay)
+			go func() {
+				n.pass(near, far, new(atomic.Int64))
+				// A response may still be on its way.
+				_ = far.(*net.UnixConn).CloseWrite()
+			}()
+			go func() {
+				defer near.Close()
+				defer far.Close()
+				n.pass(far, near, &n.delay)
+			}()
 		}
 	}()
 	return listener.Addr().String()
 }
 
 func (n *Network) pass(from, to net.Conn, delay *atomic.Int64) {
-	defer to.Close()
 	buffer := make([]byte, 16<<10)
 	for {
 		count, err := from.Read(buffer)
 		if err != nil {
+			return
+		}
+		if passes := n.check.Load(); passes != nil && !(*passes)(string(buffer[:count])) {
 			return
 		}
 		time.Sleep(time.Duration(delay.Load()))
