@@ -35,6 +35,16 @@ func ExampleClient_Lock() {
 	// locked: true
 }
 
+func ExampleFakeLease() {
+	lease := quorate.FakeLease(context.Background(), "ledger", 7)
+	fmt.Println(quorate.Term(lease.Context()))
+	lease.Release()
+	fmt.Println(quorate.Term(lease.Context()))
+	// Output:
+	// 7 <nil>
+	// 0 quorate: the lease has been released
+}
+
 func ExampleClient_Lead() {
 	client, err := quorate.New(quorate.Config{})
 	if err != nil {

@@ -55,7 +55,11 @@ func AlsoHoldLease() Option {
 // NewManager is ctrl.NewManager with an election by Quorate, whose name is options.LeaderElectionID.
 //
 // There is always an election, whatever options.LeaderElection says. Controller.EnableWarmup defaults to true, so that
-// a standby has its caches filled. The other options of leader election count only with [AlsoHoldLease].
+// a standby has its caches filled. Its sources, predicates and event handlers run, too; only Reconcile waits for the
+// election. The other options of leader election count only with [AlsoHoldLease].
+//
+// The one exception is for development: with QUORATE_NO_AGENT=true in the environment the manager needs no agent, works
+// at once with term 0, and logs that. In a pod the variable is an error.
 //
 // All work of the leader must be a controller or a runnable (mgr.Add). The lease is released when those have returned,
 // so a goroutine that waits for mgr.Elected, or a deferred call of main, may run next to the next leader.
@@ -81,9 +85,14 @@ func NewManager(config *rest.Config, options manager.Options, more ...Option) (m
 		grace:  ptr.Deref(options.GracefulShutdownTimeout, defaultGrace),
 	}
 	s.agent.Logger = cmp.Or(s.agent.Logger, slog.New(logr.ToSlogHandler(options.Logger.WithName("quorate"))))
-	var err error
-	if m.client, err = quorate.New(s.agent); err != nil {
+	hasNoAgent, err := runsWithoutAgent(s.agent)
+	if err != nil {
 		return nil, err
+	}
+	if !hasNoAgent {
+		if m.client, err = quorate.New(s.agent); err != nil {
+			return nil, err
+		}
 	}
 	m.running, m.stop = context.WithCancelCause(context.Background())
 	m.base, m.cancelRunnables = context.WithCancel(context.Background())
@@ -93,7 +102,7 @@ func NewManager(config *rest.Config, options manager.Options, more ...Option) (m
 	if err := m.Add(onStop(func() { m.stop(errAsked) })); err != nil {
 		return nil, err
 	}
-	if s.alsoHoldLease {
+	if s.alsoHoldLease && !hasNoAgent {
 		if m.old, err = newOldLease(config, m.Manager, options); err != nil {
 			return nil, fmt.Errorf("quorate: AlsoHoldLease: %w", err)
 		}
@@ -107,6 +116,7 @@ type elected struct {
 	name   string
 	logger logr.Logger
 	grace  time.Duration
+	// Nil with QUORATE_NO_AGENT.
 	client *quorate.Client
 	// Nil without AlsoHoldLease.
 	old *oldLease
@@ -125,7 +135,7 @@ type elected struct {
 
 // adapt takes every decision about time away from the manager and from client-go.
 func (m *elected) adapt(options manager.Options) manager.Options {
-	options.LeaderElection = true
+	options.LeaderElection = m.client != nil
 	options.LeaderElectionResourceLockInterface = &gate{name: m.name, open: m.campaign}
 	options.LeaderElectionReleaseOnCancel = false
 	// A manager whose client-go gives up returns without waiting for its runnables.
@@ -171,19 +181,33 @@ func (c withLease) Value(k any) any {
 
 // campaign reports whether the work may begin. If not, the manager is stopping.
 func (m *elected) campaign() bool {
-	lease, err := m.client.Campaign(m.running, m.name, quorate.ExitAtEnd())
+	lease, err := m.win()
 	if err != nil {
 		m.stop(err)
 		return false
 	}
 	m.lease.Store(lease)
-	m.logger.Info("elected", "term", lease.Term())
 	context.AfterFunc(lease.Context(), func() { m.abort(context.Cause(lease.Context())) })
 	if m.old != nil && !m.old.acquire(m.running, m.abort) {
 		return false
 	}
 	m.leading.Store(lease)
 	return lease.Err() == nil && m.running.Err() == nil
+}
+
+// win waits for the lease.
+func (m *elected) win() (*quorate.Lease, error) {
+	if m.client == nil {
+		m.logger.Info("WARNING: running without an agent and without an election, because " + noAgentVariable +
+			" is set; nothing keeps another replica from working at the same time")
+		// No resource that has seen a real term accepts this one, and no real leader is refused because of it.
+		return quorate.FakeLease(m.running, m.name, 0), nil
+	}
+	lease, err := m.client.Campaign(m.running, m.name, quorate.ExitAtEnd())
+	if err == nil {
+		m.logger.Info("elected", "term", lease.Term())
+	}
+	return lease, err
 }
 
 // abort stops the manager, and cancels all runnables at once. By itself, the manager would cancel the controllers only
@@ -206,6 +230,10 @@ func (m *elected) Start(ctx context.Context) error {
 		return errors.New("manager already started")
 	}
 	defer context.AfterFunc(ctx, func() { m.stop(errAsked) })()
+	if m.client == nil {
+		// client-go is left out, because it would log that it has acquired a lease.
+		m.campaign()
+	}
 	inner, cancel := context.WithCancel(ctx)
 	defer cancel()
 	returned := make(chan error, 1)

@@ -25,6 +25,29 @@ func TestWrongOptionsSayWhatToChange(t *testing.T) {
 	}
 }
 
+func TestOnlyAPlainRequestOutsideOfAPodDoesWithoutAnAgent(t *testing.T) {
+	for _, c := range []struct{ asked, pod, socket, words string }{
+		{"", "", "", "QUORATE_NO_AGENT=true"},
+		{"false", "", "", "no agent is named"},
+		{"", "10.96.0.1", "", "inject --agent"},
+		{"true", "10.96.0.1", "", "refused in a pod"},
+		{"true", "10.96.0.1", "agent.sock", "refused in a pod"},
+		{"true", "", "agent.sock", "unset one"},
+		{"perhaps", "", "agent.sock", "true or false"},
+		{"0", "10.96.0.1", "agent.sock", ""},
+		{"1", "", "", ""},
+		{" \"True\"\r\n", "", "", ""},
+	} {
+		t.Setenv("QUORATE_NO_AGENT", c.asked)
+		t.Setenv("KUBERNETES_SERVICE_HOST", c.pod)
+		t.Setenv("QUORATE_SOCKET", c.socket)
+		_, err := operator.NewManager(&rest.Config{}, ctrl.Options{LeaderElectionID: "ledger"})
+		if (err == nil) != (c.words == "") || err != nil && !strings.Contains(err.Error(), c.words) {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
 // A whole operator is in go/examples/counter.
 func ExampleNewManager() {
 	mgr, err := operator.NewManager(ctrl.GetConfigOrDie(), ctrl.Options{LeaderElectionID: "ledger"})

@@ -1,0 +1,51 @@
+package operator
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	quorate "quorate.dev/go"
+)
+
+const (
+	// Asks for a manager that is not elected, on a developer's machine.
+	noAgentVariable = "QUORATE_NO_AGENT"
+	// The kubelet sets it in every container.
+	podVariable    = "KUBERNETES_SERVICE_HOST"
+	socketVariable = "QUORATE_SOCKET"
+)
+
+// runsWithoutAgent reports whether the user has asked for that. It fails where the request may be an accident, and if
+// there is neither an agent nor the request.
+func runsWithoutAgent(agent quorate.Config) (bool, error) {
+	isAsked, err := isSet(noAgentVariable)
+	isPod, hasSocket := os.Getenv(podVariable) != "", os.Getenv(socketVariable) != ""
+	switch {
+	case err != nil:
+		return false, err
+	case isAsked && isPod:
+		return false, fmt.Errorf("quorate: %s is refused in a pod (%s is set), where every replica would work: "+
+			"remove it, and add an agent with `quorate inject --agent`", noAgentVariable, podVariable)
+	case isAsked && hasSocket:
+		return false, fmt.Errorf("quorate: both %s and %s are set: unset one of them", noAgentVariable, socketVariable)
+	case isAsked || hasSocket || agent.Socket != "" || agent.Address != "":
+		return isAsked, nil
+	case isPod:
+		return false, errors.New("quorate: no agent is named: add one to the pod with `quorate inject --agent`, " +
+			"or set QUORATE_SOCKET to the path of `quorate agent --socket`")
+	}
+	return false, errors.New("quorate: no agent is named: set QUORATE_SOCKET to the path of `quorate agent --socket`, " +
+		"or set QUORATE_NO_AGENT=true to develop without an election")
+}
+
+func isSet(variable string) (bool, error) {
+	switch strings.ToLower(strings.Trim(os.Getenv(variable), " \t\r\n\"'")) {
+	case "true", "1", "yes", "on":
+		return true, nil
+	case "false", "0", "no", "off", "":
+		return false, nil
+	}
+	return false, fmt.Errorf("quorate: %s must be true or false", variable)
+}
