@@ -18,7 +18,6 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -41,28 +40,9 @@ var (
 func TestMain(m *testing.M) {
 	testbed.Main(m, func(t testbed.T) {
 		voters = testbed.StartVoters(t)
-		counter = buildOutside(t)
+		counter = buildByThePage(t)
 		config = startAPIServer(t)
 	})
-}
-
-// buildOutside builds the operator as a user would: in a module of another name, outside of the checkout, by replace.
-// It has the flags of this test, such as -race, if they are in $GOFLAGS.
-func buildOutside(t testbed.T) string {
-	modules, folder := filepath.Join(testbed.Checkout(t), "go"), testbed.Folder(t)
-	testbed.Check(t, os.CopyFS(folder, os.DirFS(filepath.Join(modules, "examples"))))
-	for _, arguments := range [][]string{
-		{"mod", "edit", "-module", "example.com/counter",
-			"-replace", "quorate.dev/go=" + modules, "-replace", "quorate.dev/go/operator=" + modules + "/operator"},
-		{"build", "-o", "program", "./counter"},
-	} {
-		command := exec.Command("go", arguments...)
-		command.Dir = folder
-		if output, err := command.CombinedOutput(); err != nil {
-			t.Fatalf("go %v: %v\n%s", arguments, err, output)
-		}
-	}
-	return filepath.Join(folder, "program")
 }
 
 // startAPIServer needs no root, unlike scripts/cluster.sh, whose kube-apiserver it starts.
