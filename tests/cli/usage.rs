@@ -13,11 +13,12 @@ fn out(output: &Output) -> &str {
     std::str::from_utf8(&output.stdout).unwrap()
 }
 
-const COMMANDS: [&str; 19] = [
+const COMMANDS: [&str; 20] = [
     "run",
     "exec",
     "wait",
     "inject",
+    "injector",
     "install",
     "status",
     "check",

@@ -92,10 +92,7 @@ fn by_the_page_one_release_makes_singletons_of_labelled_workloads_in_two_namespa
     a_workload_moves_from_the_filter_with_one_leader(&terminal, &billing);
     a_broken_release_stalls(&terminal, &billing, &acts);
     acts.assert_one_at_a_time();
-    let listed = terminal.follow("status --all");
-    for election in ["billing/deployment/billing", "billing/deployment/reports", "shop/deployment/shop"] {
-        assert!(listed.contains(election), "{listed}");
-    }
+    page_and_notes_list_all_elections(&terminal);
 
     terminal.run("kubectl -n quorate scale deployment/leader-quorate-injector --replicas=0");
     until_old_pods_are_gone(&release, "app.kubernetes.io/component=injector");
@@ -190,6 +187,16 @@ fn a_broken_release_stalls(terminal: &Terminal, billing: &Space, acts: &Acts) {
     let left: Vec<String> = billing.pods("app=billing").iter().map(name).collect();
     assert!(good.iter().all(|pod| left.contains(pod)), "{left:?}");
     terminal.run("kubectl rollout undo deployment/billing");
+}
+
+fn page_and_notes_list_all_elections(terminal: &Terminal) {
+    let notes = terminal.run("helm get notes leader -n quorate");
+    let of_notes = notes.lines().find(|line| line.contains(" run ")).unwrap();
+    for listed in [terminal.follow("status --all"), terminal.run(of_notes)] {
+        for election in ["billing/deployment/billing", "billing/deployment/reports", "shop/deployment/shop"] {
+            assert!(listed.contains(election), "{listed}");
+        }
+    }
 }
 
 /// Asks for more `replicas` of the shop than its two, and starts a pod without the label.
