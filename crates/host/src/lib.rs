@@ -15,4 +15,5 @@ pub mod clock;
 pub mod files;
 pub mod memory;
 pub mod output;
+pub mod pinned;
 pub mod style;

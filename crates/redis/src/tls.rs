@@ -4,7 +4,6 @@
 //! provider of cryptography is named here, so nothing depends on one that another crate installed.
 
 mod advice;
-mod pinned;
 
 use std::path::Path;
 use std::sync::Arc;
@@ -13,14 +12,13 @@ use std::time::Duration;
 use arc_swap::ArcSwapOption;
 use quorate_host::clock;
 use quorate_host::files::{self, FileError};
+use quorate_host::pinned::Pinned;
 use quorate_proto::Moment;
 use rustls::client::WebPkiServerVerifier;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{ClientConfig, Error, InconsistentKeys, RootCertStore};
-
-use self::pinned::Pinned;
 
 use super::error::{VoterError, VoterErrorKind};
 use super::settings::{TlsIdentity, TlsSettings};

@@ -3,9 +3,8 @@
 //! `redis-cli` checks no names, and OpenSSL reads more kinds of certificates than webpki. So "it works with redis-cli"
 //! is common, and the remedies name the commands that repair such a certificate.
 
+use quorate_host::pinned::is_webpki;
 use rustls::{AlertDescription, CertificateError, Error};
-
-use super::pinned::is_webpki;
 
 /// Signs a certificate again, for the same key, as version 3 with a name.
 macro_rules! sign_again {

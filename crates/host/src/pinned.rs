@@ -1,4 +1,4 @@
-//! Trusts the certificates of a `caFile` also if a server presents one of them as its own.
+//! Trusts the certificates in a file of authorities also if a server presents one of them as its own.
 //!
 //! Then it does not matter who signed it, or that it is an authority's, as `openssl req -x509` makes them. The dates and
 //! the proof that the server has the key are checked as for other certificates, and so is the name if it has any. One
@@ -12,14 +12,18 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, DigitallySignedStruct, Error, SignatureScheme};
 
+/// A verifier of servers.
 #[derive(Debug)]
-pub(super) struct Pinned {
-    pub(super) webpki: Arc<WebPkiServerVerifier>,
-    pub(super) trusted: Vec<CertificateDer<'static>>,
+pub struct Pinned {
+    /// Has the trusted certificates among its roots.
+    pub webpki: Arc<WebPkiServerVerifier>,
+    /// The certificates of the file.
+    pub trusted: Vec<CertificateDer<'static>>,
 }
 
 /// Whether this is the error of webpki with that name, for which rustls has no variant.
-pub(super) fn is_webpki(error: &Error, name: &str) -> bool {
+#[must_use]
+pub fn is_webpki(error: &Error, name: &str) -> bool {
     matches!(error, Error::InvalidCertificate(CertificateError::Other(cause)) if cause.to_string() == name)
 }
 

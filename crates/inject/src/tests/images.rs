@@ -1,0 +1,112 @@
+//! Containers that name no command, and get that of their image.
+
+use serde_json::{Value, json};
+
+use super::{deployment, injected, refusal, removed, settings, sidecar, work};
+use crate::fields::items;
+use crate::{ImageConfig, Settings, needed_images};
+
+fn image(entrypoint: &[&str], cmd: &[&str], stop_signal: Option<&str>) -> ImageConfig {
+    let owned = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect();
+    ImageConfig { entrypoint: owned(entrypoint), cmd: owned(cmd), stop_signal: stop_signal.map(Into::into) }
+}
+
+fn having(name: &str, config: Result<ImageConfig, String>) -> Settings {
+    Settings { images: [(name.to_owned(), config)].into(), ..settings() }
+}
+
+/// What the candidate starts, before the container's `args`.
+fn wrapped(object: &Value) -> Value {
+    items(&work(object)["command"]).iter().skip_while(|word| *word != "--").skip(1).cloned().collect()
+}
+
+fn needed(object: &Value, settings: &Settings) -> Vec<String> {
+    needed_images(&object.to_string(), &[], settings).unwrap().into_iter().collect()
+}
+
+#[test]
+fn the_image_and_the_args_are_combined_as_by_kubernetes() {
+    for (config, args, command) in [
+        (image(&["/entry"], &["serve"], None), Value::Null, json!(["/entry", "serve"])),
+        (image(&["/entry"], &["serve"], None), json!([]), json!(["/entry", "serve"])),
+        (image(&["/entry"], &["serve"], None), json!(["$(OWN)"]), json!(["/entry"])),
+        (image(&[], &["serve"], None), json!(["other"]), json!([])),
+        (image(&[""], &["serve"], None), Value::Null, json!(["serve"])),
+        (
+            image(&["sh", "-c"], &["echo $(date) $$"], None),
+            Value::Null,
+            json!(["sh", "-c", "echo $$(date) $$$$"]),
+        ),
+    ] {
+        let original = deployment(&json!({"command": null, "args": args}));
+        let (object, _) = injected(&original, &having("work:1", Ok(config)));
+        assert_eq!((wrapped(&object), &work(&object)["args"]), (command, &args));
+        assert_eq!(removed(&object), original);
+    }
+}
+
+#[test]
+fn an_image_is_needed_only_if_nothing_else_names_the_command() {
+    let without = deployment(&json!({"command": null}));
+    assert_eq!(needed(&without, &settings()), ["work:1"]);
+    assert!(needed(&deployment(&json!({})), &settings()).is_empty());
+    assert!(needed(&without, &sidecar()).is_empty());
+    assert!(needed(&without, &Settings { command: vec!["work".into()], ..settings() }).is_empty());
+
+    let pinned = deployment(&json!({"command": null, "image": "work@sha256:0"}));
+    let (object, _) = injected(&pinned, &having("work@sha256:0", Ok(image(&["/entry"], &[], None))));
+    assert!(needed(&object, &settings()).is_empty());
+    assert_eq!(injected(&object, &settings()).0, object);
+}
+
+#[test]
+fn a_second_run_keeps_the_command_for_the_same_image_and_never_for_another() {
+    let first = having("work:1", Ok(image(&["/one"], &[], Some("SIGQUIT"))));
+    let (mut object, report) = injected(&deployment(&json!({"command": null})), &first);
+    assert!(report.contains("kubectl set image"), "{report}");
+    let (again, report) = injected(&object, &having("work:1", Err("it is down".into())));
+    assert!(again == object && report.contains("it is down"), "{report}");
+    let moved = injected(&object, &having("work:1", Ok(image(&["/moved"], &[], None)))).0;
+    assert_eq!(wrapped(&moved), json!(["/moved"]));
+
+    object["spec"]["template"]["spec"]["containers"][0]["image"] = "work:2".into();
+    assert_eq!(needed(&object, &settings()), ["work:2"]);
+    assert!(refusal(&object, &settings()).contains("--command"));
+    assert!(
+        refusal(&object, &having("work:2", Err("it is down".into())))
+            .ends_with("work:2 cannot be read: it is down")
+    );
+    assert!(refusal(&object, &having("work:2", Ok(ImageConfig::default()))).contains("--command"));
+}
+
+#[test]
+fn workloads_with_different_images_each_get_their_own_command() {
+    let both = json!([
+        deployment(&json!({"command": null})),
+        deployment(&json!({"command": null, "image": "work:2"}))
+    ]);
+    let mut settings = having("work:1", Ok(image(&["/one"], &[], None)));
+    settings.images.insert("work:2".into(), Ok(image(&["/init"], &[], None)));
+    let (both, report) = injected(&both, &settings);
+    assert_eq!([wrapped(&both[0]), wrapped(&both[1])], [json!(["/one"]), json!(["/init"])]);
+    assert_eq!(report.matches("being process 1").count(), 1, "{report}");
+}
+
+#[test]
+fn the_stop_signal_of_the_image_stops_the_work_unless_the_container_has_one() {
+    for (of_image, of_container, flag) in [
+        ("SIGQUIT", None, Some("--stop-signal=SIGQUIT")),
+        ("winch", None, Some("--stop-signal=SIGWINCH")),
+        ("2", None, Some("--stop-signal=SIGINT")),
+        ("SIGQUIT", Some("SIGUSR1"), Some("--stop-signal=SIGUSR1")),
+        ("SIGRTMIN+3", None, None),
+        ("9", None, None),
+    ] {
+        let original = deployment(&json!({"command": null, "lifecycle": {"stopSignal": of_container}}));
+        let (object, report) =
+            injected(&original, &having("work:1", Ok(image(&["/entry"], &[], Some(of_image)))));
+        let mut words = items(&work(&object)["command"]).iter().filter_map(Value::as_str);
+        assert_eq!(words.find(|word| word.starts_with("--stop-signal")), flag);
+        assert_eq!(report.contains("cannot stop work by"), flag.is_none(), "{report}");
+    }
+}

@@ -1,0 +1,70 @@
+//! The injector's cache of images.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU16, Ordering};
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use quorate_registry::{CachedRegistries, Credentials, Error};
+use quorate_testkit::TEST_TIMEOUT;
+
+use super::mock::{BASIC, Server, content, status};
+use super::{pull_secret, registries};
+
+fn cache(freshness: Duration) -> CachedRegistries {
+    CachedRegistries::new(registries(TEST_TIMEOUT)).with_freshness(freshness)
+}
+
+#[tokio::test]
+async fn many_pods_cost_one_read_and_only_those_with_the_login_get_its_answer() {
+    let registry = Server::new(|request| {
+        if request.authorization == BASIC {
+            content(request, "/work")
+        } else {
+            status(401, "www-authenticate: Basic")
+        }
+    });
+    let cache = cache(Duration::from_hours(1));
+    let read = async |credentials| cache.read(&registry.image(), &credentials).await;
+    for _ in 0..2 {
+        let answers = join_all((0..10).map(|_| read(pull_secret(&registry.host, "sesame")))).await;
+        assert!(answers.iter().all(Result::is_ok), "{answers:?}");
+    }
+    assert_eq!(registry.requests().len(), 3, "the challenge, the manifest and the configuration");
+
+    let answers = join_all((0..10).map(|_| read(Credentials::default()))).await;
+    assert!(answers.iter().all(|answer| matches!(answer, Err(Error::NoLogin(_)))), "{answers:?}");
+    assert_eq!(registry.requests().len(), 4, "those that waited share the refusal");
+    assert_eq!(read(pull_secret(&registry.host, "wrong")).await, Err(Error::Denied));
+}
+
+#[tokio::test]
+async fn an_old_answer_serves_during_an_outage_but_not_after_a_refusal() {
+    // Below 100 it is the version that the tag names, and else a status.
+    let state = Arc::new(AtomicU16::new(0));
+    let seen = Arc::clone(&state);
+    let registry = Server::new(move |request| match seen.load(Ordering::SeqCst) {
+        version @ ..100 => content(request, &format!("/v{version}")),
+        code => status(code, ""),
+    });
+    let cache = cache(Duration::ZERO);
+    let steps = [
+        (1, "/v1", 2),
+        (1, "/v1", 1),
+        (2, "/v2", 2),
+        (503, "/v2", 1),
+        (429, "/v2", 1),
+        (401, "", 1),
+        (503, "", 1),
+    ];
+    for (next, program, requests) in steps {
+        state.store(next, Ordering::SeqCst);
+        let before = registry.requests().len();
+        let answer = cache.read(&registry.image(), &Credentials::default()).await.unwrap_or_default();
+        assert_eq!(
+            (answer.entrypoint.concat().as_str(), registry.requests().len() - before),
+            (program, requests),
+            "{next}"
+        );
+    }
+}

@@ -1,0 +1,87 @@
+//! `quorate inject` with Debian's registry.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+
+use quorate_testkit::registry::{Image, PASSWORD, Registry, RegistryOptions, USER, digest_of};
+use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
+use serde_json::json;
+
+use super::{wrapped, write_docker_config};
+
+fn runs(program: &str) -> Image {
+    Image::new(json!({"Entrypoint": [program], "Cmd": ["serve"]}))
+}
+
+#[tokio::test]
+#[ignore = "needs docker-registry"]
+async fn a_private_image_is_read_over_tls_with_the_login_of_docker_or_its_helper() {
+    let mut authority = CertificateParams::default();
+    authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    authority.distinguished_name.push(DnType::CommonName, "authority");
+    let authority = CertifiedIssuer::self_signed(authority, KeyPair::generate().unwrap()).unwrap();
+    let key = KeyPair::generate().unwrap();
+    let certificate =
+        CertificateParams::new(["127.0.0.1".to_owned()]).unwrap().signed_by(&key, &authority).unwrap();
+    let tls = Some((certificate.pem(), key.serialize_pem()));
+    let registry = Registry::start(RegistryOptions { has_password: true, tls, address: None }).await;
+    let image = registry.push("team/work:1", &runs("/work"));
+
+    let home = tempfile::tempdir().unwrap();
+    let home = home.path();
+    fs::write(home.join("ca.crt"), authority.pem()).unwrap();
+    let trust = format!("--registry-ca={}", home.join("ca.crt").display());
+    let is_refused = |flags: &[&str], said: &str| {
+        let refusal = wrapped(&image, home, flags).unwrap_err();
+        assert!(
+            refusal.contains(said) && refusal.contains("--command") && !refusal.contains("hunter2"),
+            "{refusal}"
+        );
+    };
+    is_refused(&[], "its authority is unknown. Give its authority as --registry-ca");
+    is_refused(&[&trust], "there is no login for 127.0.0.1");
+    write_docker_config(home, &registry.docker_config("hunter2"));
+    is_refused(&[&trust], "refuses the login");
+    write_docker_config(home, &registry.docker_config(PASSWORD));
+    assert_eq!(wrapped(&image, home, &[&trust]).unwrap(), ["/work", "serve"]);
+
+    write_docker_config(home, &json!({"credHelpers": {registry.host(): "own"}}).to_string());
+    is_refused(&[&trust], "helper in Docker's config.json is missing");
+    let helper = |script: &str| {
+        let path = home.join("docker-credential-own");
+        fs::write(&path, format!("#!/bin/sh\nread -r server\n{script}\n")).unwrap();
+        fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+    };
+    helper("echo hunter2; exit 1");
+    is_refused(&[&trust], "docker-credential-own has failed");
+    helper(&format!("echo '{}'", json!({"Username": USER, "Secret": PASSWORD})));
+    assert_eq!(wrapped(&image, home, &[&trust]).unwrap(), ["/work", "serve"]);
+}
+
+#[tokio::test]
+#[ignore = "needs docker-registry"]
+async fn an_image_of_several_platforms_counts_if_those_of_linux_agree() {
+    let registry = Registry::start(RegistryOptions::default()).await;
+    let home = tempfile::tempdir().unwrap();
+    let read = |image: String| wrapped(&image, home.path(), &[]);
+    let windows = runs("work.exe").on("windows/amd64");
+    let mut images = vec![windows.clone(), Image::new(json!({})).on("unknown/unknown")];
+    let architectures = ["amd64", "arm64", "386", "s390x", "ppc64le"];
+    images.extend(architectures.map(|architecture| runs("/work").on(&format!("linux/{architecture}"))));
+    assert_eq!(read(registry.push_index("work:same", &images)).unwrap(), ["/work", "serve"]);
+
+    let other = runs("/other").on("linux/riscv64");
+    images.push(other.clone());
+    let differing = registry.push_index("work:differing", &images);
+    let refusal = read(differing.clone()).unwrap_err();
+    assert!(
+        refusal.contains("for linux/riscv64 than for linux/amd64") && refusal.contains("--command"),
+        "{refusal}"
+    );
+    assert_eq!(read(format!("{differing}@{}", digest_of(&other.manifest()))).unwrap(), ["/other", "serve"]);
+
+    assert!(read(registry.push("work:windows", &windows)).unwrap_err().contains("not for Linux"));
+    assert!(
+        read(format!("{}/work:missing", registry.host())).unwrap_err().contains("does not have the image")
+    );
+}

@@ -1,0 +1,122 @@
+//! Token services, redirects, and registries that are slow, absent or broken.
+
+use std::net::{Ipv4Addr, TcpListener};
+use std::time::Duration;
+
+use quorate_local::ReservedPort;
+use quorate_registry::{Credentials, Error};
+use quorate_testkit::TEST_TIMEOUT;
+use quorate_testkit::registry::digest_of;
+use serde_json::json;
+
+use super::mock::{BASIC, Request, Response, Server, content, ok, status};
+use super::{pull_secret, registries, wrapped, write_docker_config};
+
+/// A registry that wants the token `granted` from this service.
+fn behind(tokens: &Server, respond: impl Fn(&Request) -> Response + Send + 'static) -> Server {
+    let challenge =
+        format!(r#"www-authenticate: Bearer realm="http://{}/token",service="mock""#, tokens.host);
+    Server::new(move |request| {
+        if request.authorization == "Bearer granted" { respond(request) } else { status(401, &challenge) }
+    })
+}
+
+fn token_if(is_granted: bool) -> Response {
+    if is_granted { ok(r#"{"access_token": "granted"}"#) } else { status(401, "") }
+}
+
+#[tokio::test]
+async fn a_login_goes_to_the_token_service_and_nothing_follows_a_redirect() {
+    let tokens = Server::new(|request| token_if(request.authorization == BASIC));
+    let storage = Server::new(|request| content(request, "/work"));
+    let redirect = format!("location: http://{}/signed", storage.host);
+    let registry = behind(&tokens, move |request| {
+        if request.path.contains("/blobs/") { status(307, &redirect) } else { content(request, "/work") }
+    });
+    let read = async |credentials| registries(TEST_TIMEOUT).read(&registry.image(), &credentials).await;
+    assert_eq!(read(pull_secret(&registry.host, "sesame")).await.unwrap().entrypoint, ["/work"]);
+    assert_eq!(tokens.requests()[0].path, "/token?service=mock&scope=repository%3Ateam%2Fwork%3Apull");
+    assert_eq!(storage.requests()[0].authorization, "");
+
+    assert_eq!(read(pull_secret(&registry.host, "wrong")).await, Err(Error::Denied));
+    assert!(matches!(read(pull_secret(&storage.host, "sesame")).await, Err(Error::NoLogin(_))));
+}
+
+#[tokio::test]
+async fn the_target_of_a_redirect_cannot_ask_for_the_login() {
+    let tokens = Server::new(|_| token_if(true));
+    let other = behind(&tokens, |request| content(request, "/work"));
+    let redirect = format!("location: http://{}/v2/team/work/manifests/1", other.host);
+    let registry = Server::new(move |_| status(302, &redirect));
+    let read = registries(TEST_TIMEOUT).read(&registry.image(), &pull_secret(&registry.host, "sesame")).await;
+    assert_eq!(read, Err(Error::Status { host: other.host, status: 401 }));
+    assert!(tokens.requests().is_empty());
+}
+
+#[tokio::test]
+async fn an_expired_login_does_not_hide_a_public_image() {
+    let tokens = Server::new(|request| token_if(request.authorization.is_empty()));
+    let registry = behind(&tokens, |request| content(request, "/work"));
+    let read =
+        registries(TEST_TIMEOUT).read(&registry.image(), &pull_secret(&registry.host, "expired")).await;
+    assert_eq!(read.unwrap().entrypoint, ["/work"]);
+}
+
+#[test]
+fn the_identity_token_of_docker_is_exchanged_and_no_registry_sends_nothing() {
+    let tokens = Server::new(|request| token_if(request.body.contains("refresh_token=a%2Bb")));
+    let registry = behind(&tokens, |request| content(request, "/work"));
+    let home = tempfile::tempdir().unwrap();
+    write_docker_config(
+        home.path(),
+        &json!({"auths": {&registry.host: {"identitytoken": "a+b"}}}).to_string(),
+    );
+    let insecure = format!("--insecure-registry=HTTP://{}/", registry.host);
+
+    let refusal = wrapped(&registry.image(), home.path(), &[&insecure, "--no-registry"]).unwrap_err();
+    assert!(refusal.contains("--command") && registry.requests().is_empty(), "{refusal}");
+    assert_eq!(wrapped(&registry.image(), home.path(), &[&insecure]).unwrap(), ["/work"]);
+}
+
+#[tokio::test]
+async fn a_broken_response_is_refused_and_not_repeated() {
+    let broken: [(fn(&Request) -> Response, &str); 8] = [
+        (|_| status(503, ""), "status 503"),
+        (|_| status(404, ""), "does not have the image"),
+        (|_| status(302, "location: /again"), "redirects too often"),
+        (|_| ok(r#"{"config": "hunter2"}"#), "something else than the JSON"),
+        (|_| ok(vec![b' '; 5 << 20]), "more than 4 MiB"),
+        (|_| ok(r#"{"config": {"digest": "../../hunter2"}}"#), "invalid digest"),
+        (|request| content(request, &request.path), "does not match its digest"),
+        (|request| content(request, &"hunter2".repeat(5000)), "more than 32 KiB"),
+    ];
+    let registries = registries(TEST_TIMEOUT);
+    let refusal =
+        async |image: String| registries.read(&image, &Credentials::default()).await.unwrap_err().to_string();
+    for (respond, said) in broken {
+        let message = refusal(Server::new(respond).image()).await;
+        assert!(message.contains(said) && !message.contains("hunter2"), "{said}: {message}");
+    }
+    let registry = Server::new(|request| content(request, "/work"));
+    let message = refusal(format!("{}@{}", registry.image(), digest_of(b"another"))).await;
+    assert!(message.contains("does not match its digest"), "{message}");
+    let wide = Server::new(|_| ok(json!({"manifests": vec![json!({"digest": "sha256:0"}); 65]}).to_string()));
+    assert!(refusal(wide.image()).await.contains("more than 64") && wide.requests().len() == 1);
+}
+
+#[tokio::test]
+async fn a_registry_that_never_answers_takes_only_the_timeout() {
+    let silent = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+    let image = format!("{}/work", silent.local_addr().unwrap());
+    let timeout = Duration::from_millis(200);
+    assert_eq!(registries(timeout).read(&image, &Credentials::default()).await, Err(Error::Timeout(timeout)));
+}
+
+#[test]
+fn an_absent_registry_is_named_with_the_remedy() {
+    let port = ReservedPort::new().unwrap();
+    let home = tempfile::tempdir().unwrap();
+    let refusal = wrapped(&format!("{}/work", port.address()), home.path(), &[]).unwrap_err();
+    let cause = format!("{} cannot be reached: Connection refused", port.address());
+    assert!(refusal.contains(&cause) && refusal.contains("--command"), "{refusal}");
+}
