@@ -12,7 +12,13 @@ fn inject(input: &[u8], flags: &[&str]) -> Output {
     let file = tempfile::NamedTempFile::new().unwrap();
     fs::write(&file, input).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
-    command.env_clear().arg("inject").args(flags).stdin(File::open(&file).unwrap()).output().unwrap()
+    command
+        .env_clear()
+        .args(["inject", "--no-registry"])
+        .args(flags)
+        .stdin(File::open(&file).unwrap())
+        .output()
+        .unwrap()
 }
 
 fn reported(output: &Output) -> String {
@@ -106,6 +112,10 @@ fn what_the_pods_would_refuse_is_refused_and_nothing_is_printed() {
         (&["--release=leader", "--health-http=https://localhost"], 2, "http://HOST"),
         (&["--release=leader", "--mode=sidecar", "--health-cmd=true"], 2, "no shell"),
         (&["--release=leader", "--election= a"], 2, "election"),
+        (&["--release=leader", "--agent", "--traffic=leader"], 2, "does not go with an agent"),
+        (&["--release=leader", "--election=shard-{0..3}", "--traffic=leader"], 2, "many elections"),
+        (&["--release=leader", "--wrapping=0.1", "--traffic=leader"], 2, "needs Quorate 0.2.0"),
+        (&["--release=leader", "--insecure-registry=registry/path"], 2, "without a path"),
     ] {
         let output = inject(format!("{{\"kind\": \"Service\"}}\n{WORKLOAD}").as_bytes(), flags);
         let reported = reported(&output);

@@ -8,6 +8,7 @@ mod config;
 mod demo;
 mod former_voters;
 mod inject;
+mod registries;
 mod reset;
 mod sharded;
 mod status;

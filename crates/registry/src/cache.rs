@@ -109,3 +109,24 @@ impl Slots {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_full_cache_drops_failures_first_and_then_what_was_used_longest_ago() {
+        let key = |number: usize| (number.to_string(), String::new());
+        let mut slots = Slots::default();
+        // A slot with a request under way counts as useful.
+        let mut requests: Vec<_> =
+            (0..MAX_ENTRIES).map(|number| slots.slot(key(number)).try_lock_owned()).collect();
+        drop(requests.remove(7));
+        slots.slot(key(0));
+        requests
+            .extend([MAX_ENTRIES, MAX_ENTRIES + 1].map(|number| slots.slot(key(number)).try_lock_owned()));
+        let dropped: Vec<_> =
+            (0..MAX_ENTRIES + 2).filter(|number| !slots.by_key.contains_key(&key(*number))).collect();
+        assert_eq!(dropped, [1, 7]);
+    }
+}

@@ -156,3 +156,89 @@ fn matches_glob(glob: &str, text: &str) -> bool {
         .and_then(|inner| middle.split('*').try_fold(inner, |left, piece| Some(left.split_once(piece)?.1)))
         .is_some()
 }
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+mod tests {
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+
+    use super::*;
+
+    /// The users whose logins an image gets, in their order.
+    fn users(credentials: &Credentials, image: &str) -> Vec<String> {
+        let user = |login| match login {
+            Login::Password { user, .. } | Login::IdentityToken(user) => user,
+        };
+        credentials.matching(&image.parse().unwrap()).into_iter().map(user).collect()
+    }
+
+    fn with(addresses: &[&str]) -> Credentials {
+        let mut credentials = Credentials::default();
+        for address in addresses {
+            let secret = json!({"auths": {*address: {"username": address, "password": "hunter2"}}});
+            credentials.add_pull_secret(secret.to_string().as_bytes());
+        }
+        credentials
+    }
+
+    #[test]
+    fn an_image_gets_the_logins_that_the_kubelet_would_give_it() {
+        for (address, image, is_matched) in [
+            ("r.test", "r.test/a:1", true),
+            ("https://r.test/v2/", "r.test/a", true),
+            ("http://r.test:5000", "r.test:5000/a", true),
+            ("r.test", "r.test:5000/a", false),
+            ("r.test", "r.test.other.test/a", false),
+            ("r.test", "other.test/r.test/a", false),
+            ("*.test", "r.test/a", true),
+            ("*.test", "eu.r.test/a", false),
+            ("eu-*.*.test", "eu-1.r.test/a", true),
+            ("r.test/team", "r.test/team/a", true),
+            ("r.test/team", "r.test/other/a", false),
+            ("https://index.docker.io/v1/", "nginx", true),
+            ("docker.io", "team/a", true),
+            ("https://index.docker.io/v1/", "r.test/nginx", false),
+        ] {
+            assert_eq!(!users(&with(&[address]), image).is_empty(), is_matched, "{address} {image}");
+        }
+        let several = with(&["*.test", "r.test/team", "r.test"]);
+        assert_eq!(users(&several, "r.test/team/a"), ["r.test/team", "r.test", "*.test"]);
+        assert!(!format!("{several:?}").contains("hunter2"));
+    }
+
+    #[test]
+    fn only_the_logins_for_an_image_count_for_its_digest() {
+        let digest = |addresses: &[&str]| with(addresses).digest(&"r.test/a".parse().unwrap());
+        assert_eq!(digest(&["r.test"]), digest(&["r.test", "other.test"]));
+        assert_ne!(digest(&["r.test"]), digest(&["*.test"]));
+        assert_ne!(digest(&["r.test"]), digest(&[]));
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(53), failure_persistence: None, ..ProptestConfig::default() })]
+
+        #[test]
+        fn a_login_is_read_from_both_formats(user in "[^:]{0,9}", password in ".{0,70}", is_legacy: bool, end in "(=*\n)?") {
+            let auth = STANDARD_NO_PAD.encode(format!("{user}:{password}")) + &end;
+            let entries = json!({"broken.test": {"auth": "!"}, "r.test": {"auth": auth, "username": "other"}});
+            let mut credentials = Credentials::default();
+            credentials.add_pull_secret(if is_legacy { entries } else { json!({"auths": entries}) }.to_string().as_bytes());
+            let login = Login::Password { user, password };
+            prop_assert!(credentials.logins["r.test"] == [login]);
+            prop_assert!(credentials.has_malformed_secret);
+        }
+
+        #[test]
+        fn a_glob_matches_as_its_definition_says(glob in "[ab*]{0,6}", text in "[ab]{0,6}") {
+            fn slowly(glob: &[u8], text: &[u8]) -> bool {
+                match glob.split_first() {
+                    None => text.is_empty(),
+                    Some((b'*', rest)) => (0..=text.len()).any(|skipped| slowly(rest, &text[skipped..])),
+                    Some((first, rest)) => text.first() == Some(first) && slowly(rest, &text[1..]),
+                }
+            }
+            prop_assert_eq!(matches_glob(&glob, &text), slowly(glob.as_bytes(), text.as_bytes()));
+        }
+    }
+}

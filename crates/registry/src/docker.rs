@@ -1,6 +1,7 @@
 //! The user's login for a registry, from the files and credential helpers of Docker, or else of Podman.
 
 use std::thread;
+use std::time::Duration;
 
 use docker_credential::{CredentialRetrievalError, DockerCredential, get_credential, get_podman_credential};
 use tokio::sync::oneshot;
@@ -9,6 +10,8 @@ use crate::credentials::{DOCKER_HUB, Login};
 
 /// Under this name `docker login` keeps the login for Docker Hub.
 const DOCKER_HUB_SERVER: &str = "https://index.docker.io/v1/";
+/// Half the time that the filter has for an image, so that a public one is still read.
+const HELPER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The error says why a login that may exist cannot be had.
 pub(crate) async fn login(registry: &str) -> Result<Option<Login>, String> {
@@ -18,7 +21,10 @@ pub(crate) async fn login(registry: &str) -> Result<Option<Login>, String> {
     thread::Builder::new()
         .spawn(move || drop(sender.send(look_up(&registry))))
         .map_err(|error| format!("Docker's logins cannot be read: {error}"))?;
-    receiver.await.unwrap_or(Ok(None))
+    let found = tokio::time::timeout(HELPER_TIMEOUT, receiver).await;
+    found
+        .map_err(|_| format!("the credential helper did not answer within {HELPER_TIMEOUT:?}"))?
+        .unwrap_or(Ok(None))
 }
 
 fn look_up(registry: &str) -> Result<Option<Login>, String> {

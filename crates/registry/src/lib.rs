@@ -9,6 +9,7 @@ mod docker;
 mod error;
 mod image;
 mod repository;
+mod tls;
 mod transport;
 
 use std::path::PathBuf;

@@ -1,4 +1,4 @@
-//! Single HTTP requests: TLS, proxies, redirects, and a limit on the size of each body.
+//! Single HTTP requests: proxies, redirects, and a limit on the size of each body.
 //!
 //! Redirects are followed here and not by reqwest, so that the caller can tell who has answered.
 
@@ -6,15 +6,14 @@ use std::error::Error as StdError;
 use std::io;
 use std::net::IpAddr;
 use std::path::Path;
-use std::sync::Arc;
 
-use quorate_host::files;
+use quorate_host::pinned::is_webpki;
 use reqwest::header::LOCATION;
 use reqwest::{Client, RequestBuilder, Response, redirect};
-use rustls::{CertificateError, ClientConfig, RootCertStore};
+use rustls::CertificateError;
 use url::{Host, Position, Url};
 
-use crate::Error;
+use crate::{Error, tls};
 
 /// The size of a manifest that the distribution specification asks clients to accept. Configurations and tokens are smaller.
 const MAX_BODY_BYTES: usize = 4 << 20;
@@ -32,7 +31,7 @@ pub(crate) struct Transport {
 
 impl Transport {
     pub(crate) fn new(insecure: Vec<String>, ca_file: Option<&Path>) -> Result<Self, Error> {
-        let tls = tls(ca_file)?;
+        let tls = tls::config(ca_file)?;
         let builder = || {
             Client::builder()
                 .tls_backend_preconfigured(tls.clone())
@@ -96,24 +95,6 @@ impl Transport {
     }
 }
 
-/// With the provider and the roots named here, nothing depends on a default of the process.
-fn tls(ca_file: Option<&Path>) -> Result<ClientConfig, Error> {
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-    if let Some(file) = ca_file {
-        let unusable = |why: String| Error::Setup(format!("{} {why}", file.display()));
-        for certificate in files::read_certificates(file).map_err(|error| unusable(error.to_string()))? {
-            roots
-                .add(certificate)
-                .map_err(|error| unusable(format!("has an unusable certificate: {error}")))?;
-        }
-    }
-    let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
-        .with_safe_default_protocol_versions()
-        .map_err(|error| Error::Setup(error.to_string()))?;
-    Ok(builder.with_root_certificates(roots).with_no_client_auth())
-}
-
 pub(crate) async fn send(request: RequestBuilder, url: &Url) -> Result<Response, Error> {
     request.send().await.map_err(|error| failure(url, &error))
 }
@@ -141,9 +122,11 @@ fn failure(url: &Url, error: &reqwest::Error) -> Error {
     while let Some(inner) = inner(cause) {
         cause = inner;
     }
-    match cause.downcast_ref() {
+    match cause.downcast_ref::<rustls::Error>() {
         Some(rustls::Error::InvalidMessage(_)) => Error::NoTls(host),
-        Some(rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer)) => {
+        Some(error)
+            if *error == CertificateError::UnknownIssuer.into() || is_webpki(error, "CaUsedAsEndEntity") =>
+        {
             Error::Certificate { host, cause: "its authority is unknown".into() }
         }
         Some(rustls::Error::InvalidCertificate(why)) => Error::Certificate { host, cause: why.to_string() },
@@ -182,4 +165,33 @@ fn is_link_local(url: &Url) -> bool {
         IpAddr::V4(address) => address.is_link_local(),
         IpAddr::V6(address) => address.is_unicast_link_local(),
     })
+}
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+mod tests {
+    use super::*;
+
+    /// Only compares addresses: nothing is sent.
+    #[test]
+    fn a_registry_cannot_lead_to_plain_http_or_into_this_host() {
+        let transport = Transport::new(vec!["plain.test:81".into(), "ANY.test".into()], None).unwrap();
+        for (from, to, is_followed) in [
+            ("https://a.test", "/v2/other", true),
+            ("https://a.test", "https://tokens.test/token", true),
+            ("https://a.test", "https://10.0.0.1/blob", true),
+            ("https://a.test", "http://a.test/token", false),
+            ("https://a.test", "http://plain.test:81/", true),
+            ("https://a.test", "http://plain.test:82/", false),
+            ("https://a.test", "http://any.test:82/", true),
+            ("https://a.test", "file:///blob", false),
+            ("https://a.test", "https://localhost/", false),
+            ("https://a.test", "https://[::ffff:127.0.0.1]/", false),
+            ("http://plain.test:81", "http://169.254.0.7/", false),
+            ("http://plain.test:81", "http://storage.test/", true),
+            ("http://127.0.0.1:1", "http://localhost:2/", true),
+        ] {
+            assert_eq!(transport.follow(&from.parse().unwrap(), to).is_ok(), is_followed, "{from} {to}");
+        }
+    }
 }

@@ -85,3 +85,33 @@ async fn an_image_of_several_platforms_counts_if_those_of_linux_agree() {
         read(format!("{}/work:missing", registry.host())).unwrap_err().contains("does not have the image")
     );
 }
+
+/// As `openssl req -x509` makes it.
+#[tokio::test]
+#[ignore = "needs docker-registry"]
+async fn a_self_signed_certificate_counts_if_it_is_given_and_fits_the_name_and_the_date() {
+    let home = tempfile::tempdir().unwrap();
+    let file = home.path().join("ca.crt");
+    let trust = format!("--registry-ca={}", file.display());
+    let self_signed = |name: &str, last_year| {
+        let mut own = CertificateParams::new([name.to_owned()]).unwrap();
+        own.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        own.not_after = rcgen::date_time_ymd(last_year, 1, 1);
+        let key = KeyPair::generate().unwrap();
+        (own.self_signed(&key).unwrap().pem(), key.serialize_pem())
+    };
+    for (name, last_year, is_given, said) in [
+        ("127.0.0.1", 4000, true, "/work"),
+        ("127.0.0.1", 4000, false, "--registry-ca"),
+        ("other.test", 4000, true, "not valid for name"),
+        ("127.0.0.1", 2000, true, "expired"),
+    ] {
+        let tls = self_signed(name, last_year);
+        fs::write(&file, if is_given { tls.0.clone() } else { self_signed(name, last_year).0 }).unwrap();
+        let registry =
+            Registry::start(RegistryOptions { tls: Some(tls), ..RegistryOptions::default() }).await;
+        let read = wrapped(&registry.push("work:1", &runs("/work")), home.path(), &[&trust]);
+        let answer = read.map_or_else(|refusal| refusal.replace("/work", ""), |words| words.concat());
+        assert!(answer.contains(said), "{said}: {answer}");
+    }
+}
