@@ -201,7 +201,11 @@ pub fn remove(manifests: &str, only: &[String]) -> Result<Output, Error> {
             }
             Some(record) => {
                 report.change(format!("removed the candidate; container {} is as before", record.container));
-                report.warn("all pods will work at once again");
+                report.warn(if workload.is_for_injector(object) {
+                    "all pods will work at once again, unless the injector serves their label quorate.dev/inject"
+                } else {
+                    "all pods will work at once again"
+                });
             }
             None => report.change("left alone: nothing was injected"),
         }

@@ -14,12 +14,15 @@ use crate::workload::{Kind, Workload};
 /// without one fails.
 const OF_THE_SERVER: [&str; 6] =
     ["creationTimestamp", "generation", "managedFields", "resourceVersion", "selfLink", "uid"];
-const OF_CONTROLLERS: [&str; 2] =
-    ["deployment.kubernetes.io/revision", "deprecated.daemonset.template.generation"];
+const OF_CONTROLLERS: [&str; 3] = [
+    "deployment.kubernetes.io/revision",
+    "rollout.argoproj.io/revision",
+    "deprecated.daemonset.template.generation",
+];
 const OF_A_JOB: [&str; 2] = ["controller-uid", "batch.kubernetes.io/controller-uid"];
 
 pub(crate) fn prepare(workload: &Workload, before: &Value, after: &mut Value, report: &mut Report) {
-    let is_live = ["uid", "resourceVersion"].iter().any(|key| before["metadata"][key].is_string());
+    let is_live = is_live(before);
     if is_live {
         strip(after);
         match workload.kind {
@@ -28,11 +31,8 @@ pub(crate) fn prepare(workload: &Workload, before: &Value, after: &mut Value, re
             _ => {}
         }
         warn_of_helm(workload, after, report);
-        let applied =
-            before["metadata"]["annotations"]["kubectl.kubernetes.io/last-applied-configuration"].as_str();
         let is_injected = workload.template(before)["metadata"]["annotations"][ANNOTATION].is_string();
-        if is_injected && workload.kind != Kind::Job && !applied.is_some_and(|text| text.contains(ANNOTATION))
-        {
+        if is_injected && workload.kind != Kind::Job && !is_injection_applied(before) {
             report.warn(
                 "`kubectl apply` did not inject it, and would leave parts of the former candidate behind: use \
                  `kubectl replace -f -`, or the tool that deployed it",
@@ -42,6 +42,16 @@ pub(crate) fn prepare(workload: &Workload, before: &Value, after: &mut Value, re
     if let Some(spec) = after.get_mut("spec") {
         add_nulls(&before["spec"], spec, is_live && workload.kind != Kind::Job);
     }
+}
+
+pub(crate) fn is_live(object: &Value) -> bool {
+    ["uid", "resourceVersion"].iter().any(|key| object["metadata"][key].is_string())
+}
+
+/// Whether `kubectl apply` has brought the injection, so that it can also remove it.
+pub(crate) fn is_injection_applied(object: &Value) -> bool {
+    let applied = &object["metadata"]["annotations"]["kubectl.kubernetes.io/last-applied-configuration"];
+    applied.as_str().is_some_and(|text| text.contains(ANNOTATION))
 }
 
 /// Helm 3 would merge the chart's probes into the candidate's, and Helm 4 refuses fields that kubectl has changed.

@@ -5,7 +5,10 @@ mod agents;
 mod candidates;
 mod formats;
 mod handlers;
+mod images;
+mod left_alone;
 mod pods;
+mod traffic;
 mod workloads;
 
 use std::collections::BTreeMap;
@@ -62,6 +65,7 @@ fn workload(kind: &str, fields: &Value) -> Value {
     let (group, spec) = match kind {
         "CronJob" => ("batch/v1", json!({"jobTemplate": {"spec": {"template": template}}})),
         "Job" => ("batch/v1", json!({"template": template})),
+        "Rollout" => ("argoproj.io/v1alpha1", json!({"template": template})),
         _ => ("apps/v1", json!({"selector": {"matchLabels": {"app": "a"}}, "template": template})),
     };
     json!({"apiVersion": group, "kind": kind, "metadata": {"name": "a"}, "spec": spec})

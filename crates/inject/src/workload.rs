@@ -160,6 +160,11 @@ impl Workload {
         }
     }
 
+    /// Whether its pods have the label that the injector selects.
+    pub(crate) fn is_for_injector(&self, object: &Value) -> bool {
+        self.template(object)["metadata"]["labels"][WISH] == "enabled"
+    }
+
     fn wishes(&self, object: &Value, place: &str, wish: &str) -> bool {
         let values = [object, self.template(object)].map(|of| of["metadata"][place][WISH].as_str());
         values.into_iter().flatten().any(|value| value.trim().eq_ignore_ascii_case(wish))

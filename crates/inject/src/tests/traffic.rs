@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{documents, injected, pod, refusal, removed, settings, sidecar, work, workload};
+use super::{BILLING, documents, injected, pod, refusal, removed, settings, sidecar, work, workload};
 use crate::fields::items;
 use crate::{Settings, Traffic, inject, remove};
 
@@ -56,8 +56,8 @@ fn twice_is_once_and_removal_restores_every_byte_in_each_format() {
     let service = service(&json!({"app": "a"}));
     let deployment = server("Deployment", "a");
     let yaml = format!(
-        "# Source: a\napiVersion: v1\nkind: Service\nmetadata:\n  name: web\nspec:\n  selector:\n    app: a # ours\n---\n\
-         {deployment}\n---\n# the end\nkind: ConfigMap\n"
+        "apiVersion: v1\nkind: Service\nmetadata:\n  name: web\nspec:\n  selector:\n    app: billing # ours\n---\n\
+         {BILLING}\n---\n# the end\nkind: ConfigMap\n"
     );
     let list = json!({"apiVersion": "v1", "kind": "List", "items": [deployment, service]});
     for text in
@@ -120,6 +120,9 @@ fn objects_from_the_cluster_can_be_restored_one_by_one() {
     live["metadata"]["resourceVersion"] = "7".into();
     let (all, _) = injected(&json!([live, server("Deployment", "a")]), &to_leader());
     assert_eq!(removed(&json!([all[0], all[2], all[3]])), json!([service(&json!({"app": "a"}))]));
+    let mut of_helm = all[0].clone();
+    of_helm["metadata"]["uid"] = "7".into();
+    assert!(remove(&of_helm.to_string(), &[]).unwrap().reports[0].to_string().contains("kubectl replace"));
     let report = remove(&all[1].to_string(), &[]).unwrap().reports[0].to_string();
     assert!(report.contains(r#"'{"spec":{"selector":{"quorate.dev/role":null}}}'"#), "{report}");
     assert!(report.contains("kubectl delete role,rolebinding quorate-deployment-a"), "{report}");

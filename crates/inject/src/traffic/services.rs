@@ -110,6 +110,12 @@ pub(super) fn update(
         }
     }
     if fields::without_nulls(&service) != fields::without_nulls(object) {
+        if is_marked(object) && live::is_live(object) && !live::is_injection_applied(object) {
+            report.warn(format!(
+                "`kubectl apply` did not add the label to the selector of {name}, and would not remove it: use \
+                 `kubectl replace -f -`, or the tool that deployed it"
+            ));
+        }
         live::strip(&mut service);
         *object = service;
     }
