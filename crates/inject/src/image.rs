@@ -3,8 +3,6 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::fields::items;
-
 /// The signals 1 to 31 of Linux on x86 and ARM.
 const SIGNALS: [&str; 31] = [
     "HUP", "INT", "QUIT", "ILL", "TRAP", "ABRT", "BUS", "FPE", "KILL", "USR1", "SEGV", "USR2", "PIPE",
@@ -37,12 +35,18 @@ pub(crate) struct ReadImage {
 }
 
 impl ImageConfig {
-    /// What precedes the `args` of the container. These replace the `CMD`.
-    pub(crate) fn command(&self, container: &Value) -> Vec<&str> {
+    /// The `command` for a container. Its `args` would replace the `CMD`.
+    pub(crate) fn command(&self, has_args: bool) -> Vec<Value> {
         // `ENTRYPOINT [""]` takes back that of the base image.
         let entrypoint = if self.entrypoint == [""] { &[] } else { self.entrypoint.as_slice() };
-        let cmd = if items(&container["args"]).is_empty() { self.cmd.as_slice() } else { &[] };
-        entrypoint.iter().chain(cmd).map(String::as_str).collect()
+        let cmd = if has_args { &[] } else { self.cmd.as_slice() };
+        // The kubelet replaces $(NAME) and $$ in a container's command, and not in an image's.
+        entrypoint.iter().chain(cmd).map(|word| word.replace('$', "$$").into()).collect()
+    }
+
+    /// Whether [`Self::command`] gives these words. The container may have gained or lost its `args` since.
+    pub(crate) fn has_command(&self, words: &[Value]) -> bool {
+        self.command(true) == words || self.command(false) == words
     }
 }
 

@@ -103,16 +103,19 @@ impl Record {
     }
 
     fn restore_work(&self, container: &mut Object) {
-        if let Some(Value::Array(command)) = container.get_mut("command")
-            && command.first().is_some_and(|program| program == PROGRAM)
-            && let Some(end) = command.iter().position(|word| word == "--")
-        {
-            command.drain(..=end);
+        let mut former = self.former_container.clone();
+        if let Some(Value::Array(command)) = container.get_mut("command") {
+            let end = command.iter().position(|word| word == "--").filter(|_| command[0] == PROGRAM);
+            command.drain(..end.map_or(0, |end| end + 1));
+            // The image's command must not replace one that the container was given since.
+            if end.is_none() || self.image.as_ref().is_some_and(|image| !image.config.has_command(command)) {
+                former.remove("command");
+            }
         }
         fields::remove_named(container, "env", &self.env);
         fields::remove_named(container, "ports", &[NAME]);
         fields::remove_named(container, "volumeMounts", &self.volumes);
-        restore(container, &self.former_container);
+        restore(container, &former);
         self.restore_lifecycle(container);
     }
 

@@ -55,22 +55,22 @@ fn of_image(
     let config = config.as_ref().map_err(|why| {
         format!("the container {name} names no command, and its image {image} cannot be read: {why}")
     })?;
-    let command = config.command(work);
-    if command.is_empty() && items(&work["args"]).is_empty() {
+    let has_args = !items(&work["args"]).is_empty();
+    let command = config.command(has_args);
+    if command.is_empty() && !has_args {
         return Err(format!(
             "neither the container {name} nor its image {image} names a command: give --command 'PROGRAM ARGUMENT…'"
         ));
     }
     report.change(format!("container {name} gets the command of its image {image}"));
-    if let Some(init) = command.first().filter(|program| INITS.contains(program)) {
+    if let Some(init) = command.first().and_then(Value::as_str).filter(|program| INITS.contains(program)) {
         report.warn(format!(
             "the image starts {init}, which may insist on being process 1, and that is now the candidate: if the work \
              ends at once, give the application's own command as --command"
         ));
     }
     record.image = Some(ReadImage { name: image.clone(), config: config.clone() });
-    // The kubelet replaces $(NAME) and $$ in a container's command, and not in an image's.
-    Ok(command.iter().map(|word| word.replace('$', "$$").into()).collect())
+    Ok(command)
 }
 
 fn not_read(work: &Value) -> String {

@@ -110,3 +110,19 @@ fn the_stop_signal_of_the_image_stops_the_work_unless_the_container_has_one() {
         assert_eq!(report.contains("cannot stop work by"), flag.is_none(), "{report}");
     }
 }
+
+#[test]
+fn a_command_that_the_container_was_given_since_is_not_replaced_by_that_of_the_image() {
+    let settings = having("work:1", Ok(image(&["/entry"], &["serve"], None)));
+    let (object, _) = injected(&deployment(&json!({"command": null})), &settings);
+    let edited = [items(&work(&object)["command"]), &[json!("--own")]].concat();
+    for (key, value, command) in [
+        ("command", json!(["/own"]), json!(["/own"])),
+        ("command", edited.into(), json!(["/entry", "serve", "--own"])),
+        ("args", json!(["own"]), json!(["/entry"])),
+    ] {
+        let mut object = object.clone();
+        object["spec"]["template"]["spec"]["containers"][0][key] = value;
+        assert_eq!(wrapped(&injected(&object, &settings).0), command);
+    }
+}
