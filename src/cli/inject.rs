@@ -9,11 +9,13 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, IsTerminal, Read};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::{Context, bail};
 use clap::{ArgGroup, Args, ValueEnum};
 use quorate_host::files;
 use quorate_inject::{Mode, Readiness, Settings, Traffic, Voters};
+use quorate_registry::Registries;
 
 use super::registry_flags::RegistryFlags;
 use super::{Exit, output};
@@ -160,10 +162,8 @@ pub(super) fn execute(arguments: &InjectArguments) -> anyhow::Result<Exit> {
     let input = read(&arguments.file)?;
     let changed = match settings {
         Some(mut settings) => {
-            if !arguments.no_registry {
-                let needed = quorate_inject::needed_images(&input, &arguments.only, &settings)?;
-                settings.images = images::read(needed, &arguments.registries)?;
-            }
+            let needed = quorate_inject::needed_images(&input, &arguments.only, &settings)?;
+            settings.images = images::read(needed, arguments)?;
             quorate_inject::inject(&input, &arguments.only, &settings)?
         }
         None => quorate_inject::remove(&input, &arguments.only)?,
@@ -204,13 +204,8 @@ fn read(file: &Path) -> anyhow::Result<String> {
 
 impl InjectArguments {
     /// `None` with `--no-registry`. `timeout` is for all requests about one image.
-    #[cfg(feature = "kubernetes")]
-    pub(super) fn registries(
-        &self,
-        timeout: std::time::Duration,
-    ) -> anyhow::Result<Option<quorate_registry::Registries>> {
-        let registries =
-            (!self.no_registry).then(|| quorate_registry::Registries::new(self.registries.settings(timeout)));
+    pub(super) fn registries(&self, timeout: Duration) -> anyhow::Result<Option<Registries>> {
+        let registries = (!self.no_registry).then(|| Registries::new(self.registries.settings(timeout)));
         registries.transpose().context("--registry-ca")
     }
 

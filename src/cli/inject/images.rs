@@ -3,12 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use anyhow::Context;
 use futures_util::{StreamExt, stream};
-use quorate_registry::{Credentials, Error, ImageConfig, Registries};
+use quorate_registry::{Credentials, Error, ImageConfig};
 
+use super::InjectArguments;
 use crate::cli::block_on;
-use crate::cli::registry_flags::RegistryFlags;
 
 /// For one image: a token, ten platforms and a credential helper, over a slow line.
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -17,12 +16,12 @@ const MAX_PARALLEL_IMAGES: usize = 16;
 
 pub(super) fn read(
     images: BTreeSet<String>,
-    flags: &RegistryFlags,
+    arguments: &InjectArguments,
 ) -> anyhow::Result<BTreeMap<String, Result<ImageConfig, String>>> {
     if images.is_empty() {
         return Ok(BTreeMap::new());
     }
-    let registries = Registries::new(flags.settings(TIMEOUT)).context("--registry-ca")?;
+    let Some(registries) = arguments.registries(TIMEOUT)? else { return Ok(BTreeMap::new()) };
     let credentials = Credentials::from_docker_files();
     let read = async |image: String| {
         let config = registries.read(&image, &credentials).await.map_err(|error| with_remedy(&error));
