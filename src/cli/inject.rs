@@ -28,6 +28,7 @@ const INPUT_LIMIT_BYTES: u64 = 64 << 20;
 /// Make the workloads in Kubernetes manifests singletons: manifests in, manifests out
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, group = ArgGroup::new("source").required(true))]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(super) struct InjectArguments {
     /// Manifests in YAML or JSON; - is standard input
     #[arg(value_name = "FILE", default_value = "-")]

@@ -80,7 +80,8 @@ fn the_identity_token_of_docker_is_exchanged_and_no_registry_sends_nothing() {
 
 #[tokio::test]
 async fn a_broken_response_is_refused_and_not_repeated() {
-    let broken: [(fn(&Request) -> Response, &str); 8] = [
+    type Respond = fn(&Request) -> Response;
+    let broken: [(Respond, &str); 8] = [
         (|_| status(503, ""), "status 503"),
         (|_| status(404, ""), "does not have the image"),
         (|_| status(302, "location: /again"), "redirects too often"),

@@ -92,20 +92,25 @@ pub(super) fn update(
     let is_selected_by = |key: &&str| service["spec"]["selector"][key] == LEADER;
     match selected.iter().find_map(|backend| backend.label.as_deref()) {
         Some(key) if is_selected_by(&key) => report.change(format!("{name} selects the leader already")),
-        Some(key) => match obstacle(&service, key, &selected, managed) {
-            Some(why) => report.warn(format!(
-                "{name} stays as it is, and leads to standbys, too, because {why}. For the leader, add a Service whose \
-                 selector also has {key}: {LEADER}"
-            )),
-            None => {
+        Some(key) => {
+            if let Some(why) = obstacle(&service, key, &selected, managed) {
+                report.warn(format!(
+                    "{name} stays as it is, and leads to standbys, too, because {why}. For the leader, add a Service \
+                     whose selector also has {key}: {LEADER}"
+                ));
+            } else {
                 narrow(&mut service, key);
                 report.change(format!("{name} leads to the leader alone"));
             }
-        },
+        }
         None if is_marked(object) => report.change(format!("{name} leads to all pods again")),
         None => {
-            if let Some(key) = selected.iter().filter_map(|backend| backend.former_label.as_deref()).find(is_selected_by) {
-                report.warn(format!("{name} selects by {key}, which no pod will have: remove that from its selector"));
+            if let Some(key) =
+                selected.iter().filter_map(|backend| backend.former_label.as_deref()).find(is_selected_by)
+            {
+                report.warn(format!(
+                    "{name} selects by {key}, which no pod will have: remove that from its selector"
+                ));
             }
         }
     }
