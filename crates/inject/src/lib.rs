@@ -109,6 +109,7 @@ pub fn needed_images(
 /// The input is not a list of manifests, or a flag is missing or does not fit.
 pub fn inject(manifests: &str, only: &[String], settings: &Settings) -> Result<Output, Error> {
     let mut containers = Vec::new();
+    let mut candidates = 0;
     let mut given_command = None;
     let output = change(manifests, only, false, |workload, object, report| {
         let had_revision = rollout::has_revision(workload, object);
@@ -152,17 +153,17 @@ pub fn inject(manifests: &str, only: &[String], settings: &Settings) -> Result<O
             containers.extend(record.clients.iter().cloned());
         } else {
             containers.push(record.container.clone());
+            candidates += 1;
         }
         record.store(workload, object)
     })?;
     if let Some(name) = settings.containers.iter().find(|name| !containers.contains(name)) {
         return Err(Error::Flag(format!("--container {name}: no workload in the input has this container")));
     }
-    if settings.election.is_some() && containers.len() > 1 {
+    if settings.election.is_some() && candidates > 1 {
         return Err(Error::Flag(format!(
-            "--election would put {} workloads into one election, and only one of them would run: choose one with \
-             --only KIND/NAME, or leave --election out",
-            containers.len()
+            "--election would put {candidates} workloads into one election, and only one of them would run: choose one with \
+             --only KIND/NAME, or leave --election out"
         )));
     }
     Ok(output)
