@@ -21,7 +21,7 @@ const MAX_NAME_BYTES: usize = 16;
 /// What an image ran when its manifest had this hash.
 #[derive(Clone, Debug)]
 pub(crate) struct Resolved {
-    hash: String,
+    pub(crate) hash: String,
     pub(crate) config: ImageConfig,
 }
 

@@ -71,7 +71,13 @@ impl Registries {
         known: Option<&Resolved>,
     ) -> Result<Resolved, Error> {
         let read = async {
-            let (repository, manifest) = Repository::open(&self.transport, image, credentials).await?;
+            if let Some(known) = known
+                && Repository::is_unchanged(&self.transport, image, credentials, &known.hash).await?
+            {
+                return Ok(known.clone());
+            }
+            let (repository, manifest) =
+                Repository::read_manifest(&self.transport, image, credentials).await?;
             image::resolve(&repository, &manifest, known).await
         };
         tokio::time::timeout(self.timeout, read).await.unwrap_or(Err(Error::Timeout(self.timeout)))

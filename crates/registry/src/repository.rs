@@ -8,7 +8,7 @@ use oci_client::manifest::{
     OCI_IMAGE_MEDIA_TYPE,
 };
 use reqwest::header::{CONTENT_TYPE, WWW_AUTHENTICATE};
-use reqwest::{RequestBuilder, Response, StatusCode};
+use reqwest::{Method, RequestBuilder, Response, StatusCode};
 use ring::digest;
 use serde::Deserialize;
 use url::{Url, form_urlencoded};
@@ -50,12 +50,13 @@ struct TokenResponse {
 }
 
 impl<'a> Repository<'a> {
-    /// Also returns the image's manifest: only the request for it shows whether a login is accepted.
-    pub(crate) async fn open(
+    /// Also returns the response to `method` for the image's manifest: only that shows whether a login is accepted.
+    async fn open(
         transport: &'a Transport,
         image: &Reference,
         credentials: &Credentials,
-    ) -> Result<(Self, Vec<u8>), Error> {
+        method: &Method,
+    ) -> Result<(Self, Response), Error> {
         let host = if image.registry() == DOCKER_HUB { "registry-1.docker.io" } else { image.registry() };
         let url = |scheme| {
             Url::parse(&format!("{scheme}://{host}/v2/{}/", image.repository())).or(Err(Error::Name))
@@ -63,20 +64,42 @@ impl<'a> Repository<'a> {
         let plain = url("http")?;
         let first = if transport.is_insecure(&plain) { plain.clone() } else { url("https")? };
         let mut repository = Self { transport, url: first, authorization: Authorization::None };
-        let path = format!("manifests/{}", image.digest().or(image.tag()).unwrap_or("latest"));
-        let mut response = match repository.get(&path).await {
+        let path = manifest_path(image);
+        let mut response = match repository.request(method, &path).await {
             // As Docker and containerd do.
             Err(Error::NoTls(_)) if transport::is_loopback(&plain) => {
                 repository.url = plain;
-                repository.get(&path).await?
+                repository.request(method, &path).await?
             }
             response => response?,
         };
         if let Some(challenge) = repository.challenge(&response)? {
-            response = repository.log_in(&challenge, image, credentials, &path).await?;
+            response = repository.log_in(&challenge, image, credentials, method).await?;
         }
-        let manifest = content(response, image.digest()).await?;
-        Ok((repository, manifest))
+        Ok((repository, response))
+    }
+
+    /// Opens the repository, and reads the image's manifest.
+    pub(crate) async fn read_manifest(
+        transport: &'a Transport,
+        image: &Reference,
+        credentials: &Credentials,
+    ) -> Result<(Self, Vec<u8>), Error> {
+        let (repository, response) = Self::open(transport, image, credentials, &Method::GET).await?;
+        Ok((repository, content(response, image.digest()).await?))
+    }
+
+    /// Whether the image's manifest still has this SHA-256. Docker Hub counts each `GET` of a manifest against a quota that
+    /// the nodes share, and no `HEAD`.
+    pub(crate) async fn is_unchanged(
+        transport: &'a Transport,
+        image: &Reference,
+        credentials: &Credentials,
+        hash: &str,
+    ) -> Result<bool, Error> {
+        let (_, response) = Self::open(transport, image, credentials, &Method::HEAD).await?;
+        let digest = response.headers().get("docker-content-digest");
+        Ok(response.status().is_success() && digest.is_some_and(|digest| *digest == format!("sha256:{hash}")))
     }
 
     /// `kind` is `manifests` or `blobs`.
@@ -84,13 +107,13 @@ impl<'a> Repository<'a> {
         if !digest.chars().all(|one| one.is_ascii_alphanumeric() || one == ':') {
             return Err(Error::Response("names an invalid digest"));
         }
-        content(self.get(&format!("{kind}/{digest}")).await?, Some(digest)).await
+        content(self.request(&Method::GET, &format!("{kind}/{digest}")).await?, Some(digest)).await
     }
 
-    async fn get(&self, path: &str) -> Result<Response, Error> {
+    async fn request(&self, method: &Method, path: &str) -> Result<Response, Error> {
         let url = self.url.join(path).or(Err(Error::Name))?;
         let accept = format!("{}, */*", MANIFEST_TYPES.join(", "));
-        self.transport.get(&url, &accept, |request| self.authorization.apply(request)).await
+        self.transport.request(method, &url, &accept, |request| self.authorization.apply(request)).await
     }
 
     /// A host to which the registry has redirected cannot ask for the registry's login.
@@ -123,7 +146,7 @@ impl<'a> Repository<'a> {
         challenge: &Challenge,
         image: &Reference,
         credentials: &Credentials,
-        path: &str,
+        method: &Method,
     ) -> Result<Response, Error> {
         let (logins, mut refusal) = match credentials.logins(image).await {
             Ok(logins) => (logins, Error::Denied),
@@ -140,7 +163,7 @@ impl<'a> Repository<'a> {
                 (Challenge::Basic, Some(Login::Password { .. })) => Authorization::of(login),
                 (Challenge::Basic, Some(Login::IdentityToken(_)) | None) => continue,
             };
-            let response = self.get(path).await?;
+            let response = self.request(method, &manifest_path(image)).await?;
             if response.status() == StatusCode::NOT_FOUND {
                 // Some registries hide an image from a login that may not see it.
                 refusal = Error::NotFound;
@@ -178,7 +201,9 @@ impl<'a> Repository<'a> {
             let mut url = realm.clone();
             url.query_pairs_mut().extend_pairs(fields);
             let authorization = Authorization::of(login);
-            self.transport.get(&url, "application/json", |request| authorization.apply(request)).await?
+            self.transport
+                .request(&Method::GET, &url, "application/json", |request| authorization.apply(request))
+                .await?
         };
         // OAuth refuses a grant with 400.
         if is_refusal(&response) || response.status() == StatusCode::BAD_REQUEST {
@@ -210,6 +235,10 @@ impl Authorization {
             Self::Bearer(token) => request.bearer_auth(token),
         }
     }
+}
+
+fn manifest_path(image: &Reference) -> String {
+    format!("manifests/{}", image.digest().or(image.tag()).unwrap_or("latest"))
 }
 
 fn is_refusal(response: &Response) -> bool {

@@ -9,7 +9,7 @@ use std::path::Path;
 
 use quorate_host::pinned::is_webpki;
 use reqwest::header::LOCATION;
-use reqwest::{Client, RequestBuilder, Response, redirect};
+use reqwest::{Client, Method, RequestBuilder, Response, redirect};
 use rustls::CertificateError;
 use url::{Host, Position, Url};
 
@@ -59,15 +59,17 @@ impl Transport {
     }
 
     /// Follows redirects. `authorize` is applied only to requests for the scheme, host and port of `url`.
-    pub(crate) async fn get(
+    pub(crate) async fn request(
         &self,
+        method: &Method,
         url: &Url,
         accept: &str,
         authorize: impl Fn(RequestBuilder) -> RequestBuilder,
     ) -> Result<Response, Error> {
         let mut at = url.clone();
         for _ in 0..=MAX_REDIRECTS {
-            let request = self.client(&at).get(at.clone()).header(reqwest::header::ACCEPT, accept);
+            let request =
+                self.client(&at).request(method.clone(), at.clone()).header(reqwest::header::ACCEPT, accept);
             let request = if at.origin() == url.origin() { authorize(request) } else { request };
             let response = send(request, &at).await?;
             let location = response.headers().get(LOCATION).and_then(|location| location.to_str().ok());

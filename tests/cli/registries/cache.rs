@@ -48,23 +48,21 @@ async fn an_old_answer_serves_during_an_outage_but_not_after_a_refusal() {
         code => status(code, ""),
     });
     let cache = cache(Duration::ZERO);
+    // Docker Hub counts these against its quota.
+    let gets = || registry.requests().iter().filter(|request| !request.is_head).count();
     let steps = [
         (1, "/v1", 2),
-        (1, "/v1", 1),
+        (1, "/v1", 0),
         (2, "/v2", 2),
         (503, "/v2", 1),
         (429, "/v2", 1),
-        (401, "", 1),
+        (401, "", 0),
         (503, "", 1),
     ];
     for (next, program, requests) in steps {
         state.store(next, Ordering::SeqCst);
-        let before = registry.requests().len();
+        let before = gets();
         let answer = cache.read(&registry.image(), &Credentials::default()).await.unwrap_or_default();
-        assert_eq!(
-            (answer.entrypoint.concat().as_str(), registry.requests().len() - before),
-            (program, requests),
-            "{next}"
-        );
+        assert_eq!((answer.entrypoint.concat().as_str(), gets() - before), (program, requests), "{next}");
     }
 }

@@ -4,7 +4,7 @@ use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 
-use quorate_testkit::registry::Image;
+use quorate_testkit::registry::{Image, digest_of};
 use serde_json::json;
 
 /// `user:sesame`.
@@ -12,6 +12,7 @@ pub const BASIC: &str = "Basic dXNlcjpzZXNhbWU=";
 
 #[derive(Clone, Debug)]
 pub struct Request {
+    pub is_head: bool,
     pub path: String,
     /// Empty if there is no such header.
     pub authorization: String,
@@ -61,8 +62,12 @@ fn serve(mut stream: &TcpStream, respond: impl Fn(&Request) -> Response) -> io::
     let header = |name: &str| lines.iter().find_map(|line| line.strip_prefix(name)).unwrap_or_default();
     let mut body = String::new();
     reader.take(header("content-length: ").parse().unwrap_or(0)).read_to_string(&mut body)?;
-    let (status, head, body) =
-        respond(&Request { path: path.into(), authorization: header("authorization: ").into(), body });
+    let (status, head, body) = respond(&Request {
+        is_head: lines[0].starts_with("HEAD "),
+        path: path.into(),
+        authorization: header("authorization: ").into(),
+        body,
+    });
     stream.write_all(
         &[format!("HTTP/1.1 {status} x\r\n{head}connection: close\r\n\r\n").into_bytes(), body].concat(),
     )
@@ -80,5 +85,10 @@ pub fn status(status: u16, header: &str) -> Response {
 /// The manifest or the configuration of an image that runs `program`.
 pub fn content(request: &Request, program: &str) -> Response {
     let image = Image::new(json!({"Entrypoint": [program]}));
-    ok(if request.path.contains("/manifests/") { image.manifest() } else { image.config_blob() })
+    let body = if request.path.contains("/manifests/") { image.manifest() } else { image.config_blob() };
+    (
+        200,
+        format!("docker-content-digest: {}\r\n", digest_of(&body)),
+        if request.is_head { Vec::new() } else { body },
+    )
 }
