@@ -110,6 +110,9 @@ fn before_the_first_election_it_says_so_and_writes_nothing() {
         &["none yet", "3 of 3 answer, quorum 2", "a      empty", "safety     safest mode", "This is normal"],
     );
     assert!(!text.contains("too few") && !text.contains("a: "), "{text}");
+    let mut all = quorate(&["status", "--all"], VOTERS.iter().zip(&trio.urls));
+    let all = quorate_testkit::process::said(all.env("QUORATE_TIMING_VOTER_TIMEOUT", "2s"));
+    assert!(all.contains("This is normal") && !all.contains("a: "), "{all}");
     let (json, _) = trio.json();
     assert_eq!(json["voter"][0]["state"], "amnesia");
     assert_eq!(json["notes"][0], "a: stores nothing yet, or lost its data; a running candidate lets it join");

@@ -32,8 +32,9 @@ fn as_table(listing: &Listing, key_prefix: &str, paint: Paint) -> String {
     if !listing.locks.is_empty() || listing.more_locks > 0 {
         parts.push(locks(listing, paint));
     }
-    if !listing.notes.is_empty() {
-        parts.push(listing.notes.join("\n") + "\n");
+    let notes = listing.notes_for_people();
+    if !notes.is_empty() {
+        parts.push(notes.join("\n") + "\n");
     }
     parts.join("\n")
 }
@@ -58,7 +59,7 @@ fn facts(listing: &Listing, key_prefix: &str, paint: Paint) -> String {
         fact("paused", &format!("all, {}", pause.details()), Mark::Warn);
     }
     let voters = &listing.voters;
-    fact("voters", &table::voters(voters), voters.margin.may_fail.map_or(Mark::Bad, |_| Mark::None));
+    fact("voters", &table::voters(voters), table::voters_mark(voters));
     change::line(voters, &mut fact);
     trust::line(voters.trust_servers, &mut fact);
     text

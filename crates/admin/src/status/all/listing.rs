@@ -78,6 +78,13 @@ pub struct SetSummary {
 }
 
 impl Listing {
+    /// Like `notes`, without those about voters that are expected to have no data.
+    #[must_use]
+    pub fn notes_for_people(&self) -> Vec<&str> {
+        let about_list = self.notes.iter().filter(|note| !self.voters.notes.contains(note));
+        self.voters.notes_for_people.iter().chain(about_list).map(String::as_str).collect()
+    }
+
     pub(super) fn new(
         voters: Report,
         inventory: &Inventory,
