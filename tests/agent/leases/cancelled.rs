@@ -1,5 +1,9 @@
 //! Clients that give up, hang up or miss a response. No name stays locked for them, and nobody else's lease ends.
 
+use std::io::Write;
+use std::os::unix::net::UnixStream;
+
+use nix::sys::signal::Signal;
 use quorate_testkit::lease_client::{JSON, Pending};
 
 use super::*;
@@ -71,12 +75,15 @@ fn an_id_serves_one_request() {
 fn a_deletion_counts_even_if_its_client_hangs_up_at_once() {
     let voters = Voters::experienced(3, TTL);
     let a = Host::new("a", &voters, TTL);
-    // The agent notices about every second hangup before it has begun with the request.
-    for number in 0..20 {
-        let lease = a.take(&json!({ "name": format!("order-{number}"), "ttlMs": LONG_TTL_MS }));
-        drop(a.send("DELETE", &format!("/leases/{}", lease.id), &[], b"").unwrap());
-    }
-    eventually("all are released", || held(&a) == 0);
+    let mut lease = a.take(&json!({ "name": "orders", "ttlMs": LONG_TTL_MS }));
+    let mut idle = UnixStream::connect(socket_in(&a.directory)).unwrap();
+    // Connections are accepted in their order, so after this the agent waits for a request on the idle one.
+    lease.keep(Duration::ZERO);
+    a.agent.signal(Signal::SIGSTOP);
+    write!(idle, "DELETE /leases/{} HTTP/1.1\r\nHost: localhost\r\n\r\n", lease.id).unwrap();
+    drop(idle);
+    a.agent.signal(Signal::SIGCONT);
+    eventually("it is released", || held(&a) == 0);
 }
 
 #[test]
