@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use quorate_redis::{
-    MAX_MEMBER_BYTES, MAX_NOTE_BYTES, MAX_NOTES, Note, NotesAbout, VoterError, VoterErrorKind,
+    MAX_MEMBER_BYTES, MAX_NOTE_BYTES, MAX_NOTES, Note, NotesAbout, Retention, VoterError, VoterErrorKind,
 };
 use quorate_testkit::on_every_server;
 use quorate_testkit::{Rig, TEST_TIMEOUT, eventually};
@@ -101,5 +101,44 @@ on_every_server! {
             .collect();
         assert_eq!(read, [vec![("a", "three"), ("b", "two")], vec![("x", "1")]]);
         assert_eq!(tokio::time::timeout(TEST_TIMEOUT, heard.recv()).await.unwrap().unwrap().released, None);
+    }
+}
+
+/// Writes these notes in their order, and returns the names that the voter keeps.
+async fn retained(rig: &Rig, retention: Retention, notes: &[Note]) -> Vec<String> {
+    let key = rig.scope.notes(NotesAbout::Prefix, "present").with_retention(retention);
+    let kept = rig.voter.notes(&[key], notes, None, TEST_TIMEOUT).await.unwrap().remove(0);
+    kept.into_iter().map(|note| note.name).collect()
+}
+
+on_every_server! {
+    async fn ended_requests_are_stored_last_and_dropped_first(version) {
+        let rig = Rig::new(version);
+        let hour = Duration::from_hours(1);
+        let mut notes = vec![note("paused", r#"{"number":1,"wish":{}}"#, hour), note("unknown", "of a later version", hour)];
+        notes.extend((0..300).map(|number| note(&number.to_string(), r#"{"number":1,"wish":null}"#, hour)));
+        notes.push(note("over", r#"{"number":1,"wish":{},"outlives_ms":3600000}"#, hour));
+        let kept = retained(&rig, Retention::Requests, &notes).await;
+        assert_eq!(kept[..4], ["unknown", "paused", "over", "299"]);
+        assert_eq!(kept.len(), 200);
+    }
+}
+
+on_every_server! {
+    async fn the_history_has_the_newest_hundred_and_the_last_of_each_election(version) {
+        let rig = Rig::new(version);
+        let entry = |term: usize, election: &str| note(&format!("{term} {election}"), "x", Duration::from_hours(1));
+        let runs = |election: &str, count| (0..count).map(|term| entry(term, election)).collect::<Vec<_>>();
+        let names = |notes: &[Note]| notes.iter().rev().map(|note| note.name.clone()).collect::<Vec<_>>();
+        let nightly = runs("nightly backup", 12);
+        let frequent = runs("frequent", 150);
+        let kept = retained(&rig, Retention::History, &[&nightly[..], &frequent].concat()).await;
+        assert_eq!(kept, names(&[&nightly[2..], &frequent[50..]].concat()));
+
+        let many: Vec<_> = (0..10).flat_map(|term| (0..70).map(move |job| entry(term, &format!("job-{job}")))).collect();
+        let kept = retained(&rig, Retention::History, &many).await;
+        assert_eq!(kept.len(), 500);
+        assert_eq!(kept[..100], names(&many[600..]));
+        assert_eq!(kept[494..], names(&nightly[6..]), "each election has as many, or one more");
     }
 }

@@ -63,6 +63,7 @@ pub use self::naming::{
 };
 pub use self::notes::{
     MAX_MEMBER_BYTES, MAX_MEMBERS, MAX_NOTE_BYTES, MAX_NOTE_TTL, MAX_NOTES, Note, NotesAbout, NotesKey,
+    Retention,
 };
 pub use self::queue::{QueuePlace, QueueVisit, Ticket};
 pub use self::redis::operations_script;

@@ -1,8 +1,12 @@
 -- Notes decide nothing about who may lead, so the server's clock may end them.
 -- KEYS: each has the notes of one kind. ARGV: how many of a kind are kept at most; a channel on which listeners are notified
--- ('': nobody is); then for each key how many notes are written, and of each its name, its text ('' removes it) and for how many ms
--- it lasts. Answers the notes of each kind, the newest first: name, text and what is left in ms of each.
+-- ('': nobody is); then for each key its retention, how many notes are written, and of each its name, its text ('' removes it) and
+-- for how many ms it lasts. Answers the notes of each kind in their stored order: name, text and what is left in ms of each.
 local MAX_NOTES, CHANNEL = tonumber(ARGV[1]), ARGV[2]
+-- At least as many ended requests as there can be others. Every candidate reads them all, once per ttl.
+local MAX_REQUESTS = 200
+-- About 125 kB, which a candidate reads after each change of its leader.
+local MAX_HISTORY, MAX_PER_ELECTION = 500, 10
 
 local time = redis.call('TIME')
 local now = tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)
@@ -24,9 +28,64 @@ local function written(notes, name, text, lasts)
     kept[1] = {name, text, now + lasts}
   end
   for _, note in ipairs(notes) do
-    if note[1] ~= name and #kept < MAX_NOTES then
+    if note[1] ~= name then
       kept[#kept + 1] = note
     end
+  end
+  return kept
+end
+
+local function first(notes, count)
+  for index = #notes, count + 1, -1 do
+    notes[index] = nil
+  end
+  return notes
+end
+
+local function has_ended(request)
+  local is_readable, fields = pcall(cjson.decode, request[2])
+  return is_readable and type(fields) == 'table'
+    and (fields.wish == cjson.null or request[3] - (tonumber(fields.outlives_ms) or 0) <= now)
+end
+
+-- Which notes stay, for each `Retention` of notes.rs. Each gets them with the newest first.
+local retain = {}
+
+function retain.newest(notes)
+  return first(notes, MAX_NOTES)
+end
+
+-- Ended requests are stored last, because earlier versions keep the first MAX_NOTES when they write.
+function retain.requests(notes)
+  local kept, ended = {}, {}
+  for _, note in ipairs(notes) do
+    table.insert(has_ended(note) and ended or kept, note)
+  end
+  for _, note in ipairs(ended) do
+    kept[#kept + 1] = note
+  end
+  return first(kept, MAX_REQUESTS)
+end
+
+-- The newest have rank 0. An older one has rank n if it is the n-th latest of its election. Low ranks get the room first.
+function retain.history(notes)
+  local counts, ranks = {}, {}
+  for index, note in ipairs(notes) do
+    local election = string.match(note[1], ' (.*)') or ''
+    counts[election] = (counts[election] or 0) + 1
+    ranks[index] = index <= MAX_NOTES and 0 or counts[election]
+  end
+  local stays, room = {}, MAX_HISTORY
+  for rank = 0, MAX_PER_ELECTION do
+    for index = 1, #notes do
+      if ranks[index] == rank and room > 0 then
+        stays[index], room = true, room - 1
+      end
+    end
+  end
+  local kept = {}
+  for index, note in ipairs(notes) do
+    kept[#kept + 1] = stays[index] and note or nil
   end
   return kept
 end
@@ -45,14 +104,15 @@ end
 
 local kinds, at = {}, 3
 for index, key in ipairs(KEYS) do
-  local notes, count = read(key), tonumber(ARGV[at])
-  for first = at + 1, at + 3 * count, 3 do
-    notes = written(notes, ARGV[first], ARGV[first + 1], tonumber(ARGV[first + 2]))
+  local notes, count = read(key), tonumber(ARGV[at + 1])
+  for name = at + 2, at + 1 + 3 * count, 3 do
+    notes = written(notes, ARGV[name], ARGV[name + 1], tonumber(ARGV[name + 2]))
   end
   if count > 0 then
+    notes = retain[ARGV[at]](notes)
     store(key, notes)
   end
-  kinds[index], at = notes, at + 1 + 3 * count
+  kinds[index], at = notes, at + 2 + 3 * count
 end
 if CHANNEL ~= '' then
   -- Without the right to the channel they look later.

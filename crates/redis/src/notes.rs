@@ -13,7 +13,7 @@ use super::scope::{Keys, Scope};
 
 /// The longest text of a note, in bytes.
 pub const MAX_NOTE_BYTES: usize = 1000;
-/// The most notes of one kind about one election; the oldest are dropped.
+/// The most notes of one kind, unless its [`Retention`] adds room.
 pub const MAX_NOTES: usize = 100;
 /// The most members of one group; those that were silent for longest are dropped.
 pub const MAX_MEMBERS: usize = 2000;
@@ -44,13 +44,40 @@ pub enum NotesAbout {
 
 /// The key of the notes of one kind.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct NotesKey(String);
+pub struct NotesKey {
+    name: String,
+    retention: Retention,
+}
+
+/// Which notes of a kind a voter keeps when there are more than [`MAX_NOTES`]. Earlier versions always keep the first
+/// [`MAX_NOTES`] when they write.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Retention {
+    /// The newest.
+    Newest,
+    /// Operator requests: those in force come first, then the newest that have ended, up to 200 in all.
+    Requests,
+    /// Notes named `TERM ELECTION`: the newest [`MAX_NOTES`], and the last ten of each election, up to 500 in all.
+    History,
+}
+
+impl NotesKey {
+    fn new(name: String) -> Self {
+        Self { name, retention: Retention::Newest }
+    }
+
+    /// The same key, whose writes apply this retention.
+    #[must_use]
+    pub fn with_retention(self, retention: Retention) -> Self {
+        Self { retention, ..self }
+    }
+}
 
 impl Scope {
     /// The key of the notes of a kind (a word in lower case).
     #[must_use]
     pub fn notes(&self, info: NotesAbout, kind: &str) -> NotesKey {
-        NotesKey(match info {
+        NotesKey::new(match info {
             NotesAbout::Election => format!("{}:notes:{kind}", self.keys_begin()),
             NotesAbout::Prefix => format!("{}:notes:{kind}", self.memory_key()),
         })
@@ -59,7 +86,7 @@ impl Scope {
     /// The same for the notes about another election of the key prefix.
     #[must_use]
     pub fn notes_of(&self, election: &str, kind: &str) -> NotesKey {
-        NotesKey(self.key(election, &format!("notes:{kind}")))
+        NotesKey::new(self.key(election, &format!("notes:{kind}")))
     }
 
     /// A scope for all elections of the key prefix, like an election without a name. [Listeners](Voter::listen) of it
@@ -135,7 +162,7 @@ impl Voter {
         member: Option<&Note>,
         timeout: Duration,
     ) -> Result<Vec<Note>, VoterError> {
-        let key = NotesKey(format!("{}:members:{group}", scope.memory_key()));
+        let key = NotesKey::new(format!("{}:members:{group}", scope.memory_key()));
         let notes = member.map_or(&[][..], std::slice::from_ref);
         let writing = WriteRequest { max: MAX_MEMBERS, longest: MAX_MEMBER_BYTES, channel: "" };
         Ok(self.write(&[(&key, notes)], writing, timeout).await?.pop().unwrap_or_default())
@@ -153,8 +180,8 @@ impl Voter {
             let limits = format!("a note has at most {longest} bytes and lasts for at most a year");
             return Err(VoterError::with(VoterErrorKind::Other, limits));
         }
-        let keys: Vec<_> = writes.iter().map(|(key, _)| key.0.as_str()).collect();
-        let writes: Vec<_> = writes.iter().map(|(_, notes)| arguments(notes)).collect();
+        let keys: Vec<_> = writes.iter().map(|(key, _)| key.name.as_str()).collect();
+        let writes: Vec<_> = writes.iter().map(|(key, notes)| arguments(key.retention, notes)).collect();
         let common = [max.to_string(), channel.to_owned()];
         let kinds = self
             .with_connection(timeout, async |connection| connection.note(&keys, &common, &writes).await)
@@ -170,7 +197,12 @@ impl Voter {
 }
 
 /// The script's arguments that write these notes to one key.
-fn arguments(notes: &[Note]) -> Vec<String> {
+fn arguments(retention: Retention, notes: &[Note]) -> Vec<String> {
+    let retention = match retention {
+        Retention::Newest => "newest",
+        Retention::Requests => "requests",
+        Retention::History => "history",
+    };
     let fields = |note: &Note| [note.name.clone(), note.text.clone(), note.left.as_millis().to_string()];
-    std::iter::once(notes.len().to_string()).chain(notes.iter().flat_map(fields)).collect()
+    [retention.to_owned(), notes.len().to_string()].into_iter().chain(notes.iter().flat_map(fields)).collect()
 }

@@ -57,11 +57,11 @@ impl VoterConnection {
                 return self.values(reply);
             }
         }
-        // The first command notifies, and each one that writes: more than the number of notes.
+        // The first command notifies, and each one that writes: it has more than the retention and the number of notes.
         let quiet = [common[0].clone(), String::new()];
         let mut calls = Vec::new();
         for (index, (key, write)) in keys.chunks(1).zip(writes.chunks(1)).enumerate() {
-            let notifies = index == 0 || write[0].len() > 1;
+            let notifies = index == 0 || write[0].len() > 2;
             calls.push(call(key, if notifies { common } else { &quiet }, write));
         }
         let kinds = try_join_all(calls).await?.into_iter().map(|reply| self.values(reply));
