@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use quorate_proto::{Term, whole_ms};
-use quorate_redis::{MAX_NOTES, VoterError};
+use quorate_redis::{MAX_NOTES, VoterError, without_slot};
 
 use super::operator_requests::Pause;
 use super::rule::{HandoverDelay, HandoverReason, Placement};
@@ -12,11 +12,16 @@ use crate::handle::ElectionHandle;
 /// The changes since the last [`flush`](Self::flush).
 #[derive(Default)]
 pub(super) struct ChangeLog {
-    pauses: Vec<Repeated<Option<Pause>>>,
+    pauses: Vec<Repeated<Option<ScopedPause>>>,
+    /// The pause of the last warning. Further elections that begin during it are logged only for debugging.
+    warned: Option<ScopedPause>,
     handovers: Vec<(Term, Repeated<Cause>)>,
     /// The first election whose notes a voter has refused, and the error.
     refusal: Option<(String, String)>,
 }
+
+/// A pause, and the name that it is for; `None` for all elections of the key prefix.
+type ScopedPause = (Pause, Option<String>);
 
 /// Why a leader hands over, and who has requested that.
 type Cause = (HandoverReason, Option<String>);
@@ -30,10 +35,12 @@ struct Repeated<T> {
 
 impl ChangeLog {
     /// The election is paused now, or no longer.
-    pub(super) fn pause(&mut self, election: &str, pause: Option<&Pause>) {
+    pub(super) fn pause(&mut self, election: &str, pause: Option<&Pause>, is_for_all: bool) {
+        let name = (!is_for_all).then(|| without_slot(election).to_owned());
+        let change = pause.map(|pause| (pause.clone(), name));
         match self.pauses.last_mut() {
-            Some(last) if last.change.as_ref() == pause => last.count += 1,
-            _ => self.pauses.push(Repeated::new(election, pause.cloned())),
+            Some(last) if last.change == change => last.count += 1,
+            _ => self.pauses.push(Repeated::new(election, change)),
         }
     }
 
@@ -61,17 +68,21 @@ impl ChangeLog {
         for Repeated { change, first, count } in self.pauses.drain(..) {
             let election = (count == 1).then_some(first.as_str());
             let elections = (count > 1).then_some(count);
-            if let Some(Pause { by, reason, until, .. }) = change {
-                tracing::warn!(
-                    election,
-                    elections,
-                    by,
-                    reason,
-                    until,
-                    "paused: nobody leads until then, or until `quorate resume`"
-                );
-            } else {
-                tracing::info!(election, elections, "the pause is over");
+            match change {
+                None => tracing::info!(election, elections, "the pause is over"),
+                Some(_) if change == self.warned => tracing::debug!(election, elections, "paused, too"),
+                Some((Pause { ref by, ref reason, ref until, .. }, ref name)) => {
+                    tracing::warn!(
+                        election,
+                        elections,
+                        all = name.is_none().then_some(true),
+                        by,
+                        reason,
+                        until,
+                        "paused: nobody leads until then, or until `quorate resume`"
+                    );
+                    self.warned = change;
+                }
             }
         }
         for (term, Repeated { change: (cause, by), first, count }) in self.handovers.drain(..) {

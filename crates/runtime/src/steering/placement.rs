@@ -306,7 +306,7 @@ impl Decision<'_> {
         self.pending_actions.awaits_others |= entry.defers && handle.leader(now).is_none();
         let shown = pause.map(|(pause, _)| pause);
         if handle.set_pause(shown) {
-            self.log.pause(election, shown);
+            self.log.pause(election, shown, pause == self.inputs.requests.pause_of_all(now));
         }
         let Some((term, reason)) = leads.filter(|term| !entry.has_handed_over(*term)).zip(hand_over) else {
             entry.notice = None;
