@@ -1,6 +1,6 @@
 //! `quorate resign` and `POST /resign`: a planned handover between real processes.
 
-use std::io::Write;
+use std::io::{BufRead, BufReader, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::process::Command;
 use std::time::Duration;
@@ -338,4 +338,25 @@ fn what_cannot_be_asked_gets_a_message() {
     std::fs::write(&file, "http: {listen: nowhere}\n").unwrap();
     let (code, _, err) = resign(&config);
     assert!(code == Some(64) && err.contains("http.listen"), "{err}");
+}
+
+/// A real agent responds with 202 only after a minute, so this one is a mock with the status of a real one.
+#[test]
+fn an_agent_that_falls_silent_while_its_work_stops_has_not_resigned() {
+    let voters = Voters::experienced(3, TTL);
+    let agent = candidate("one", &voters);
+    eventually("it leads", || agent.leads());
+    let responses = [(200, agent.status().to_string()), (202, "the work is stopping".to_owned())];
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = format!("--address={}", listener.local_addr().unwrap());
+    std::thread::spawn(move || {
+        for (code, body) in responses {
+            let mut stream = listener.accept().unwrap().0;
+            BufReader::new(&stream).lines().find(|line| line.as_ref().unwrap().is_empty());
+            write!(stream, "HTTP/1.1 {code} \r\ncontent-length: {}\r\n\r\n{body}", body.len()).unwrap();
+        }
+        listener.incoming().for_each(drop);
+    });
+    let (code, _, err) = resign(&[&address]);
+    assert!(code == Some(1) && err.contains("its work may still run"), "{code:?}: {err}");
 }

@@ -74,6 +74,9 @@ pub enum ResignError {
     /// The agent still leads after the longest time that work has to stop.
     #[error("its work has still not stopped; look at it there")]
     NotStopped,
+    /// The agent has stopped responding before it has shown that its work has stopped.
+    #[error("the agent at {address} does not answer any more, so its work may still run; look at it there")]
+    FellSilent { address: String },
     /// The caller could not handle an event.
     #[error(transparent)]
     Progress(#[from] io::Error),

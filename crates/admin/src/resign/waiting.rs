@@ -24,6 +24,8 @@ const NEXT_LEADER_LIMIT: Duration = Duration::from_secs(2);
 const OBSERVATIONS: u32 = 10;
 /// The longest `timing.drainTimeout` plus a ttl.
 const STOP_LIMIT: Duration = Duration::from_mins(70);
+/// One failed poll proves little: the agent may be busy, or about to close its port.
+const MAX_FAILED_POLLS: u32 = 3;
 
 /// The terms that the agent hands over, by election.
 pub(super) type Terms<'a> = BTreeMap<&'a str, Term>;
@@ -41,21 +43,28 @@ pub(super) async fn with_progress_notice<T>(
     response.await
 }
 
-/// Returns when the agent leads none of these terms any more, or does not respond.
+/// Returns when the agent leads none of these terms any more, or has ended.
 ///
 /// # Errors
 ///
-/// If that takes longer than work may take to stop.
+/// If that takes longer than work may take to stop, or the agent runs and does not respond.
 pub(super) async fn stopped(agent: &Agent, terms: &Terms<'_>) -> Result<(), ResignError> {
     let is_led = |(name, status): (&str, &AgentStatus)| {
         status.term.is_some() && status.term.as_ref() == terms.get(name)
     };
     let polling = async {
-        while agent.status().await.is_ok_and(|status| status.elections().any(is_led)) {
+        let mut failures = 0;
+        while failures < MAX_FAILED_POLLS {
+            match agent.status().await {
+                Ok(status) if status.elections().any(is_led) => failures = 0,
+                Err(_) if !agent.is_gone().await => failures += 1,
+                Ok(_) | Err(_) => return Ok(()),
+            }
             sleep(POLL_INTERVAL).await;
         }
+        Err(ResignError::FellSilent { address: agent.address.clone() })
     };
-    timeout(STOP_LIMIT, polling).await.map_err(|_| ResignError::NotStopped)
+    timeout(STOP_LIMIT, polling).await.map_err(|_| ResignError::NotStopped)?
 }
 
 /// The leaders of later terms, by election, as far as the agent sees them in time.
