@@ -7,7 +7,6 @@ use jiff::Timestamp;
 use quorate_admin::history::History;
 use quorate_config::{Config, Loaded, duration};
 use quorate_proto::Term;
-use quorate_redis::MAX_NOTES;
 use quorate_runtime::Tenure;
 use quorate_runtime::steering::gap_text;
 
@@ -40,12 +39,12 @@ Examples:
   # who led last, for a script
   quorate history -o json | jq -r .[-1].identity
 
-Voters keep the last hundred leaderships of the single elections of a key prefix, and up to ten of each election of a set; \
-locks have none. The oldest comes first. Times are those of the leaders' clocks. `expired` is the end of a leader that said nothing any more: it \
+Voters keep up to ten leaderships of each election, and also the last hundred of all single elections of a key prefix; \
+locks have none. A name includes all slots of `exec --limit`. The oldest comes first. Times are those of the leaders' clocks. `expired` is the end of a leader that said nothing any more: it \
 crashed or was cut off, and its lease ran out. If no other candidate ran then, it may have ended long before the next one \
 led: TO says `or earlier`.
 
-Ends with 0, and with 69 if fewer than a quorum of voters answer.";
+Ends with 0, and with 69 if fewer than a quorum of voters answer, or they store another list of voters.";
 
 const HEADINGS: [&str; 8] =
     ["ELECTION", "TERM", "LEADER", "FROM", "TO", "LED FOR", "ENDED", "NOBODY LED BEFORE"];
@@ -62,7 +61,7 @@ async fn print_history(config: &Config, arguments: &HistoryArguments) -> anyhow:
     output::print(&match arguments.output {
         OutputFormat::Json => serde_json::to_string_pretty(&history.tenures)? + "\n",
         OutputFormat::Text if history.tenures.is_empty() => {
-            format!("no leadership is among the last {MAX_NOTES} of this key prefix\n")
+            "the voters have no leadership on record\n".to_owned()
         }
         OutputFormat::Text => table(&history.tenures, &history.leading_terms().await, Paint::for_stdout()),
     })?;

@@ -70,7 +70,7 @@ first one.
 It waits for every slot of `exec --limit`. With --all it waits for every election of the key prefix that somebody leads. Locks go on: one that is held for longer counts as an \
 election that is still led. It does not wait, and says so, if the voters' user may not list the elections (HSCAN).
 
-Ends with 0 when nobody leads, 69 if fewer than a quorum of voters answer, and 75 if somebody still leads although the time to \
+Ends with 0 when nobody leads, 69 if fewer than a quorum of voters answer or they store another list of voters, and 75 if somebody still leads although the time to \
 stop the work (timing.drainTimeout) or the pause itself is over: candidates of earlier versions know no pause.";
 
 const RESUME_EXAMPLES: &str = "\
@@ -83,7 +83,7 @@ Examples:
 With --all, elections that were also paused one by one stay paused, and are named.
 
 Ends with 0, also if there was no pause, with 1 if the election stays paused because all of the key prefix are, and with 69 if \
-fewer than a quorum of voters answer.";
+fewer than a quorum of voters answer or they store another list of voters.";
 
 /// For less there is `resign`; for more, stop the candidates.
 const RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(720));
@@ -182,6 +182,9 @@ fn print_event(event: PauseEvent<'_>, arguments: &CommonArguments, config: &Conf
         PauseEvent::NobodyLeads => output::print_error(
             "nobody leads this election now; `quorate history --all` shows the names of others",
         ),
+        PauseEvent::EmptyVoters => output::print_error(
+            "these voters store nothing for this key prefix; do the candidates have the same voters and keyPrefix?",
+        ),
         PauseEvent::VoterMissed(failure) => output::print_error(&failure.to_string()),
         PauseEvent::Waiting => output::print_error("waiting until the others know, and the work has stopped"),
         PauseEvent::CannotWait => {
@@ -199,7 +202,7 @@ fn print_event(event: PauseEvent<'_>, arguments: &CommonArguments, config: &Conf
 
 fn exit(error: &PauseError) -> Exit {
     match error {
-        PauseError::NoQuorum(_) => Exit::NoQuorum,
+        PauseError::NoQuorum(_) | PauseError::Unseen => Exit::NoQuorum,
         PauseError::TimeUp { .. } | PauseError::Resumed { .. } | PauseError::StillLed { .. } => {
             Exit::NotElected
         }

@@ -47,7 +47,7 @@ leading. Then the leader stops its work as for `quorate resign`, and the others 
 If it has not taken over by then, anybody may. It leads until its leadership ends: a candidate with a higher priority does not \
 take it back.
 
-Ends with 0 if that candidate leads and its work is ready, 1 if it is refused, 69 if fewer than a quorum of voters answer, and \
+Ends with 0 if that candidate leads and its work is ready, 1 if it is refused, 69 if fewer than a quorum of voters answer or they store another list of voters, and \
 75 if the candidate did not take over in time, did not stay the leader, or its work is not ready after --ready-timeout.";
 
 pub(super) fn execute(loaded: Loaded, arguments: &SwitchoverArguments) -> anyhow::Result<Exit> {

@@ -203,7 +203,7 @@ async fn carry_out(client: &mut ChangeClient, progress: &mut Progress<'_>) -> Re
                 progress.notify(ChangeEvent::BothListsDecide)?;
                 progress.explain_assumed_ttl(client)?;
                 progress.wait_for_leases(wait).await?;
-                client.replicate_requests().await;
+                client.replicate_notes().await;
             }
             step if step == before => progress.wait_for(&text::obstacles(client), client).await?,
             _ => {}

@@ -5,12 +5,13 @@ use std::{env, fmt};
 
 use nix::unistd::gethostname;
 use quorate_config::Config;
-use quorate_redis::{Listed, Note, VoterError};
+use quorate_redis::{Listed, MAX_SLOTS, Note, VoterError, slot_name};
 use quorate_runtime::steering::{NoteStore, OperatorRequests};
 use quorate_runtime::{Leader, printable};
 use rustix::process::geteuid;
 
 use crate::status::report::{Report, State};
+use crate::status::voter::Condition;
 use crate::voters::VoterClients;
 
 /// No lease depends on how soon a voter responds to these requests, so it gets at least this long.
@@ -37,6 +38,12 @@ pub enum QuorumError {
     /// Too few voters can be read.
     #[error("{}fewer than a quorum of voters answer", lines(.0))]
     Unreadable(Vec<VoterFailure>),
+    /// The servers are voters of another list, so candidates do not read their notes. With what is wrong with each.
+    #[error(
+        "{}\nthese servers are not the voters of this configuration: give the names, addresses and settings of the candidates",
+        .0.join("\n")
+    )]
+    OtherVoters(Vec<String>),
     /// Too few voters have stored a note, so it was undone.
     #[error("{}fewer than a quorum of voters have taken it: it was taken back", lines(.0))]
     Undone(Vec<VoterFailure>),
@@ -80,6 +87,34 @@ impl AdminClient {
     /// Who leads, as the voters see it.
     pub(crate) async fn poll(&self) -> Report {
         Report::new(&self.election, &self.voters.poll().await)
+    }
+
+    /// As [`Self::poll`], before a command relies on notes. Any server stores and returns those, even a retired voter.
+    ///
+    /// # Errors
+    ///
+    /// If voters belong to another list or are the same server, and the others are not a quorum of members.
+    pub(crate) async fn verify_voters(&self) -> Result<Report, QuorumError> {
+        let report = self.poll().await;
+        let wrong =
+            report.voter.iter().filter(|one| matches!(one.state, Condition::Mismatch | Condition::Duplicate));
+        let prefixes: Vec<_> = wrong.map(|voter| format!("{}: ", voter.name)).collect();
+        if prefixes.is_empty() || report.list.is_quorum(report.members) {
+            return Ok(report);
+        }
+        let is_about_one = |note: &String| prefixes.iter().any(|prefix| note.starts_with(prefix));
+        Err(QuorumError::OtherVoters(report.notes.into_iter().filter(is_about_one).collect()))
+    }
+
+    /// The slots of the configured name. The voters do not know its `--limit`, so these are all that it can have.
+    pub(crate) fn slots(&self) -> impl Iterator<Item = String> {
+        (0..MAX_SLOTS).map(|slot| slot_name(&self.election, slot))
+    }
+
+    /// Polls every slot of the configured name, in their order.
+    pub(crate) async fn poll_slots(&self) -> Vec<Report> {
+        let slots: Vec<_> = self.slots().collect();
+        self.voters.reports(&slots.iter().map(String::as_str).collect::<Vec<_>>()).await
     }
 
     /// The pauses and switchovers that operators have requested.

@@ -18,13 +18,14 @@ pub struct History {
 }
 
 impl History {
-    /// Reads the history of the configured election, or of `all` elections of its key prefix.
+    /// Reads the history of all slots of the configured name, or of `all` elections of its key prefix.
     ///
     /// # Errors
     ///
-    /// If fewer than a quorum of voters can be read.
+    /// If fewer than a quorum of voters can be read, or they belong to another list.
     pub async fn read(config: &Config, all: bool) -> Result<Self, QuorumError> {
         let client = AdminClient::new(config).await;
+        client.verify_voters().await?;
         let election = (!all).then_some(client.election.as_str());
         let Some(tenures) = read_settled_history(&client.note_store, election).await else {
             return Err(client.explain_no_quorum().await);

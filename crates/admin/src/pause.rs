@@ -1,18 +1,21 @@
 //! Pauses and resumes elections: nobody leads for a while, and everybody can see why.
 
+mod awaited;
 mod waiting;
 
 use std::io;
+use std::pin::pin;
 use std::time::Duration;
 
 use quorate_config::Config;
 use quorate_host::clock;
 use quorate_proto::whole_ms;
-use quorate_runtime::steering::OperatorRequests;
+use quorate_runtime::steering::{MAX_PAUSES, OperatorRequests};
 use quorate_runtime::{Leader, Pause};
 use serde::Serialize;
 
-use crate::client::{AdminClient, QuorumError, VoterFailure, leader, may_be_led, myself};
+use crate::client::{AdminClient, QuorumError, REPORT_WAIT_AFTER, VoterFailure, leader, may_be_led, myself};
+use crate::status::voter::Condition;
 
 /// Programs that are not notified read a pause within 15 s, and their work stops up to 15 s later. With a ttl of 10 s,
 /// these 30 s are the ttl and this.
@@ -32,6 +35,8 @@ pub struct PauseOptions {
 pub enum PauseEvent<'a> {
     /// Nobody leads the election that is to be paused, so its name may be wrong.
     NobodyLeads,
+    /// There is no pause to end, and no candidate has used these voters, so they may be the wrong ones.
+    EmptyVoters,
     /// A voter has not stored the request. A quorum has, and candidates copy it from there.
     VoterMissed(&'a VoterFailure),
     /// The pause is in force, or would be.
@@ -76,7 +81,9 @@ pub enum PauseError {
     #[error(transparent)]
     NoQuorum(#[from] QuorumError),
     /// The voters have no room for another pause.
-    #[error("too many elections are paused one by one: give --all, or resume some of them")]
+    #[error(
+        "too many elections are paused one by one, at most {MAX_PAUSES} can be: give --all, or resume some of them"
+    )]
     TooMany,
     /// One election cannot be resumed while all are paused.
     #[error("all elections of this key prefix are {}; give --all", .0.sentence())]
@@ -105,6 +112,11 @@ pub enum PauseError {
         /// The elections and their leaders.
         led: String,
     },
+    /// The pause is stored, but the voters do not show who leads.
+    #[error(
+        "the pause has begun, but fewer than a quorum of voters show who leads, so work may still run: `quorate status` says why"
+    )]
+    Unseen,
     /// The caller could not handle an event.
     #[error(transparent)]
     Progress(#[from] io::Error),
@@ -124,12 +136,12 @@ pub async fn pause(
 ) -> Result<PauseReport, PauseError> {
     let client = AdminClient::new(config).await;
     // This poll looks up the voters' names and connects, so that the later ones have their whole timeout.
-    client.poll().await;
-    let before = if all { Vec::new() } else { waiting::poll_slots(&client).await };
+    client.verify_voters().await?;
+    let before = if all { Vec::new() } else { client.poll_slots().await };
     let requests = client.read_from_quorum().await?;
     let now = clock::now();
     let election = (!all).then_some(client.election.as_str());
-    if requests.is_full(now.at) && !all {
+    if !all && !requests.has_room_for_pause(&client.election, now.at) {
         return Err(PauseError::TooMany);
     }
     if !all && !before.iter().any(may_be_led) && requests.pause(&client.election, now.at).is_none() {
@@ -137,7 +149,6 @@ pub async fn pause(
     }
     let pause = Pause::new(myself(), reason, now.wall_us, lasts);
     let leaders: Vec<Leader> = before.iter().filter_map(leader).collect();
-    let awaited = if is_dry_run { None } else { waiting::elections(&client, all).await };
     if !is_dry_run {
         let note = requests.to_pause(now, election, &pause, lasts);
         for missed in client.write_to_quorum(&note, Some(&OperatorRequests::to_undo(&note))).await? {
@@ -146,12 +157,18 @@ pub async fn pause(
     }
     progress(PauseEvent::Paused { pause: &pause, leaders: &leaders })?;
     let mut took = None;
-    if let Some(awaited) = awaited {
+    if !is_dry_run {
         let timeout = config.timing.drain_timeout + config.timing.core.ttl + UNHEARD;
-        took =
-            Some(waiting::nobody_leads(&client, all, awaited, now.at, lasts, timeout, &mut progress).await?);
-    } else if !is_dry_run {
-        progress(PauseEvent::CannotWait)?;
+        let mut waiting = pin!(waiting::nobody_leads(&client, all, now.at, lasts, timeout));
+        took = if let Ok(took) = tokio::time::timeout(REPORT_WAIT_AFTER, &mut waiting).await {
+            took?
+        } else {
+            progress(PauseEvent::Waiting)?;
+            waiting.await?
+        };
+        if took.is_none() {
+            progress(PauseEvent::CannotWait)?;
+        }
     }
     let leader = leaders.into_iter().next();
     let candidates = client.note_store.for_leader(leader.as_ref()).await.candidates().await;
@@ -176,6 +193,7 @@ pub async fn resume(
     mut progress: impl FnMut(PauseEvent<'_>) -> io::Result<()>,
 ) -> Result<PauseReport, PauseError> {
     let client = AdminClient::new(config).await;
+    let voters = client.verify_voters().await?.voter;
     let requests = client.read_from_quorum().await?;
     let now = clock::now().at;
     let election = (!all).then_some(client.election.as_str());
@@ -184,6 +202,9 @@ pub async fn resume(
         Some(of_all) => return Err(PauseError::AllPaused(Box::new(of_all))),
         None => requests.pause_of_one(&client.election, now),
     };
+    if pause.is_none() && voters.iter().all(|voter| voter.state == Condition::Amnesia) {
+        progress(PauseEvent::EmptyVoters)?;
+    }
     let ends = pause.is_some() && !is_dry_run;
     if ends {
         for missed in client.write_to_quorum(&requests.to_resume(clock::now(), election), None).await? {

@@ -99,7 +99,8 @@ pub async fn switch_over(
     let SwitchoverOptions { to, is_dry_run, ready_timeout } = options;
     let client = AdminClient::new(config).await;
     let request = SwitchoverRequest { to: to.to_owned(), by: myself(), is_dry_run };
-    let before = leader(&client.poll().await);
+    let before = leader(&client.verify_voters().await.map_err(SwitchoverFailure::NoQuorum)?);
+    refuse_slot_holder(&client, before.as_ref(), to).await?;
     let ttl = config.timing.core.ttl;
     let begun = begin_switchover(&client.note_store, &client.election, ttl, before.clone(), &request).await;
     let plan = match (begun, before) {
@@ -131,6 +132,25 @@ pub async fn switch_over(
         is_done: outcome.is_done,
         message: outcome.message,
     })
+}
+
+/// A process of `exec --limit` that holds another slot would not take this one, and the leader would stop for nothing.
+async fn refuse_slot_holder(
+    client: &AdminClient,
+    present: Option<&Leader>,
+    to: &str,
+) -> Result<(), SwitchoverFailure> {
+    let is_chosen = |leader: &Leader| leader.identity.as_deref() == Some(to);
+    if present.is_none_or(is_chosen) {
+        return Ok(());
+    }
+    let slots = client.poll_slots().await;
+    let mut others = slots.iter().enumerate().skip(1);
+    let Some((slot, _)) = others.find(|(_, report)| leader(report).as_ref().is_some_and(is_chosen)) else {
+        return Ok(());
+    };
+    let why = format!("it holds slot {slot} of this name; choose a process that waits for a slot");
+    Err(SwitchoverFailure::Refused(SwitchoverError::Unable { identity: to.to_owned(), why }))
 }
 
 /// How the switchover to `next` has ended, and who leads now.
@@ -247,7 +267,7 @@ async fn work_outcome(
 async fn settled_history(client: &AdminClient, next: &Leader, work: WorkOutcome) -> Vec<Tenure> {
     let begun = clock::now().at;
     loop {
-        let history = read_history(&client.note_store, Some(&client.election)).await.unwrap_or_default();
+        let history = read_history(&client.note_store, &client.election).await.unwrap_or_default();
         let has_reason = |one: &Tenure| {
             one.term == next.term && one.to.is_some() && one.ended.as_deref() != Some("expired")
         };

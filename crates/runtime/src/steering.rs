@@ -40,10 +40,12 @@ use std::time::Duration;
 use quorate_proto::balance::MemberId;
 
 pub use self::history::{Tenure, gap_text};
-pub use self::history_query::{read as read_history, read_settled as read_settled_history};
+pub use self::history_query::{
+    read as read_history, read_settled as read_settled_history, replicate as replicate_history,
+};
 pub use self::local_candidate::Preference;
 pub use self::note_store::{BulkReader, ListedSet, NoteStore};
-pub use self::operator_requests::{OperatorRequests, Pause, Switchover, SwitchoverCause};
+pub use self::operator_requests::{MAX_PAUSES, OperatorRequests, Pause, Switchover, SwitchoverCause};
 pub(super) use self::ports::{EventPort, Schedulers, SteeringPort};
 pub use self::refusal::SwitchoverError;
 pub use self::rollout::{Revision, RevisionStanding, RevisionStatus, WorkPolicy};

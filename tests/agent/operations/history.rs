@@ -25,10 +25,7 @@ fn leads_and(voters: &Voters, agent: &Agent) {
 #[test]
 fn each_leadership_is_reported_with_its_end_and_why_it_ended() {
     let voters = Voters::experienced(3, TTL);
-    assert_eq!(
-        quorate("history", &voters, &[]).out,
-        "no leadership is among the last 100 of this key prefix\n"
-    );
+    assert_eq!(quorate("history", &voters, &[]).out, "the voters have no leadership on record\n");
     let [a, b] = led_by(&voters, TTL, ["a", "b"]);
     leads_and(&voters, &a);
     assert_eq!(a.end().0, Some(0));

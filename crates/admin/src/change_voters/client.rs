@@ -11,7 +11,7 @@ use quorate_proto::{
     VoterIndex, VoterList, VoterSet,
 };
 use quorate_redis::{Reply, Survey, VoterError, VoterErrorKind, VoterLists};
-use quorate_runtime::steering::NoteStore;
+use quorate_runtime::steering::{NoteStore, replicate_history};
 use quorate_runtime::{ScopedVoter, SystemRandomness};
 
 use super::refusal::{self, ChangeError};
@@ -129,9 +129,12 @@ impl ChangeClient {
         }
     }
 
-    /// Copies pauses and switchovers to the new voters: there may be no candidate that does.
-    pub(super) async fn replicate_requests(&self) {
-        self.note_store().replicate_requests().await;
+    /// Copies pauses, switchovers and the history to the new voters: there may be no candidate that does.
+    pub(super) async fn replicate_notes(&self) {
+        let note_store = self.note_store();
+        // Pauses come last, so that little time passes between their copy and the end of the change.
+        replicate_history(&note_store).await;
+        note_store.replicate_requests().await;
     }
 
     pub(super) fn note_store(&self) -> NoteStore {

@@ -1,44 +1,70 @@
 //! Reads the history at the voters, for commands, and for candidates whose rivals record it in another bucket.
+//! Copies it to new voters.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use futures_util::stream::{self, StreamExt};
 use quorate_host::clock;
-use quorate_redis::Note;
+use quorate_redis::{MAX_SLOTS, Note, slot_name};
 
-use super::history::{Tenure, election_of, merged};
+use super::history::{Tenure, election_of, gathered, merged};
 use super::history_recorder::{MAX_CONCURRENT_BUCKETS, READ_DELAY};
 use super::note_store::{Bucket, NoteStore};
+use super::retention::in_order;
 
-/// The latest leaderships of an election, or of all of the key prefix, oldest first. `None` if no quorum of voters
-/// responds.
-pub async fn read(note_store: &NoteStore, election: Option<&str>) -> Option<Vec<Tenure>> {
-    let buckets: Vec<_> =
-        election.map_or_else(|| Bucket::all().collect(), |one| vec![Bucket::Singles, Bucket::for_set(one)]);
-    let mut reading =
-        stream::iter(buckets).map(|bucket| note_store.history(bucket, &[])).buffered(MAX_CONCURRENT_BUCKETS);
-    let mut all = Vec::new();
-    while let Some(responses) = reading.next().await {
-        if !note_store.is_quorum(&responses) {
-            return None;
-        }
-        all.extend(responses.into_iter().map(|(_, notes)| notes));
-    }
-    let mut history = merged(&all);
-    history.retain(|tenure| election.is_none_or(|one| one == tenure.election));
+/// How many buckets one request reads. A full one takes a server about half a millisecond.
+const BUCKETS_PER_REQUEST: usize = 8;
+
+/// The latest leaderships of an election, oldest first. `None` if no quorum of voters responds.
+pub async fn read(note_store: &NoteStore, election: &str) -> Option<Vec<Tenure>> {
+    let buckets = [Bucket::Singles, Bucket::for_set(election)];
+    let mut history = merged(&[note_store.read_buckets(&buckets).await?]);
+    history.retain(|tenure| tenure.election == election);
     Some(history)
 }
 
-/// The same, once a leader that has just ended has had the time to write down why.
-pub async fn read_settled(note_store: &NoteStore, election: Option<&str>) -> Option<Vec<Tenure>> {
-    let history = read(note_store, election).await?;
+/// The same for all slots of a name, or for the whole key prefix, once a leader that has just ended has had the time to
+/// write down why.
+pub async fn read_settled(note_store: &NoteStore, name: Option<&str>) -> Option<Vec<Tenure>> {
+    let history = read_slots(note_store, name).await?;
     let wall_us = clock::now().wall_us;
     if !history.iter().any(|tenure| tenure.is_unsettled(wall_us)) {
         return Some(history);
     }
     tokio::time::sleep(READ_DELAY).await;
-    read(note_store, election).await
+    read_slots(note_store, name).await
+}
+
+async fn read_slots(note_store: &NoteStore, name: Option<&str>) -> Option<Vec<Tenure>> {
+    let slots: Option<BTreeSet<_>> =
+        name.map(|name| (0..MAX_SLOTS).map(|slot| slot_name(name, slot)).collect());
+    let mut buckets: Vec<_> = Bucket::all().collect();
+    if let Some(slots) = &slots {
+        let used: BTreeSet<_> = slots.iter().map(|slot| Bucket::for_set(slot)).collect();
+        buckets.retain(|bucket| *bucket == Bucket::Singles || used.contains(bucket));
+    }
+    let reads = buckets.chunks(BUCKETS_PER_REQUEST).map(|buckets| note_store.read_buckets(buckets));
+    let mut notes = join_all(reads).await.into_iter().collect::<Option<Vec<_>>>()?.concat();
+    if let Some(slots) = &slots {
+        notes.retain(|note| election_of(note).is_some_and(|election| slots.contains(election)));
+    }
+    Some(merged(&[notes]))
+}
+
+/// Gives each voter the leaderships that only others have. Candidates do that only for the elections that they lead.
+pub async fn replicate(note_store: &NoteStore) {
+    let copy = async |bucket| {
+        let responses = note_store.history(bucket, &[]).await;
+        let mut all = gathered(responses.iter().flat_map(|(_, notes)| notes));
+        // Voters drop what was written first.
+        all.sort_by(|one, other| one.from.cmp(&other.from));
+        let all: Vec<_> = all.iter().map(Tenure::note).collect();
+        note_store.replicate_history(bucket, &responses, |notes| in_order(&all, notes)).await;
+    };
+    // All at once, so that a silent voter costs one timeout.
+    join_all(Bucket::all().map(copy)).await;
 }
 
 /// The notes about these elections in the bucket of each that is not `own`. Which of the two a process writes depends on

@@ -12,7 +12,7 @@ use futures_util::future::join_all;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_host::clock;
 use quorate_proto::VoterList;
-use quorate_redis::{Note, NotesAbout, NotesKey, Notification, Scope, VoterError, VoterLists};
+use quorate_redis::{Note, NotesAbout, NotesKey, Notification, Retention, Scope, VoterError, VoterLists};
 use ring::digest::{Context, SHA256};
 use tokio::sync::mpsc;
 
@@ -285,7 +285,16 @@ impl NoteStore {
         first_kinds(self.exchange(&[NoteKind::History(bucket)], notes).await)
     }
 
-    /// The same, but once a quorum has responded, it waits no longer than `grace` for the other voters.
+    /// The notes of these buckets at all voters, by one request to each. `None` if no quorum responds.
+    pub(super) async fn read_buckets(&self, buckets: &[Bucket]) -> Option<Vec<Note>> {
+        let kinds: Vec<_> = buckets.iter().copied().map(NoteKind::History).collect();
+        let responses = self.exchange(&kinds, &[]).await.into_iter().enumerate();
+        let read: Vec<_> =
+            responses.filter_map(|(number, kinds)| Some((number, kinds.ok()?.concat()))).collect();
+        self.is_quorum(&read).then(|| read.into_iter().flat_map(|(_, notes)| notes).collect())
+    }
+
+    /// As [`Self::history`], but once a quorum has responded, it waits no longer than `grace` for the other voters.
     pub(super) async fn history_within(
         &self,
         bucket: Bucket,
@@ -335,12 +344,14 @@ impl NoteStore {
     fn key(&self, place: &ScopedVoter, kind: NoteKind) -> NotesKey {
         let of_prefix = |kind: &str| place.scope.notes(NotesAbout::Prefix, kind);
         match (kind, &self.only) {
-            (NoteKind::Requests, _) => of_prefix("wishes"),
+            (NoteKind::Requests, _) => of_prefix("wishes").with_retention(Retention::Requests),
             (NoteKind::Candidates, _) if self.is_several => of_prefix(&format!("candidates:{}", self.set)),
             (NoteKind::Candidates, Some(only)) => place.scope.notes_of(only, CANDIDATES),
             (NoteKind::Candidates, None) => place.scope.notes(NotesAbout::Election, CANDIDATES),
             (NoteKind::Sets, _) => of_prefix("sets"),
-            (NoteKind::History(Bucket::Singles), _) => of_prefix("history"),
+            (NoteKind::History(Bucket::Singles), _) => {
+                of_prefix("history").with_retention(Retention::History)
+            }
             (NoteKind::History(Bucket::Sets(number)), _) => of_prefix(&format!("history:{number}")),
         }
     }

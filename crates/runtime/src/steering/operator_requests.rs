@@ -2,9 +2,11 @@
 //!
 //! Each request is a note at every voter, with a growing number; the newest counts. Another note withdraws it. A note
 //! lasts at least as long as the one that it replaces, or a voter that was away could bring that back.
+//! Ended requests take no room from others: voters drop the oldest of them first, and candidates go on remembering them.
 
 mod kinds;
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -23,6 +25,10 @@ const TOMBSTONE_EXTRA_TTL: Duration = Duration::from_mins(10);
 /// How long the note that ends a switchover lasts. All candidates have read it by then, and remember it. There may be
 /// one for each of many elections, so it must not stay for long.
 const SWITCHOVER_TOMBSTONE_TTL: Duration = Duration::from_mins(1);
+/// With so many requests in force, a further pause is refused. The rest of [`MAX_NOTES`] is left to switchovers.
+pub const MAX_PAUSES: usize = MAX_NOTES * 9 / 10;
+/// The same for a switchover. The rest is for the pause of all, and for requests that are written at the same moment.
+const MAX_REQUESTS: usize = MAX_NOTES * 19 / 20;
 
 /// What a note says.
 #[derive(Serialize, Deserialize)]
@@ -39,7 +45,16 @@ struct RequestDocument<T> {
 struct Written {
     number: u64,
     text: String,
+    /// When the note expires.
     ends: Moment,
+    /// When the request ends; `None` if the note withdraws one.
+    request_ends: Option<Moment>,
+}
+
+impl Written {
+    fn is_in_force(&self, now: Moment) -> bool {
+        self.request_ends.is_some_and(|ends| now.is_before(ends))
+    }
 }
 
 /// All known operator requests for the elections of a key prefix.
@@ -65,40 +80,61 @@ impl OperatorRequests {
             if known.is_some_and(|known| known.text == *text) {
                 continue;
             }
-            let Ok(RequestDocument::<serde_json::Value> { number, .. }) = serde_json::from_str(text) else {
+            let Ok(RequestDocument::<IgnoredAny> { number, wish, outlives_ms }) = serde_json::from_str(text)
+            else {
                 continue;
             };
             if known.is_none_or(|known| (number, text) > (known.number, &known.text)) {
-                let written = Written { number, text: text.clone(), ends: now.plus(*left) };
-                self.0.insert(name.clone(), written);
+                let ends = now.plus(*left);
+                let request_ends = wish.map(|_| ends.minus(Duration::from_millis(outlives_ms)));
+                self.0.insert(name.clone(), Written { number, text: text.clone(), ends, request_ends });
                 elections.push(name.split_once(' ').map(|(_, election)| election));
             }
         }
         elections
     }
 
-    /// The notes that a voter with these notes lacks.
+    /// The notes that a voter with these notes lacks. Those that it may have dropped itself are only given as far as it
+    /// has room, or it would get them again and again.
     pub(super) fn lacking(&self, now: Moment, notes: &[Note]) -> Vec<Note> {
-        if self.is_full(now) {
-            // Voters drop some notes then, and would get them again and again.
-            return Vec::new();
+        let stored: BTreeMap<&String, &String> = notes.iter().map(|note| (&note.name, &note.text)).collect();
+        let all_fit = self.in_force(now).count() <= MAX_NOTES;
+        let mut lacking = Vec::new();
+        let mut optional = Vec::new();
+        for (name, known) in self.0.iter().filter(|(_, known)| now.is_before(known.ends)) {
+            match stored.get(name) {
+                Some(text) if **text == known.text => {}
+                None if !(all_fit && known.is_in_force(now)) => optional.push((name, known)),
+                _ => lacking.push((name, known)),
+            }
         }
-        let has = |name: &str, text: &str| notes.iter().any(|note| note.name == name && note.text == text);
-        let lacks =
-            self.0.iter().filter(|(name, known)| now.is_before(known.ends) && !has(name, &known.text));
-        lacks
-            .map(|(name, known)| Note {
-                name: name.clone(),
-                text: known.text.clone(),
-                left: known.ends.observer_elapsed(now),
-            })
-            .collect()
+        let room = MAX_NOTES.saturating_sub(notes.len() + lacking.len());
+        if room > 0 {
+            optional.sort_by_key(|(_, known)| Reverse((known.is_in_force(now), known.number)));
+            lacking.extend(optional.into_iter().take(room));
+        }
+        let note = |(name, known): (&String, &Written)| Note {
+            name: name.clone(),
+            text: known.text.clone(),
+            left: known.ends.observer_elapsed(now),
+        };
+        lacking.into_iter().map(note).collect()
     }
 
-    /// Whether there are so many that voters could lose one.
+    /// The names of the notes whose requests have not ended.
+    fn in_force(&self, now: Moment) -> impl Iterator<Item = &str> {
+        self.0.iter().filter(move |(_, known)| known.is_in_force(now)).map(|(name, _)| name.as_str())
+    }
+
+    /// Whether the voters can keep a pause of this election. One that replaces another needs no room.
     #[must_use]
-    pub fn is_full(&self, now: Moment) -> bool {
-        self.0.values().filter(|known| now.is_before(known.ends)).count() >= MAX_NOTES * 9 / 10
+    pub fn has_room_for_pause(&self, election: &str, now: Moment) -> bool {
+        self.in_force(now).count() < MAX_PAUSES || self.pause_of_one(election, now).is_some()
+    }
+
+    /// Whether the voters can keep another switchover without losing a pause.
+    pub(super) fn has_room_for_switchover(&self, now: Moment) -> bool {
+        self.in_force(now).count() < MAX_REQUESTS
     }
 
     /// The pause of this election, and when it ends.
@@ -127,8 +163,7 @@ impl OperatorRequests {
 
     /// The elections for which there may be a request of their own.
     pub(super) fn named_elections(&self, now: Moment) -> BTreeSet<&str> {
-        let present = self.0.keys().filter(|name| self.present::<IgnoredAny>(name, now).is_some());
-        present.filter_map(|name| Some(name.split_once(' ')?.1)).collect()
+        self.in_force(now).filter_map(|name| Some(name.split_once(' ')?.1)).collect()
     }
 
     /// The elections for which a switchover is requested.
@@ -155,10 +190,9 @@ impl OperatorRequests {
     }
 
     fn present<T: DeserializeOwned>(&self, name: &str, now: Moment) -> Option<(T, Moment)> {
-        let known = self.0.get(name).filter(|known| now.is_before(known.ends))?;
-        let RequestDocument { wish, outlives_ms, .. } = serde_json::from_str(&known.text).ok()?;
-        let ends = known.ends.minus(Duration::from_millis(outlives_ms));
-        Some((wish?, ends)).filter(|_| now.is_before(ends))
+        let known = self.0.get(name).filter(|known| known.is_in_force(now))?;
+        let RequestDocument { wish, .. } = serde_json::from_str(&known.text).ok()?;
+        wish.zip(known.request_ends)
     }
 
     /// The note that pauses an election, or all of them.

@@ -46,6 +46,16 @@ fn lacking(known: &[Note], notes: &[Note]) -> Vec<Note> {
     known.iter().filter(is_lacking).cloned().collect()
 }
 
+/// What gives a voter with these notes `all`, in that order; nothing if it lacks none. A leadership without an end is
+/// not written again, because its leader may be adding the end.
+pub(super) fn in_order(all: &[Note], notes: &[Note]) -> Vec<Note> {
+    let is_absent = |note: &Note| notes.iter().all(|present| present.name != note.name);
+    if !all.iter().any(is_absent) {
+        return Vec::new();
+    }
+    all.iter().filter(|note| has_end(note) || is_absent(note)).cloned().collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -151,7 +151,7 @@ pub(super) async fn prepare(
     if let Some((pause, _)) = requests.pause(election, now) {
         return Err(SwitchoverError::Paused(pause.sentence()));
     }
-    if requests.is_full(now) {
+    if !requests.has_room_for_switchover(now) {
         return Err(SwitchoverError::TooMany);
     }
     let candidates: Vec<_> = roster.present(now).collect();

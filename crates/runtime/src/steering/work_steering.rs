@@ -169,7 +169,7 @@ impl WorkSteering {
         let Move { election, term, to, cause } = wanted;
         let now = clock::now();
         // An operator's request goes first.
-        if requests.is_full(now.at) || requests.switchover(&election, now.at).is_some() {
+        if !requests.has_room_for_switchover(now.at) || requests.switchover(&election, now.at).is_some() {
             tracing::debug!(%election, term, ?cause, "not requesting a switchover: other requests go first");
             return None;
         }

@@ -100,7 +100,10 @@ fn a_switchover_that_is_over_needs_no_room_and_does_not_come_back() {
         let election = format!("shard-{second}");
         let wanted = requests.to_switch(clocks(second), &election, &switchover, HOUR);
         requests.learn(at(second), std::slice::from_ref(&wanted));
-        assert!(requests.switchover(&election, at(second)).is_some() && !requests.is_full(at(second)));
+        assert!(
+            requests.switchover(&election, at(second)).is_some()
+                && requests.has_room_for_switchover(at(second))
+        );
         let over = requests.to_end_switchover(clocks(second), &election);
         requests.learn(at(second), &[over]);
         // A voter was away.
@@ -111,7 +114,7 @@ fn a_switchover_that_is_over_needs_no_room_and_does_not_come_back() {
         let wanted = requests.to_switch(clocks(600), &format!("shard-{number}"), &switchover, HOUR);
         requests.learn(at(600), &[wanted]);
     }
-    assert!(requests.is_full(at(600)), "these are not over");
+    assert!(!requests.has_room_for_switchover(at(600)), "these are not over");
 }
 
 #[test]
@@ -126,4 +129,27 @@ fn of_two_pauses_the_longer_one_counts() {
     let by = |election| requests.pause(election, at(0)).unwrap().0.by;
     assert_eq!((by("orders"), by("x")), ("bob".to_owned(), "bob".to_owned()));
     assert!(requests.pause("orders", at(2 * 3600)).is_none());
+}
+
+#[test]
+fn a_full_voter_is_given_pauses_and_corrections_but_no_ended_requests_that_it_has_dropped() {
+    let mut requests = OperatorRequests::default();
+    let mut paused = Vec::new();
+    let mut resumed = Vec::new();
+    for second in 0..300 {
+        let election = format!("tenant-{second}");
+        paused.push(requests.to_pause(clocks(second), Some(&election), &pause("ann"), HOUR));
+        resumed.push(requests.to_resume(clocks(second + 1), Some(&election)));
+    }
+    requests.learn(at(0), &paused);
+    requests.learn(at(0), &resumed[1..]);
+    assert!(requests.has_room_for_pause("orders", at(0)) && requests.has_room_for_switchover(at(0)));
+    let mut stored = resumed[200..].to_vec();
+    // It was away when this one was resumed.
+    stored.push(paused[1].clone());
+    assert_eq!(requests.lacking(at(0), &stored), [paused[0].clone(), resumed[1].clone()]);
+
+    let restored = requests.lacking(at(0), &[]);
+    assert_eq!((restored.len(), &restored[..2]), (MAX_NOTES, &[paused[0].clone(), resumed[299].clone()][..]));
+    assert!(requests.lacking(at(0), &restored).is_empty());
 }

@@ -1,0 +1,162 @@
+//! The elections that have to be free before a pause counts as complete, and who still leads them.
+//!
+//! Promise: an election counts as free only if a quorum of voters has shown that.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_redis::{Survey, VoterErrorKind};
+
+use crate::client::{AdminClient, leader, may_be_led};
+use crate::format_1::LegacyRecords;
+use crate::status::report::{Report, State};
+use crate::voters::AT_ONCE;
+use crate::wording::{leader_with_term, some_of};
+
+/// How often the elections are listed. A candidate that does not know of the pause yet may win one that was free, so
+/// they are listed again when none is left. That is enough, because leaders hand over only when all others know of the
+/// pause. Locks go on, so further lists might never be empty.
+const LISTS: usize = 2;
+
+/// The slots of one name, or the elections of the key prefix that somebody holds.
+pub(super) struct Awaited {
+    is_all: bool,
+    elections: BTreeMap<String, Seen>,
+    lists_left: usize,
+    /// No quorum has responded to the last request for a list.
+    is_list_missing: bool,
+}
+
+/// The user may not list the elections.
+pub(super) struct Forbidden;
+
+/// What the last poll has shown of an election.
+#[derive(PartialEq, Eq)]
+enum Seen {
+    Free,
+    /// By this leader.
+    Led(String),
+    /// Its record has a holder. It was not polled, because others are still led.
+    Held,
+    /// Too few voters have responded.
+    Unknown,
+}
+
+impl Awaited {
+    pub(super) fn new(is_all: bool) -> Self {
+        Self { is_all, elections: BTreeMap::new(), lists_left: LISTS, is_list_missing: false }
+    }
+
+    /// Whether nobody leads any more.
+    pub(super) fn is_done(&self) -> bool {
+        self.elections.is_empty() && self.lists_left == 0
+    }
+
+    /// Whether the last poll has left open that somebody leads.
+    pub(super) fn may_be_led(&self) -> bool {
+        self.is_list_missing || self.elections.values().any(|seen| *seen != Seen::Free)
+    }
+
+    /// The elections that are still led, with their leaders; `None` if the voters have shown none.
+    pub(super) fn led(&self) -> Option<String> {
+        let led = self.elections.iter().filter_map(|(election, seen)| match seen {
+            Seen::Led(leader) => Some(format!("{election} by {leader}")),
+            Seen::Held => Some(election.clone()),
+            Seen::Free | Seen::Unknown => None,
+        });
+        let led: Vec<String> = led.collect();
+        (!led.is_empty()).then(|| some_of(&led.iter().map(String::as_str).collect::<Vec<_>>()))
+    }
+
+    /// Polls the voters, and drops the elections that were free twice in a row.
+    pub(super) async fn poll(&mut self, client: &AdminClient) -> Result<(), Forbidden> {
+        let names = if self.elections.is_empty() {
+            self.list(client).await?
+        } else {
+            self.unreleased(client).await?
+        };
+        let names: Vec<&str> = names.iter().map(String::as_str).collect();
+        let (first, rest) = names.split_at(names.len().min(AT_ONCE));
+        let mut reports: Vec<Report> = client.voters.reports(first).await;
+        if reports.iter().any(|report| report.leader.is_some()) {
+            // Polls of thousands would delay the releases that they wait for.
+            self.elections.extend(rest.iter().map(|&name| (name.to_owned(), Seen::Held)));
+        } else {
+            reports.extend(client.voters.reports::<Report>(rest).await);
+        }
+        for report in &reports {
+            self.record(&report.election, Seen::of(report));
+        }
+        Ok(())
+    }
+
+    /// Awaits the elections of a new list, and returns them.
+    async fn list(&mut self, client: &AdminClient) -> Result<Vec<String>, Forbidden> {
+        let names = if self.is_all { held(client).await? } else { Some(client.slots().collect()) };
+        self.is_list_missing = names.is_none();
+        if let Some(names) = names {
+            self.lists_left = self.lists_left.saturating_sub(1);
+            self.elections = names.into_iter().map(|name| (name, Seen::Free)).collect();
+        }
+        Ok(self.elections.keys().cloned().collect())
+    }
+
+    /// The elections that need a poll. For many, a list shows much faster which have been released.
+    async fn unreleased(&mut self, client: &AdminClient) -> Result<Vec<String>, Forbidden> {
+        let mut names: Vec<String> = self.elections.keys().cloned().collect();
+        if names.len() > AT_ONCE
+            && let Some(held) = held(client).await?
+        {
+            for released in names.extract_if(.., |name| !held.contains(name)) {
+                self.record(&released, Seen::Free);
+            }
+        }
+        Ok(names)
+    }
+
+    /// A candidate that does not know of the pause yet may take over from one that does, so one poll is not enough.
+    fn record(&mut self, election: &str, seen: Seen) {
+        let Some(before) = self.elections.get_mut(election) else { return };
+        if *before == Seen::Free && seen == Seen::Free {
+            self.elections.remove(election);
+        } else {
+            *before = seen;
+        }
+    }
+}
+
+impl Seen {
+    fn of(report: &Report) -> Self {
+        if report.state == State::NoQuorum {
+            Self::Unknown
+        } else if may_be_led(report) {
+            Self::Led(leader(report).as_ref().map_or_else(|| "somebody".to_owned(), leader_with_term))
+        } else {
+            Self::Free
+        }
+    }
+}
+
+/// The elections of the key prefix whose record has a holder at some voter; `None` if no quorum responds.
+async fn held(client: &AdminClient) -> Result<Option<BTreeSet<String>>, Forbidden> {
+    let timeout = client.voters.timeout;
+    // The memory lists the elections of legacy records, too.
+    let none = LegacyRecords::default();
+    let surveying = client
+        .voters
+        .send_request(async |voter, scope| Some(voter.survey(scope, Some(none.elections()), timeout).await));
+    let surveyed = surveying.await;
+    let is_quorum =
+        |names: Vec<&str>| client.voters.all().first().is_some_and(|one| one.scope.lists().is_quorum(names));
+    let surveys = surveyed.iter().filter_map(|one| Some((one.name.as_str(), one.result.as_ref().ok()?)));
+    let surveys: Vec<(&str, &Survey)> = surveys.filter(|(_, survey)| survey.is_complete).collect();
+    if is_quorum(surveys.iter().map(|(name, _)| *name).collect()) {
+        let records = surveys.iter().flat_map(|(_, survey)| survey.records());
+        let held = records.filter(|(_, record)| !record.is_released);
+        return Ok(Some(held.map(|(election, _)| election.to_owned()).collect()));
+    }
+    let may_list = surveyed.iter().filter(|one| match &one.result {
+        Ok(survey) => survey.is_complete,
+        Err(error) => error.kind != VoterErrorKind::NoPerm,
+    });
+    if is_quorum(may_list.map(|one| one.name.as_str()).collect()) { Ok(None) } else { Err(Forbidden) }
+}
