@@ -1,11 +1,14 @@
 //! What operators do with a running election, on real servers: `pause`, `resume`, `switchover`, priorities, `history`.
 
+mod crowding;
 mod history;
+mod other_voters;
 mod pause;
 mod priorities;
 mod refused;
 mod roles;
 mod switchover;
+mod table;
 
 use std::process::Command;
 use std::time::Duration;

@@ -4,6 +4,7 @@ mod changed_voters;
 mod commands;
 mod harness;
 mod names_and_keys;
+mod notes;
 mod sentinels;
 mod side_by_side;
 mod steering;

@@ -1,0 +1,48 @@
+//! The program of commit a473ba2 keeps the first hundred requests when it writes one, and this one keeps more.
+
+use std::path::Path;
+use std::process::Command;
+
+use quorate_testkit::candidate::{Launch, Voters, eventually};
+use quorate_testkit::process::{quorate, said};
+use serde_json::Value;
+
+use super::harness::{LONG_TTL, released};
+
+#[test]
+#[ignore = "needs a released program"]
+fn each_program_keeps_the_pauses_and_reads_the_history_of_the_other() {
+    let Some(old) = released("a473ba2") else { return };
+    let new = Path::new(env!("CARGO_BIN_EXE_quorate"));
+    let voters = Voters::experienced(3, LONG_TTL);
+    let run = |program: &Path, words: &[&str]| -> Value {
+        let mut line = Command::new(program);
+        line.env_clear().env("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
+        serde_json::from_str(&said(line.args(quorate(words, voters.urls()).get_args()).arg("--output=json")))
+            .unwrap()
+    };
+    let agent = Launch::new("old", voters.urls(), LONG_TTL).by(&old).start();
+    eventually("it leads", || agent.leads());
+    run(&old, &["pause", "--election=orders", "--for=1h"]);
+    // With a leader, so that `resume` need not wait for one.
+    let _tenants = Launch::new("new", voters.urls(), LONG_TTL).election("tenant-{1..105}").start();
+    std::thread::scope(|scope| {
+        for first in 1..=5 {
+            scope.spawn(move || {
+                for number in (first..=105).step_by(5) {
+                    let election = format!("--election=tenant-{number}");
+                    run(new, &["pause", &election, "--for=1h"]);
+                    run(new, &["resume", &election]);
+                }
+            });
+        }
+    });
+    run(&old, &["pause", "--all", "--for=1h"]);
+    run(&old, &["resume", "--all"]);
+    for program in [old.as_path(), new] {
+        assert!(run(program, &["status", "--election=orders"])["pause"].is_object());
+        assert!(run(program, &["status", "--election=tenant-1"])["pause"].is_null());
+        assert_eq!(run(program, &["history", "--election=orders"])[0]["ended"], "pause");
+    }
+    assert_eq!(run(new, &["resume", "--election=orders"])["leader"]["identity"], "old");
+}
