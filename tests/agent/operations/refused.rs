@@ -142,7 +142,7 @@ fn a_candidate_that_does_not_respond_is_refused() {
     a.still_leads(term);
 }
 
-/// Voters keep a hundred wishes of a key prefix, and drop the oldest first.
+/// Earlier versions keep only a hundred requests of a key prefix when they write one.
 #[test]
 fn a_switchover_that_could_push_out_a_pause_is_refused() {
     let voters = Voters::experienced(3, LONG_TTL);
@@ -150,7 +150,8 @@ fn a_switchover_that_could_push_out_a_pause_is_refused() {
     knows(&voters, "b");
     let term = a.term();
     let ends_ms = clock::now().wall_us / 1000 + 3_600_000;
-    let pause = |number| json!([format!("pause shard-{number}"), r#"{"number":1,"wish":null}"#, ends_ms]);
+    let in_force = r#"{"number":1,"wish":{"by":"ann","reason":null,"since":"","until":""}}"#;
+    let pause = |number| json!([format!("pause shard-{number}"), in_force, ends_ms]);
     let notes = (0..95).map(pause).collect::<Value>().to_string();
     for server in &voters.servers {
         assert_eq!(server.command(&["SET", NOTES, &notes]).unwrap(), "OK");
