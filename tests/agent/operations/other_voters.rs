@@ -36,7 +36,7 @@ fn resume_says_that_no_candidate_has_used_its_voters() {
 fn a_pause_whose_voters_fail_meanwhile_invents_no_leaders() {
     let mut voters = Voters::experienced(3, LONG_TTL);
     let (worker, _directory) = slow_to_stop("worker", &voters, LONG_TTL);
-    let pauses = [&["--for=8s"][..], &["--for=8s", "--all"]].map(|more| {
+    let running = [&["--for=8s"][..], &["--for=8s", "--all"]].map(|more| {
         let pause = line("pause", &voters, more);
         std::thread::spawn(|| done(pause))
     });
@@ -48,8 +48,8 @@ fn a_pause_whose_voters_fail_meanwhile_invents_no_leaders() {
     });
     worker.logged("handing over");
     voters.servers[..2].iter_mut().for_each(quorate_local::LocalServer::kill);
-    for pause in pauses {
-        let paused = pause.join().unwrap();
+    for command in running {
+        let paused = command.join().unwrap();
         assert!(paused.code == Some(69) && paused.err.contains("work may still run"), "{paused:?}");
     }
 }
