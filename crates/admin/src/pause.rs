@@ -35,7 +35,7 @@ pub struct PauseOptions {
 pub enum PauseEvent<'a> {
     /// Nobody leads the election that is to be paused, so its name may be wrong.
     NobodyLeads,
-    /// There is no pause to end, and no candidate has used these voters, so they may be the wrong ones.
+    /// No candidate has used these voters, so they may be the wrong ones.
     EmptyVoters,
     /// A voter has not stored the request. A quorum has, and candidates copy it from there.
     VoterMissed(&'a VoterFailure),
@@ -136,7 +136,10 @@ pub async fn pause(
 ) -> Result<PauseReport, PauseError> {
     let client = AdminClient::new(config).await;
     // This poll looks up the voters' names and connects, so that the later ones have their whole timeout.
-    client.verify_voters().await?;
+    let voters = client.verify_voters().await?.voter;
+    if all && voters.iter().all(|voter| voter.state == Condition::Amnesia) {
+        progress(PauseEvent::EmptyVoters)?;
+    }
     let before = if all { Vec::new() } else { client.poll_slots().await };
     let requests = client.read_from_quorum().await?;
     let now = clock::now();

@@ -27,9 +27,12 @@ fn voters_under_other_names_are_refused_and_nothing_is_written() {
 }
 
 #[test]
-fn resume_says_that_no_candidate_has_used_its_voters() {
-    let resumed = quorate("resume", &Voters::new(3), &[]);
-    assert!(resumed.code == Some(0) && resumed.err.contains("these voters store nothing"), "{resumed:?}");
+fn resume_and_a_pause_of_all_say_that_no_candidate_has_used_their_voters() {
+    let voters = Voters::new(3);
+    for (command, more) in [("resume", &[][..]), ("pause", &["--all", "--for", "1m"])] {
+        let ended = quorate(command, &voters, more);
+        assert!(ended.code == Some(0) && ended.err.contains("these voters store nothing"), "{ended:?}");
+    }
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Requests to an agent: one connection for each request, everything bounded.
 
 use std::error::Error;
+use std::io::ErrorKind;
 use std::time::Duration;
 
 use axum::body::{Body, to_bytes};
@@ -94,7 +95,9 @@ impl Agent {
     /// Whether its process has ended, or never ran: a suspended one still accepts connections.
     pub(super) async fn is_gone(&self) -> bool {
         let connected = tokio::time::timeout(CONNECT_LIMIT, TcpStream::connect(&self.address)).await;
-        connected.is_ok_and(|stream| stream.is_err())
+        // Any other error, such as a lost route, says nothing about the process. The second is for a host without IPv6.
+        let nobody_listens = [ErrorKind::ConnectionRefused, ErrorKind::AddrNotAvailable];
+        connected.is_ok_and(|stream| stream.is_err_and(|error| nobody_listens.contains(&error.kind())))
     }
 
     async fn send_request(
