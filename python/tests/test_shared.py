@@ -85,8 +85,58 @@ def by_acquire(lock: quorate.Lock) -> Iterator[quorate.Lease]:
     lock.release()
 
 
+class Acquiring(Wrapper):
+    def __enter__(self) -> Any:
+        return self.lock.acquire()
+
+    def __exit__(self, *error: object) -> None:
+        self.lock.release()
+
+    async def __aenter__(self) -> Any:
+        return self.__enter__()
+
+    async def __aexit__(self, *error: object) -> None:
+        self.__exit__()
+
+
+class Helped(Wrapper):
+    def __enter__(self) -> Any:
+        return self.take()
+
+    def take(self) -> Any:
+        return self.lock.__enter__()
+
+
+def by_acquiring_wrapper(lock: quorate.Lock) -> Iterator[quorate.Lease]:
+    with Acquiring(lock) as lease:
+        yield lease
+
+
+def by_helper(lock: quorate.Lock) -> Iterator[quorate.Lease]:
+    with Helped(lock) as lease:
+        yield lease
+
+
+def by_push(lock: quorate.Lock) -> Iterator[quorate.Lease]:
+    with contextlib.ExitStack() as stack:
+        lease = lock.__enter__()
+        stack.push(lock)
+        yield lease
+
+
 @pytest.mark.parametrize(
-    "request_", [by_statement, by_long_statement, by_wrapper, by_context_manager, by_exit_stack, by_acquire]
+    "request_",
+    [
+        by_statement,
+        by_long_statement,
+        by_wrapper,
+        by_context_manager,
+        by_exit_stack,
+        by_acquire,
+        by_acquiring_wrapper,
+        by_helper,
+        by_push,
+    ],
 )
 def test_generators_in_a_pool_release_their_own_slots(
     lock: quorate.Lock, threads: list[ThreadPoolExecutor], request_: Callable[[quorate.Lock], Iterator[quorate.Lease]]
@@ -121,8 +171,13 @@ async def by_async_exit_stack(lock: quorate.Lock) -> AsyncIterator[quorate.Async
         yield await stack.enter_async_context(lock)
 
 
+async def by_async_acquire(lock: quorate.Lock) -> AsyncIterator[quorate.AsyncLease]:
+    async with Acquiring(lock) as lease:
+        yield lease
+
+
 @pytest.mark.parametrize("has_tasks", [False, True])
-@pytest.mark.parametrize("request_", [by_async_statement, by_async_wrapper, by_async_exit_stack])
+@pytest.mark.parametrize("request_", [by_async_statement, by_async_wrapper, by_async_exit_stack, by_async_acquire])
 def test_async_generators_release_their_own_slots(lock: quorate.Lock, request_: Any, has_tasks: bool) -> None:
     async def advance(generator: AsyncIterator[quorate.AsyncLease]) -> quorate.AsyncLease | None:
         async for lease in generator:
@@ -141,6 +196,58 @@ def test_async_generators_release_their_own_slots(lock: quorate.Lock, request_: 
         assert await lock.holders_async() == []
 
     asyncio.run(main())
+
+
+@pytest.mark.parametrize("limit", [1, 2])
+@pytest.mark.parametrize("request_", [by_acquire, by_acquiring_wrapper])
+def test_a_second_release_leaves_the_leases_of_others(request_: Any, limit: int) -> None:
+    lock = quorate.testing.Voters().lock("early", limit=limit)
+    first, second, third = (request_(lock) for _ in range(3))
+    next(first).release()
+    lease = next(second)
+    with pytest.raises(quorate.NotHeldError):
+        next(first)
+    assert lease
+    lease.release()
+
+    lease = lock.acquire()
+    with pytest.raises(quorate.NotHeldError):
+        next(second)
+    assert lease
+    lease.release()
+
+    lease = next(third)
+    with pytest.raises(quorate.NotHeldError):
+        lock.release()
+    assert lease
+
+
+def test_a_lock_without_a_limit_can_be_left_to_another_coroutine_of_the_thread() -> None:
+    lock = quorate.testing.Voters().lock("hooks")
+
+    async def start() -> quorate.Lease:
+        return lock.acquire()
+
+    async def stop() -> None:
+        lock.release()
+
+    lease = asyncio.run(start())
+    asyncio.run(stop())
+    assert not lease
+
+
+def test_a_generator_expression_acquires_for_its_caller(lock: quorate.Lock) -> None:
+    assert all(each.acquire() for each in [lock])
+    lock.release()
+    assert lock.holders() == []
+
+
+def test_blocks_of_one_function_that_end_by_hand_keep_their_slots_until_the_last_has_ended(lock: quorate.Lock) -> None:
+    leases = [lock.__enter__(), lock.__enter__()]
+    lock.__exit__(None, None, None)
+    assert all(leases)
+    lock.__exit__(None, None, None)
+    assert not any(leases)
 
 
 def test_a_block_that_has_lost_its_lock_leaves_that_of_the_next_block() -> None:

@@ -2,18 +2,15 @@
 
 from __future__ import annotations
 
-import inspect
 import threading
 from types import CodeType, FrameType
 from typing import TYPE_CHECKING
 
+from ._frames import Resumable, resumables_of
 from .errors import NotHeldError
 
 if TYPE_CHECKING:
     from ._lease import Lease
-
-#: Functions that take turns with others in a thread, and may go on in another.
-_SUSPENDING = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 
 
 class Acquired:
@@ -22,31 +19,59 @@ class Acquired:
     def __init__(self, limit: int) -> None:
         self._limit = limit
         self._of_thread = threading.local()
-        # With the address of the frame. A later call of the same function may get it again, so the latest counts.
-        self._of_generators: dict[Lease, tuple[int, CodeType]] = {}
+        # A later call of the same function may get the address of its frame again, so the latest counts.
+        self._of_generators: dict[Lease, list[Resumable]] = {}
+        # The functions of all generators and coroutines that ever acquired it, and of those that awaited them.
+        self._acquiring: set[CodeType] = set()
+        self._awaiting: set[CodeType] = set()
 
     def add(self, lease: Lease, caller: FrameType | None) -> None:
         self._of_thread.leases = [*self._kept_by_thread(), lease]
         for former in list(self._of_generators):
             if not former._native.is_kept():
                 self._of_generators.pop(former, None)
-        if caller is not None and caller.f_code.co_flags & _SUSPENDING:
-            # As in a thread, the next lease replaces one that was lost.
-            for former in self._kept_by_generator(caller)[: -self._limit]:
-                self._of_generators.pop(former, None)
-            self._of_generators[lease] = id(caller), caller.f_code
+        if not (owners := resumables_of(caller)):
+            self._of_thread.has_acquired = True
+            return
+        # As in a thread, the next lease replaces one that was lost.
+        for former in self._kept_by_generator(owners[0])[: -self._limit]:
+            self._of_generators.pop(former, None)
+        self._of_generators[lease] = owners
+        self._acquiring.add(owners[0].code)
+        self._awaiting.update(owner.code for owner in owners[1:])
 
     def last(self, caller: FrameType | None) -> Lease:
         """What the calling generator or coroutine has acquired last, or else this thread."""
-        if not (leases := self._kept_by_generator(caller) or self._kept_by_thread()):
+        owners = resumables_of(caller)
+        if not (leases := self._kept_by_generators(owners) if owners else self._kept_outside_of_generators()):
+            leases = [] if self._acquires_itself(owners) else self._left_to_others()
+        if not leases:
             raise NotHeldError
         return leases[-1]
 
-    def _kept_by_generator(self, caller: FrameType | None) -> list[Lease]:
-        key = None if caller is None else (id(caller), caller.f_code)
+    def _acquires_itself(self, owners: list[Resumable]) -> bool:
+        """If so, its lease has been released already, and all that remain are those of others."""
+        if not owners:
+            return hasattr(self._of_thread, "has_acquired")
+        return any(owner.code in self._acquiring or owner.code in self._awaiting for owner in owners)
+
+    def _left_to_others(self) -> list[Lease]:
+        """As by a start-up hook to a shutdown hook. With a `limit`, which generator's lease is meant is unknown."""
+        return self._kept_by_thread() if self._limit == 1 else self._kept_outside_of_generators()
+
+    def _kept_by_generators(self, owners: list[Resumable]) -> list[Lease]:
+        for owner in owners:
+            if (leases := self._kept_by_generator(owner)) or owner.code in self._acquiring:
+                return leases
+        return []
+
+    def _kept_by_generator(self, owner: Resumable) -> list[Lease]:
         return [
-            lease for lease, owner in self._of_generators.copy().items() if owner == key and lease._native.is_kept()
+            lease for lease, owners in self._of_generators.copy().items() if owner in owners and lease._native.is_kept()
         ]
+
+    def _kept_outside_of_generators(self) -> list[Lease]:
+        return [lease for lease in self._kept_by_thread() if lease not in self._of_generators]
 
     def _kept_by_thread(self) -> list[Lease]:
         """Several only with a `limit`: else the next lease replaces one that was lost."""

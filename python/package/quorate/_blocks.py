@@ -4,8 +4,8 @@ The thread or task does not show it: generators take turns in a thread, and move
 statement enters and leaves in the same frame, and an `ExitStack` with the same callbacks. That is the block's owner.
 Only its address is kept: a frame would keep a generator, and with it its lock.
 
-If a program calls `__enter__` and `__exit__` itself, the block is the latest of its thread or task. If there is no such
-block, no lease is released until all blocks that may be meant have ended.
+If a program calls `__enter__` and `__exit__` itself, the block is the only one of its generator or coroutine, or else
+of its thread. If there is none or several, no lease is released until all blocks that may be meant have ended.
 
 No lock of Python's guards the lists: the child of a fork could find it locked. To remove a block is to claim it.
 """
@@ -19,7 +19,7 @@ import threading
 from types import CodeType, FrameType
 from typing import Any, NamedTuple
 
-from ._waiting import this_task
+from ._frames import Resumable, resumables_of
 from .errors import NotHeldError
 
 EXIT_STACKS = frozenset({"enter_context", "enter_async_context"})
@@ -44,8 +44,8 @@ class Block(NamedTuple):
 
     owner: Owner | None
     lease: Any
-    #: The thread, greenlet and task that have entered it.
-    runner: tuple[int, int, int]
+    #: The generator or coroutine that has entered it, or else the thread and greenlet.
+    runner: Resumable | tuple[int, int]
     #: The call that has entered it.
     call: tuple[CodeType, int] | None
 
@@ -55,7 +55,7 @@ class Block(NamedTuple):
 
 def new_block(lease: object, caller: FrameType | None) -> Block:
     """`caller` has called `__enter__`."""
-    return Block(_entering_owner(caller), lease, _runner(), _call(caller))
+    return Block(_entering_owner(caller), lease, _runner(caller), _call(caller))
 
 
 class Blocks(list[Block]):
@@ -92,10 +92,10 @@ class Blocks(list[Block]):
                 if block.owner == owner:
                     return block, True
         by_hand = [block for block in blocks if block.may_end_by_hand()]
-        runner, call = _runner(), _call(caller)
+        runner, call = _runner(caller), _call(caller)
         # One call that both enters and leaves is that of a pool, whose threads serve anybody.
         own = [block for block in by_hand or blocks if block.runner == runner and block.call != call]
-        if own and not self._deferred:
+        if len(own) == 1 and not self._deferred:
             return own[0], True
         if by_hand:
             return by_hand[0], False
@@ -163,8 +163,10 @@ def _call(caller: FrameType | None) -> tuple[CodeType, int] | None:
     return None if caller is None else (caller.f_code, caller.f_lineno)
 
 
-def _runner() -> tuple[int, int, int]:
+def _runner(caller: FrameType | None) -> Resumable | tuple[int, int]:
+    if resumables := resumables_of(caller):
+        return resumables[-1]
     # Another thread may be importing the module. A thread has its first greenlet without it, too.
     current = getattr(sys.modules.get("greenlet"), "getcurrent", None)
     greenlet = None if current is None or current().parent is None else current()
-    return threading.get_native_id(), id(greenlet), id(this_task())
+    return threading.get_native_id(), id(greenlet)
