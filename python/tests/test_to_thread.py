@@ -173,6 +173,29 @@ def test_a_function_that_has_not_begun_is_dropped(lock: quorate.Lock, work: Work
     assert calls == []
 
 
+@pytest.mark.parametrize("is_queued", [True, False])
+def test_a_function_does_not_begin_once_the_lock_is_lost(work: Work, is_queued: bool) -> None:
+    voters = quorate.testing.Voters()
+    calls: list[int] = []
+
+    async def main() -> None:
+        loop = asyncio.get_running_loop()
+        loop.set_default_executor(ThreadPoolExecutor(1))
+        busy = loop.run_in_executor(None, work)
+        lease = await voters.lock("lost")
+        task = asyncio.create_task(lease.to_thread(calls.append, 1))
+        if is_queued:
+            await settle()
+        voters.lose("lost")
+        work.may_end.set()
+        with pytest.raises(quorate.LeaseLostError):
+            await task
+        await busy
+
+    asyncio.run(main())
+    assert calls == []
+
+
 def test_the_thread_sees_that_the_lock_is_lost() -> None:
     voters = quorate.testing.Voters()
     seen = []

@@ -212,7 +212,8 @@ class AsyncLease(_AnyLease):
 
         If the task is cancelled, a function that has not begun is dropped, and one that runs is waited for. A second
         cancellation ends that wait, and the lease is released when the function returns. A lease can still be lost
-        meanwhile, so a long function asks `if lease:` between its steps.
+        meanwhile, so a long function asks `if lease:` between its steps. If it is lost before the function has begun,
+        this raises a `LeaseLostError` and does not call it.
 
         >>> import asyncio
         >>> async def pay():
@@ -227,8 +228,14 @@ class AsyncLease(_AnyLease):
             raise ForkedError
         if self._is_ending or not self._native.is_kept():
             raise NotHeldError("this lease has been released: call to_thread() before its block or its turn ends")
-        # The thread refers to the lease, which garbage collection would release.
-        return await self._threads.run(lambda: (function(*arguments, **named), self)[0])
+
+        # By this the thread also refers to the lease, which garbage collection would release.
+        def work() -> T:
+            if self._native.is_lost():
+                raise LeaseLostError(self.name, self._native.term)
+            return function(*arguments, **named)
+
+        return await self._threads.run(work)
 
     async def verify(self) -> bool:
         """As `Lease.verify`."""
