@@ -10,7 +10,7 @@ import uuid
 
 import pytest
 import quorate
-from conftest import Servers
+from conftest import Servers, eventually
 
 TASKS = 1200
 
@@ -25,9 +25,9 @@ def name() -> str:
     return uuid.uuid4().hex
 
 
-def queued(metrics: quorate.Metrics) -> int:
+def admission(metrics: quorate.Metrics, what: str) -> int:
     series = dict(line.split() for line in metrics.render().splitlines() if not line.startswith("#"))
-    return int(series["quorate_admission_queued"])
+    return int(series[f"quorate_admission_{what}"])
 
 
 def test_no_more_locks_are_won_for_an_event_loop_that_does_not_take_them(voters: quorate.Voters, name: str) -> None:
@@ -44,7 +44,7 @@ def test_no_more_locks_are_won_for_an_event_loop_that_does_not_take_them(voters:
         # The loop is blocked from here on, and a lock of its thread does not wait behind those of its tasks.
         with voters.lock(name) as held:
             before = -1
-            while before != (before := queued(metrics)):
+            while before != (before := admission(metrics, "queued")):
                 time.sleep(0.3)
             assert before > TASKS / 4
             await asyncio.gather(*tasks)
@@ -73,14 +73,26 @@ def test_a_second_lock_passes_those_who_wait_for_their_first(voters: quorate.Vot
 
 
 def test_a_wait_that_ends_in_the_queue_blames_this_process(voters: quorate.Voters, name: str) -> None:
-    async def work(number: int) -> None:
-        async with voters.lock(f"{name}-{number}", wait=0.005):
+    metrics = quorate.Metrics()
+    metrics.watch(voters)
+
+    async def work(number: int, wait: float | None) -> None:
+        async with voters.lock(f"{name}-{number}", wait=wait):
             pass
 
-    async def main() -> list[BaseException | None]:
-        return await asyncio.gather(*map(work, range(TASKS)), return_exceptions=True)
+    async def main() -> BaseException | None:
+        ahead = [asyncio.create_task(work(number, None)) for number in range(TASKS)]
+        last = asyncio.create_task(work(TASKS, 0.005))
+        await asyncio.sleep(0)
+        # The queue stands still for as long as this blocks the loop.
+        eventually("the last one has given up", lambda: admission(metrics, "refusals_total"))
+        for task in ahead:
+            task.cancel()
+        await asyncio.gather(*ahead, last, return_exceptions=True)
+        return last.exception()
 
-    error = next(error for error in asyncio.run(main()) if isinstance(error, quorate.OverloadedError))
+    error = asyncio.run(main())
+    assert isinstance(error, quorate.OverloadedError)
     assert f"this process (pid {os.getpid()}) is overloaded" in str(error)
     assert isinstance(error, quorate.UndecidedError)
     assert str(pickle.loads(pickle.dumps(error))) == str(error)
