@@ -59,7 +59,7 @@ func AlsoHoldLease() Option {
 // election. The other options of leader election count only with [AlsoHoldLease].
 //
 // The one exception is for development: with QUORATE_NO_AGENT=true in the environment the manager needs no agent, works
-// at once with term 0, and logs that. In a pod the variable is an error.
+// at once with term 0, and logs that. In a pod, or if an agent is named, the variable is an error.
 //
 // All work of the leader must be a controller or a runnable (mgr.Add). The lease is released when those have returned,
 // so a goroutine that waits for mgr.Elected, or a deferred call of main, may run next to the next leader.

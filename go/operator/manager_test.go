@@ -9,6 +9,7 @@ import (
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
 	ctrl "sigs.k8s.io/controller-runtime"
 
+	quorate "quorate.dev/go"
 	"quorate.dev/go/operator"
 )
 
@@ -44,6 +45,18 @@ func TestOnlyAPlainRequestOutsideOfAPodDoesWithoutAnAgent(t *testing.T) {
 		_, err := operator.NewManager(&rest.Config{}, ctrl.Options{LeaderElectionID: "ledger"})
 		if (err == nil) != (c.words == "") || err != nil && !strings.Contains(err.Error(), c.words) {
 			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
+func TestAnAgentThatTheProgramNamesIsNotOverridden(t *testing.T) {
+	t.Setenv("QUORATE_NO_AGENT", "true")
+	t.Setenv("KUBERNETES_SERVICE_HOST", "")
+	t.Setenv("QUORATE_SOCKET", "")
+	for _, agent := range []quorate.Config{{Socket: "agent.sock"}, {Address: "127.0.0.1:1"}} {
+		_, err := operator.NewManager(&rest.Config{}, ctrl.Options{LeaderElectionID: "ledger"}, operator.Agent(agent))
+		if err == nil || !strings.Contains(err.Error(), "the program names an agent") {
+			t.Errorf("%+v: %v", agent, err)
 		}
 	}
 }

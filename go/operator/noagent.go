@@ -22,6 +22,7 @@ const (
 func runsWithoutAgent(agent quorate.Config) (bool, error) {
 	isAsked, err := isSet(noAgentVariable)
 	isPod, hasSocket := os.Getenv(podVariable) != "", os.Getenv(socketVariable) != ""
+	isNamed := agent.Socket != "" || agent.Address != ""
 	switch {
 	case err != nil:
 		return false, err
@@ -30,7 +31,10 @@ func runsWithoutAgent(agent quorate.Config) (bool, error) {
 			"remove it, and add an agent with `quorate inject --agent`", noAgentVariable, podVariable)
 	case isAsked && hasSocket:
 		return false, fmt.Errorf("quorate: both %s and %s are set: unset one of them", noAgentVariable, socketVariable)
-	case isAsked || hasSocket || agent.Socket != "" || agent.Address != "":
+	case isAsked && isNamed:
+		return false, fmt.Errorf("quorate: %s is set, but the program names an agent (Socket or Address of its Config): "+
+			"unset the variable, or leave those empty", noAgentVariable)
+	case isAsked || hasSocket || isNamed:
 		return isAsked, nil
 	case isPod:
 		return false, errors.New("quorate: no agent is named: add one to the pod with `quorate inject --agent`, " +
