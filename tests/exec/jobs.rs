@@ -43,7 +43,8 @@ fn options_of_the_nightly_job() -> String {
 fn the_nightly_job_of_the_help_runs_once_on_new_voters_and_after_they_have_lost_their_data() {
     let mut stage = Stage::new(TTL);
     stage.voters = Voters::new(3);
-    let options = options_of_the_nightly_job();
+    // The stage gives this flag, too.
+    let options = options_of_the_nightly_job().replace("--listen 127.0.0.1:0", "");
     let options: Vec<&str> = options.split_whitespace().collect();
     for nights in 1..=2 {
         let hosts = ["first", "second", "third"].map(|name| stage.exec(name, &options, "echo ran >> runs"));
