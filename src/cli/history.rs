@@ -61,6 +61,9 @@ async fn print_history(config: &Config, arguments: &HistoryArguments) -> anyhow:
     output::print(&match arguments.output {
         OutputFormat::Json => serde_json::to_string_pretty(&history.tenures)? + "\n",
         OutputFormat::Text if history.tenures.is_empty() => {
+            if !arguments.all {
+                output::print_error("this is for one election; --all shows the others");
+            }
             "the voters have no leadership on record\n".to_owned()
         }
         OutputFormat::Text => table(&history.tenures, &history.leading_terms().await, Paint::for_stdout()),

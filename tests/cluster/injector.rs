@@ -108,10 +108,6 @@ fn deploy_shop(terminal: &Terminal, shop: &Space, registry: &PrivateRegistry) {
         "kubectl -n shop create secret docker-registry registry-login --docker-server={host} --docker-username={USER} \
          --docker-password={PASSWORD}"
     ));
-    let login = r#"--patch={"imagePullSecrets": [{"name": "registry-login"}]}"#;
-    eventually("the account has the login", TEST_TIMEOUT, || {
-        shop.kubectl(&["patch", "serviceaccount/default", login]).status().unwrap().success()
-    });
     shop.apply(&include_str!("shop.yaml").replace("IMAGE", &format!("{host}/shop:1")));
 }
 

@@ -1,4 +1,9 @@
 # A server whose container names no command. Its image is in a registry with a password, for which the service account has the login.
+apiVersion: v1
+kind: ServiceAccount
+metadata: {name: shop}
+imagePullSecrets: [{name: registry-login}]
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: shop}
@@ -8,6 +13,7 @@ spec:
   template:
     metadata: {labels: {app: shop}}
     spec:
+      serviceAccountName: shop
       containers:
         - name: shop
           image: IMAGE

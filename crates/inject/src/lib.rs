@@ -8,6 +8,7 @@ mod fields;
 mod handlers;
 mod health;
 mod image;
+mod labelled;
 mod live;
 mod manifests;
 mod other_containers;
@@ -29,6 +30,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 pub use image::ImageConfig;
+pub use labelled::{ANNOTATION_PREFIX, NOT_OPTIONS};
 pub use pod::{InjectedPod, Owner, Pod, has_candidate};
 pub use report::Report;
 pub use settings::{Mode, Readiness, Settings, Traffic, Voters, Wrapping};
@@ -119,7 +121,7 @@ pub fn inject(manifests: &str, only: &[String], settings: &Settings) -> Result<O
         let known =
             with_noted_image(settings, noted.filter(|noted| Some(&noted.name) == needed.as_ref()), report);
         let mut record = candidate::add(workload, object, &known, report)?;
-        pod::refuse_other_election(workload.template(object), &record)?;
+        labelled::check_annotations(workload.template(object), &record, report)?;
         if settings.readiness == Readiness::Leader {
             rollout::allow_unready_pods(workload, object, settings, &mut record, report)?;
         }

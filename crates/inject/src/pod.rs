@@ -122,19 +122,6 @@ impl<'a> Pod<'a> {
     }
 }
 
-/// For the filter: pods that the injector has made from this template would lead next to those of another election.
-pub(crate) fn refuse_other_election(template: &Value, record: &Record) -> Result<(), String> {
-    let is_labelled = template["metadata"]["labels"]["quorate.dev/inject"] == "enabled";
-    let annotated = template["metadata"]["annotations"]["quorate.dev/election"].as_str().map(str::trim);
-    match annotated.filter(|name| is_labelled && !name.is_empty() && *name != record.election) {
-        Some(name) => Err(format!(
-            "by the annotation quorate.dev/election the injector gives its pods another election, and both would have a \
-             leader: give --election '{name}'"
-        )),
-        None => Ok(()),
-    }
-}
-
 /// The containers that the filter would choose, if other webhooks have added more. Empty if there is no such choice.
 fn own_containers(pod: &Value, template: &Value, mode: Mode) -> Vec<String> {
     let is_own =

@@ -154,7 +154,7 @@ impl Workload {
             Some("it is a hook of Helm; name it with --only to inject it")
         } else {
             (self.kind == Kind::Rollout).then_some(
-                "all its pods work at once. To inject a Rollout, give them the label quorate.dev/inject: enabled, or \
+                "all its pods work at once. To inject a Rollout, give its pod template the label quorate.dev/inject: enabled, or \
                  name it with --only",
             )
         }

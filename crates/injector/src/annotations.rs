@@ -4,13 +4,10 @@
 
 use std::collections::BTreeMap;
 
-const PREFIX: &str = "quorate.dev/";
+use quorate_inject::{ANNOTATION_PREFIX as PREFIX, NOT_OPTIONS};
 
 /// What the injector has to say about a pod, for `kubectl describe pod`.
 pub(crate) const WARNINGS: &str = "quorate.dev/warnings";
-
-/// Annotations that are not options: Quorate writes them, or only the filter reads them.
-const NOT_OPTIONS: [&str; 4] = ["configuration", "inject", "injected", "warnings"];
 
 #[derive(Clone, Copy)]
 enum Shape {

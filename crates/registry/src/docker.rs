@@ -1,9 +1,11 @@
 //! The user's login for a registry, from the files and credential helpers of Docker, or else of Podman.
 
-use std::thread;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
+use std::{env, fs, thread};
 
 use docker_credential::{CredentialRetrievalError, DockerCredential, get_credential, get_podman_credential};
+use serde::de::IgnoredAny;
 use tokio::sync::oneshot;
 
 use crate::credentials::{DOCKER_HUB, Login};
@@ -29,13 +31,25 @@ pub(crate) async fn login(registry: &str) -> Result<Option<Login>, String> {
 
 fn look_up(registry: &str) -> Result<Option<Login>, String> {
     let server = if registry == DOCKER_HUB { DOCKER_HUB_SERVER } else { registry };
-    match understood(get_credential(server)) {
+    let of_docker = match get_credential(server) {
+        Err(CredentialRetrievalError::ConfigReadError) => syntax_error().map_or(Ok(None), Err),
+        found => understood(found),
+    };
+    match of_docker {
         Ok(Some(login)) => Ok(Some(login)),
         of_docker => understood(get_podman_credential(registry))
             .ok()
             .flatten()
             .map_or(of_docker, |login| Ok(Some(login))),
     }
+}
+
+/// Where Docker's file is not valid JSON. The library reports that like a file that is missing.
+fn syntax_error() -> Option<String> {
+    let in_home = || Some(Path::new(&env::var_os("HOME")?).join(".docker"));
+    let file = env::var_os("DOCKER_CONFIG").map(PathBuf::from).or_else(in_home)?.join("config.json");
+    let error = serde_json::from_slice::<IgnoredAny>(&fs::read(&file).ok()?).err()?;
+    Some(format!("{} is not valid JSON in line {}", file.display(), error.line()))
 }
 
 /// What a helper has printed may be a secret, and is not repeated.
@@ -47,12 +61,11 @@ fn understood(found: Result<DockerCredential, CredentialRetrievalError>) -> Resu
             Ok(Some(Login::Password { user, password }))
         }
         Ok(DockerCredential::IdentityToken(token)) => Ok(Some(Login::IdentityToken(token))),
-        // The library has one error for a file that is missing and for one that is malformed.
         Err(Failure::NoCredentialConfigured | Failure::ConfigNotFound | Failure::ConfigReadError) => Ok(None),
         Err(Failure::HelperFailure { stdout, .. }) if stdout.contains("credentials not found") => Ok(None),
         Err(Failure::HelperFailure { helper, .. }) => Err(format!("{helper} has failed")),
         Err(Failure::HelperCommunicationError | Failure::MalformedHelperResponse) => {
-            Err("the credential helper in Docker's config.json is missing or does not work".into())
+            Err("the credential helper in Docker's config.json is missing or does not work; see credsStore and credHelpers there".into())
         }
         Err(Failure::CredentialDecodingError | Failure::CredentialMismatchError) => {
             Err("its entry in Docker's config.json is malformed".into())

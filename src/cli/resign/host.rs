@@ -57,7 +57,7 @@ fn print_report(HostReport { agents, left }: &HostReport) -> io::Result<()> {
         (true, true) => output::print(
             "no agent runs on this host; one in a container with its own network is not seen from here\n",
         ),
-        (true, false) => output::print("no agent of this host leads any more\n"),
+        (true, false) => output::print("no candidate of this host leads any more\n"),
         (false, _) => Ok(()),
     }
 }

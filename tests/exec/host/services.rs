@@ -108,7 +108,7 @@ fn resign_names_what_still_leads_and_all_empties_the_host() {
         assert!(code == Some(0) && !err.contains("still leads") && !leads(&billing), "{out}{err}");
 
         let (code, out, err) = resign(&["--all"]);
-        assert!(code == Some(0) && out.ends_with("no agent of this host leads any more\n"), "{out}{err}");
+        assert!(code == Some(0) && out.ends_with("no candidate of this host leads any more\n"), "{out}{err}");
         assert!(out.contains(&format!("reports at {}: term ", local(&moved))), "{out}");
         assert!(!all.into_iter().any(leads));
         assert_eq!(standby.status()["phase"], "resigned");

@@ -28,7 +28,7 @@ pub(super) fn for_people(
             condition => standing(poll, condition, polls),
         }
     };
-    let first_start = "This is normal at the first start. If this key prefix was in use before, all voters have lost their data.";
+    let first_start = "This is normal at the first start. Otherwise check keyPrefix: if it is right, all voters have lost their data.";
     let first_start = are_voters_new.then(|| first_start.to_owned());
     first_start.into_iter().chain(notes_with(polls, conditions, standing)).collect()
 }

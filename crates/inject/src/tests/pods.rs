@@ -216,7 +216,9 @@ fn the_filter_refuses_to_move_a_labelled_workload_to_another_election() {
     let mut labelled = deployment(&json!({}));
     labelled["spec"]["template"]["metadata"] = json!({"labels": {"quorate.dev/inject": "enabled"}, "annotations": {"quorate.dev/election": "own\n"}});
     assert!(super::refusal(&labelled, &settings()).ends_with("give --election 'own'"));
-    injected(&labelled, &Settings { election: Some("own".into()), ..settings() });
+    labelled["spec"]["template"]["metadata"]["annotations"]["quorate.dev/mode"] = "sidecar".into();
+    let (_, report) = injected(&labelled, &Settings { election: Some("own".into()), ..settings() });
+    assert!(report.contains("warning: only the injector reads quorate.dev/mode, and"), "{report}");
 }
 
 #[test]
