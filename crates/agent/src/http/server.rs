@@ -109,7 +109,7 @@ pub async fn serve(
     Ok(())
 }
 
-/// Like [`serve`], for other endpoints. Each connection begins with `handshake`, such as that of TLS.
+/// Serves other endpoints than the agent's, within the same limits. Each connection begins with `handshake`, such as that of TLS.
 ///
 /// # Errors
 ///
