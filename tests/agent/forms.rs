@@ -282,8 +282,9 @@ fn a_pause_is_obeyed_at_once(form: Form) {
         eventually("all are led again", || led() == team.names().len());
     }
     eventually("nobody has led in between", || {
-        let ends: Vec<_> =
-            team.history().iter().map(|line| line.split_once(' ').unwrap().1.to_owned()).collect();
+        let history = team.history();
+        println!("{history:?}");
+        let ends: Vec<_> = history.iter().map(|line| line.split_once(' ').unwrap().1).collect();
         ends == ["pause", "pause", "-"]
     });
 }
