@@ -132,7 +132,7 @@ done
 python3 -c 'import json, sys
 for crate in json.load(open(sys.argv[1]))["components"]: print("{name}-{version}".format(**crate))' \
     "$(echo "$dist"/*.cdx.json)" | sort >"$scratch/billed"
-grep --text --only-matching 'registry/src/[^/]*/[^/]*/' "$root/opt/bin/quorate" | cut -d / -f 4 | sort --unique >"$scratch/built"
+grep --text --only-matching 'registry/src/[^/]*-[0-9a-f]\{16\}/[^/]*/' "$root/opt/bin/quorate" | cut -d / -f 4 | sort --unique >"$scratch/built"
 [ "$(wc -l <"$scratch/built")" -gt 50 ] || die "the program has paths of few crates: $(cat "$scratch/built")"
 missing=$(comm -13 "$scratch/billed" "$scratch/built")
 [ -z "$missing" ] || die "the bill of materials lacks $missing"
@@ -145,7 +145,7 @@ python3 -m zipfile --extract "$dist/$wheel" "$scratch/wheel"
 # Each file that has a program has the notices of what the program is made of.
 has_notices() { # file, program, more that it says…
     local file=$1 words
-    grep --text --only-matching 'registry/src/[^/]*/[^/]*/' "$2" | cut -d / -f 4 | sort --unique >"$scratch/crates"
+    grep --text --only-matching 'registry/src/[^/]*-[0-9a-f]\{16\}/[^/]*/' "$2" | cut -d / -f 4 | sort --unique >"$scratch/crates"
     [ -s "$scratch/crates" ] || die "$2 has no paths of crates"
     missing=$(awk '{ sub(/,$/, "", $2); print $1 "-" $2 }' "$file" | sort | comm -13 - "$scratch/crates")
     [ -z "$missing" ] || die "$file lacks $missing"
