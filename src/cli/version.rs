@@ -1,11 +1,12 @@
 //! `quorate version`.
 
 use clap::{Args, ValueEnum};
+use quorate_proto::FORMAT;
 use serde::Serialize;
 
 use super::{Exit, output};
 
-/// Print the version
+/// Print the version, and the format of what it stores on the voters
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct VersionArguments {
@@ -19,7 +20,9 @@ Examples:
   quorate version
 
   # for a script
-  quorate version -o json | jq -r .version";
+  quorate version -o json | jq -r .version
+
+docs/upgrading.md has a table of all versions and formats.";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum VersionOutput {
@@ -28,11 +31,13 @@ enum VersionOutput {
 }
 
 #[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
 struct Build {
     name: &'static str,
     version: &'static str,
     os: &'static str,
     arch: &'static str,
+    record_format: u32,
 }
 
 pub(super) fn execute(arguments: &VersionArguments) -> anyhow::Result<Exit> {
@@ -41,10 +46,13 @@ pub(super) fn execute(arguments: &VersionArguments) -> anyhow::Result<Exit> {
         version: env!("CARGO_PKG_VERSION"),
         os: std::env::consts::OS,
         arch: std::env::consts::ARCH,
+        record_format: FORMAT,
     };
     output::print(&match arguments.output {
         VersionOutput::Text => {
-            format!("{} {} ({} {})\n", build.name, build.version, build.os, build.arch)
+            // One line, because scripts cut the version out of it.
+            let Build { name, version, os, arch, record_format } = build;
+            format!("{name} {version} ({os} {arch}), record format {record_format}\n")
         }
         VersionOutput::Json => format!("{}\n", serde_json::to_string(&build)?),
     })?;
