@@ -298,10 +298,10 @@ fn a_leader_of_format_1_is_found_also_by_a_user_who_may_not_scan() {
         "a",
         "format",
         "failure",
-        "(commit 1723ee8) holds orders | stop all such programs before",
+        "(version 0.1.0-pre1) holds orders | stop all such programs before",
     );
     is_found(&verdict, "b", "format", "failure", "holds billing");
-    is_found(&verdict, "c", "format", "note", "billing | nothing, if no program of commit 1723ee8 runs");
+    is_found(&verdict, "c", "format", "note", "billing | nothing, if no program of version 0.1.0-pre1 runs");
     assert_eq!(code, Some(1));
 }
 

@@ -58,9 +58,9 @@ pub(crate) fn check_records(voter: &Examined, electorate: &str, findings: &mut F
     if !led.is_empty() {
         findings.failure(
             Topic::Format,
-            format!("a program of record format 1 (commit 1723ee8) holds {}", some_of(&led)),
+            format!("a program of record format 1 (version 0.1.0-pre1) holds {}", some_of(&led)),
             "this version converts the records, and that program cannot read them afterwards: next to it two may lead",
-            "stop all such programs before a candidate of this version starts, or upgrade them to commit 8712a15 first \
+            "stop all such programs before a candidate of this version starts, or upgrade them to 0.1.0-pre2 first \
              (docs/upgrading.md)",
         );
     }
@@ -68,8 +68,8 @@ pub(crate) fn check_records(voter: &Examined, electorate: &str, findings: &mut F
         findings.note(
             Topic::Format,
             format!("records of format 1 are left of {}", some_of(&others)),
-            "a candidate of this version converts them, and programs of commit 1723ee8 cannot read them afterwards",
-            "nothing, if no program of commit 1723ee8 runs any more; else stop those first (docs/upgrading.md)",
+            "a candidate of this version converts them, and programs of version 0.1.0-pre1 cannot read them afterwards",
+            "nothing, if no program of version 0.1.0-pre1 runs any more; else stop those first (docs/upgrading.md)",
         );
     }
 }

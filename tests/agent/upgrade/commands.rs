@@ -32,7 +32,7 @@ fn shows_the_leader(rollout: &Rollout, reader: Program) {
 fn findings_about_1723ee8(rollout: &Rollout) -> Vec<Value> {
     let checked = rollout.json(Present, "check");
     let findings = checked["findings"].as_array().unwrap().iter();
-    findings.filter(|one| one.to_string().contains("1723ee8")).map(|one| one["severity"].clone()).collect()
+    findings.filter(|one| one.to_string().contains("0.1.0-pre1")).map(|one| one["severity"].clone()).collect()
 }
 
 /// There is no finding about a voter that misses the timeout.
