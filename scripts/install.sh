@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs a built program below a folder, with its manual, its completions, the systemd unit and the pages that its
-# messages name.
+# Installs a built program below a folder, with its manual, its completions, the systemd unit, the alerts, the dashboard and
+# the pages that its messages name.
 #
 # usage: scripts/install.sh PROGRAM PREFIX
 set -euo pipefail
@@ -9,6 +9,7 @@ program=$1 share=$2/share source=$(dirname "$0")/..
 install -D -m 755 "$program" "$2/bin/quorate"
 install -D -m 644 "$source/deploy/quorate@.service" "$2/lib/systemd/system/quorate@.service"
 install -D -m 644 --target-directory "$share/doc/quorate/docs" "$source"/docs/*.md
+install -D -m 644 --target-directory "$share/quorate" "$source"/{deploy/hosts/alerts.yaml,charts/quorate/files/dashboard.json}
 "$program" man "$share/man/man1"
 install -d "$share"/{bash-completion/completions,zsh/site-functions,fish/vendor_completions.d}
 "$program" completion bash >"$share/bash-completion/completions/quorate"

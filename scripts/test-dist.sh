@@ -116,6 +116,9 @@ chroot "$root" /opt/bin/quorate version
 commands=$("$root/opt/bin/quorate" --help | sed -n '/^Commands:/,/^$/ s/^  \([a-z]\+\) .*/\1/p')
 [ "$(wc -w <<<"$commands")" -gt 10 ] || die "the help names few commands: $commands"
 for share in "$root/usr/share" "$root/opt/share"; do
+    for file in quorate/alerts.yaml quorate/dashboard.json doc/quorate/docs/README.md; do
+        [ -s "$share/$file" ] || die "$share lacks $file"
+    done
     # shellcheck disable=SC2016 # Another shell reads the variables.
     completed=$(bash -c '. "$1"; COMP_WORDS=(quorate "") COMP_CWORD=1; _quorate quorate "" quorate; echo " ${COMPREPLY[*]} "' - \
         "$share/bash-completion/completions/quorate")

@@ -7,6 +7,7 @@
 # parts        pieces of an expression, each used as $NAME on a line of its own
 # several      what differs for a set of elections
 # injected     what differs for the pods of `quorate inject`
+# hosts        what differs outside Kubernetes, in deploy/hosts/alerts.yaml
 #
 # $scope       the matchers of the election, of the set, or of the injected pods
 # $perPod      a series that each candidate has once
@@ -377,3 +378,7 @@
         label_replace(up{$scope}, "workload", "$1", "pod", "(.+?)(-[0-9bcdf]{5,10})?(-[a-z0-9]+)?")
       ) == 0
     description: No pod of {{ $labels.namespace }}/{{ $labels.workload }} can be scraped, so no other alert can fire for its election.
+  hosts:
+    # A target that does not respond has only the labels that its configuration gives it.
+    expr: max by (namespace, service) (up{$scope}) == 0
+    description: No candidate of {{ $labels.namespace }}/{{ $labels.service }} can be scraped, so no other alert can fire for it.

@@ -112,6 +112,27 @@ ${1})[$$window:5s])
 {{- end -}}
 {{- end -}}
 
+{{/* One group of rules. Takes the values of prometheusRule, the rules and the group. */}}
+{{- define "quorate.ruleGroup" -}}
+{{- $values := index . 0 -}}
+{{- $group := index . 2 -}}
+- name: {{ quote $group.name }}
+  rules:
+    {{- range $rule := index . 1 }}
+    {{- $own := get $values.alerts $rule.alert | default dict }}
+    {{- $variant := get $rule $group.variant | default dict | deepCopy }}
+    {{- $place := get $rule (default "" $group.place) | default dict | deepCopy }}
+    {{- $rule = mergeOverwrite (deepCopy $rule) $variant $place (pick $own "threshold" "window" "for") }}
+    {{- if $own.for }}{{ $_ := unset $rule "forTtls" }}{{ end }}
+    {{- $least := get (dict "pods" 1 "standbys" 2) (default "" $rule.needs) | int }}
+    {{- /* It compares the leaders with the number of names, and the agents of a release may have different names. */}}
+    {{- $isMisled := and $group.isAgent (eq $rule.alert "SplitBrain") }}
+    {{- if dig "enabled" (and (not $isMisled) (or (not $group.replicas) (ge (int $group.replicas) $least))) $own }}
+    {{- include "quorate.rule" (list $values $rule $group) | trim | nindent 4 }}
+    {{- end }}
+    {{- end }}
+{{- end -}}
+
 {{/* The alerts of the release's election or set, and those of the pods that `quorate inject` made its candidates. */}}
 {{- define "quorate.ruleGroups" -}}
 {{- $values := .Values.prometheusRule -}}
@@ -134,19 +155,8 @@ ${1})[$$window:5s])
 {{- end -}}
 {{- range $index, $group := $groups }}
 {{- $_ := set $group "ttl" (include "quorate.ttl" $ | int64) }}
+{{- $_ := set $group "isAgent" $isAgent }}
 {{- if $index }}{{ "\n" }}{{ end -}}
-- name: {{ quote $group.name }}
-  rules:
-    {{- range $rule := $rules }}
-    {{- $own := get $values.alerts $rule.alert | default dict }}
-    {{- $rule = mergeOverwrite (deepCopy $rule) (get $rule $group.variant | default dict | deepCopy) (pick $own "threshold" "window" "for") }}
-    {{- if $own.for }}{{ $_ := unset $rule "forTtls" }}{{ end }}
-    {{- $least := get (dict "pods" 1 "standbys" 2) (default "" $rule.needs) | int }}
-    {{- /* It compares the leaders with the number of names, and the agents of a release may have different names. */}}
-    {{- $isMisled := and $isAgent (eq $rule.alert "SplitBrain") }}
-    {{- if dig "enabled" (and (not $isMisled) (or (not $group.replicas) (ge (int $group.replicas) $least))) $own }}
-    {{- include "quorate.rule" (list $values $rule $group) | trim | nindent 4 }}
-    {{- end }}
-    {{- end }}
+{{- include "quorate.ruleGroup" (list $values $rules $group) }}
 {{- end }}
 {{- end -}}
