@@ -365,12 +365,6 @@ recording: ## play the live demo and record it: docs/demo.svg
 	PATH="$$PATH:$(CURDIR)/.tools/valkey-8.1" PYTHONPATH=.tools/recording \
 	    .tools/recording/python scripts/record-demo.py target/debug/quorate docs/demo.svg
 
-.PHONY: picture
-picture: ## draw the dashboard from a real Prometheus that watched real candidates: docs/dashboard.png
-	@scripts/tools.sh rust servers chart picture
-	QUORATE_DASHBOARD_PICTURE=$(CURDIR)/docs/dashboard.png \
-	    $(CARGO_TEST) --test chart monitored
-
 .PHONY: deny
 deny: ## licences, duplicates and sources of everything that is built in
 	@scripts/tools.sh rust deny
@@ -382,7 +376,7 @@ sbom: ## the bill of materials of the program, as CycloneDX: target/quorate.cdx.
 	scripts/sbom.sh target/quorate.cdx.json
 
 .PHONY: chart
-chart: ## regenerate what comes from the chart: tables of values, the library's share, deploy/manifests
+chart: ## regenerate what comes from the chart: tables of values, the library's share, deploy/manifests, deploy/hosts
 	@scripts/tools.sh chart
 	for chart in charts/*; do \
 	    node .tools/chart/node_modules/@bitnami/readme-generator-for-helm/bin/index.js \
@@ -390,6 +384,7 @@ chart: ## regenerate what comes from the chart: tables of values, the library's 
 	done
 	scripts/share-templates.sh
 	scripts/render-manifests.sh
+	scripts/render-host-alerts.sh
 
 .PHONY: pages
 pages: ## write the tables of docs/configuration.md and docs/metrics.md from the code

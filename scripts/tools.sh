@@ -23,7 +23,6 @@
 #   lint        shellcheck, luacheck and actionlint
 #   etcd        etcd and etcdctl                                                (what the comparison needs)
 #   recording   Python packages that draw a terminal                            (what recording the demo needs)
-#   picture     a Python package that draws                                     (what a picture of the dashboard needs)
 #   helm        Helm 3 and 4
 #   chart       Helm, Prometheus, Alertmanager, schemas of Kubernetes           (what the chart's tests need)
 #   deny        cargo-deny
@@ -440,8 +439,6 @@ install_pinned() { # python, list, what for, folder
 }
 
 recording() { pinned recording 'what draws the recording'; }
-
-picture() { pinned picture 'what draws the dashboard'; }
 
 deny() { from_path cargo-deny "$tools/deny/bin/cargo-deny" || pinned deny cargo-deny; }
 

@@ -1,17 +1,13 @@
 //! End to end, all real: three candidates, voters, Prometheus with the rendered rules, Alertmanager. Nothing fires at a
 //! first install, in a quiet run or in a clean rolling restart; frequent leader changes reach a webhook.
 
-use std::path::Path;
-use std::process::Command;
 use std::time::Duration;
 
 use quorate_local::ReservedPort;
-use quorate_testkit::candidate::{Agent, Launch, Voters, boot, eventually, since};
-use quorate_testkit::process::said;
+use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 
 use super::alerts::spec;
-use super::harness::{chart, package};
-use super::monitoring::{Monitoring, SCRAPE};
+use super::monitoring::Monitoring;
 
 /// Long enough for a machine that is busy with other tests.
 const TTL: Duration = Duration::from_secs(4);
@@ -83,7 +79,6 @@ impl Deployment {
 
 #[test]
 fn churn_reaches_a_webhook_and_nothing_else_does() {
-    let begun = boot();
     let monitoring = Monitoring::start(&spec(&["--set", "election=orders", "--set", "timing.ttl=4s"]));
     let mut deployment = Deployment::new();
     deployment.scraped_by(&monitoring);
@@ -118,9 +113,6 @@ fn churn_reaches_a_webhook_and_nothing_else_does() {
     eventually("the figure is recorded", || {
         !monitoring.query("quorate:lease_churn >= (quorate:lease_churn_threshold == 4)").is_empty()
     });
-    if let Some(picture) = std::env::var_os("QUORATE_DASHBOARD_PICTURE") {
-        draw(&monitoring, &mut deployment, begun, picture.as_ref());
-    }
 }
 
 /// The container of a new pod restarts: the same target, whose counter of victories is never above 1.
@@ -163,18 +155,4 @@ fn crashes_that_were_never_scraped_are_churn() {
     monitoring.scrape(&[("orders-1", pod.address)]);
     eventually("the alert fires", || monitoring.fired().iter().any(|alert| alert == "QuorateLeaseChurn"));
     assert!(!monitoring.query("quorate:lease_churn == 4").is_empty());
-}
-
-/// Lets more happen, so that every row has something to show, and draws the dashboard.
-fn draw(monitoring: &Monitoring, deployment: &mut Deployment, begun: Duration, picture: &Path) {
-    deployment.voters.stop(2..3);
-    std::thread::sleep(QUIET);
-    deployment.voters.resume(2..3);
-    deployment.voters.servers[1].restart(quorate_local::RestartData::Empty).unwrap();
-    std::thread::sleep(QUIET * 2);
-    let mut command = Command::new(package().join(".tools/picture/python"));
-    command.env("PYTHONPATH", package().join(".tools/picture"));
-    command.arg(package().join("scripts/draw-dashboard.py")).arg(chart().join("files/dashboard.json"));
-    command.arg(format!("http://{}", monitoring.prometheus));
-    said(command.args([SCRAPE, &since(begun).as_secs().to_string()]).arg(picture));
 }
