@@ -7,6 +7,7 @@ use std::time::Duration;
 use quorate_local::LocalServer;
 
 use quorate_testkit::candidate::{Launch, Voters, boot, count, eventually, lines, since};
+use quorate_testkit::manual::Shown;
 use quorate_testkit::process::{self, Process, said};
 use quorate_testkit::{TEST_TIMEOUT, TTL, poll_interval};
 use serde_json::Value;
@@ -26,30 +27,8 @@ fn voters_with_password(ttl: Duration) -> (Voters, Vec<(&'static str, String)>) 
     (voters, urls)
 }
 
-/// The lines of the example below this heading of the page.
-fn documented_lines(heading: &str) -> Vec<String> {
-    let page = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/troubleshooting.md")).unwrap();
-    let (_, section) = page.split_once(&format!("\n### {heading}\n")).unwrap();
-    let (_, example) = section.split_once("```text\n").unwrap();
-    example.lines().take_while(|&line| line != "```").map(str::to_owned).collect()
-}
-
-/// A line without what differs from run to run: durations, terms and ballots.
-fn without_numbers(line: &str) -> String {
-    let is_number = |word: &str| word.len() > 3 && word.chars().all(|digit| digit.is_ascii_hexdigit());
-    let mut before = "";
-    let words = line.split_inclusive([' ', '=', '}', '"']).map(|piece| {
-        let word = piece.trim_end_matches([' ', '=', '}', '"']);
-        let varies = std::mem::replace(&mut before, piece).ends_with("_ms=") || is_number(word);
-        if varies { piece.replacen(word, "#", 1) } else { piece.to_owned() }
-    });
-    // Whether a line has a term depends on which voter responds first.
-    words.collect::<String>().replace(" term=#}", "}")
-}
-
-/// Starts a candidate as the page says, and waits until it has logged each line below the heading. A line of the page
-/// may end early, with `…`.
-fn assert_log_explains(heading: &str, urls: Vec<(&str, String)>) {
+/// Starts a candidate as the page says, and waits until it has logged each line that the page shows.
+fn assert_log_explains(shown: &Shown, urls: Vec<(&str, String)>) {
     let file = NamedTempFile::new().unwrap();
     let arguments =
         ["run", "--election=orders", "--listen=127.0.0.1:0", "--log-level=debug", "--log-format=plain"];
@@ -57,16 +36,16 @@ fn assert_log_explains(heading: &str, urls: Vec<(&str, String)>) {
     command.env("QUORATE_TIMING_VOTER_TIMEOUT", "1s").stderr(file.reopen().unwrap());
     let _candidate = Process(command.spawn().unwrap());
 
-    let mut missing = documented_lines(heading);
-    assert!(missing.len() > 1, "{heading} has no example");
     let begun = boot();
-    while !missing.is_empty() {
+    loop {
         std::thread::sleep(poll_interval(since(begun)));
         let log = fs::read_to_string(file.path()).unwrap();
         assert!(!log.contains(PASSWORD), "{log}");
-        let logged = without_numbers(&log.replace('\n', " \n"));
-        missing.retain(|line| !logged.contains(without_numbers(line).trim_end_matches('…')));
-        assert!(missing.is_empty() || since(begun) < 2 * TEST_TIMEOUT, "{missing:#?} are not in\n{log}");
+        let missing = shown.missing_from(&log);
+        if missing.is_empty() {
+            break;
+        }
+        assert!(since(begun) < 2 * TEST_TIMEOUT, "{missing:#?} are not in\n{log}");
     }
 }
 
@@ -74,7 +53,7 @@ fn assert_log_explains(heading: &str, urls: Vec<(&str, String)>) {
 fn the_debug_log_explains_that_a_majority_of_voters_is_down() {
     let (mut voters, urls) = voters_with_password(TTL);
     voters.servers[1..].iter_mut().for_each(LocalServer::kill);
-    assert_log_explains("A majority of the voters is down", urls);
+    assert_log_explains(&Shown::on("troubleshooting.md", "majority-down"), urls);
 }
 
 #[test]
@@ -83,7 +62,7 @@ fn the_debug_log_explains_that_the_lease_of_a_crashed_leader_has_not_expired() {
     let leader = Launch::new("web-1", urls.clone(), TTL).start();
     eventually("it holds all voters", || leader.holds(3));
     leader.crash();
-    assert_log_explains("The leader has crashed", urls);
+    assert_log_explains(&Shown::on("troubleshooting.md", "crashed"), urls);
 }
 
 #[test]
@@ -91,7 +70,7 @@ fn the_debug_log_explains_that_the_election_is_paused() {
     let (_voters, urls) = voters_with_password(TTL);
     let mut pause = process::quorate(&["pause", "--election=orders", "--for=1h"], urls.clone());
     said(pause.env("QUORATE_TIMING_VOTER_TIMEOUT", "1s"));
-    assert_log_explains("The election is paused", urls);
+    assert_log_explains(&Shown::on("troubleshooting.md", "paused"), urls);
 }
 
 #[test]

@@ -4,6 +4,7 @@ use std::io::Read;
 use std::process::{Command, Output, Stdio};
 
 use portable_pty::{CommandBuilder, PtySize, native_pty_system};
+use quorate_testkit::manual::{Shown, page};
 
 fn quorate(arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_quorate")).env_clear().args(arguments).output().unwrap()
@@ -230,6 +231,15 @@ fn the_version_is_reported_to_people_and_to_programs() {
     assert!(out(&quorate(&["version"])).starts_with(&format!("quorate {version} ")));
     let json: serde_json::Value = serde_json::from_str(out(&quorate(&["version", "-o", "json"]))).unwrap();
     assert_eq!(json["version"], version);
+    assert_eq!(json["recordFormat"], 2);
+}
+
+#[test]
+fn the_version_leads_to_its_row_in_the_manual() {
+    let printed = out(&quorate(&["version"])).replace(std::env::consts::ARCH, "x86_64");
+    Shown::on("upgrading.md", "version").assert_is(&printed);
+    let version = printed.split(' ').nth(1).unwrap();
+    assert!(page("upgrading.md").contains(&format!("\n| {version} | It prints `quorate {version}`.")));
 }
 
 #[test]

@@ -6,6 +6,7 @@
 mod admin;
 mod layers;
 mod log;
+mod manual;
 mod purity;
 
 use std::collections::BTreeMap;

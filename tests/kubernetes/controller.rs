@@ -15,6 +15,7 @@ use kube::runtime::watcher;
 use nix::sys::signal::Signal;
 use quorate::{Election, Leadership};
 use quorate_testkit::candidate::{Voters as Servers, eventually, is_held, throughout};
+use quorate_testkit::manual::Shown;
 use quorate_testkit::process::{Process, outcome, quorate};
 use serde_json::json;
 use tempfile::NamedTempFile;
@@ -106,6 +107,16 @@ fn one_of_two_replicas_reconciles_and_a_switchover_and_sigterm_move_the_work() {
     let last = first.next_term(Some(term));
     assert!(last > next);
     is_reconciled_in(last, &space, "three");
+}
+
+#[test]
+fn the_example_prints_what_the_page_shows() {
+    let space = Space::new("printed");
+    let servers = Servers::experienced(3, TTL);
+    greeting(&space);
+    let replica = Replica::start(&space, &servers, "first");
+    let lines = [(); 2].map(|()| replica.lines.recv_timeout(WAIT_TIMEOUT).unwrap());
+    Shown::on("rust-controllers.md", "controller").assert_is(&lines.join("\n"));
 }
 
 /// Dropping the `Controller` only asks tokio to abort its reconciliations.

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_testkit::candidate::{Voters as Servers, eventually, has_lease};
+use quorate_testkit::manual::Shown;
 use quorate_testkit::process::Process;
 
 use crate::{TTL, WAIT_TIMEOUT};
@@ -84,6 +85,19 @@ fn the_example_leads_hands_over_at_sigterm_and_takes_over_after_a_crash() {
     second.process.signal(Signal::SIGKILL);
     assert!(third.term() > next);
     third.line("acting in term ");
+}
+
+#[test]
+fn the_examples_print_what_the_manual_shows() {
+    let servers = Servers::experienced(3, Duration::from_secs(10));
+    let lock = Program::start("lock", &servers);
+    Shown::on("locks.md", "lock").assert_is(&lock.lines.iter().collect::<Vec<_>>().join("\n"));
+
+    let leader = Program::lead(&servers);
+    let mut lines = [(); 2].map(|()| leader.lines.recv_timeout(WAIT_TIMEOUT).unwrap()).to_vec();
+    leader.process.signal(Signal::SIGTERM);
+    lines.extend(&leader.lines);
+    Shown::on("library.md", "lead").assert_is(&lines.join("\n"));
 }
 
 /// The process ends as soon as others can take the lock. By then every voter was told.

@@ -17,6 +17,7 @@ pub mod failover;
 pub mod forwarder;
 pub mod lease_client;
 pub mod lockers;
+pub mod manual;
 pub mod mock;
 pub mod onlookers;
 pub mod process;

@@ -1,6 +1,9 @@
 //! The other tests run every example that docs/fencing.md shows.
 
 use std::fs;
+use std::process::Command;
+
+use quorate_testkit::manual::Shown;
 
 use crate::fencing::resource::example;
 
@@ -13,6 +16,9 @@ fn every_piece_of_code_in_the_documentation_is_part_of_an_example_that_is_run() 
         let Some(name) = line.strip_prefix("<!-- ").and_then(|line| line.strip_suffix(" -->")) else {
             continue;
         };
+        if name.starts_with("output: ") {
+            continue;
+        }
         let code = lines[index + 2..].iter().take_while(|line| **line != "```");
         assert!(lines[index + 1].starts_with("```"), "{name}");
         let code: Vec<&str> = code.copied().collect();
@@ -32,4 +38,14 @@ fn every_piece_of_code_in_the_documentation_is_part_of_an_example_that_is_run() 
             "file.sh"
         ]
     );
+}
+
+#[test]
+fn the_file_refuses_the_older_term_as_the_page_shows() {
+    let shown = Shown::on("fencing.md", "refused");
+    let folder = tempfile::tempdir().unwrap();
+    let mut shell = Command::new("sh");
+    shell.args(["-c", &format!("exec 2>&1\n{}", shown.commands())]).env("TMPDIR", folder.path());
+    let output = shell.current_dir(env!("CARGO_MANIFEST_DIR")).output().unwrap();
+    shown.assert_is(&String::from_utf8(output.stdout).unwrap());
 }

@@ -1,0 +1,98 @@
+//! The form of the manual: its index is complete, a test compares each example of output, and it keeps no diary.
+
+use std::path::Path;
+
+use quorate_testkit::manual::{Shown, page};
+
+use super::{anchors, links, pages, texts};
+
+fn is_in_manual(path: &Path) -> bool {
+    path.parent() == Some(Path::new("docs"))
+}
+
+#[test]
+fn the_index_leads_to_every_page() {
+    let listed = links(&page("README.md"));
+    for path in pages().keys().filter(|path| is_in_manual(path) && !path.ends_with("README.md")) {
+        let name = path.file_name().unwrap().to_str().unwrap();
+        assert!(listed.iter().any(|link| link.starts_with(name)), "docs/README.md lacks {name}");
+    }
+}
+
+#[test]
+fn a_test_compares_every_example_of_output_with_the_program() {
+    let tests = texts(&["tests", "python/tests"]);
+    let mut found = 0;
+    for (path, text) in pages().iter().filter(|(path, _)| is_in_manual(path) || *path == "README.md") {
+        let name = path.strip_prefix("docs").map_or("../README.md", |name| name.to_str().unwrap());
+        let lines: Vec<&str> = text.lines().map(str::trim).collect();
+        for (index, line) in lines.iter().enumerate() {
+            if *line == "```text" {
+                let mut block = lines[index + 1..].iter().take_while(|line| **line != "```");
+                let is_drawing = block.any(|line| line.contains(['─', '└']));
+                assert!(is_drawing, "{name}:{}: `text` is for drawings, and output is `console`", index + 1);
+            } else if *line == "```console" {
+                let marker =
+                    lines[index - 1].strip_prefix("<!-- output: ").and_then(|rest| rest.strip_suffix(" -->"));
+                assert!(marker.is_some(), "{name}:{}: output without <!-- output: NAME -->", index + 1);
+                let call = format!("(\"{name}\", \"{}\"", marker.unwrap());
+                let is_compared = |(path, test): (&std::path::PathBuf, &String)| {
+                    !path.starts_with("tests/documents") && test.contains(&call)
+                };
+                assert!(tests.iter().any(is_compared), "no test has {call})");
+                found += 1;
+            }
+        }
+    }
+    assert!(found > 25, "{found}");
+}
+
+#[test]
+fn the_comparison_ignores_times_and_terms_and_nothing_else() {
+    let shown = Shown::on("operations.md", "switchover");
+    let printed = "election orders: host-2 leads term 1800000000002, after host-1 with term 1800000000001; nobody led for 1.2 s\n";
+    assert!(shown.is(printed));
+    for other in [printed.replace("leads", "led"), printed.replace("host-1", "host-3"), printed.repeat(2)] {
+        assert!(!shown.is(&other), "{other}");
+    }
+    assert!(!Shown::on("rollouts.md", "proven").is("work ready\nrollout revision 579f4cb4c4 is untried\n"));
+}
+
+/// Alerts and messages of earlier releases lead there, too.
+#[test]
+fn every_heading_that_a_message_names_exists() {
+    let pages = pages();
+    let mut named = 0;
+    for (path, text) in texts(&["src", "crates", "charts", "deploy", "go", "python/package"]) {
+        for (place, _) in text.match_indices("docs/") {
+            let Some((name, rest)) = text[place..].split_once(".md") else { continue };
+            let Some(page) = pages.get(Path::new(&format!("{name}.md"))) else { continue };
+            let by_anchor = rest.strip_prefix('#').and_then(|rest| rest.split([')', '"', ' ', '\n']).next());
+            let by_title =
+                text[..place].strip_suffix("\\\" in ").and_then(|before| before.rsplit('"').next());
+            let by_title = by_title.map(|title| title.to_lowercase().replace(' ', "-"));
+            let Some(anchor) = by_anchor.or(by_title.as_deref()) else { continue };
+            named += 1;
+            assert!(anchors(page).iter().any(|one| one == anchor), "{}: {name}.md#{anchor}", path.display());
+        }
+    }
+    assert!(named >= 6, "{named}");
+}
+
+#[test]
+fn only_the_table_of_versions_names_commits() {
+    let is_commit = |word: &str| {
+        word.len() == 7
+            && word.chars().all(|digit| matches!(digit, '0'..='9' | 'a'..='f'))
+            && word.contains(char::is_alphabetic)
+            && word.contains(char::is_numeric)
+    };
+    for (path, text) in pages().iter().filter(|(path, _)| path.starts_with("docs") || *path == "README.md") {
+        let is_row_of_version = |line: &str| {
+            path.ends_with("upgrading.md") && (line.starts_with("| 0.") || line.starts_with("| [0."))
+        };
+        for line in text.lines().filter(|line| !is_row_of_version(line)) {
+            assert!(!line.split(|c: char| !c.is_alphanumeric()).any(is_commit), "{}: {line}", path.display());
+        }
+    }
+}
