@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::alerts::{assert_cases, exported, recorded, series};
 use super::harness::{chart, object, objects, rendered_with, tool, values};
 
-fn dashboard() -> Value {
+pub fn dashboard() -> Value {
     serde_json::from_str(&fs::read_to_string(chart().join("files/dashboard.json")).unwrap()).unwrap()
 }
 
@@ -17,7 +17,7 @@ fn panels(dashboard: &Value) -> Vec<&Value> {
     dashboard["panels"].as_array().unwrap().iter().filter(|panel| panel["type"] != "row").collect()
 }
 
-fn expressions(dashboard: &Value) -> Vec<String> {
+pub fn expressions(dashboard: &Value) -> Vec<String> {
     let targets = panels(dashboard).into_iter().flat_map(|panel| panel["targets"].as_array().unwrap());
     targets.map(|target| target["expr"].as_str().unwrap().to_owned()).collect()
 }

@@ -16,6 +16,7 @@ mod examples;
 mod familiar;
 mod grace;
 mod harness;
+mod hosts;
 mod injected;
 mod injector;
 mod leftovers;

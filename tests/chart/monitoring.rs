@@ -15,8 +15,8 @@ use tempfile::TempDir;
 
 use super::harness::tool;
 
-/// Both are scraped and evaluated so often; the dashboard's rates take four of these.
-pub const SCRAPE: &str = "1s";
+/// Targets are scraped, and rules are evaluated, so often.
+const SCRAPE: &str = "1s";
 
 /// A program of somebody else's; killed with its value.
 struct Program {
@@ -58,6 +58,12 @@ pub struct Monitoring {
 impl Monitoring {
     /// With these groups of rules.
     pub fn start(rules: &Value) -> Self {
+        let files = json!([{"files": ["targets.json"], "refresh_interval": "1s"}]);
+        Self::with_jobs(rules, &json!([{"job_name": "quorate", "file_sd_configs": files}]))
+    }
+
+    /// With these `scrape_configs`, in place of the targets of [`Self::scrape`].
+    pub fn with_jobs(rules: &Value, jobs: &Value) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let ports = [ReservedPort::new().unwrap(), ReservedPort::new().unwrap()];
         let [prometheus, alertmanager] = ports.each_ref().map(ReservedPort::address);
@@ -74,7 +80,7 @@ impl Monitoring {
                 "global": {"scrape_interval": SCRAPE, "scrape_timeout": SCRAPE, "evaluation_interval": SCRAPE},
                 "rule_files": ["rules.yaml"],
                 "alerting": {"alertmanagers": [{"static_configs": [{"targets": [alertmanager.to_string()]}]}]},
-                "scrape_configs": [{"job_name": "quorate", "file_sd_configs": [{"files": ["targets.json"], "refresh_interval": "1s"}]}],
+                "scrape_configs": jobs,
             }),
         );
         write(

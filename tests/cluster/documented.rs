@@ -7,6 +7,7 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::process::Command;
 
+use quorate_testkit::manual::{Shown, blocks};
 use quorate_testkit::process::outcome;
 use tempfile::TempDir;
 
@@ -73,9 +74,16 @@ impl Terminal {
 
     /// The first block of commands on the page that has these words.
     pub fn block_with(&self, words: &str) -> String {
-        let page = fs::read_to_string(package().join("docs").join(self.page)).unwrap();
-        let mut blocks = page.split("```sh\n").skip(1).map(|rest| rest.split("```").next().unwrap());
-        blocks.find(|block| block.contains(words)).unwrap().to_owned()
+        blocks(self.page, "sh").into_iter().find(|block| block.contains(words)).unwrap()
+    }
+
+    /// Repeats the last command before an example of output, until it prints that. The pages' own namespace is `default`.
+    pub fn compare(&self, shown: &Shown, space: &Space) {
+        let line = shown.commands().lines().last().unwrap();
+        shown.assert_becomes(|| {
+            let (Ok(printed) | Err(printed)) = outcome(self.command(line).output().unwrap());
+            if line.contains(" -n ") { printed } else { printed.replace(&space.name, "default") }
+        });
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use quorate_testkit::manual::Shown;
 use serde_json::{Value, json};
 
 use super::acts::{Acts, until_old_pods_are_gone};
@@ -26,6 +27,19 @@ fn start_crash_loop(terminal: &Terminal, space: &Space) {
     eventually("its pods exist", TEST_TIMEOUT, || space.pods("app=crashing").len() == 2);
 }
 
+fn make_singleton(terminal: &Terminal, space: &Space) {
+    terminal.follow("--set replicas=0 --wait");
+    terminal.compare(&Shown::on("kubernetes.md", "voters"), space);
+    let inject = Shown::on("kubernetes.md", "inject");
+    inject.assert_is(
+        &terminal.run(&format!("exec 2>&1; {}", inject.commands())).replace(&space.name, "default"),
+    );
+    terminal.follow("kubectl rollout status deployment/billing");
+    until_old_pods_are_gone(space, BILLING);
+    terminal.compare(&Shown::on("kubernetes.md", "status"), space);
+    terminal.compare(&Shown::on("rollouts.md", "proven"), space);
+}
+
 #[test]
 fn by_the_page_a_deployment_becomes_a_singleton_and_its_churn_is_an_alert() {
     let space = Space::new("singleton");
@@ -42,8 +56,7 @@ fn by_the_page_a_deployment_becomes_a_singleton_and_its_churn_is_an_alert() {
     let template = || space.get(&["deployment/billing"])["spec"]["template"].clone();
     let original = template();
 
-    terminal.follow("quorate inject --release leader |");
-    until_old_pods_are_gone(&space, BILLING);
+    make_singleton(&terminal, &space);
     acts.forget();
     terminal.follow("prometheusRule.enabled=true");
     let prometheus = Prometheus::start(&space, "leader-quorate", "leader-quorate-injected");

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
 
+use quorate_testkit::manual::Shown;
 use quorate_testkit::registry::{Image, PASSWORD, Registry, RegistryOptions, USER};
 use quorate_testkit::tunnel::Tunnel;
 use serde_json::{Value, json};
@@ -77,7 +78,9 @@ fn by_the_page_one_release_makes_singletons_of_labelled_workloads_in_two_namespa
     deploy_shop(&terminal, &shop, &registry);
 
     terminal.follow("helm install");
+    terminal.compare(&Shown::on("cluster.md", "installed"), &release);
     terminal.follow("patch deployment billing");
+    terminal.compare(&Shown::on("cluster.md", "status"), &billing);
     until_old_pods_are_gone(&billing, "app=billing");
     acts.forget();
 
@@ -93,6 +96,7 @@ fn by_the_page_one_release_makes_singletons_of_labelled_workloads_in_two_namespa
     a_broken_release_stalls(&terminal, &billing, &acts);
     acts.assert_one_at_a_time();
     page_and_notes_list_all_elections(&terminal);
+    terminal.compare(&Shown::on("cluster.md", "all"), &billing);
 
     terminal.run("kubectl -n quorate scale deployment/leader-quorate-injector --replicas=0");
     until_old_pods_are_gone(&release, "app.kubernetes.io/component=injector");

@@ -1,5 +1,6 @@
 //! A host with several services. Each test has a network of its own, so the default port and all agents there are its own.
 
+mod guides;
 mod machine;
 mod samples;
 mod services;
@@ -11,10 +12,10 @@ use nix::sched::{CloneFlags, unshare};
 use quorate_testkit::not_tested;
 use quorate_testkit::process::said;
 
-/// Runs a test on a thread with its own network and mounts, which the processes that it starts inherit.
+/// Runs a test on a thread with its own network, mounts and host name, which the processes that it starts inherit.
 fn on_own_host(test: impl FnOnce() + Send) {
     let isolated = || {
-        if unshare(CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWNS).is_err() {
+        if unshare(CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWUTS).is_err() {
             return not_tested("a host of its own: run as root");
         }
         said(Command::new("mount").args(["--make-rprivate", "/"]));

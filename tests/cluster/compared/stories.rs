@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::thread::sleep;
 use std::time::Duration;
 
+use quorate_testkit::manual::Shown;
+
 use super::workload::Workload;
 use crate::kubernetes::name;
 
@@ -34,7 +36,8 @@ pub fn crashing_release_to_its_last_trial(workload: &Workload<'_>) {
         workload
             .until("three trials", || workload.reports().iter().filter(|one| one.release == 2).count() >= 3);
         let status = ["exec", &old[0], "--container=work", "--", "/opt/quorate/quorate", "status"];
-        workload.until("the status says why", || workload.try_kubectl(&status).contains("has failed"));
+        let shown = Shown::on("rollouts.md", "failed");
+        workload.until("the status says why", || shown.is(&workload.try_kubectl(&status)));
     }
     assert!(old.iter().all(|pod| workload.is_ready(pod)), "an old pod was replaced");
 }

@@ -12,12 +12,14 @@ use std::process::{Command, Stdio};
 use nix::sys::signal::{Signal, killpg};
 use quorate_testkit::Version;
 use quorate_testkit::candidate::eventually;
+use quorate_testkit::manual::blocks;
 use quorate_testkit::process::{Process, said};
 use tempfile::TempDir;
 
 const UNIT: &str = include_str!("../../../deploy/quorate@.service");
-const VOTERS: [(&str, &str); 3] =
-    [("redis-a", "127.0.1.1"), ("redis-b", "127.0.1.2"), ("redis-c", "127.0.1.3")];
+/// The last one is a spare.
+const VOTERS: [(&str, &str); 4] =
+    [("redis-a", "127.0.1.1"), ("redis-b", "127.0.1.2"), ("redis-c", "127.0.1.3"), ("redis-d", "127.0.1.4")];
 /// Stands for each program that the samples run. It notes its variables, and whether it sees the processes of the host.
 const WORKER: &str = r#"#!/bin/sh
 [ "$(readlink /proc/self/ns/pid)" = "$TEST_NAMESPACE" ] && echo "sees the host" >>"$HOME/ran"
@@ -26,21 +28,9 @@ case $0 in *worker) exec sleep 600;; esac
 "#;
 const PROGRAMS: [&str; 6] = ["worker", "orders-worker", "reports-worker", "report", "export", "pay"];
 
-/// The text of a page of docs/.
-pub fn page(name: &str) -> String {
-    fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("docs").join(name)).unwrap()
-}
-
-/// The blocks of code in this language.
-pub fn blocks(name: &str, language: &str) -> Vec<String> {
-    let text = page(name);
-    let pieces = text.split("```").skip(1).step_by(2);
-    pieces.filter_map(|block| block.strip_prefix(language)?.strip_prefix('\n')).map(str::to_owned).collect()
-}
-
 pub struct Machine {
     home: TempDir,
-    _voters: Vec<Process>,
+    voters: Vec<Process>,
 }
 
 /// A process with its children, which end with this value.
@@ -53,21 +43,27 @@ impl Machine {
     /// Call it only on a host of its own.
     pub fn new() -> Self {
         let home = tempfile::tempdir().unwrap();
-        let conf = home.path().join("redis.conf");
-        fs::write(&conf, &blocks("hosts.md", "conf")[0]).unwrap();
-        let voter = |(_, address): (&str, &str)| {
-            let mut command = Command::new(Version::Redis70.binary());
-            // The three share one network here.
-            command.arg(&conf).args(["--bind", address]).current_dir(home.path()).stdout(Stdio::null());
-            let server = Process(command.spawn().unwrap());
-            eventually("a voter listens", || TcpStream::connect((address, 6379)).is_ok());
-            server
-        };
-        let voters = VOTERS.map(voter).into();
-        replace_system_directories(home.path());
-        let machine = Self { home, _voters: voters };
+        fs::write(home.path().join("redis.conf"), &blocks("hosts.md", "conf")[0]).unwrap();
+        said(Command::new("sh").args(["-c", "echo host-1 >/proc/sys/kernel/hostname"]));
+        let mut machine = Self { home, voters: Vec::new() };
+        (0..3).for_each(|_| machine.start_next_voter());
+        replace_system_directories(machine.home.path());
         machine.configure(&blocks("hosts.md", "yaml")[0]);
         machine
+    }
+
+    pub fn start_next_voter(&mut self) {
+        let (name, address) = VOTERS[self.voters.len()];
+        let mut command = Command::new(Version::Redis70.binary());
+        // The voters share one network here. The socket is for host-2.
+        command.arg(self.path("redis.conf")).args(["--bind", address, "--unixsocket"]).arg(self.path(name));
+        self.voters
+            .push(Process(command.current_dir(self.home.path()).stdout(Stdio::null()).spawn().unwrap()));
+        eventually("a voter listens", || TcpStream::connect((address, 6379)).is_ok());
+    }
+
+    pub fn stop_last_voter(&mut self) {
+        self.voters.pop();
     }
 
     /// Writes the common file, which the samples also name as `quorate.yaml`.
@@ -99,7 +95,16 @@ impl Machine {
             .stdin(Stdio::null());
         command.env("HOME", self.home.path()).env("PATH", "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin");
         command.env("QUORATE_TIMING_TTL", "6s").env("QUORATE_TIMING_VOTER_TIMEOUT", "1200ms");
-        command.env("TEST_NAMESPACE", fs::read_link("/proc/self/ns/pid").unwrap());
+        command.env("USER", "root").env("TEST_NAMESPACE", fs::read_link("/proc/self/ns/pid").unwrap());
+        command
+    }
+
+    /// The same on a second machine, which has its own name and network, and reaches the voters by their sockets.
+    pub fn shell_on_host_2(&self, line: &str) -> Command {
+        let mut command = self.shell(r#"exec unshare --net --uts bash -c "$LINE""#);
+        command.env("LINE", format!("ip link set lo up; echo host-2 >/proc/sys/kernel/hostname; {line}"));
+        let url = |name| format!("{name}=unix://{}", self.path(&format!("redis-{name}")).display());
+        command.env("QUORATE_VOTERS", ["a", "b", "c"].map(url).join(","));
         command
     }
 
@@ -162,13 +167,13 @@ fn replace_system_directories(home: &Path) {
     fs::set_permissions(home, Permissions::from_mode(0o755)).unwrap();
     fs::write(home.join("ran"), "").unwrap();
     fs::set_permissions(home.join("ran"), Permissions::from_mode(0o666)).unwrap();
-    fs::write(home.join(".curlrc"), "fail\nmax-time = 15\n").unwrap();
+    fs::write(home.join(".curlrc"), "fail\nno-progress-meter\nmax-time = 15\n").unwrap();
     let [etc, bin] = ["etc", "bin"].map(|name| home.join(name));
     fs::create_dir_all(etc.join("quorate")).unwrap();
     fs::create_dir(&bin).unwrap();
     let hosts: String = VOTERS.iter().flat_map(|(name, address)| [*address, " ", *name, "\n"]).collect();
     for (name, text) in [
-        ("hosts", format!("127.0.0.1 localhost\n{hosts}").as_str()),
+        ("hosts", format!("127.0.0.1 localhost host-1\n{hosts}").as_str()),
         ("passwd", "root:x:0:0::/root:/bin/sh\n"),
         ("group", "root:x:0:\n"),
         ("login.defs", "USERGROUPS_ENAB yes\n"),

@@ -7,13 +7,14 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::{SocketAddr, TcpListener};
 
 use quorate_testkit::candidate::{eventually, send_request};
+use quorate_testkit::manual::blocks;
 use quorate_testkit::process::said;
 use rcgen::generate_simple_self_signed;
 
-use super::machine::{Machine, Started, blocks};
+use super::machine::{Machine, Started};
 use super::on_own_host;
 
-/// In this order `switchover` has a leader, and `resign` comes last.
+/// In this order `switchover` has a leader, and `resign` comes after all that needs one.
 const PAGES: [&str; 9] = [
     "http-api.md",
     "configuration.md",
@@ -25,8 +26,8 @@ const PAGES: [&str; 9] = [
     "hosts.md",
     "commands.md",
 ];
-/// Lines that need a package, systemd, a cluster, or a second list of voters. Other tests have those.
-const NOT_RUN: [&str; 6] = ["#", "apt ", "tar ", "systemctl ", "kubectl ", "quorate change-voters "];
+/// Lines that need a package, systemd or a cluster. Other tests have those.
+const NOT_RUN: [&str; 5] = ["#", "apt ", "tar ", "systemctl ", "kubectl "];
 /// Lines that set the machine up.
 const SETUP: [&str; 2] = ["(umask ", "useradd "];
 const DAEMONS: [&str; 4] = ["exec -- sleep 600", "run", "agent", "exec --acquire-timeout 1m -- sleep 600"];
@@ -49,7 +50,7 @@ fn is_setup(line: &str) -> bool {
     SETUP.iter().any(|start| line.starts_with(start))
 }
 
-fn passes(port: u16, path: &str) -> bool {
+pub fn passes(port: u16, path: &str) -> bool {
     send_request(SocketAddr::from(([127, 0, 0, 1], port)), path).is_ok_and(|(code, _)| code == 200)
 }
 
@@ -59,7 +60,7 @@ fn assert_no_warning_at_start(log: &str) {
     assert!(!start.contains("\"WARN\"") && !start.contains("\"ERROR\""), "{log}");
 }
 
-fn set_up() -> Machine {
+pub fn set_up() -> Machine {
     let machine = Machine::new();
     for line in samples().concat().iter().filter(|line| is_setup(line)) {
         said(&mut machine.shell(&format!("echo SECRET | {line}")));
@@ -120,9 +121,9 @@ fn start_services(machine: &Machine) -> Vec<Started> {
         assert_no_warning_at_start(&service.output());
         started.push(service);
     }
-    let other = format!("{}QUORATE_IDENTITY=orders-2\nQUORATE_HTTP_LISTEN=127.0.0.1:0\n", files[0]);
+    let other = format!("{}QUORATE_IDENTITY=host-2\nQUORATE_HTTP_LISTEN=127.0.0.1:0\n", files[0]);
     started.push(machine.service("orders", &other));
-    let able = "quorate switchover --dry-run --to orders-2";
+    let able = "quorate switchover --dry-run --to host-2";
     eventually("a standby", || machine.shell(able).output().unwrap().status.success());
     started
 }

@@ -1,0 +1,154 @@
+//! Follows the guides for hosts, and compares what each command prints with what the guide shows.
+
+use std::fs;
+
+use quorate_testkit::candidate::eventually;
+use quorate_testkit::manual::{Shown, blocks};
+use quorate_testkit::process::said;
+
+use super::machine::{Machine, Started};
+use super::on_own_host;
+use super::samples::{passes, set_up};
+
+/// What a user sees in the terminal, whether the commands succeed or not.
+fn printed(machine: &Machine, commands: &str) -> String {
+    String::from_utf8(machine.shell(&format!("exec 2>&1\n{commands}")).output().unwrap().stdout).unwrap()
+}
+
+/// For commands that change something, and so run only once.
+#[track_caller]
+fn follow(machine: &Machine, shown: &Shown) {
+    shown.assert_is(&printed(machine, shown.commands()));
+}
+
+/// For commands that only read. They ask each voter once, and on a busy machine a response may be late.
+#[track_caller]
+fn read(machine: &Machine, shown: &Shown) {
+    shown.assert_becomes(|| printed(machine, shown.commands()));
+}
+
+/// The first block of shell on a page, for a shell to replace itself with.
+fn first_command(page: &str) -> String {
+    format!("exec {}", blocks(page, "sh")[0].trim_end())
+}
+
+fn start_leader(machine: &Machine) -> Started {
+    let mut leader = machine.service("orders", &blocks("hosts.md", "ini")[0]);
+    leader.until("host-1 leads", |_| passes(9797, "/readyz?role=leader"));
+    leader
+}
+
+/// After a pause either may win, and the page shows one case.
+fn as_if_host_2_won(printed: &str) -> String {
+    let (before, last) = printed.trim_end().rsplit_once('\n').unwrap_or_default();
+    format!("{before}\n{}", last.replace("host-1", "host-2"))
+}
+
+#[test]
+#[ignore = "needs curl"]
+fn a_service_is_set_up_and_operated_as_the_guides_show() {
+    on_own_host(|| {
+        let mut machine = set_up();
+        read(&machine, &Shown::on("hosts.md", "first-check"));
+        let with_wrong_password = "cd /etc/quorate; sed -i s/SECRET/WRONG/ password*; quorate check; sed -i s/WRONG/SECRET/ password*";
+        Shown::on("hosts.md", "wrong-password").assert_becomes(|| printed(&machine, with_wrong_password));
+
+        let _first = start_leader(&machine);
+        let _second = machine.start(&mut machine.shell_on_host_2("exec quorate exec -- orders-worker"));
+        read(&machine, &Shown::on("hosts.md", "status"));
+        read(&machine, &Shown::on("monitoring.md", "scrape"));
+        read(&machine, &Shown::on("http-api.md", "leaderz"));
+        Shown::on("http-api.md", "watch")
+            .assert_becomes(|| printed(&machine, "curl --no-buffer --max-time 1 localhost:9797/watch"));
+
+        follow(&machine, &Shown::on("operations.md", "switchover"));
+        follow(&machine, &Shown::on("operations.md", "pause"));
+        let resume = Shown::on("operations.md", "resume");
+        resume.assert_is(&as_if_host_2_won(&printed(&machine, resume.commands())));
+        let history = Shown::on("operations.md", "history");
+        history.assert_becomes(|| as_if_host_2_won(&printed(&machine, history.commands())));
+
+        said(&mut machine.shell("quorate switchover --to host-1"));
+        follow(&machine, &Shown::on("hosts.md", "resign"));
+        machine.stop_last_voter();
+        read(&machine, &Shown::on("troubleshooting.md", "voter-down"));
+    });
+}
+
+#[test]
+#[ignore = "needs curl and jq"]
+fn a_worker_a_job_a_server_and_an_agent_print_what_their_guides_show() {
+    on_own_host(|| {
+        let machine = set_up();
+        let log = Shown::on("exec.md", "log");
+        // As on a terminal.
+        let mut worker =
+            machine.start(machine.shell(&first_command("exec.md")).env("QUORATE_LOG_FORMAT", "plain"));
+        worker.until("the worker runs", |log| log.contains("command started"));
+        log.assert_is(&worker.stop());
+
+        let crontab = blocks("exec.md", "sh").into_iter().find(|block| block.starts_with("0 2 ")).unwrap();
+        said(&mut machine.shell(&crontab.splitn(6, ' ').last().unwrap().replace("least 1m", "least 1s")));
+        read(&machine, &Shown::on("exec.md", "job"));
+
+        fs::write(machine.path("signer.py"), include_str!("../../../examples/roles/signer.py")).unwrap();
+        let signer = machine.start(&mut machine.shell(&first_command("roles.md")));
+        read(&machine, &Shown::on("roles.md", "signature"));
+        signer.stop();
+
+        let mut agent = machine.start(&mut machine.shell(&first_command("leases.md")));
+        agent.until("the agent listens", |_| passes(9797, "/readyz"));
+        let lease = Shown::on("leases.md", "lease");
+        follow(&machine, &lease);
+        said(&mut machine.shell(&format!("set -e\n{}", blocks("leases.md", "sh")[2])));
+        let take = lease.commands().lines().next().unwrap();
+        let holder = Shown::on("leases.md", "holder");
+        holder.assert_becomes(|| printed(&machine, &format!("{take}\n{}", holder.commands())));
+    });
+}
+
+#[test]
+#[ignore = "takes long"]
+fn two_hosts_share_the_shards_as_the_guide_shows() {
+    on_own_host(|| {
+        let machine = set_up();
+        let line = first_command("many-elections.md");
+        let _hosts =
+            [machine.shell(&line), machine.shell_on_host_2(&line)].map(|mut host| machine.start(&mut host));
+        read(&machine, &Shown::on("many-elections.md", "shares"));
+    });
+}
+
+#[test]
+#[ignore = "takes long"]
+fn a_voter_is_replaced_as_the_guide_shows() {
+    on_own_host(|| {
+        let mut machine = set_up();
+        start_leader(&machine).stop();
+        machine.start_next_voter();
+        let common = &blocks("hosts.md", "yaml")[0];
+        let others = common.lines().filter(|line| line.starts_with("election:") || line.starts_with("auth:"));
+        let lists = &blocks("voters.md", "yaml")[0];
+        let lists = lists.lines().filter_map(|line| line.strip_prefix("   "));
+        machine.configure(&others.chain(lists).collect::<Vec<_>>().join("\n"));
+        let _leader = start_leader(&machine);
+        follow(&machine, &Shown::on("voters.md", "change"));
+    });
+}
+
+#[test]
+#[ignore = "takes long"]
+fn the_example_of_the_readme_hands_over() {
+    on_own_host(|| {
+        let machine = Machine::new();
+        fs::remove_file("/etc/quorate/quorate.yaml").unwrap();
+        let shown = Shown::on("../README.md", "handover");
+        let (before, last) = shown.commands().trim_end().rsplit_once('\n').unwrap();
+        // The servers are daemons, which end with the namespace. The last line is repeated, because a stall may outlast the sleeps.
+        let script = format!("{before}\nwhile :; do {last} >next; mv next history; sleep 0.2; done");
+        let line = r#"exec unshare --pid --fork --kill-child --mount-proc bash -c "$SCRIPT""#;
+        let _terminal = machine.start(machine.shell(line).env("SCRIPT", script));
+        eventually("the first one leads", || passes(9797, "/leaderz") || machine.path("history").exists());
+        shown.assert_becomes(|| fs::read_to_string(machine.path("history")).unwrap_or_default());
+    });
+}
