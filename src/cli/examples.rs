@@ -89,6 +89,7 @@ fn every_command_of_the_documentation_is_understood() {
         ("docs/commands.md", include_str!("../../docs/commands.md"), 1),
         ("docs/configuration.md", include_str!("../../docs/configuration.md"), 0),
         ("docs/exec.md", include_str!("../../docs/exec.md"), 2),
+        ("docs/helm.md", include_str!("../../docs/helm.md"), 1),
         ("docs/hosts.md", include_str!("../../docs/hosts.md"), 2),
         ("docs/kubernetes.md", include_str!("../../docs/kubernetes.md"), 3),
         ("docs/locks.md", include_str!("../../docs/locks.md"), 1),

@@ -36,7 +36,16 @@ fn promtool_runs_the_cases_of_hosts() {
     assert_cases(include_str!("alerts-hosts.yaml"), &rules());
 }
 
-/// The page's job, with the addresses of these candidates and without its long interval.
+#[test]
+fn the_jobs_of_the_page_are_those_that_the_rules_select() {
+    let config: Value = serde_yaml::from_str(&blocks("monitoring.md", "yaml").concat()).unwrap();
+    let jobs: Vec<_> = config["scrape_configs"].as_array().unwrap().iter().map(|job| &job["job_name"]).collect();
+    let rules = rules();
+    let groups: Vec<_> = rules["groups"].as_array().unwrap().iter().map(|group| &group["name"]).collect();
+    assert_eq!(jobs, groups);
+}
+
+/// The page's first job, with the addresses of these candidates and without its long interval.
 fn scrape_configs(hosts: &[Agent]) -> Value {
     let with_address = |text: String, host: &Agent| {
         text.replace(&format!("{}:9797", host.identity), &host.address.to_string())

@@ -1,27 +1,27 @@
-//! What docs/kubernetes.md says of the chart, checked on rendered manifests.
+//! What docs/kubernetes.md and docs/helm.md say of the chart, checked on rendered manifests.
 
 use std::fs;
 
+use quorate_testkit::manual::blocks;
 use serde_json::{Value, json};
 
-use super::harness::{HELMS, in_the_box, object, package, rendered_with, validate};
+use super::harness::{HELMS, in_the_box, object, rendered_with, validate};
 
 /// Those that name no voters get bundled ones.
 #[test]
 fn all_values_of_the_page_can_be_installed() {
-    let page = fs::read_to_string(package().join("docs/kubernetes.md")).unwrap();
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("values.json");
     let mut rendered = Vec::new();
-    for block in page.split("```yaml\n").skip(1) {
-        let mut values: Value = serde_yaml::from_str(block.split_once("```").unwrap().0).unwrap();
+    for block in [blocks("kubernetes.md", "yaml"), blocks("helm.md", "yaml")].concat() {
+        let mut values: Value = serde_yaml::from_str(&block).unwrap();
         if values["voters"].is_null() {
             values["bundledVoters"] = json!({"enabled": true});
         }
         fs::write(&file, values.to_string()).unwrap();
         rendered.extend(HELMS.map(|helm| rendered_with(helm, &file, &[])));
     }
-    assert!(rendered.len() >= 5 * HELMS.len(), "the page has five examples");
+    assert!(rendered.len() >= 5 * HELMS.len(), "the pages have five examples");
     validate(&rendered.concat(), &["PodMonitor", "PrometheusRule"]).unwrap();
 }
 

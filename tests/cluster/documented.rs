@@ -1,4 +1,4 @@
-//! The commands of docs/kubernetes.md, as a new user types them.
+//! The commands of the pages for Kubernetes, as a new user types them.
 
 use std::env;
 use std::ffi::OsString;
@@ -90,5 +90,5 @@ impl Terminal {
 #[test]
 fn the_commands_of_the_page_install_candidates_alone() {
     let space = Space::new("documented");
-    Terminal::new(&space).follow("helm test");
+    Terminal::new(&space).at_page("helm.md").follow("helm test");
 }

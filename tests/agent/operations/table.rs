@@ -1,4 +1,4 @@
-//! The table of commands in docs/operations.md: a test for each column, in which `a` has a higher priority than `b`.
+//! The commands of docs/operations.md with each form of an election, in which `a` has a higher priority than `b`.
 
 use std::fs;
 use std::path::Path;
