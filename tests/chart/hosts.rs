@@ -39,7 +39,8 @@ fn promtool_runs_the_cases_of_hosts() {
 #[test]
 fn the_jobs_of_the_page_are_those_that_the_rules_select() {
     let config: Value = serde_yaml::from_str(&blocks("monitoring.md", "yaml").concat()).unwrap();
-    let jobs: Vec<_> = config["scrape_configs"].as_array().unwrap().iter().map(|job| &job["job_name"]).collect();
+    let jobs: Vec<_> =
+        config["scrape_configs"].as_array().unwrap().iter().map(|job| &job["job_name"]).collect();
     let rules = rules();
     let groups: Vec<_> = rules["groups"].as_array().unwrap().iter().map(|group| &group["name"]).collect();
     assert_eq!(jobs, groups);
