@@ -1,7 +1,7 @@
 //! Reads the manual, and compares the output that it shows with what a program has printed.
 //!
 //! An example of output is a `console` block after a comment `<!-- output: NAME -->`. In it, a line `…` stands for any lines, and
-//! `…` within a line for any text. All else must be equal, except for spacing and for the values in [`VARYING`].
+//! `…` within a line for any text. All else must be equal, except for spacing and for the values in `VARYING`.
 
 use std::fs;
 use std::path::Path;
