@@ -13,7 +13,7 @@ use crate::candidate::{boot, since};
 use crate::{TEST_TIMEOUT, poll_interval};
 
 /// What differs from run to run, and what stands for it in the comparison.
-const VARYING: [(&str, &str); 13] = [
+const VARYING: [(&str, &str); 14] = [
     (r"\d{4}-\d\d-\d\dT[\d:.]+Z", "TIME"),
     (r"@\[[\d.]+\]", "TIME"),
     (r"\b[0-9a-f]{32,}\b", "ID"),
@@ -27,6 +27,8 @@ const VARYING: [(&str, &str); 13] = [
     (r"\b[1-9]\d*\.\d+\.\d+\b", "VERSION"),
     (r"[+-]?\b(\d+m ?)?\d+(\.\d+)? ?(µs|ms|s|m)\b", "DURATION"),
     (r#"(_ms=|Ms":|-ms: |pid=)[\d.]+"#, "${1}NUMBER"),
+    // `quorate switchover` knows this only if the history was written in time.
+    ("; nobody led for DURATION", ""),
     // The column RECORD of `quorate status`.
     (r"\b\d+ +old enough", "NUMBER old enough"),
     (r"\b\d+ answers,", "NUMBER answers,"),

@@ -15,10 +15,10 @@ fn printed(machine: &Machine, commands: &str) -> String {
     String::from_utf8(machine.shell(&format!("exec 2>&1\n{commands}")).output().unwrap().stdout).unwrap()
 }
 
-/// For commands that change something, and so run only once.
+/// For commands that change something, and so run only once. If they take long, they report their progress on standard error.
 #[track_caller]
 fn follow(machine: &Machine, shown: &Shown) {
-    shown.assert_is(&printed(machine, shown.commands()));
+    shown.assert_is(&said(&mut machine.shell(shown.commands())));
 }
 
 /// For commands that only read. They ask each voter once, and on a busy machine a response may be late.
@@ -64,7 +64,7 @@ fn a_service_is_set_up_and_operated_as_the_guides_show() {
         follow(&machine, &Shown::on("operations.md", "switchover"));
         follow(&machine, &Shown::on("operations.md", "pause"));
         let resume = Shown::on("operations.md", "resume");
-        resume.assert_is(&as_if_host_2_won(&printed(&machine, resume.commands())));
+        resume.assert_is(&as_if_host_2_won(&said(&mut machine.shell(resume.commands()))));
         let history = Shown::on("operations.md", "history");
         history.assert_becomes(|| as_if_host_2_won(&printed(&machine, history.commands())));
 
@@ -85,7 +85,8 @@ fn a_worker_a_job_a_server_and_an_agent_print_what_their_guides_show() {
         let mut worker =
             machine.start(machine.shell(&first_command("exec.md")).env("QUORATE_LOG_FORMAT", "plain"));
         worker.until("the worker runs", |log| log.contains("command started"));
-        log.assert_is(&worker.stop());
+        // Two threads log, in either order.
+        assert_eq!(log.missing_from(&worker.stop()), [""; 0]);
 
         let crontab = blocks("exec.md", "sh").into_iter().find(|block| block.starts_with("0 2 ")).unwrap();
         said(&mut machine.shell(&crontab.splitn(6, ' ').last().unwrap().replace("least 1m", "least 1s")));
