@@ -1,4 +1,4 @@
-# Makes a release of a pushed tag such as v0.2.0: the files of `make dist` for amd64 and arm64, and the image and the charts in the
+# Makes a release of a pushed tag such as v0.3.0: the files of `make dist` for amd64 and arm64, and the image and the charts in the
 # repository's own registry. It is checked by actionlint (`make lint`) and has not run on GitHub yet.
 name: release
 on:
