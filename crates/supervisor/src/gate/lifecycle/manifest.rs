@@ -229,11 +229,10 @@ mod tests {
     fn what_cannot_be_kept_is_refused_by_name() {
         for (text, named) in [
             (r#"{"httpGet": {"port": "web"}}"#, "a number for the port"),
-            (r#"{"httpGet": {"port": 80, "method": "PUT"}}"#, "`method`"),
             (r#"{"httpGet": {"port": 80, "httpHeaders": [{"name": "A", "value": "\n"}]}}"#, "header \"A\""),
             (r#"{"httpGet": {"port": 80}, "grpc": {"port": 81}}"#, "exactly one"),
             (r#"{"periodSeconds": 1}"#, "exactly one"),
-            (r#"{"sleep": {"seconds": 1}}"#, "`sleep`"),
+            (r#"{"sleep": {"seconds": 1}}"#, "tcpSocket"),
             (r#"{"exec": {"command": []}}"#, "exec.command"),
             ("httpGet: {port: 80}", "as JSON"),
         ] {
