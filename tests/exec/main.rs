@@ -18,6 +18,7 @@ mod limits;
 mod paused;
 mod pod_stops;
 mod probes;
+mod probes_http2;
 mod reduced_safety;
 mod roles;
 mod set_options;

@@ -47,14 +47,25 @@ fn respond(mut stream: impl Read + Write, requests: &Sender<String>) {
     let _ = write!(stream, "HTTP/1.1 {response}\r\n\r\nbody").and_then(|()| stream.flush());
 }
 
-fn probed(stage: &Stage, flag: &str, mut probe: Value) -> Agent {
+pub fn self_signed() -> ServerConfig {
+    let made = rcgen::generate_simple_self_signed(["shop.test".to_owned()]).unwrap();
+    let key = PrivateKeyDer::Pkcs8(made.signing_key.serialize_der().into());
+    ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+        .with_safe_default_protocol_versions()
+        .unwrap()
+        .with_no_client_auth()
+        .with_single_cert(vec![made.cert.der().clone()], key)
+        .unwrap()
+}
+
+pub fn probed(stage: &Stage, flag: &str, mut probe: Value) -> Agent {
     for (key, value) in [("periodSeconds", 1), ("timeoutSeconds", 20), ("failureThreshold", 1)] {
         probe[key] = value.into();
     }
     stage.exec("one", &[flag, &probe.to_string(), "--probe-host=127.0.0.1"], WORK)
 }
 
-fn passes(stage: &Stage, probe: Value) {
+pub fn passes(stage: &Stage, probe: Value) {
     let agent = probed(stage, "--readiness-probe", probe);
     eventually("it serves", || serves(&agent));
     agent.end();
@@ -80,15 +91,7 @@ fn an_http_probe_sends_its_headers_and_follows_redirects_on_its_host() {
 
 #[test]
 fn an_https_probe_accepts_any_certificate_and_a_close_without_notice() {
-    let made = rcgen::generate_simple_self_signed(["shop.test".to_owned()]).unwrap();
-    let key = PrivateKeyDer::Pkcs8(made.signing_key.serialize_der().into());
-    let config = ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
-        .with_safe_default_protocol_versions()
-        .unwrap()
-        .with_no_client_auth()
-        .with_single_cert(vec![made.cert.der().clone()], key)
-        .unwrap();
-    let (port, _) = server(Some(Arc::new(config)));
+    let (port, _) = server(Some(Arc::new(self_signed())));
     passes(&Stage::new(STEADY), json!({"httpGet": {"port": port, "path": "/up", "scheme": "HTTPS"}}));
 }
 
@@ -141,4 +144,32 @@ fn the_grace_period_of_a_probe_shortens_the_time_to_stop() {
     let agent = launch.environment("QUORATE_TIMING_DRAIN_TIMEOUT", "10m").start();
     agent.logged("the work is unhealthy");
     assert_eq!(agent.ended().0, Some(137));
+}
+
+#[test]
+fn an_unknown_field_is_ignored_and_a_probe_with_an_unknown_value_is_not_run() {
+    let stage = Stage::new(STEADY);
+    let (port, requests) = server(None);
+    let readiness = json!({"httpGet": {"port": port, "path": "/up", "protocol": "HTTP1", "later": "sesame"}, "jitter": 1});
+    let startup = json!({"httpGet": {"port": port, "path": "/down", "protocol": "HTTP9"}});
+    // The kubelet sends the request of a hook by HTTP/1.1 in any case.
+    let hook = json!({"httpGet": {"port": port, "path": "/up", "protocol": "HTTP2"}});
+    let [readiness, startup, hook] = [readiness, startup, hook].map(|handler| handler.to_string());
+    let options = [
+        "--readiness-probe",
+        &readiness,
+        "--startup-probe",
+        &startup,
+        "--post-start",
+        &hook,
+        "--probe-host=127.0.0.1",
+    ];
+    let agent = stage.exec("one", &options, WORK);
+    eventually("it serves", || serves(&agent));
+    let (_, log) = agent.end();
+    for named in [r#""httpGet.later, jitter""#, r#""httpGet.protocol""#] {
+        assert!(log.contains(named) && !log.contains("sesame"), "{log}");
+    }
+    let heads: Vec<String> = requests.try_iter().collect();
+    assert!(heads.len() >= 2 && !heads.concat().contains("/down"), "{heads:?}");
 }

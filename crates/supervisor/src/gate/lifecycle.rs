@@ -7,8 +7,10 @@ mod expansion;
 mod grpc;
 mod handler;
 mod http;
+mod http2;
 mod manifest;
 mod prober;
+mod unknown;
 
 use std::time::Duration;
 
@@ -69,7 +71,7 @@ impl Lifecycle {
     #[must_use]
     pub fn start_allowance(&self) -> Duration {
         let hook = match &self.post_start {
-            Some(Hook(Action::Sleep(time))) => *time,
+            Some(Hook { action: Action::Sleep(time), .. }) => *time,
             _ => Duration::ZERO,
         };
         let readiness = self.readiness.as_ref().map(|probe| probe.time_for(probe.success_threshold));
@@ -88,7 +90,7 @@ impl Lifecycle {
     pub(super) fn fill_in(&mut self, placeholder: &str, value: &str) {
         let probes = [&mut self.startup, &mut self.liveness, &mut self.readiness].into_iter().flatten();
         let hooks = [&mut self.post_start, &mut self.pre_stop].into_iter().flatten();
-        for action in probes.map(|probe| &mut probe.action).chain(hooks.map(|hook| &mut hook.0)) {
+        for action in probes.map(|probe| &mut probe.action).chain(hooks.map(|hook| &mut hook.action)) {
             if let Action::HttpGet(request) = action {
                 request.path = super::http_client::fill_in(&request.path, placeholder, value);
             }
@@ -96,8 +98,13 @@ impl Lifecycle {
     }
 
     fn actions(&self) -> impl Iterator<Item = &Action> {
+        self.actions_with_unknown_fields().map(|(action, _)| action)
+    }
+
+    fn actions_with_unknown_fields(&self) -> impl Iterator<Item = (&Action, &Vec<String>)> {
         let probes = [&self.startup, &self.liveness, &self.readiness].into_iter().flatten();
         let hooks = [&self.post_start, &self.pre_stop].into_iter().flatten();
-        probes.chain(&self.other_containers).map(|probe| &probe.action).chain(hooks.map(|hook| &hook.0))
+        let probes = probes.chain(&self.other_containers).map(|probe| (&probe.action, &probe.unknown_fields));
+        probes.chain(hooks.map(|hook| (&hook.action, &hook.unknown_fields)))
     }
 }

@@ -1,4 +1,4 @@
-//! The call `grpc.health.v1.Health/Check`, without TLS, as the kubelet makes it.
+//! The call `grpc.health.v1.Health/Check`, as the kubelet makes it.
 //!
 //! Request and response have one field each, so their protocol buffers are written out here.
 
@@ -7,9 +7,12 @@ use std::io;
 use bytes::Bytes;
 use hyper::Request;
 use hyper::header::{CONTENT_TYPE, HeaderMap, TE, USER_AGENT};
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
-use super::http::{PROBE_AGENT, authority};
+use super::http::{PROBE_AGENT, authority, start_tls};
+use super::http2;
+use super::manifest::GrpcMode;
 
 /// The tag of field 1 if it is a text, as the service is, and if it is a number, as the status is.
 const SERVICE_TAG: u8 = 0x0A;
@@ -20,10 +23,16 @@ const PREFIX_BYTES: usize = 5;
 const RESPONSE_LIMIT_BYTES: usize = 1024;
 
 /// Succeeds if the service is `SERVING`. An empty name means the whole server.
-pub(super) async fn check(host: &str, port: u16, service: &str) -> io::Result<()> {
+pub(super) async fn check(host: &str, port: u16, service: &str, mode: Option<GrpcMode>) -> io::Result<()> {
     let stream = TcpStream::connect((host, port)).await?;
-    let (response, end) =
-        call(stream, &authority(host, port), request(service)).await.map_err(io::Error::other)?;
+    let authority = authority(host, port);
+    let called = if mode == Some(GrpcMode::Tls) {
+        let stream = start_tls(stream, host, &[http2::ALPN]).await?;
+        call(stream, &format!("https://{authority}"), request(service)).await
+    } else {
+        call(stream, &format!("http://{authority}"), request(service)).await
+    };
+    let (response, end) = called.map_err(io::Error::other)?;
     let text = |name: &str| end.get(name).and_then(|value| value.to_str().ok());
     match text("grpc-status") {
         Some("0") => {}
@@ -60,21 +69,16 @@ fn request(service: &str) -> Vec<u8> {
 
 /// Returns the body of the response, and the headers that end it.
 async fn call(
-    stream: TcpStream,
-    authority: &str,
+    stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
+    origin: &str,
     message: Vec<u8>,
 ) -> Result<(Vec<u8>, HeaderMap), Box<dyn std::error::Error + Send + Sync>> {
-    let (client, connection) = h2::client::handshake(stream).await?;
-    // It ends with the call, which reports its errors.
-    tokio::spawn(connection);
-    let request = Request::post(format!("http://{authority}/grpc.health.v1.Health/Check"))
+    let request = Request::post(format!("{origin}/grpc.health.v1.Health/Check"))
         .header(CONTENT_TYPE, "application/grpc")
         .header(TE, "trailers")
         .header(USER_AGENT, PROBE_AGENT)
         .body(())?;
-    let (response, mut sending) = client.ready().await?.send_request(request, false)?;
-    sending.send_data(Bytes::from(message), true)?;
-    let (head, mut receiving) = response.await?.into_parts();
+    let (head, mut receiving) = http2::send(stream, request, Some(Bytes::from(message))).await?.into_parts();
     let mut body = Vec::new();
     while let Some(part) = receiving.data().await {
         body.extend_from_slice(&part?);
@@ -122,7 +126,8 @@ mod tests {
         ] {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let port = listener.local_addr().unwrap().port();
-            let (verdict, ()) = tokio::join!(check("127.0.0.1", port, "db"), serve(listener, code, health));
+            let (verdict, ()) =
+                tokio::join!(check("127.0.0.1", port, "db", None), serve(listener, code, health));
             let verdict = verdict.map_or_else(|error| error.to_string(), |()| "passed".to_owned());
             assert!(verdict.contains(wanted), "{verdict}");
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::net::TcpStream;
 
 use super::manifest::{Action, ContainerProbe, Hook, HttpGet};
-use super::{grpc, http};
+use super::{grpc, http, unknown};
 use crate::gate::helper::{HelperError, Helpers};
 
 /// The kubelet needs a moment to send the request of `postStart`, in which a quick server has begun to listen.
@@ -43,7 +43,8 @@ pub(in crate::gate) struct Handlers {
 impl Handlers {
     pub(super) async fn probe(&self, probe: &ContainerProbe) -> Verdict {
         let mut has_head = false;
-        let verdict = tokio::time::timeout(probe.timeout, self.run_once(&probe.action, &mut has_head)).await;
+        let verdict =
+            tokio::time::timeout(probe.timeout, Box::pin(self.run_once(&probe.action, &mut has_head))).await;
         match verdict {
             Ok(verdict) => verdict,
             Err(_) if has_head => {
@@ -54,8 +55,9 @@ impl Handlers {
     }
 
     /// Runs a hook without a limit of time. Any response to a request is a success.
-    pub(in crate::gate) async fn hook(&self, Hook(action): &Hook) -> Result<(), String> {
+    pub(in crate::gate) async fn hook(&self, Hook { action, .. }: &Hook) -> Result<(), String> {
         match action {
+            _ if unknown::value(action).is_some() => Ok(()),
             Action::Exec(command) => self.helpers.run(command).await.map_err(|error| error.to_string()),
             Action::HttpGet(request) => self.request_hook(request).await.map_err(|error| error.to_string()),
             Action::Sleep(time) => {
@@ -71,7 +73,9 @@ impl Handlers {
 
     /// As [`Self::hook`], for work that has only just started.
     pub(super) async fn first_hook(&self, hook: &Hook) -> Result<(), String> {
-        if let Action::HttpGet(request) = &hook.0 {
+        if let Action::HttpGet(request) = &hook.action
+            && unknown::value(&hook.action).is_none()
+        {
             for _ in 0..LISTEN_ATTEMPTS {
                 match self.request_hook(request).await {
                     Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
@@ -85,7 +89,7 @@ impl Handlers {
     }
 
     async fn request_hook(&self, request: &HttpGet) -> io::Result<()> {
-        let response = http::hook(request, self.host(request.host.as_deref())).await?;
+        let response = Box::pin(http::hook(request, self.host(request.host.as_deref()))).await?;
         // The hook has run, even if its response breaks off.
         let _ = http::read(response).await;
         Ok(())
@@ -94,6 +98,7 @@ impl Handlers {
     /// Sets `has_head` once an HTTP response has begun.
     async fn run_once(&self, action: &Action, has_head: &mut bool) -> Verdict {
         let (host, port, response) = match action {
+            _ if unknown::value(action).is_some() => return Verdict::Passed,
             Action::Exec(command) => {
                 return match self.helpers.run(command).await {
                     Ok(()) => Verdict::Passed,
@@ -124,7 +129,11 @@ impl Handlers {
             }
             Action::Grpc(call) => {
                 let service = call.service.as_deref().unwrap_or_default();
-                (self.host.as_str(), call.port, grpc::check(&self.host, call.port.get(), service).await)
+                (
+                    self.host.as_str(),
+                    call.port,
+                    grpc::check(&self.host, call.port.get(), service, call.mode).await,
+                )
             }
         };
         match response {

@@ -17,9 +17,11 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{ClientConfig, DigitallySignedStruct, SignatureScheme};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
+use tokio_rustls::client::TlsStream;
 use url::{Position, Url};
 
-use super::manifest::{HttpGet, Scheme};
+use super::http2;
+use super::manifest::{HttpGet, Protocol, Scheme};
 use crate::gate::http_client;
 
 /// Servers tell probes from other requests by the part before the slash.
@@ -30,21 +32,39 @@ const MAX_REQUESTS: usize = 10;
 const BODY_LIMIT_BYTES: usize = 10 * 1024;
 const REDIRECTS: [u16; 5] = [301, 302, 303, 307, 308];
 
+pub(super) enum ResponseBody {
+    Http1(Incoming),
+    Http2(h2::RecvStream),
+}
+
+/// When a request goes by HTTP/2.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum UseHttp2 {
+    Never,
+    /// If the server chooses it in the TLS handshake.
+    WithTls,
+    /// The same, and always without TLS (h2c).
+    AlsoWithoutTls,
+}
+
 /// Sends the request of a probe, and returns the last response.
-pub(super) async fn probe(request: &HttpGet, host: &str) -> io::Result<Response<Incoming>> {
-    follow(url(request, host)?, headers(request, PROBE_AGENT)?).await
+pub(super) async fn probe(request: &HttpGet, host: &str) -> io::Result<Response<ResponseBody>> {
+    let is_h2c = request.protocol == Some(Protocol::Http2);
+    let use_http2 = if is_h2c { UseHttp2::AlsoWithoutTls } else { UseHttp2::WithTls };
+    follow(url(request, host)?, headers(request, PROBE_AGENT)?, use_http2).await
 }
 
 /// Sends the request of a hook. If a server does not speak HTTPS, it is asked by HTTP, without credentials.
-pub(super) async fn hook(request: &HttpGet, host: &str) -> io::Result<Response<Incoming>> {
+pub(super) async fn hook(request: &HttpGet, host: &str) -> io::Result<Response<ResponseBody>> {
     let mut headers = headers(request, HOOK_AGENT)?;
-    let response = follow(url(request, host)?, headers.clone()).await;
+    let response = follow(url(request, host)?, headers.clone(), UseHttp2::Never).await;
     let cause = response.as_ref().err().and_then(|error| error.get_ref()?.downcast_ref());
     if !matches!(cause, Some(rustls::Error::InvalidMessage(_))) {
         return response;
     }
     headers.remove(AUTHORIZATION);
-    follow(url(&HttpGet { scheme: Some(Scheme::Http), ..request.clone() }, host)?, headers).await
+    follow(url(&HttpGet { scheme: Some(Scheme::Http), ..request.clone() }, host)?, headers, UseHttp2::Never)
+        .await
 }
 
 /// Host and port, with brackets around an IPv6 address.
@@ -78,9 +98,13 @@ fn headers(request: &HttpGet, user_agent: &'static str) -> io::Result<HeaderMap>
 }
 
 /// Follows redirects on the same host. One to another host is the last response.
-async fn follow(mut url: Url, mut headers: HeaderMap) -> io::Result<Response<Incoming>> {
+async fn follow(
+    mut url: Url,
+    mut headers: HeaderMap,
+    use_http2: UseHttp2,
+) -> io::Result<Response<ResponseBody>> {
     for _ in 0..MAX_REQUESTS {
-        let response = send(&url, &headers).await?;
+        let response = send(&url, &headers, use_http2).await?;
         let status = response.status();
         let location = response.headers().get(LOCATION).and_then(|location| location.to_str().ok());
         let location = location.filter(|_| REDIRECTS.contains(&status.as_u16()));
@@ -97,7 +121,7 @@ async fn follow(mut url: Url, mut headers: HeaderMap) -> io::Result<Response<Inc
     Err(io::Error::other(format!("still redirected after {MAX_REQUESTS} requests")))
 }
 
-async fn send(url: &Url, headers: &HeaderMap) -> io::Result<Response<Incoming>> {
+async fn send(url: &Url, headers: &HeaderMap, use_http2: UseHttp2) -> io::Result<Response<ResponseBody>> {
     let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
     let port = url.port_or_known_default().unwrap_or_default();
     let mut request = Request::get(&url[Position::BeforePath..Position::AfterQuery]);
@@ -107,16 +131,41 @@ async fn send(url: &Url, headers: &HeaderMap) -> io::Result<Response<Incoming>> 
     let request = headers.iter().fold(request, |request, (name, value)| request.header(name, value));
     let stream = TcpStream::connect((host, port)).await?;
     if url.scheme() != "https" {
-        return http_client::send(stream, request).await;
+        return Ok(if use_http2 == UseHttp2::AlsoWithoutTls {
+            http2::get(stream, url, headers).await?.map(ResponseBody::Http2)
+        } else {
+            http_client::send(stream, request).await?.map(ResponseBody::Http1)
+        });
     }
-    let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
-    http_client::send(connector()?.connect(name, stream).await?, request).await
+    let offered: &[&[u8]] = if use_http2 == UseHttp2::Never { &[] } else { &[http2::ALPN, b"http/1.1"] };
+    let stream = start_tls(stream, host, offered).await?;
+    Ok(if stream.get_ref().1.alpn_protocol() == Some(http2::ALPN) {
+        http2::get(stream, url, headers).await?.map(ResponseBody::Http2)
+    } else {
+        http_client::send(stream, request).await?.map(ResponseBody::Http1)
+    })
 }
 
 /// Waits for the end of the body, or for as much of it as the kubelet reads.
-pub(super) async fn read(response: Response<Incoming>) -> hyper::Result<()> {
-    let (head, mut body) = response.into_parts();
-    let ends_at_close = body.size_hint().exact().is_none() && !head.headers.contains_key(TRANSFER_ENCODING);
+pub(super) async fn read(response: Response<ResponseBody>) -> io::Result<()> {
+    match response.into_parts() {
+        (head, ResponseBody::Http1(body)) => read_http1(&head.headers, body).await.map_err(io::Error::other),
+        (_, ResponseBody::Http2(body)) => read_http2(body).await.map_err(io::Error::other),
+    }
+}
+
+/// The limit is below the first window of 64 KiB, so the server never waits for another.
+async fn read_http2(mut body: h2::RecvStream) -> Result<(), h2::Error> {
+    let mut length = 0;
+    while length < BODY_LIMIT_BYTES {
+        let Some(part) = body.data().await else { break };
+        length += part?.len();
+    }
+    Ok(())
+}
+
+async fn read_http1(headers: &HeaderMap, mut body: Incoming) -> hyper::Result<()> {
+    let ends_at_close = body.size_hint().exact().is_none() && !headers.contains_key(TRANSFER_ENCODING);
     let mut length = 0;
     while length < BODY_LIMIT_BYTES {
         let Some(frame) = poll_fn(|context| Pin::new(&mut body).poll_frame(context)).await else { break };
@@ -130,16 +179,23 @@ pub(super) async fn read(response: Response<Incoming>) -> hyper::Result<()> {
     Ok(())
 }
 
-fn connector() -> io::Result<TlsConnector> {
+/// Offers the server these protocols.
+pub(super) async fn start_tls(
+    stream: TcpStream,
+    host: &str,
+    protocols: &[&[u8]],
+) -> io::Result<TlsStream<TcpStream>> {
+    let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let schemes = provider.signature_verification_algorithms.supported_schemes();
-    let config = ClientConfig::builder_with_provider(provider)
+    let mut config = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .map_err(io::Error::other)?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(AnyCertificate(schemes)))
         .with_no_client_auth();
-    Ok(TlsConnector::from(Arc::new(config)))
+    config.alpn_protocols = protocols.iter().map(|protocol| protocol.to_vec()).collect();
+    TlsConnector::from(Arc::new(config)).connect(name, stream).await
 }
 
 /// The kubelet verifies no certificate of a probe or hook: none is made out to a pod's address.

@@ -1,4 +1,6 @@
 //! Reads a probe or a hook as a pod's manifest has it, in JSON.
+//!
+//! Kubernetes extends this format, so unknown fields and values are not errors. See [`super::unknown`].
 
 use std::num::NonZeroU16;
 use std::str::FromStr;
@@ -8,6 +10,7 @@ use hyper::header::{HeaderName, HeaderValue};
 use serde::{Deserialize, Serialize};
 
 use super::expansion::expand;
+use super::unknown;
 
 /// A startup, liveness or readiness probe.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -20,11 +23,15 @@ pub struct ContainerProbe {
     pub(super) failure_threshold: u32,
     /// The time to stop for work that has failed this probe.
     pub(super) grace_period: Option<Duration>,
+    pub(super) unknown_fields: Vec<String>,
 }
 
 /// A `postStart` or `preStop` hook.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Hook(pub(super) Action);
+pub struct Hook {
+    pub(super) action: Action,
+    pub(super) unknown_fields: Vec<String>,
+}
 
 /// What a probe or hook does.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,7 +44,7 @@ pub(super) enum Action {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
 pub(super) struct HttpGet {
     pub(super) scheme: Option<Scheme>,
     pub(super) host: Option<String>,
@@ -45,17 +52,30 @@ pub(super) struct HttpGet {
     #[serde(default)]
     pub(super) path: String,
     pub(super) http_headers: Option<Vec<Header>>,
+    pub(super) protocol: Option<Protocol>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "UPPERCASE")]
 pub(super) enum Scheme {
+    #[serde(alias = "")]
     Http,
     Https,
+    #[serde(other)]
+    Unknown,
+}
+
+/// What a probe speaks without TLS.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "UPPERCASE")]
+pub(super) enum Protocol {
+    Http1,
+    Http2,
+    #[serde(other)]
+    Unknown,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
 pub(super) struct Header {
     pub(super) name: String,
     #[serde(default)]
@@ -63,33 +83,39 @@ pub(super) struct Header {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
 pub(super) struct TcpSocket {
     pub(super) host: Option<String>,
     pub(super) port: NonZeroU16,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
 pub(super) struct Grpc {
     pub(super) port: NonZeroU16,
     pub(super) service: Option<String>,
+    pub(super) mode: Option<GrpcMode>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum GrpcMode {
+    Plaintext,
+    #[serde(rename = "TLS")]
+    Tls,
+    #[serde(other)]
+    Unknown,
 }
 
 #[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
 struct Exec {
     command: Vec<String>,
 }
 
 #[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
 struct Sleep {
     seconds: u32,
 }
 
 #[derive(Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields, expecting = "an object")]
+#[serde(rename_all = "camelCase", expecting = "an object")]
 struct ProbeFields {
     exec: Option<Exec>,
     http_get: Option<HttpGet>,
@@ -104,7 +130,7 @@ struct ProbeFields {
 }
 
 #[derive(Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields, expecting = "an object")]
+#[serde(rename_all = "camelCase", expecting = "an object")]
 struct HookFields {
     exec: Option<Exec>,
     http_get: Option<HttpGet>,
@@ -115,7 +141,7 @@ struct HookFields {
 /// The text is not a probe or hook.
 #[derive(Debug, thiserror::Error)]
 pub enum ManifestError {
-    /// It is not JSON, or a field is unknown or has the wrong type.
+    /// It is not JSON, or a field is missing or has the wrong type.
     #[error(r#"{0}. Write the fields of a pod's manifest as JSON, with a number for the port, such as {{"exec":{{"command":["sleep","3"]}}}} or {{"httpGet":{{"port":8080}}}}"#)]
     Json(#[from] serde_json::Error),
     /// It has no action, or several.
@@ -160,6 +186,7 @@ impl FromStr for ContainerProbe {
             success_threshold: given(fields.success_threshold).unwrap_or(1),
             failure_threshold: given(fields.failure_threshold).unwrap_or(3),
             grace_period: given(fields.termination_grace_period_seconds).map(seconds),
+            unknown_fields: unknown::fields(&serde_json::from_str(text)?, unknown::PROBE_FIELDS),
         })
     }
 }
@@ -173,11 +200,15 @@ impl FromStr for Hook {
         let unusable = TcpSocket { host: None, port: NonZeroU16::MIN };
         let actions = [
             fields.exec.map(|exec| Action::Exec(exec.command)),
-            fields.http_get.map(Action::HttpGet),
+            // The kubelet reads `protocol` only in probes.
+            fields.http_get.map(|request| Action::HttpGet(HttpGet { protocol: None, ..request })),
             fields.sleep.map(|sleep| Action::Sleep(seconds(sleep.seconds))),
             fields.tcp_socket.map(|_| Action::TcpSocket(unusable)),
         ];
-        only(actions, "exec, httpGet and sleep").map(Self)
+        Ok(Self {
+            action: only(actions, "exec, httpGet and sleep")?,
+            unknown_fields: unknown::fields(&serde_json::from_str(text)?, unknown::HOOK_FIELDS),
+        })
     }
 }
 
@@ -246,6 +277,9 @@ mod tests {
         let text = r#"{"exec": {"command": ["$(CARGO_PKG_NAME)$$"]}}"#;
         let name = std::env::var("CARGO_PKG_NAME").unwrap_or_else(|_| "$(CARGO_PKG_NAME)".to_owned());
         assert_eq!(text.parse::<ContainerProbe>().unwrap().action, Action::Exec(vec![name + "$"]));
-        assert_eq!(text.parse::<Hook>().unwrap().0, Action::Exec(vec!["$(CARGO_PKG_NAME)$$".to_owned()]));
+        assert_eq!(
+            text.parse::<Hook>().unwrap().action,
+            Action::Exec(vec!["$(CARGO_PKG_NAME)$$".to_owned()])
+        );
     }
 }

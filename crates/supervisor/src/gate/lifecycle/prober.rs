@@ -12,9 +12,9 @@ use quorate_proto::Moment;
 use quorate_work::WorkState;
 use tokio::time::{Interval, MissedTickBehavior, interval, sleep};
 
-use super::Lifecycle;
 use super::handler::{Handlers, Verdict};
 use super::manifest::ContainerProbe;
+use super::{Lifecycle, unknown};
 
 /// Between two attempts while work is starting. It is the shortest period that Kubernetes has.
 const STARTUP_PERIOD: Duration = Duration::from_secs(1);
@@ -34,6 +34,9 @@ impl Lifecycle {
         report: impl Fn(WorkState),
     ) -> Failure {
         let begun = clock::now().at;
+        for (action, fields) in self.actions_with_unknown_fields() {
+            unknown::warn(&handlers.election, action, fields);
+        }
         if let Some(hook) = &self.post_start
             && let Err(why) = handlers.first_hook(hook).await
         {
