@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use crate::Error;
-use crate::repository::{Repository, hex};
+use crate::repository::{MANIFEST_TYPES, Repository, hex};
 
 /// Docker's official images have up to ten platforms.
 const MAX_MANIFESTS: usize = 64;
@@ -17,6 +17,9 @@ const MAX_PARALLEL_MANIFESTS: usize = 4;
 const MAX_COMMAND_BYTES: usize = 32 << 10;
 /// Of a platform's name in a message.
 const MAX_NAME_BYTES: usize = 16;
+/// Some tools give an image the type of its configuration as `artifactType`.
+const CONFIGURATION_TYPES: [&str; 2] =
+    ["application/vnd.oci.image.config.v1+json", "application/vnd.docker.container.image.v1+json"];
 
 /// What an image ran when its manifest had this hash.
 #[derive(Clone, Debug)]
@@ -37,7 +40,21 @@ struct Manifest {
 struct Descriptor {
     digest: String,
     platform: Option<Platform>,
+    media_type: Option<String>,
     artifact_type: Option<String>,
+}
+
+impl Descriptor {
+    /// Whether this entry of an index may lead to an image for Linux. Like a runtime, this skips unknown types.
+    fn is_image(&self) -> bool {
+        let is_among = |given: Option<&str>, known: &[&str]| {
+            given.is_none_or(|given| given.is_empty() || known.contains(&given))
+        };
+        // Attestations have the platform unknown/unknown, or the type of an artifact.
+        is_among(self.media_type.as_deref(), &MANIFEST_TYPES)
+            && is_among(self.artifact_type.as_deref(), &CONFIGURATION_TYPES)
+            && self.platform.as_ref().is_none_or(|platform| is_linux(platform.os.as_deref()))
+    }
 }
 
 #[derive(Deserialize)]
@@ -120,12 +137,9 @@ async fn listed(repository: &Repository<'_>, digest: String) -> Result<Content, 
 async fn content(repository: &Repository<'_>, manifest: &[u8]) -> Result<Content, Error> {
     let Manifest { manifests, config } = parse(manifest)?;
     if let Some(entries) = manifests {
-        // Attestations have the platform unknown/unknown, or the type of an artifact.
-        let is_image = |entry: &Descriptor| match &entry.platform {
-            Some(platform) => is_linux(platform.os.as_deref()),
-            None => entry.artifact_type.is_none(),
-        };
-        return Ok(Content::Index(entries.into_iter().filter(is_image).map(|entry| entry.digest).collect()));
+        return Ok(Content::Index(
+            entries.into_iter().filter(Descriptor::is_image).map(|entry| entry.digest).collect(),
+        ));
     }
     let config =
         config.ok_or(Error::Response("sends a manifest that is not of an OCI or Docker v2 image"))?;

@@ -17,7 +17,7 @@ use crate::credentials::{DOCKER_HUB, Login};
 use crate::transport::{self, Transport};
 use crate::{Credentials, Error};
 
-const MANIFEST_TYPES: [&str; 4] = [
+pub(crate) const MANIFEST_TYPES: [&str; 4] = [
     OCI_IMAGE_INDEX_MEDIA_TYPE,
     OCI_IMAGE_MEDIA_TYPE,
     IMAGE_MANIFEST_LIST_MEDIA_TYPE,

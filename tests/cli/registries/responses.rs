@@ -6,7 +6,7 @@ use std::time::Duration;
 use quorate_local::ReservedPort;
 use quorate_registry::{Credentials, Error};
 use quorate_testkit::TEST_TIMEOUT;
-use quorate_testkit::registry::digest_of;
+use quorate_testkit::registry::{Image, digest_of};
 use serde_json::json;
 
 use super::mock::{BASIC, Request, Response, Server, content, ok, status};
@@ -120,4 +120,20 @@ fn an_absent_registry_is_named_with_the_remedy() {
     let refusal = wrapped(&format!("{}/work", port.address()), home.path(), &[]).unwrap_err();
     let cause = format!("{} cannot be reached: Connection refused", port.address());
     assert!(refusal.contains(&cause) && refusal.contains("--command"), "{refusal}");
+}
+
+#[tokio::test]
+async fn unknown_fields_and_unknown_entries_of_an_index_are_skipped() {
+    let image = digest_of(&Image::new(json!({"Entrypoint": ["/work"]})).manifest());
+    let linux = json!({"os": "linux", "later": 1});
+    let index = json!({"later": {}, "manifests": [
+        {"digest": "later:1", "mediaType": "application/vnd.later+json"},
+        {"digest": "later:2", "artifactType": "application/vnd.later+json", "platform": linux},
+        {"digest": image, "artifactType": "application/vnd.oci.image.config.v1+json", "platform": linux, "later": []},
+    ]});
+    let registry = Server::new(move |request| {
+        if request.path.ends_with("/manifests/1") { ok(index.to_string()) } else { content(request, "/work") }
+    });
+    let read = registries(TEST_TIMEOUT).read(&registry.image(), &Credentials::default()).await;
+    assert_eq!(read.unwrap().entrypoint, ["/work"]);
 }
