@@ -30,6 +30,7 @@ mod rule;
 mod scheduler;
 mod switcher;
 mod switchover;
+mod unknown;
 mod work_note;
 mod work_steering;
 mod work_wait;

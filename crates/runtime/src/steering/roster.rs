@@ -45,9 +45,11 @@ pub struct CandidateStatus {
     pub has_former_voters: bool,
     /// The state of its work. `None`: it has no command, or is of an earlier version.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "crate::steering::unknown::as_missing")]
     pub(crate) work: Option<WorkNote>,
     /// Its revision, if it has trials.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "crate::steering::unknown::as_missing")]
     pub(crate) revision: Option<RevisionNote>,
 }
 

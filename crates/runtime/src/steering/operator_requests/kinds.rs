@@ -76,6 +76,7 @@ pub struct Switchover {
     pub by: String,
     /// Why a candidate requested it; `None` for an operator. Earlier versions take every request for an operator's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "crate::steering::unknown::as_missing")]
     pub cause: Option<SwitchoverCause>,
 }
 
