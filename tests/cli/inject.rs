@@ -115,6 +115,20 @@ fn what_the_pods_would_refuse_is_refused_and_nothing_is_printed() {
         (&["--release=leader", "--agent", "--traffic=leader"], 2, "does not go with an agent"),
         (&["--release=leader", "--election=shard-{0..3}", "--traffic=leader"], 2, "many elections"),
         (&["--release=leader", "--wrapping=0.1", "--traffic=leader"], 2, "needs Quorate 0.2.0"),
+        (&["--release=leader", "--image=quorate:0.2.0", "--options=--trials 3"], 2, "needs Quorate 0.3.0"),
+        (&["--release=leader", "--image=quorate:0.2.0", "--wrapping=0.3"], 2, "has the tag 0.2.0"),
+        (&["--release=leader", "--image=quorate:0.1.0", "--options=--on-exit restart"], 2, "tag 0.1.0"),
+        (&["--release=leader", "--wrapping=0.2", "--options=--on-exit=restart"], 2, "needs Quorate 0.3.0"),
+        (&["--release=leader", "--wrapping=0.2", "--options=--children-timeout=1s"], 2, "--wrapping 0.2"),
+        (
+            &[
+                "--release=leader",
+                "--wrapping=0.2",
+                r#"--options=--startup-probe '{"grpc":{"port":1,"mode":"TLS"}}'"#,
+            ],
+            2,
+            "grpc.mode in --startup-probe",
+        ),
         (&["--release=leader", "--insecure-registry=registry/path"], 2, "without a path"),
     ] {
         let output = inject(format!("{{\"kind\": \"Service\"}}\n{WORKLOAD}").as_bytes(), flags);

@@ -1,5 +1,6 @@
 //! The injector and the chart's policies, with the real API server and the real controllers.
 
+mod admission;
 mod certificates;
 mod installation;
 

@@ -1,6 +1,7 @@
 //! Adds a candidate to the pods of a workload: around the command of the work, as a sidecar, or as an agent.
 
 pub(crate) mod agent;
+pub(crate) mod capabilities;
 mod command;
 mod exec;
 pub(crate) mod leader_label;

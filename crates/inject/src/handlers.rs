@@ -3,11 +3,14 @@
 //! The kubelet would run them on standbys, too, where no work answers, and never at a handover.
 //! `charts/quorate/templates/_work.tpl` writes the same options.
 
+pub(crate) mod known;
+
 use serde_json::Value;
 
 use crate::fields::{self, Object, items};
 use crate::record::Record;
-use crate::{Report, Settings, other_containers};
+use crate::{Report, Settings, Wrapping, other_containers};
+use known::Known;
 
 /// Flags with their values.
 pub(crate) type Options = Vec<(&'static str, String)>;
@@ -37,14 +40,43 @@ pub(crate) fn hooks(
     record: &mut Record,
     report: &mut Report,
 ) -> Result<Options, String> {
-    let (keys, options) = convert(&HOOKS, &work["lifecycle"], work, settings, report)?;
+    let lifecycle = &work["lifecycle"];
+    let mut hooks = HOOKS.to_vec();
+    for (key, value) in lifecycle.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null()) {
+        let stays = match key.as_str() {
+            // A postStart that fails on a standby would end its container.
+            "postStart" | "stopSignal" => false,
+            "preStop" => !settings.has_option("--pre-stop") && is_unknown_hook(value),
+            _ => true,
+        };
+        if stays {
+            hooks.retain(|(hook, _)| hook != key);
+            report.warn(format!(
+                "this version of Quorate cannot take over its lifecycle.{}: the kubelet applies it to standbys, too, \
+                 and never at a handover",
+                key.escape_default()
+            ));
+        }
+    }
+    let (keys, options) = convert(&hooks, lifecycle, work, settings, report)?;
     if !keys.is_empty() {
         report.change(format!("the candidate runs the work's hooks in each term: {}", keys.join(", ")));
     }
-    for (key, _) in HOOKS {
+    for (key, _) in hooks {
         record.replace_in_lifecycle(container, key, Value::Null);
     }
     Ok(options)
+}
+
+/// Whether its action, or a value in that, is unknown.
+fn is_unknown_hook(hook: &Value) -> bool {
+    Known::of(hook, false)
+        .ok()
+        .is_none_or(|known| action(&known.handler).is_none() && !known.warnings.is_empty())
+}
+
+fn action(handler: &Value) -> Option<&'static str> {
+    ACTIONS.into_iter().find(|key| handler[key].is_object())
 }
 
 /// Whether the candidate gets a probe or a hook, from the container or from the user's options.
@@ -74,13 +106,16 @@ fn convert(
     let mut keys = Vec::new();
     let mut options = Vec::new();
     for &(key, flag) in handlers.iter().filter(|(key, _)| parent[key].is_object()) {
-        match argument(&parent[key], work) {
+        match argument(key, &parent[key], work, settings) {
             _ if settings.has_option(flag) => report.change(format!("{flag} replaces its {key}")),
-            Ok(json) => {
+            Ok((json, warnings)) => {
                 (settings.validate_handler)(flag, &json).map_err(|why| {
                     format!("the candidate would refuse the {key}, so correct it or give {flag} in --options: {why}")
                 })?;
                 warn_of_command(key, items(&parent[key]["exec"]["command"]), work, report);
+                for warning in warnings {
+                    report.warn(format!("the {key} {warning}"));
+                }
                 keys.push(key);
                 options.push((flag, json));
             }
@@ -120,15 +155,24 @@ fn finds_candidate(command: &str) -> bool {
         || runs("kill") && words().any(|word| word == "1")
 }
 
-/// The handler as JSON, with port numbers. The error says why the kubelet could not have run it either.
-pub(crate) fn argument(handler: &Value, work: &Value) -> Result<String, &'static str> {
-    let mut handler = fields::without_nulls(handler);
-    let action = ACTIONS.into_iter().find(|key| handler[key].is_object()).ok_or("has no action")?;
+/// The handler as JSON, with port numbers, and its [`Known::warnings`]. The error says why the candidate cannot run it.
+pub(crate) fn argument(
+    key: &str,
+    handler: &Value,
+    work: &Value,
+    settings: &Settings,
+) -> Result<(String, Vec<String>), String> {
+    let mut known = Known::of(handler, key.ends_with("Probe"))?;
+    if settings.wrapping == Wrapping::Version02 {
+        known.fit_version_0_2();
+    }
+    let Known { mut handler, warnings } = known;
+    let action = action(&handler).ok_or("has no action that this version of Quorate knows")?;
     if let Some(port) = handler.get_mut(action).and_then(|action| action.get_mut("port")) {
         *port = port_number(port, work)?.into();
     }
     // The kubelet replaces $(NAME) and $$ in a command. It must leave the handler to the candidate as it is.
-    Ok(handler.to_string().replace('$', "$$"))
+    Ok((handler.to_string().replace('$', "$$"), warnings))
 }
 
 /// As the kubelet finds it: a name of the container's ports, or a number, which may be written as a text.

@@ -8,6 +8,7 @@ use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use serde_json::Value;
 
 use crate::fields::items;
+use crate::handlers::known::Known;
 use crate::handlers::{self, Options};
 use crate::{Mode, Report, Settings};
 
@@ -45,6 +46,7 @@ pub(crate) fn options(work: &Value, settings: &Settings, host: &str, report: &mu
     };
     if let Some((key, check)) = exact.clone().or_else(weaker) {
         let probe = &work[key];
+        warn_of_unknown_fields(key, probe, report);
         report.change(match &check {
             ("--health-cmd", _) => {
                 format!(
@@ -84,6 +86,12 @@ pub(crate) fn options(work: &Value, settings: &Settings, host: &str, report: &mu
         report.warn(format!("no health check, because there is no probe: the sidecar leads even if its worker has crashed. Give {flags}"));
     }
     Vec::new()
+}
+
+fn warn_of_unknown_fields(key: &str, probe: &Value, report: &mut Report) {
+    for warning in Known::of(probe, true).into_iter().flat_map(|known| known.warnings) {
+        report.warn(format!("as a health check, the {key} {warning}"));
+    }
 }
 
 /// The kubelet goes on probing the worker of a sidecar, but only the `checked` probe decides who leads.
@@ -127,6 +135,7 @@ fn check(
 fn address(probe: &Value, work: &Value, default_host: &str) -> Result<String, &'static str> {
     let handler = ["httpGet", "tcpSocket", "grpc"].iter().map(|key| &probe[key]).find(|one| one.is_object());
     let handler = handler.ok_or("checks nothing")?;
+    Known::of(probe, true).or(Err("has an unknown scheme, protocol or mode"))?;
     let port = handlers::port_number(&handler["port"], work)?;
     Ok(match handler["host"].as_str().unwrap_or_default() {
         "" => format!("{default_host}:{port}"),
@@ -139,6 +148,9 @@ fn url(probe: &Value, work: &Value, host: &str) -> Result<String, &'static str> 
     let http = &probe["httpGet"];
     if http["scheme"] == "HTTPS" {
         return Err("uses HTTPS");
+    }
+    if http["protocol"] == "HTTP2" {
+        return Err("uses HTTP/2");
     }
     if !items(&http["httpHeaders"]).is_empty() {
         return Err("sends headers");

@@ -29,6 +29,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+pub use handlers::known::field_unknown_to_0_2;
 pub use image::ImageConfig;
 pub use labelled::{ANNOTATION_PREFIX, NOT_OPTIONS};
 pub use pod::{InjectedPod, Owner, Pod, has_candidate};

@@ -28,8 +28,11 @@ pub(crate) fn probes(pod: &Value, work: &Value, settings: &Settings, report: &mu
     let mut options = Options::new();
     for container in others {
         let name = fields::name(container);
-        if let Some((key, json)) = usable_probe(container, settings) {
+        if let Some((key, json, warnings)) = usable_probe(container, settings) {
             report.change(format!("the work is ready only after the {key} of container {name} has passed"));
+            for warning in warnings {
+                report.warn(format!("in a trial, the {key} of container {name} {warning}"));
+            }
             options.push((FLAG, json));
         } else {
             report.warn(format!(
@@ -41,11 +44,11 @@ pub(crate) fn probes(pod: &Value, work: &Value, settings: &Settings, report: &mu
     options
 }
 
-fn usable_probe(container: &Value, settings: &Settings) -> Option<(&'static str, String)> {
+fn usable_probe(container: &Value, settings: &Settings) -> Option<(&'static str, String, Vec<String>)> {
     PROBES.into_iter().find_map(|key| {
         let probe = container.get(key).filter(|probe| uses_network(probe))?;
-        let json = handlers::argument(probe, container).ok()?;
-        (settings.validate_handler)(FLAG, &json).ok().map(|()| (key, json))
+        let (json, warnings) = handlers::argument(key, probe, container, settings).ok()?;
+        (settings.validate_handler)(FLAG, &json).ok().map(|()| (key, json, warnings))
     })
 }
 

@@ -6,7 +6,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::candidate::{NAME, PROGRAM, RELEASE_LABEL, agent, pod};
+use crate::candidate::{NAME, PROGRAM, RELEASE_LABEL, agent, capabilities, pod};
 use crate::fields::{self, Object};
 use crate::image::ReadImage;
 use crate::termination::CANDIDATE_SIGNAL;
@@ -47,6 +47,9 @@ pub(crate) struct Record {
     /// The key of the label that the leader puts on its pod.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) leader_label: Option<String>,
+    /// Whether the container of the work got the capability `KILL`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_added_kill: bool,
 }
 
 /// Precedes a key prefix in [`Record::voters`].
@@ -115,6 +118,9 @@ impl Record {
         fields::remove_named(container, "env", &self.env);
         fields::remove_named(container, "ports", &[NAME]);
         fields::remove_named(container, "volumeMounts", &self.volumes);
+        if self.has_added_kill {
+            capabilities::remove_kill(container);
+        }
         restore(container, &former);
         self.restore_lifecycle(container);
     }

@@ -54,6 +54,8 @@ pub struct Settings {
 pub enum Wrapping {
     /// Those of this version, which need its program.
     Current,
+    /// The same, as far as the program of version 0.2.0 can run them.
+    Version02,
     /// Those of version 0.1.0, byte for byte.
     Former,
 }
@@ -108,6 +110,14 @@ impl Settings {
         self.options.iter().any(|word| word.split('=').next() == Some(flag))
     }
 
+    /// The values that `options` has for this flag.
+    pub fn option_values<'a>(&'a self, flag: &'a str) -> impl Iterator<Item = &'a str> {
+        self.options.iter().enumerate().filter_map(move |(index, word)| match word.strip_prefix(flag)? {
+            "" => self.options.get(index + 1).map(String::as_str),
+            rest => rest.strip_prefix('='),
+        })
+    }
+
     /// Whether `options` names what a health check asks.
     #[must_use]
     pub fn has_health_check(&self) -> bool {
@@ -131,8 +141,9 @@ impl Settings {
             && !self.has_option("--acquire-timeout")
     }
 
+    /// Whether the manifests are newer than those of version 0.1.0.
     pub(crate) fn is_current(&self) -> bool {
-        self.wrapping == Wrapping::Current
+        self.wrapping != Wrapping::Former
     }
 
     /// Whether the candidate starts the work, with the options that version 0.1.0 lacks.

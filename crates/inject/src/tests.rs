@@ -3,6 +3,7 @@
 
 mod agents;
 mod candidates;
+mod capabilities;
 mod formats;
 mod handlers;
 mod images;

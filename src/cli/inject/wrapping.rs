@@ -1,19 +1,20 @@
 //! The flags of `quorate inject` for Quorate's image, and for the manifests that its version can run.
 
 use clap::Args;
-use quorate_inject::{Settings, Traffic, Wrapping};
+use quorate_inject::{Settings, Traffic, Wrapping, field_unknown_to_0_2};
 
 use super::values::{image, name};
 
-/// The tag whose program knows none of [`NEWER_OPTIONS`].
-const FORMER_TAG: &str = ":0.1.0";
-const NEWER_OPTIONS: [&str; 14] = [
+/// The options that take a probe or hook. Version 0.1.0 lacks them.
+const HANDLER_OPTIONS: [&str; 6] = [
     "--startup-probe",
     "--liveness-probe",
     "--readiness-probe",
     "--other-container-probe",
     "--post-start",
     "--pre-stop",
+];
+const OTHER_OPTIONS_SINCE_0_2: [&str; 8] = [
     "--probe-host",
     "--on-failure",
     "--state-dir",
@@ -23,6 +24,7 @@ const NEWER_OPTIONS: [&str; 14] = [
     "--trial-timeout",
     "--unready-timeout",
 ];
+const OPTIONS_SINCE_0_3: [&str; 3] = ["--trials", "--termination-log", "--children-timeout"];
 
 #[derive(Debug, Args)]
 pub(super) struct WrappingFlags {
@@ -35,9 +37,9 @@ pub(super) struct WrappingFlags {
     /// When Quorate's image is pulled [default: Kubernetes chooses by the tag]
     #[arg(long, value_name = "POLICY", value_parser = ["Always", "IfNotPresent", "Never"])]
     pub(super) image_pull_policy: Option<String>,
-    /// 0.1: write the manifests of Quorate 0.1.0, without the work's probes and hooks, and without trials [default: 0.2;
-    /// 0.1 if the image has the tag 0.1.0]
-    #[arg(long, value_name = "VERSION", value_parser = ["0.1", "0.2"])]
+    /// 0.1: write the manifests of Quorate 0.1.0, without the work's probes and hooks, and without trials; 0.2: write
+    /// only what Quorate 0.2.0 can run [default: 0.3; 0.1 or 0.2 if the image has the tag 0.1.0 or 0.2.0]
+    #[arg(long, value_name = "VERSION", value_parser = ["0.1", "0.2", "0.3"])]
     wrapping: Option<String>,
     /// Let the pods of a new revision be Ready without a trial of its work
     #[arg(long)]
@@ -46,7 +48,13 @@ pub(super) struct WrappingFlags {
 
 impl WrappingFlags {
     pub(super) fn wrapping(&self) -> Wrapping {
-        if self.former_cause().is_some() { Wrapping::Former } else { Wrapping::Current }
+        if self.former_cause().is_some() {
+            Wrapping::Former
+        } else if self.has_tag("0.2.0") || self.wrapping.as_deref() == Some("0.2") {
+            Wrapping::Version02
+        } else {
+            Wrapping::Current
+        }
     }
 
     /// What the user has to know if the manifests are those of version 0.1.0.
@@ -59,16 +67,31 @@ impl WrappingFlags {
         ))
     }
 
-    /// Refuses what the program of version 0.1.0 would refuse in every pod.
+    /// Refuses what the program of an earlier version would refuse in every pod.
     pub(super) fn refuse_newer(&self, settings: &Settings) -> Result<(), String> {
         if let Some(cause) = self.former_cause().filter(|_| settings.traffic == Traffic::Leader) {
             return Err(format!(
                 "--traffic leader needs Quorate 0.2.0, and does not go with {cause}: give --readiness leader instead"
             ));
         }
-        let option = NEWER_OPTIONS.into_iter().find(|option| settings.has_option(option));
+        if let Some(flag) = self.flag_since_0_3(settings) {
+            if let Some(tag) = ["0.1.0", "0.2.0"].into_iter().find(|tag| self.has_tag(tag)) {
+                return Err(format!(
+                    "{flag} needs Quorate 0.3.0, and the image has the tag {tag}: give a newer --image"
+                ));
+            }
+            if settings.wrapping == Wrapping::Version02 {
+                return Err(format!(
+                    "{flag} needs Quorate 0.3.0, and does not go with --wrapping 0.2: remove one of the two"
+                ));
+            }
+        }
+        let option = HANDLER_OPTIONS
+            .into_iter()
+            .chain(OTHER_OPTIONS_SINCE_0_2)
+            .find(|option| settings.has_option(option));
         let wrapping = (self.wrapping.as_deref() == Some("0.2")).then_some("--wrapping 0.2");
-        match wrapping.or(option).filter(|_| self.has_former_image()) {
+        match wrapping.or(option).filter(|_| self.has_tag("0.1.0")) {
             Some(flag) => Err(format!(
                 "{flag} needs Quorate 0.2.0, and the image has the tag 0.1.0: give a newer --image"
             )),
@@ -76,15 +99,27 @@ impl WrappingFlags {
         }
     }
 
+    /// The first of the given flags that version 0.2.0 lacks.
+    fn flag_since_0_3(&self, settings: &Settings) -> Option<String> {
+        let wrapping = (self.wrapping.as_deref() == Some("0.3")).then_some("--wrapping 0.3");
+        let option = OPTIONS_SINCE_0_3.into_iter().find(|option| settings.has_option(option));
+        let restarts = settings.option_values("--on-exit").any(|value| value == "restart");
+        let field = HANDLER_OPTIONS.into_iter().find_map(|flag| {
+            let unknown = |json| field_unknown_to_0_2(json, flag.ends_with("-probe"));
+            Some(format!("{} in {flag}", settings.option_values(flag).find_map(unknown)?))
+        });
+        wrapping.or(option).or(restarts.then_some("--on-exit restart")).map(str::to_owned).or(field)
+    }
+
     fn former_cause(&self) -> Option<&'static str> {
-        if self.has_former_image() {
+        if self.has_tag("0.1.0") {
             Some("the image's tag 0.1.0")
         } else {
             (self.wrapping.as_deref() == Some("0.1")).then_some("--wrapping 0.1")
         }
     }
 
-    fn has_former_image(&self) -> bool {
-        self.image.split('@').next().is_some_and(|name| name.ends_with(FORMER_TAG))
+    fn has_tag(&self, tag: &str) -> bool {
+        self.image.split('@').next().is_some_and(|name| name.ends_with(&format!(":{tag}")))
     }
 }

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::parts::{Parts, STATE_DIRECTORY};
-use super::{PROGRAM, command, options};
+use super::{PROGRAM, capabilities, command, options};
 use crate::fields::{self, Object, items};
 use crate::handlers::{self, Options};
 use crate::record::{self, Record};
@@ -38,6 +38,7 @@ pub(super) fn wrap(
         derived.extend([("--on-exit", "exit".into()), ("--on-lost", "exit".into())]);
         report.change("a pod waits until no other runs the command, and ends with its exit code");
     }
+    capabilities::allow_signals(parts, &command, container, record, report);
     let wrapper = [vec![PROGRAM.into(), "exec".into()], options(derived, settings), vec!["--".into()]];
     container.insert("command".into(), [wrapper.concat(), command].concat().into());
     fields::append(container, "ports", vec![parts.port()])?;
@@ -82,8 +83,8 @@ fn supervision(
     }
     let signal = termination::stop_signal(work, settings, container, record, report);
     derived.extend(signal.map(|signal| ("--stop-signal", signal)));
-    // A Job gets --on-exit.
-    if !workload.is_job() && !settings.has_option("--on-exit") {
+    // A Job gets --on-exit. A restart in place is for work that ends with 0, and must not hide a crash.
+    if !workload.is_job() && settings.option_values("--on-exit").all(|value| value == "restart") {
         derived.push(("--on-failure", "exit".into()));
     }
     derived.push(("--state-dir", STATE_DIRECTORY.into()));

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::candidates::words;
-use super::{deployment, former, injected, pod, removed, settings, work};
+use super::{deployment, former, injected, pod, removed, settings, sidecar, work};
 use crate::Settings;
 use crate::fields::items;
 
@@ -125,4 +125,66 @@ fn a_trial_waits_for_a_probe_of_each_other_container_or_names_the_container() {
 
     let (object, _) = injected(&before, &Settings { allows_trials: false, ..settings });
     assert!(!words(&work(&object)["command"]).contains("--other-container-probe"));
+}
+
+#[test]
+fn defaults_of_newer_fields_and_unknown_fields_are_not_passed_on() {
+    let http = |protocol: &str| json!({"httpGet": {"port": 80, "protocol": protocol}});
+    let grpc = |mode: &str| json!({"grpc": {"port": 80, "mode": mode}});
+    let plain = json!({"httpGet": {"port": 80}});
+    let later = json!({"httpGet": {"port": 80, "later": "sesame"}, "jitter": 1});
+    for (given, passed, named) in [
+        (http("HTTP1"), plain.clone(), ""),
+        (http("HTTP2"), http("HTTP2"), ""),
+        (grpc("Plaintext"), json!({"grpc": {"port": 80}}), ""),
+        (grpc("TLS"), grpc("TLS"), ""),
+        (later, plain.clone(), "without its field httpGet.later"),
+    ] {
+        let fields = json!({"livenessProbe": given, "lifecycle": {"preStop": http("HTTP2")}});
+        let (object, _) = injected(&deployment(&fields), &settings());
+        assert_eq!(option(&object, "--liveness-probe"), passed);
+        assert_eq!(option(&object, "--pre-stop"), plain);
+        assert_eq!(removed(&object), deployment(&fields));
+        let said = warnings(&fields);
+        assert!(
+            said.contains(named) && said.is_empty() == named.is_empty() && !said.contains("sesame"),
+            "{said}"
+        );
+    }
+}
+
+#[test]
+fn what_the_candidate_cannot_run_is_named_and_a_pre_stop_stays_with_the_kubelet() {
+    let fields = json!({
+        "livenessProbe": {"grpc": {"port": 80, "mode": "Later"}},
+        "readinessProbe": {"udpSocket": {"port": 80}},
+        "lifecycle": {"preStop": {"grpc": {"port": 80}}, "preStart": shell("true")},
+    });
+    let (object, report) = injected(&deployment(&fields), &settings());
+    assert!(!words(&work(&object)["command"]).contains('{'), "{object}");
+    assert_eq!(work(&object)["lifecycle"], fields["lifecycle"]);
+    for named in
+        ["unknown grpc.mode", "readinessProbe is left out", "lifecycle.preStop", "lifecycle.preStart"]
+    {
+        assert!(report.contains(named), "{report}");
+    }
+}
+
+#[test]
+fn a_health_check_never_asks_in_the_wrong_protocol() {
+    for (protocol, check) in [("HTTP1", "--health-http"), ("HTTP2", "--health-tcp"), ("HTTP9", "")] {
+        let fields = json!({"livenessProbe": {"httpGet": {"port": 80, "protocol": protocol}}});
+        let (object, _) = injected(&deployment(&fields), &sidecar());
+        let first = pod(&object)["initContainers"][0]["args"][1].as_str().unwrap_or_default();
+        assert_eq!(first.split('=').next(), Some(check));
+    }
+}
+
+#[test]
+fn a_restart_in_place_does_not_hide_a_crash() {
+    for (value, ends) in [("restart", true), ("hold", false)] {
+        let settings = Settings { options: vec!["--on-exit".into(), value.into()], ..settings() };
+        let (object, _) = injected(&deployment(&json!({})), &settings);
+        assert_eq!(words(&work(&object)["command"]).contains("--on-failure=exit"), ends);
+    }
 }

@@ -1,0 +1,129 @@
+//! Lets the candidate signal work that changes its user. The container runtime always could, but the candidate needs `KILL`.
+//!
+//! `KILL` is added only next to an added `SETUID`. That gives no new power, because a process that can become any user can
+//! signal any process that it sees. It also keeps the Pod Security level: `baseline` allows both, and `restricted` neither.
+//! `charts/quorate/templates/_signals.tpl` has the same rules.
+
+use serde_json::Value;
+
+use super::parts::Parts;
+use crate::Report;
+use crate::fields::{self, Object, items};
+use crate::record::Record;
+
+const KILL: &str = "KILL";
+/// Programs by which a user other than root becomes another.
+const SETUID_PROGRAMS: [&str; 3] = ["sudo", "su", "doas"];
+
+/// What the manifest says of the rights of a container.
+struct Rights<'a> {
+    pod: &'a Value,
+    context: &'a Value,
+}
+
+impl Rights<'_> {
+    /// `None` if the image decides.
+    fn is_root(&self) -> Option<bool> {
+        let contexts = [self.context, &self.pod["securityContext"]];
+        let user = contexts.iter().find_map(|context| context["runAsUser"].as_u64());
+        let is_non_root = contexts.iter().find_map(|context| context["runAsNonRoot"].as_bool());
+        user.map(|user| user == 0).or((is_non_root == Some(true)).then_some(false))
+    }
+
+    /// Whether `add` or `drop` has a capability, in a spelling that all runtimes accept.
+    fn lists(&self, list: &str, name: &str) -> bool {
+        let mut listed = items(&self.context["capabilities"][list]).iter().filter_map(Value::as_str);
+        listed.any(|listed| listed.eq_ignore_ascii_case(name))
+    }
+
+    /// The same in any spelling. Only some runtimes accept the prefix.
+    fn may_list(&self, list: &str, name: &str) -> bool {
+        self.lists(list, name) || self.lists(list, &format!("CAP_{name}"))
+    }
+
+    fn adds_setuid(&self) -> bool {
+        self.may_list("add", "SETUID") || self.lists("add", "ALL")
+    }
+
+    /// Runtimes grant `SETUID` and `KILL` by default. A name in `drop` wins over `add`, and that over `ALL` in `drop`.
+    fn may_have_setuid(&self) -> bool {
+        self.context["privileged"] == true
+            || !self.lists("drop", "SETUID") && (self.adds_setuid() || !self.lists("drop", "ALL"))
+    }
+
+    fn has_kill(&self) -> bool {
+        self.context["privileged"] == true
+            || !self.may_list("drop", KILL) && (self.lists("add", KILL) || !self.lists("drop", "ALL"))
+    }
+}
+
+/// Adds `KILL` if the candidate needs it. If that is ruled out or would not help, a warning has the remedy.
+pub(super) fn allow_signals(
+    parts: &Parts,
+    command: &[Value],
+    container: &mut Object,
+    record: &mut Record,
+    report: &mut Report,
+) {
+    let Parts { pod, work, settings, .. } = parts;
+    let rights = Rights { pod, context: &work["securityContext"] };
+    if !rights.may_have_setuid() {
+        return;
+    }
+    let name = fields::name(work);
+    let shared = ["shareProcessNamespace", "hostPID"].into_iter().find(|key| pod[key] == true);
+    let danger =
+        shared.map(|key| format!(", and with {key} it may run on next to a new leader")).unwrap_or_default();
+    let warning = |how: &str, remedy: &str| {
+        format!(
+            "if the work changes its user{how}, it gets no stop signal{danger}: in container {name}, {remedy}"
+        )
+    };
+    if rights.is_root() != Some(false) && !rights.has_kill() {
+        if rights.may_list("drop", KILL) {
+            // A policy of the cluster may demand that.
+            report.warn(warning("", "move KILL from securityContext.capabilities.drop to add"));
+        } else if let Some(added) = added(container).filter(|_| settings.is_current()) {
+            added.push(KILL.into());
+            record.has_added_kill = true;
+            report.change(format!(
+                "container {name} gets the capability KILL, to stop work that changes its user"
+            ));
+        } else {
+            report.warn(warning("", "add KILL to securityContext.capabilities.add"));
+        }
+    }
+    // Kubernetes gives capabilities only to root. Most other containers could run a setuid program, and few do.
+    let runs_setuid_program = command.iter().chain(items(&work["args"])).any(names_setuid_program);
+    let is_likely = match rights.is_root() {
+        Some(true) => false,
+        Some(false) => runs_setuid_program || rights.adds_setuid() || shared.is_some(),
+        None => runs_setuid_program,
+    };
+    if is_likely && rights.context["allowPrivilegeEscalation"] != false {
+        report.warn(warning(
+            " by sudo or another setuid program, and the candidate is not root",
+            "set securityContext.runAsUser to the work's final user, and allowPrivilegeEscalation to false",
+        ));
+    }
+}
+
+/// Undoes [`allow_signals`]. Capabilities that were added since then stay.
+pub(crate) fn remove_kill(container: &mut Object) {
+    if let Some(added) = added(container)
+        && let Some(index) = added.iter().rposition(|name| name == KILL)
+    {
+        added.remove(index);
+    }
+}
+
+fn added(container: &mut Object) -> Option<&mut Vec<Value>> {
+    container.get_mut("securityContext")?.pointer_mut("/capabilities/add")?.as_array_mut()
+}
+
+/// The word may be a script.
+fn names_setuid_program(word: &Value) -> bool {
+    let mut words =
+        word.as_str().unwrap_or_default().split(|one: char| one.is_whitespace() || ";&|(".contains(one));
+    words.any(|word| word.rsplit('/').next().is_some_and(|program| SETUID_PROGRAMS.contains(&program)))
+}

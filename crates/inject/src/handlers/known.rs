@@ -1,0 +1,116 @@
+//! Reduces a probe or hook to what the candidate knows, because Kubernetes extends this format.
+//!
+//! The image may be older than this program, under any tag, and version 0.2.0 refuses every field that it does not know. So
+//! unknown fields are never passed on, and neither are the defaults of newer ones. `quorate.knownHandler` in
+//! `charts/quorate/templates/_handlers.tpl` has the same rules.
+
+use serde_json::{Value, json};
+
+use crate::fields;
+
+const PROBE_FIELDS: &[&str] = &[
+    "exec",
+    "httpGet",
+    "tcpSocket",
+    "grpc",
+    "initialDelaySeconds",
+    "periodSeconds",
+    "timeoutSeconds",
+    "successThreshold",
+    "failureThreshold",
+    "terminationGracePeriodSeconds",
+];
+const HOOK_FIELDS: &[&str] = &["exec", "httpGet", "tcpSocket", "sleep"];
+/// Action, field and values, the default first.
+const CHOICES: [(&str, &str, [&str; 2]); 3] = [
+    ("httpGet", "scheme", ["HTTP", "HTTPS"]),
+    ("httpGet", "protocol", ["HTTP1", "HTTP2"]),
+    ("grpc", "mode", ["Plaintext", "TLS"]),
+];
+/// Those that version 0.2.0 refuses.
+const NEWER_CHOICES: [&str; 2] = ["protocol", "mode"];
+
+pub(crate) struct Known {
+    pub(crate) handler: Value,
+    /// One for each change that may matter. Each continues "the livenessProbe …".
+    pub(crate) warnings: Vec<String>,
+}
+
+impl Known {
+    /// The error continues "it …". With an unknown value, a request in the wrong protocol would end healthy work.
+    pub(crate) fn of(handler: &Value, is_probe: bool) -> Result<Self, String> {
+        let mut handler = fields::without_nulls(handler);
+        let mut unknown = remove_unknown(&mut handler, if is_probe { PROBE_FIELDS } else { HOOK_FIELDS });
+        for (action, field, values) in CHOICES {
+            let Some(Value::Object(request)) = handler.get_mut(action) else { continue };
+            let Some(value) = request.get(field) else { continue };
+            // The kubelet reads `protocol` only in probes.
+            if value == "" || NEWER_CHOICES.contains(&field) && (value == values[0] || !is_probe) {
+                request.remove(field);
+            } else if !values.iter().any(|known| value == known) {
+                return Err(format!("has the unknown {action}.{field} {value}"));
+            }
+        }
+        unknown.dedup();
+        let warning =
+            |path| format!("is run without its field {path}, which this version of Quorate does not know");
+        Ok(Self { handler, warnings: unknown.into_iter().map(warning).collect() })
+    }
+
+    /// Replaces a request that version 0.2.0 cannot send by a check of its port.
+    pub(crate) fn fit_version_0_2(&mut self) {
+        let Some((action, field)) = newer_choice(&self.handler) else { return };
+        let Value::Object(handler) = &mut self.handler else { return };
+        let request = handler.remove(action).unwrap_or_default();
+        let socket = json!({"host": request["host"], "port": request["port"]});
+        handler.insert("tcpSocket".into(), fields::without_nulls(&socket));
+        self.warnings.push(format!(
+            "only opens its port, because its {action}.{field} needs Quorate 0.3.0: give a newer --image, and no --wrapping"
+        ));
+    }
+}
+
+/// A field that version 0.2.0 would refuse in this probe or hook, which is in JSON.
+#[must_use]
+pub fn field_unknown_to_0_2(json: &str, is_probe: bool) -> Option<String> {
+    let mut handler = json.parse().ok()?;
+    let unknown = remove_unknown(&mut handler, if is_probe { PROBE_FIELDS } else { HOOK_FIELDS }).pop();
+    unknown.or_else(|| newer_choice(&handler).map(|(action, field)| format!("{action}.{field}")))
+}
+
+fn newer_choice(handler: &Value) -> Option<(&'static str, &'static str)> {
+    let mut all = CHOICES.into_iter().map(|(action, field, _)| (action, field));
+    all.find(|(action, field)| NEWER_CHOICES.contains(field) && handler[action].get(field).is_some())
+}
+
+fn fields_within(field: &str) -> &'static [&'static str] {
+    match field {
+        "exec" => &["command"],
+        "httpGet" => &["scheme", "host", "port", "path", "httpHeaders", "protocol"],
+        "httpHeaders" => &["name", "value"],
+        "tcpSocket" => &["host", "port"],
+        "grpc" => &["port", "service", "mode"],
+        "sleep" => &["seconds"],
+        _ => &[],
+    }
+}
+
+/// Returns their paths, such as `httpGet.method`. `known` are the fields at the top.
+fn remove_unknown(value: &mut Value, known: &[&str]) -> Vec<String> {
+    let mut paths = Vec::new();
+    match value {
+        Value::Array(list) => paths.extend(list.iter_mut().flat_map(|item| remove_unknown(item, known))),
+        Value::Object(map) => map.retain(|name, inner| {
+            let is_known = known.contains(&name.as_str());
+            if is_known {
+                let within = remove_unknown(inner, fields_within(name));
+                paths.extend(within.iter().map(|path| format!("{name}.{path}")));
+            } else {
+                paths.push(name.escape_default().to_string());
+            }
+            is_known
+        }),
+        _ => {}
+    }
+    paths
+}

@@ -1,0 +1,46 @@
+//! The capability `KILL`. `tests/chart/signals.rs` has the table of security contexts, for `inject` and the chart.
+
+use serde_json::{Value, json};
+
+use super::{deployment, former, injected, removed, settings, sidecar, work};
+
+fn hardened(added: &[&str]) -> Value {
+    deployment(&json!({"securityContext": {"capabilities": {"drop": ["ALL"], "add": added}}}))
+}
+
+#[test]
+fn kill_is_added_once_and_removed_only_if_it_was_added() {
+    for before in [hardened(&["SETUID"]), hardened(&["SETUID", "KILL"])] {
+        let (object, _) = injected(&before, &settings());
+        assert_eq!(work(&object)["securityContext"]["capabilities"]["add"], json!(["SETUID", "KILL"]));
+        assert_eq!(injected(&object, &settings()).0, object);
+        assert_eq!(removed(&object), before);
+    }
+    let (mut edited, _) = injected(&hardened(&["SETUID"]), &settings());
+    edited["spec"]["template"]["spec"]["containers"][0]["securityContext"]["capabilities"]["add"] =
+        json!(["SETUID", "KILL", "CHOWN"]);
+    assert_eq!(removed(&edited), hardened(&["SETUID", "CHOWN"]));
+}
+
+#[test]
+fn a_sidecar_needs_no_kill_and_the_former_wrapping_asks_for_it() {
+    let before = hardened(&["SETUID"]);
+    for (settings, asks) in [(sidecar(), false), (former(), true)] {
+        let (object, report) = injected(&before, &settings);
+        assert_eq!(work(&object)["securityContext"], work(&before)["securityContext"]);
+        assert_eq!(report.contains("add KILL to securityContext.capabilities.add"), asks, "{report}");
+    }
+}
+
+#[test]
+fn a_candidate_that_is_neither_root_nor_process_1_gets_a_warning() {
+    for key in ["shareProcessNamespace", "hostPID"] {
+        for escalates in [true, false] {
+            let mut before = deployment(&json!({"securityContext": {"allowPrivilegeEscalation": escalates}}));
+            before["spec"]["template"]["spec"][key] = true.into();
+            before["spec"]["template"]["spec"]["securityContext"] = json!({"runAsNonRoot": true});
+            let (_, report) = injected(&before, &settings());
+            assert_eq!(report.contains(key), escalates, "{report}");
+        }
+    }
+}
