@@ -125,13 +125,13 @@ work:
   readinessProbe: {}
   ## @param work.lifecycle `postStart`, `preStop` and `stopSignal` as in Kubernetes, for each start and stop of the work. `preStop` is part of `timing.drainTimeout`
   lifecycle: {}
-  ## @param work.trials A new revision is Ready only after its work has run and become ready in one Pod (`docs/rollouts.md`)
+  ## @param work.trials How many trials a new revision gets, 1 to 3; `true`: one; `false`: it is Ready without having run its work (`docs/rollouts.md`)
   trials: true
   ## @param work.trialTimeout How long work on trial may take to get ready; empty: what its probes allow, plus 2m
   trialTimeout: ""
   ## @param work.unreadyTimeout How long work may stay unready before a standby takes over; empty: 5m
   unreadyTimeout: ""
-  ## @param work.wrapping `"0.1"` for an image of Quorate 0.1.0 under another tag: no trials, and none of the work's probes and hooks. The tag `0.1.0` implies it
+  ## @param work.wrapping `"0.1"` or `"0.2"` for an image of Quorate 0.1.0 or 0.2.0 under another tag. `"0.1"` has no trials, and no probes and hooks of the work
   wrapping: ""
   ## @param work.statusFile Keep a status file for the work, at `/run/quorate/status`
   statusFile: false

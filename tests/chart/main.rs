@@ -36,6 +36,7 @@ mod security;
 mod siblings;
 mod sidecar;
 mod sidecar_health;
+mod signals;
 mod timing;
 mod tuning;
 mod upgrades;

@@ -1,4 +1,4 @@
-//! Mode `exec` after an upgrade from chart 0.1.0: with the image 0.1.0, and with the values of that chart.
+//! Mode `exec` after an upgrade of the chart: with an older image, and with the values of chart 0.1.0.
 
 use std::fs;
 
@@ -56,4 +56,31 @@ fn reused_values_get_trials_and_take_a_probe() {
         assert_eq!(options, release.options(), "{helm}");
         assert!(option(&options, "--revision").and(option(&options, "--liveness-probe")).is_some());
     }
+}
+
+/// `tests/agent/upgrade/pinned.rs` runs that program with what the chart does render.
+#[test]
+fn what_the_image_0_2_0_lacks_is_refused() {
+    for (tag, work) in [
+        ("0.2.0", json!({"trials": 3})),
+        ("0.2.0", json!({"options": ["--trials=2"]})),
+        ("0.1.0", json!({"options": ["--children-timeout", "1s"]})),
+        ("own", json!({"options": ["--on-exit", "restart"], "wrapping": 0.2})),
+        ("0.2.0", json!({"options": [r#"--startup-probe={"grpc": {"port": 80, "mode": "TLS"}}"#]})),
+        ("0.2.0", json!({"livenessProbe": {"httpGet": {"port": 80, "protocol": "HTTP2"}}})),
+    ] {
+        let release = WorkRelease::new(&json!({"image": {"tag": tag}, "work": work}));
+        for helm in HELMS {
+            let Err(refusal) = release.rendered_by(helm, &chart()) else { panic!("{helm} took {work}") };
+            assert!(refusal.contains("needs Quorate 0.3.0"), "{helm} {work}: {refusal}");
+        }
+    }
+}
+
+#[test]
+fn the_notes_name_the_wrapping_for_a_digest_of_0_2_0_and_warn_of_its_injector() {
+    let image = json!({"tag": "0.2.0", "digest": format!("sha256:{}", "ab".repeat(32))});
+    let notes =
+        WorkRelease::new(&json!({"image": image, "replicas": 0, "injector": {"enabled": true}})).notes();
+    assert!(notes.contains("--wrapping 0.2") && notes.contains("from Kubernetes 1.38 on"), "{notes}");
 }

@@ -129,9 +129,11 @@ fn there_are_no_trials_if_they_are_turned_off_or_the_work_runs_in_every_pod() {
 /// The program refuses a flag that is given twice.
 #[test]
 fn an_option_of_ones_own_replaces_the_derived_one() {
-    let own = ["--on-exit=restart", "--stop-signal", "QUIT", "--revision=v7"];
+    let own = ["--on-exit=hold", "--stop-signal", "QUIT", "--revision=v7"];
     let options = options_for(&json!({"options": own, "lifecycle": {"stopSignal": "SIGINT"}}));
     assert_eq!(options, [&[STATE, WORKLOAD][..], &own].concat());
+    let restarting = options_for(&json!({"options": ["--on-exit", "restart"]}));
+    assert_eq!(option(&restarting, "--on-failure"), Some("exit"), "a crash still ends the container");
 }
 
 #[test]
@@ -155,6 +157,8 @@ fn what_would_be_dropped_or_could_not_work_is_refused() {
         (json!({"lifecycle": {"stopSignal": "SIGRTMIN+3"}}), "stopSignal"),
         (json!({"lifecycle": {"stopSignal": "SIGKILL"}}), "stopSignal"),
         (json!({"trialTimeout": "10"}), "trialTimeout"),
+        (json!({"trials": 4}), "trials"),
+        (json!({"livenessProbe": {"httpGet": {"port": 80, "protocl": "HTTP2"}}}), "protocl"),
         (json!({"wrapping": "0.3"}), "wrapping"),
     ] {
         let release = WorkRelease::new(&json!({"work": work}));
@@ -252,4 +256,32 @@ fn the_program_runs_the_rendered_probes_and_hooks() {
     running.terminate();
     eventually("it has ended", || running.0.try_wait().unwrap().is_some());
     assert!(has_run("preStop"));
+}
+
+#[test]
+fn newer_fields_are_passed_on_unless_they_are_defaults_or_unknown() {
+    let http = |protocol: &str| json!({"httpGet": {"port": 80, "protocol": protocol}});
+    let tls = json!({"grpc": {"port": 80, "mode": "TLS"}});
+    let plain = json!({"httpGet": {"port": 80}});
+    let later = json!({"httpGet": {"port": 80, "later": 1}, "jitter": 1});
+    let release = WorkRelease::new(&json!({
+        "work": {"startupProbe": http("HTTP1"), "livenessProbe": http("HTTP2"), "readinessProbe": tls,
+                 "lifecycle": {"preStop": http("HTTP2")}, "trials": 3},
+        "extraContainers": [{"name": "proxy", "image": "a", "readinessProbe": {"grpc": {"port": 1, "mode": "Later"}}, "livenessProbe": later}],
+    }));
+    for helm in HELMS {
+        let all = objects(&release.rendered_by(helm, &chart()).unwrap());
+        let options = options(&object(&all, "Deployment", "")["spec"]["template"]["spec"]["containers"][0]);
+        for (flag, expected) in [
+            ("--startup-probe", &plain),
+            ("--liveness-probe", &http("HTTP2")),
+            ("--readiness-probe", &tls),
+            ("--pre-stop", &plain),
+            ("--other-container-probe", &plain),
+            ("--trials", &json!(3)),
+        ] {
+            assert_eq!(option(&options, flag), Some(expected.to_string().as_str()), "{helm} {flag}");
+        }
+    }
+    assert!(release.notes().contains("of container proxy: httpGet.later, jitter."));
 }

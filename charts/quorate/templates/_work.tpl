@@ -10,6 +10,37 @@ image.tag=0.1.0
 {{- end -}}
 {{- end -}}
 
+{{/* Not empty if the manifests are for the program of Quorate 0.2.0. */}}
+{{- define "quorate.isFor02" -}}
+{{- if or (eq (toString .Values.work.wrapping) "0.2") (eq (toString .Values.image.tag) "0.2.0") }}true{{ end -}}
+{{- end -}}
+
+{{/* The setting by which the program is older than Quorate 0.3.0. Empty if there is none. */}}
+{{- define "quorate.olderProgram" -}}
+{{- if has (toString .Values.image.tag) (list "0.1.0" "0.2.0") -}}
+image.tag={{ .Values.image.tag }}
+{{- else if include "quorate.isFor02" . -}}
+work.wrapping=0.2
+{{- end -}}
+{{- end -}}
+
+{{/* Refuses something if the program is older. Takes the root and its name; an empty name refuses nothing. */}}
+{{- define "quorate.needs03" -}}
+{{- if and (last .) (include "quorate.olderProgram" (first .)) -}}
+{{- fail (printf "quorate: %s needs Quorate 0.3.0, and does not go with %s: remove one of the two" (last .) (include "quorate.olderProgram" (first .))) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* `work.trials`, if that is a number. */}}
+{{- define "quorate.trialCount" -}}
+{{- regexFind "^[0-9]+$" (toString .Values.work.trials) -}}
+{{- end -}}
+
+{{/* Not empty if `work.options` has --on-exit restart. That is for work that ends with 0, and must not hide a crash. */}}
+{{- define "quorate.restartsInPlace" -}}
+{{- if regexMatch `"--on-exit(=|",")restart"` (toJson .Values.work.options) }}true{{ end -}}
+{{- end -}}
+
 {{/* Not empty if there is work, and it gets these options. */}}
 {{- define "quorate.isSupervised" -}}
 {{- if and (eq .Values.mode "exec") (not (include "quorate.formerWrapping" .)) }}true{{ end -}}
@@ -48,7 +79,7 @@ in the wrong container, and a probe of the candidate may wait for ready work. Ta
 {{- range $container.ports }}{{ $_ := set $ports (toString .name) .containerPort }}{{ end -}}
 {{- $usable := list -}}
 {{- range $key := list "readinessProbe" "startupProbe" "livenessProbe" -}}
-{{- $probe := get $container $key | default dict | deepCopy -}}
+{{- $probe := (include "quorate.knownHandler" (list (first $) (get $container $key | default dict) true) | fromJson).handler -}}
 {{- range $action := pick $probe "httpGet" "tcpSocket" "grpc" | values | compact -}}
 {{- $port := get $ports (toString $action.port) | default $action.port | int -}}
 {{- if and $port (ne $port (int (first $).Values.service.port)) -}}
@@ -71,7 +102,9 @@ in the wrong container, and a probe of the candidate may wait for ready work. Ta
 the value, and the value. */}}
 {{- define "quorate.handler" -}}
 {{- $name := index . 1 -}}
-{{- $handler := index . 2 | deepCopy -}}
+{{- $known := include "quorate.knownHandler" (list (first .) (last .) (hasSuffix "Probe" $name)) | fromJson -}}
+{{- with $known.newer }}{{ include "quorate.needs03" (list (first $) (print $name "." .)) }}{{ end -}}
+{{- $handler := $known.handler -}}
 {{- $ports := dict -}}
 {{- range (first .).Values.work.ports }}{{ $_ := set $ports .name .containerPort }}{{ end -}}
 {{- range $kind, $action := pick $handler "httpGet" "tcpSocket" -}}
@@ -109,7 +142,7 @@ the value, and the value. */}}
 {{- $derived = concat $derived (list
       (list "probe-host" (empty $derived | ternary "" "$(POD_IP)"))
       (list "stop-signal" $hooks.stopSignal)
-      (list "on-failure" (include "quorate.hasOption" (list . "--on-exit") | empty | ternary "exit" ""))
+      (list "on-failure" (include "quorate.hasOption" (list . "--on-exit") | empty | or (include "quorate.restartsInPlace" . | eq "true") | ternary "exit" ""))
       (list "state-dir" "/run/quorate-state")
       (list "unready-timeout" $work.unreadyTimeout)) -}}
 {{- end -}}
@@ -120,6 +153,7 @@ the value, and the value. */}}
       (list "revision" (printf "$(%s)" (include "quorate.revisionVariable" .)))
       (list "workload" (printf "$(POD_NAMESPACE)/deployment/%s" (include "quorate.fullname" .)))
       (list "min-ready" (gt $seconds 5 | ternary (printf "%ds" $seconds) ""))
+      (list "trials" (include "quorate.trialCount" .))
       (list "trial-timeout" $work.trialTimeout)) -}}
 {{- end -}}
 {{- $options := list -}}
@@ -144,6 +178,15 @@ the value, and the value. */}}
 {{- else if and $value (hasKey $handlers $key) (include "quorate.hasOption" (list $ "--promote")) -}}
 {{- fail (printf "quorate: work.%s is for work that runs only while its Pod leads, and with --promote it runs in every Pod: use %s" $key (hasSuffix "Probe" $key | ternary "--health-http or --health-cmd in work.options" "lifecycle, or --demote in work.options")) -}}
 {{- end -}}
+{{- end -}}
+{{- if include "quorate.trialCount" . -}}
+{{- include "quorate.needs03" (list . "a number in work.trials") -}}
+{{- with include "quorate.formerWrapping" . }}{{ fail (printf "quorate: work.trials has a number, and with %s there are no trials: remove one of the two" .) }}{{ end -}}
+{{- end -}}
+{{- if include "quorate.restartsInPlace" . }}{{ include "quorate.needs03" (list . "--on-exit restart") }}{{ end -}}
+{{- range $work.options -}}
+{{- include "quorate.needs03" (list $ (regexFind "^--(trials|termination-log|children-timeout)(=|$)" . | trimSuffix "=")) -}}
+{{- if regexMatch `(?s)^(--[a-z-]+=)?\s*\{.*"(protocol|mode)"\s*:` . }}{{ include "quorate.needs03" (list $ "a probe or hook with protocol or mode") }}{{ end -}}
 {{- end -}}
 {{- with (($hooks.preStop).sleep).seconds -}}
 {{- $drain := include "quorate.fittedDrain" $ | default $.Values.timing.drainTimeout | default "30s" -}}

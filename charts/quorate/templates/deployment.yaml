@@ -81,7 +81,7 @@ spec:
           imagePullPolicy: {{ $work.image.pullPolicy }}
           command: {{- concat (list "/opt/quorate/quorate" "exec") (include "quorate.execOptions" . | fromYamlArray) (list "--") $work.command (default list $work.args) | toYaml | nindent 12 }}
           resources: {{- $work.resources | default (include "quorate.resources" . | fromYaml) | toYaml | nindent 12 }}
-          securityContext: {{- include "quorate.candidateSecurity" (list . $work.securityContext) | nindent 12 }}
+          securityContext: {{- (include "quorate.workSecurity" . | fromJson).context | toYaml | nindent 12 }}
         {{- else }}
         - name: quorate
           image: {{ $image }}
