@@ -86,7 +86,7 @@ BUILD_RELEASED = $(if $(TESTS),:,$(MAKE) --no-print-directory released)
 # Exit code 3 means that the repository's history is missing.
 .PHONY: released
 released: ## compile the earlier releases that the tests of upgrades run
-	@for commit in 1723ee8 8712a15 a473ba2; do scripts/released.sh $$commit >/dev/null || [ $$? -eq 3 ] || exit; done
+	@for commit in 1723ee8 8712a15 a473ba2 fff6d756; do scripts/released.sh $$commit >/dev/null || [ $$? -eq 3 ] || exit; done
 
 .PHONY: test-more
 test-more: ## the examples of the API, and the Rust tests that take long or need more than one redis-server

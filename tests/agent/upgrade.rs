@@ -5,6 +5,7 @@ mod commands;
 mod harness;
 mod names_and_keys;
 mod notes;
+mod pinned;
 mod sentinels;
 mod side_by_side;
 mod steering;

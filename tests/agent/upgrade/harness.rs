@@ -26,12 +26,19 @@ pub enum Program {
     Format1,
     /// Commit 8712a15. It runs next to this version.
     Previous,
+    /// Commit fff6d756, which is version 0.2.0. It runs next to this version, too.
+    Version02,
     Present,
 }
 
 /// In the order of [`Program`], built once. `None` if the repository's history is missing, as in an unpacked archive.
-static PROGRAMS: LazyLock<Option<[PathBuf; 3]>> = LazyLock::new(|| {
-    Some([released("1723ee8")?, released("8712a15")?, PathBuf::from(env!("CARGO_BIN_EXE_quorate"))])
+static PROGRAMS: LazyLock<Option<[PathBuf; 4]>> = LazyLock::new(|| {
+    Some([
+        released("1723ee8")?,
+        released("8712a15")?,
+        released("fff6d756")?,
+        PathBuf::from(env!("CARGO_BIN_EXE_quorate")),
+    ])
 });
 
 pub fn released(commit: &str) -> Option<PathBuf> {

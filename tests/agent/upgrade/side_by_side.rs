@@ -1,17 +1,17 @@
-//! This version and the one before, in any mixture.
+//! This version and an earlier one, in any mixture.
 
 use quorate_local::RestartData;
 use quorate_testkit::candidate::{Launch, eventually, field, record, throughout};
 
-use crate::upgrade::harness::Program::{Format1, Present, Previous};
+use crate::upgrade::harness::Program::{Format1, Present, Previous, Version02};
 use crate::upgrade::harness::{LONG_TTL, MEMORY, Program, Rollout, TTL};
 
-fn replace_forward_and_back(mut rollout: Rollout) {
+fn replace_forward_and_back(mut rollout: Rollout, released: Program) {
     for _ in 0..3 {
-        rollout.start(Previous);
+        rollout.start(released);
     }
     rollout.await_leader();
-    for program in [Present, Previous, Present] {
+    for program in [Present, released, Present] {
         for _ in 0..3 {
             rollout.replace(program);
         }
@@ -23,7 +23,7 @@ fn replace_forward_and_back(mut rollout: Rollout) {
 #[ignore = "needs a released program"]
 fn candidates_are_replaced_one_by_one_forward_and_back() {
     let Some(rollout) = Rollout::new(LONG_TTL) else { return };
-    replace_forward_and_back(rollout);
+    replace_forward_and_back(rollout, Previous);
 }
 
 #[test]
@@ -32,7 +32,7 @@ fn candidates_are_replaced_one_by_one_on_records_of_format_1() {
     let Some(mut rollout) = Rollout::new(LONG_TTL) else { return };
     rollout.lead(Format1);
     rollout.end_all();
-    replace_forward_and_back(rollout);
+    replace_forward_and_back(rollout, Previous);
 }
 
 #[test]
@@ -45,6 +45,24 @@ fn each_follows_a_crashed_leader_of_the_other_and_not_too_early() {
         let until = rollout.crash();
         rollout.await_successor(until);
     }
+    rollout.end_all();
+}
+
+#[test]
+#[ignore = "needs a released program"]
+fn candidates_of_fff6d756_are_replaced_one_by_one_forward_and_back() {
+    let Some(rollout) = Rollout::new(LONG_TTL) else { return };
+    replace_forward_and_back(rollout, Version02);
+}
+
+#[test]
+#[ignore = "needs a released program"]
+fn fff6d756_follows_a_crashed_leader_of_this_version_and_not_too_early() {
+    let Some(mut rollout) = Rollout::new(TTL) else { return };
+    rollout.lead(Present);
+    rollout.start(Version02);
+    let until = rollout.crash();
+    rollout.await_successor(until);
     rollout.end_all();
 }
 

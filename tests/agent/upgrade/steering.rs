@@ -1,4 +1,4 @@
-//! Pause, switchover and balance with this version and the one before, in both directions.
+//! Pause, switchover and balance with this version and an earlier one, in both directions.
 
 use std::process::Command;
 use std::time::Duration;
@@ -6,7 +6,7 @@ use std::time::Duration;
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually, lines};
 use quorate_testkit::process;
 
-use crate::upgrade::harness::Program::{Present, Previous};
+use crate::upgrade::harness::Program::{Present, Previous, Version02};
 use crate::upgrade::harness::{Program, Rollout, TTL};
 
 #[test]
@@ -81,4 +81,10 @@ fn this_version_joins_a_set_of_8712a15() {
 #[ignore = "needs a released program"]
 fn a_member_of_8712a15_joins_a_set_of_this_version() {
     shares_and_pauses_a_set(Present);
+}
+
+#[test]
+#[ignore = "needs a released program"]
+fn this_version_joins_a_set_of_fff6d756() {
+    shares_and_pauses_a_set(Version02);
 }

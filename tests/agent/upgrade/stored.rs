@@ -3,7 +3,7 @@
 use quorate_local::RestartData;
 use quorate_testkit::candidate::{boot, eventually, field, record, since};
 
-use crate::upgrade::harness::Program::{Format1, Present, Previous};
+use crate::upgrade::harness::Program::{Format1, Present, Previous, Version02};
 use crate::upgrade::harness::{LONG_TTL, MEMORY, Program, RECORD, Rollout, TTL};
 
 /// A term of the year 2100: no clock leads to a larger one.
@@ -97,6 +97,18 @@ fn what_8712a15_released_in_format_1_opens() {
 #[ignore = "needs a released program"]
 fn what_8712a15_held_in_format_1_when_it_was_killed_opens() {
     opens_after_a_crash(&[Format1, Previous]);
+}
+
+#[test]
+#[ignore = "needs a released program"]
+fn what_fff6d756_released_opens() {
+    opens_after_a_clean_end(&[Version02]);
+}
+
+#[test]
+#[ignore = "needs a released program"]
+fn what_fff6d756_held_when_it_was_killed_opens() {
+    opens_after_a_crash(&[Version02]);
 }
 
 /// The memory is new, but the record is not.

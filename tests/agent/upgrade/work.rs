@@ -56,7 +56,7 @@ fn a_released_standby_does_not_lead_within_a_promise() {
 }
 
 /// One workload of each kind, with probes and hooks.
-fn workloads() -> String {
+pub fn workloads() -> String {
     let container = json!({
         "name": "work", "image": "work:1", "command": ["work"],
         "ports": [{"name": "web", "containerPort": 8080}],

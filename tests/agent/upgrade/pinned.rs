@@ -1,0 +1,116 @@
+//! The program of version 0.2.0 runs the manifests that `inject` and the chart write for its image.
+
+use std::ffi::OsStr;
+use std::path::Path;
+use std::process::Command;
+
+use quorate_testkit::candidate::{Launch, Voters};
+use quorate_testkit::process::said;
+use serde_json::{Value, json};
+
+use super::harness::{LONG_TTL, released};
+use super::work::workloads;
+
+const COMMIT: &str = "fff6d756";
+
+/// What a program prints if a file with this text follows its arguments.
+fn with_file(program: impl AsRef<OsStr>, arguments: &[&str], text: &str) -> String {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, text).unwrap();
+    said(Command::new(program).args(arguments).arg(file.path()))
+}
+
+/// With the defaults of Kubernetes 1.38. The delay of the startup probe keeps all probes from being sent.
+fn handlers() -> Value {
+    json!({
+        "command": ["work"],
+        "startupProbe": {"httpGet": {"port": 80, "protocol": "HTTP1"}, "initialDelaySeconds": 600},
+        "readinessProbe": {"grpc": {"port": 80, "mode": "Plaintext"}},
+    })
+}
+
+fn proxy() -> Value {
+    json!({"name": "proxy", "image": "a", "readinessProbe": {"grpc": {"port": 81, "mode": "TLS"}, "later": 1}})
+}
+
+/// Starts the program with the options of a Deployment, as the kubelet would expand them.
+fn starts_the_work(program: &Path, deployment: &str) {
+    let state = tempfile::tempdir().unwrap();
+    let known = [
+        ("$(POD_IP)", "127.0.0.1"),
+        ("$(POD_NAMESPACE)", "shop"),
+        ("$(POD_REVISION)", "7c9d"),
+        ("/run/quorate-state", state.path().to_str().unwrap()),
+    ];
+    let text = known.iter().fold(deployment.to_owned(), |text, (name, value)| text.replace(name, value));
+    let deployment: Value = serde_yaml::from_str(&text).unwrap();
+    let words = deployment["spec"]["template"]["spec"]["containers"][0]["command"].as_array().unwrap();
+    let options: Vec<&str> =
+        words.iter().skip(2).filter_map(Value::as_str).take_while(|word| *word != "--").collect();
+    let voters = Voters::experienced(3, LONG_TTL);
+    let agent =
+        Launch::exec("pinned", voters.urls(), LONG_TTL, &options, &["sleep", "600"]).by(program).start();
+    agent.logged("command started");
+    assert!(options.contains(&r#"--other-container-probe={"tcpSocket":{"port":81}}"#), "{options:?}");
+}
+
+#[test]
+#[ignore = "needs a released program"]
+fn it_runs_what_inject_writes_for_a_later_kubernetes() {
+    let Some(program) = released(COMMIT) else { return };
+    let mut work = handlers();
+    work["name"] = "work".into();
+    work["livenessProbe"] = json!({"httpGet": {"port": 80, "protocol": "HTTP2", "later": 1}});
+    let spec = json!({"template": {"spec": {"containers": [work, proxy()]}}});
+    let object =
+        json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "a"}, "spec": spec});
+    for pin in ["--image=quorate:0.2.0", "--wrapping=0.2"] {
+        let flags = ["inject", "--release=leader", "--container=work", pin];
+        starts_the_work(&program, &with_file(quorate_testkit::program(), &flags, &object.to_string()));
+    }
+}
+
+#[test]
+#[ignore = "needs a released program"]
+fn it_runs_what_the_chart_writes_for_a_later_kubernetes() {
+    const HELM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/.tools/chart/bin/helm-4");
+    const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/charts/quorate");
+    let Some(program) = released(COMMIT) else { return };
+    let values =
+        json!({"mode": "exec", "image": {"tag": "0.2.0"}, "work": handlers(), "extraContainers": [proxy()]});
+    let more = "--set=bundledVoters.enabled=true,work.image.repository=work,work.image.tag=v1";
+    let flags = ["template", CHART, "--show-only=templates/deployment.yaml", more, "--values"];
+    starts_the_work(&program, &with_file(HELM, &flags, &values.to_string()));
+}
+
+#[test]
+#[ignore = "needs a released program"]
+fn its_manifests_stay_as_they_are_so_that_no_pod_is_replaced() {
+    let Some(program) = released(COMMIT) else { return };
+    for mode in ["--mode=exec", "--mode=sidecar", "--agent", "--readiness=leader"] {
+        let flags = ["inject", "--release=leader", "--image=quorate:0.2.0", mode];
+        let written = with_file(&program, &flags, &workloads());
+        for input in [&workloads(), &written] {
+            assert_eq!(with_file(quorate_testkit::program(), &flags, input), written, "{mode}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs a released program"]
+fn each_flag_of_exec_that_it_lacks_is_refused() {
+    let Some(program) = released(COMMIT) else { return };
+    let flags = |program: &Path| -> Vec<String> {
+        let help = said(Command::new(program).args(["exec", "--help"]));
+        let words = help.lines().filter_map(|line| line.strip_prefix("      --")?.split(' ').next());
+        words.map(|name| format!("--{name}")).collect()
+    };
+    let known = flags(&program);
+    assert!(known.iter().any(|flag| flag == "--trial-timeout"), "{known:?}");
+    for flag in flags(&quorate_testkit::program()).iter().filter(|flag| !known.contains(flag)) {
+        let mut inject = Command::new(quorate_testkit::program());
+        inject.args(["inject", "--release=leader", "--image=quorate:0.2.0", "--options", flag]);
+        let refusal = String::from_utf8(inject.output().unwrap().stderr).unwrap();
+        assert!(refusal.contains("needs Quorate"), "refuse {flag} in inject and in the chart: {refusal}");
+    }
+}
