@@ -20,7 +20,7 @@ for which in "$@"; do
     case $which in
         pause) image pause quorate.test/pause:1 --entry /pause .tools/cluster/bin/pause=/pause ;;
         redis)
-            image redis quorate.test/redis:7.0 --program redis-server --program redis-cli --program curl "${tools[@]}"
+            image redis quorate.test/redis:7.0 --program redis-server --program redis-cli --program curl --program setpriv "${tools[@]}"
             ;;
         valkey)
             programs=$(mktemp -d)

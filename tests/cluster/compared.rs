@@ -63,30 +63,32 @@ impl End {
     }
 }
 
-/// A failed trial is two handovers. A story sees one to three of them, unless it waits for the last.
-const TRIALS: RangeInclusive<usize> = 2..=6;
+/// A failed trial is two handovers, and a revision gets one trial.
+const TRIAL: RangeInclusive<usize> = 2..=2;
 
 /// The rows that take longest are among the first.
 #[rustfmt::skip]
-static ROWS: [Row; 14] = [
+static ROWS: [Row; 16] = [
     row("good",        as_it_is,      "",                                 stories::good_release,                         End::Runs(2),     1..=1),
-    row("crash",       as_it_is,      "",                                 stories::crashing_release_to_its_last_trial,   End::Crashing(1), 6..=6),
+    row("crash",       as_it_is,      "",                                 stories::crashing_release_and_its_verdict,     End::Crashing(1), TRIAL),
+    row("bad-config",  with_settings, "",                                 stories::mistake_in_a_config_map,              End::Crashing(1), TRIAL),
     // The rollout deletes old standbys, never the leader.
-    row("one-ready",   as_it_is,      "--readiness leader",               stories::good_release_and_a_crashing_one,      End::Crashing(2), 3..=7),
+    row("one-ready",   as_it_is,      "--readiness leader",               stories::good_release_and_a_crashing_one,      End::Crashing(2), 3..=3),
     // The second injection replaces the leader, and may replace the next one.
-    row("upgraded",    without_probe, "--wrapping 0.1",                   stories::new_injection_and_a_crashing_release, End::Crashing(1), 3..=8),
-    row("never-ready", as_it_is,      "--options '--trial-timeout 15s'",  stories::release_that_never_gets_ready,        End::Stalled(1),  TRIALS),
-    row("proxy",       with_proxy,    "--container work --options '--trial-timeout 15s'", stories::release_that_breaks_the_proxy, End::StalledByProxy(1), TRIALS),
-    row("rollback",    as_it_is,      "",                                 stories::rollback,                             End::Runs(1),     2..=4),
+    row("upgraded",    without_probe, "--wrapping 0.1",                   stories::new_injection_and_a_crashing_release, End::Crashing(1), 3..=4),
+    row("never-ready", as_it_is,      "--options '--trial-timeout 15s'",  stories::release_that_never_gets_ready,        End::Stalled(1),  TRIAL),
+    row("proxy",       with_proxy,    "--container work --options '--trial-timeout 15s'", stories::release_that_breaks_the_proxy, End::StalledByProxy(1), TRIAL),
+    row("rollback",    as_it_is,      "",                                 stories::rollback,                             End::Runs(1),     TRIAL),
     row("slow-start",  slow_starter,  "",                                 stories::slow_release,                         End::Runs(2),     1..=1),
     row("hang",        with_liveness, "",                                 stories::hang,                                 End::Restarted,   1..=1),
     row("unready",     as_it_is,      "",                                 stories::passing_unreadiness,                  End::Runs(1),     0..=0),
     row("drain",       with_pre_stop, "",                                 stories::drain,                                End::Runs(2),     1..=1),
-    row("one-replica", one_replica,   "",                                 stories::good_release_and_a_crashing_one,      End::Crashing(2), 3..=7),
+    row("other-user",  changes_user,  "",                                 stories::clean_stop,                           End::Runs(2),     1..=1),
+    row("one-replica", one_replica,   "",                                 stories::good_release_and_a_crashing_one,      End::Crashing(2), 3..=3),
     // Kubernetes deletes a pod first, which may be the leader.
-    row("stateful",    stateful_set,  "",                                 stories::good_release_and_a_crashing_one,      End::Crashing(2), 3..=9),
+    row("stateful",    stateful_set,  "",                                 stories::good_release_and_a_crashing_one,      End::Crashing(2), 3..=5),
     // The first pod may have led both names before the second came.
-    row("set",         without_probe, "--election 'shard-{0..1}'",        stories::good_release_and_a_crashing_one,      End::Crashing(2), 3..=12),
+    row("set",         without_probe, "--election 'shard-{0..1}'",        stories::good_release_and_a_crashing_one,      End::Crashing(2), 3..=8),
 ];
 
 const fn row(
@@ -134,6 +136,21 @@ fn with_proxy(manifest: &mut Value) {
         "readinessProbe": {"tcpSocket": {"port": 8090}, "periodSeconds": 2, "timeoutSeconds": 5},
     });
     manifest["spec"]["template"]["spec"]["containers"].as_array_mut().unwrap().push(proxy);
+}
+
+/// The story makes the `ConfigMap`, under the name of the workload.
+fn with_settings(manifest: &mut Value) {
+    let source = json!({"name": manifest["metadata"]["name"], "optional": true});
+    manifest["spec"]["template"]["spec"]["volumes"] = json!([{"name": "settings", "configMap": source}]);
+    container(manifest)["volumeMounts"] = json!([{"name": "settings", "mountPath": "/settings"}]);
+}
+
+/// It starts as root and becomes another user, with only the capabilities for that.
+fn changes_user(manifest: &mut Value) {
+    let container = container(manifest);
+    container["command"] =
+        json!(["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "bash", "-c", WORK]);
+    container["securityContext"] = json!({"capabilities": {"drop": ["ALL"], "add": ["SETUID", "SETGID"]}});
 }
 
 fn one_replica(manifest: &mut Value) {

@@ -25,7 +25,7 @@ pub fn crashing_release(workload: &Workload<'_>) {
     workload.stalls_at(2);
 }
 
-pub fn crashing_release_to_its_last_trial(workload: &Workload<'_>) {
+pub fn crashing_release_and_its_verdict(workload: &Workload<'_>) {
     let old: Vec<String> = workload.pods().iter().map(name).collect();
     crashing_release(workload);
     workload.until("the log of the crash is kept", || {
@@ -33,13 +33,57 @@ pub fn crashing_release_to_its_last_trial(workload: &Workload<'_>) {
         workload.restarted().iter().any(|pod| log(pod).contains("this release is broken"))
     });
     if workload.has_quorate() {
-        workload
-            .until("three trials", || workload.reports().iter().filter(|one| one.release == 2).count() >= 3);
         let status = ["exec", &old[0], "--container=work", "--", "/opt/quorate/quorate", "status"];
         let shown = Shown::on("rollouts.md", "failed");
         workload.until("the status says why", || shown.is(&workload.try_kubectl(&status)));
     }
     assert!(old.iter().all(|pod| workload.is_ready(pod)), "an old pod was replaced");
+}
+
+/// The work reads its settings only at its start. The kubelet brings a change to running pods within about a minute, and
+/// so usually after the trial. To fix that order, the mistake breaks the old release only from then on.
+pub fn mistake_in_a_config_map(workload: &Workload<'_>) {
+    /// With the time for which the rollout stalls, this outlasts the 30 s after which a second trial would begin.
+    const WATCH: Duration = Duration::from_secs(15);
+    let old: Vec<String> = workload.pods().iter().map(name).collect();
+    workload.kubectl(&["create", "configmap", &workload.name, "--from-literal=breaks=2"]);
+    // An annotation makes the kubelet update the volumes of a pod at once.
+    let await_file = |text: &str| {
+        for pod in &old {
+            let mut attempt = 0;
+            workload.until("the old pod has the file", || {
+                attempt += 1;
+                workload.kubectl(&["annotate", "--overwrite", "pod", pod, &format!("sync={text}-{attempt}")]);
+                workload
+                    .try_kubectl(&["exec", pod, "--container=work", "--", "cat", "/settings/breaks"])
+                    .trim()
+                    == text
+            });
+        }
+    };
+    // So no kubelet remembers that it was missing.
+    await_file("2");
+    workload.release(2, "well");
+    workload.until_started(2);
+    workload.until("the old release works", || workload.look().working.contains(&1));
+    workload.kubectl(&["patch", "configmap", &workload.name, r#"--patch={"data": {"breaks": "1"}}"#]);
+    await_file("1");
+    workload.stalls_at(2);
+    if workload.has_quorate() {
+        sleep(WATCH);
+    }
+    assert!(
+        !workload.restarted().iter().any(|pod| old.contains(pod)),
+        "the old work was started on the bad file"
+    );
+}
+
+/// Work that is killed reports no stop.
+pub fn clean_stop(workload: &Workload<'_>) {
+    good_release(workload);
+    let reports = workload.reports();
+    let count = |event: &str| reports.iter().filter(|one| one.release == 1 && one.event == event).count();
+    assert_eq!(count("stops"), count("starts"), "some work got no stop signal");
 }
 
 pub fn release_that_never_gets_ready(workload: &Workload<'_>) {

@@ -1,7 +1,7 @@
 # The work of the compared workloads, for bash. It reports to the sink and sleeps without starting a process.
 #
 # RELEASE names the release. START is how it starts: well, no-proxy, slowly, crash or never. With SERVER it listens on that port
-# once it has started, for its probes.
+# once it has started, for its probes. If /settings/breaks exists, the release that it names and all later ones crash at their start.
 # shellcheck shell=bash
 exec 3<>"/dev/tcp/$SINK/6379"
 report() {
@@ -21,6 +21,7 @@ fi
 is_stopped=
 trap 'is_stopped=yes' TERM
 report starts
+if [ -e /settings/breaks ] && ((RELEASE >= $(</settings/breaks))); then START=crash; fi
 case $START in
     crash) echo 'this release is broken' && exit 3 ;;
     slowly) ready_at=15 ;;

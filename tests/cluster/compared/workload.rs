@@ -59,7 +59,7 @@ pub struct Seen {
 
 pub struct Workload<'a> {
     shared: &'a Shared,
-    name: String,
+    pub name: String,
     /// `KIND/NAME`.
     pub object: String,
     /// The flags of `quorate inject`; `None` without Quorate.
