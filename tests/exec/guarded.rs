@@ -1,11 +1,10 @@
-//! How guardian and elector affect the work, the system, and processes of other users.
+//! How guardian and elector affect the work and the system.
 
 use std::process::Command;
-use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
-use quorate_testkit::candidate::{children, count, eventually, lines};
+use quorate_testkit::candidate::{children, eventually, lines};
 use quorate_testkit::process::Process;
 
 use crate::harness::{ERRORS, GROUP, Stage, send, shelters};
@@ -45,33 +44,6 @@ fn a_standby_that_is_told_to_end_at_once_ends_well() {
         assert_eq!(child.wait().unwrap().code(), Some(0), "{signal}");
         stage.voters.resume(0..2);
     }
-}
-
-/// As an ordinary user has it with sudo: here by root without the right to signal others.
-#[test]
-fn work_that_became_another_users_is_logged_and_waited_for() {
-    if shelters().len() < 2 {
-        return quorate_testkit::not_tested("a command of another user: run as root");
-    }
-    let stage = Stage::for_stopping();
-    let line = "touch ready; exec setpriv --reuid 65534 --regid 65534 --clear-groups sleep 60";
-    let without_kill = ["--bounding-set", "-kill", "--inh-caps", "-kill"];
-    let agent = stage.launch("one", &GROUP, line).under("setpriv", &without_kill).start();
-    stage.settled("ready");
-    let is_another = || stage.work("one").iter().any(|process| process.line.starts_with("sleep"));
-    eventually("it is another user's", is_another);
-    stage.voters.stop(0..2);
-    eventually("the guardian tells", || {
-        count(&agent.log(), "no permission to kill processes of the command") == 1
-    });
-    let log = agent.log();
-    assert_eq!(count(&log, "no permission to signal processes of the command"), 1, "{log}");
-    assert_eq!(lines(&log, "no permission to signal processes of the command")[0]["processes"], 1);
-    std::thread::sleep(Duration::from_millis(50));
-    assert_eq!(count(&agent.log(), "no permission to kill processes of the command"), 1, "once");
-    stage.work("one").into_iter().for_each(|process| send(process.pid, Signal::SIGKILL));
-    assert_eq!(agent.ended().0, Some(75));
-    stage.voters.resume(0..2);
 }
 
 /// Container engines hide parts of it, which a new one would show.

@@ -15,6 +15,7 @@ mod host;
 mod jobs;
 mod lifecycle;
 mod limits;
+mod other_users;
 mod paused;
 mod pod_stops;
 mod probes;

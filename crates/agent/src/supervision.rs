@@ -7,7 +7,7 @@ use anyhow::Context;
 use nix::sys::signal::Signal;
 use quorate_config::{Config, Log};
 use quorate_host::files;
-use quorate_supervisor::guardian::{self, DeadlineSender, Guarded, Input, StopSignals, Stops};
+use quorate_supervisor::guardian::{self, DeadlineSender, Guarded, Scope, StopSignals, Stops};
 use quorate_supervisor::processes;
 use serde_json::Value;
 
@@ -56,7 +56,7 @@ pub fn stop_signals() -> Vec<Signal> {
 /// Runs the same command line in a child, which these signals end cleanly. Returns its exit code, when nothing of it is
 /// left.
 pub(crate) fn guard(config: &Config, stops: StopSignals<'_>) -> anyhow::Result<Exit> {
-    let ended = guard_elector(config.log, &config.election, stops, Input::Kept)?;
+    let ended = guard_elector(config.log, &config.election, stops, Scope::Program)?;
     if let (None, Some(path)) = (ended, &config.status_file) {
         take_back(path, config);
     }
@@ -68,10 +68,10 @@ pub(crate) fn guard_elector(
     log: Log,
     election: &str,
     stops: StopSignals<'_>,
-    input: Input,
+    scope: Scope,
 ) -> anyhow::Result<Option<Exit>> {
     telemetry::begin_without_threads(log)?;
-    let ended = guardian::guard(stops, input).context("cannot start the elector process")?;
+    let ended = guardian::guard(stops, scope).context("cannot start the elector process")?;
     if ended.signal != Some(Signal::SIGKILL) {
         return Ok(Some(Exit::Command(ended.code)));
     }

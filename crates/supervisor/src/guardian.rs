@@ -13,6 +13,7 @@
 //! without executing; ADR 0008 has the alternatives.
 
 mod deadline;
+pub(crate) mod last_resort;
 mod launcher;
 mod pid_offset;
 mod role;
@@ -51,23 +52,24 @@ pub mod code {
     pub const NOT_FOUND: u8 = 127;
 }
 
-/// What a guardian does with its standard input, once its elector has inherited it.
+/// What a guardian guards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Input {
-    /// It leaves it open.
-    Kept,
-    /// It closes it, so that the other side sees the end of the elector, even while killed processes have not exited.
-    Released,
+pub enum Scope {
+    /// The whole program, whose first process it is.
+    Program,
+    /// One command of a set. It closes its standard input once its elector has inherited it, so that the other side sees
+    /// the end of the elector, even while killed processes have not exited.
+    CommandOfSet,
 }
 
 /// Starts the elector with the same command line, and guards it. Returns how the elector ended, once all processes that
-/// it had started have ended. `stops` are the signals that end the elector in an orderly way.
+/// it had started have ended, and ends the program if it may not kill them. `stops` are the signals that end the elector in an orderly way.
 /// Must be called before there is a second thread.
 ///
 /// # Errors
 ///
 /// The system refuses a process or a descriptor.
-pub fn guard(stops: StopSignals<'_>, input: Input) -> io::Result<ProcessExit> {
+pub fn guard(stops: StopSignals<'_>, scope: Scope) -> io::Result<ProcessExit> {
     set_process_name(c"quorate-guard");
     if pid_offset::is_new_pid_namespace() {
         pid_offset::randomize_next_pid();
@@ -76,7 +78,7 @@ pub fn guard(stops: StopSignals<'_>, input: Input) -> io::Result<ProcessExit> {
     // An ignored SIGCHLD would hide how children end. An ignored SIGTERM would end neither this nor the command.
     processes::unignore(Signal::SIGCHLD)?;
     processes::unignore(Signal::SIGTERM)?;
-    let relay = Supervisor::begin()?;
+    let mut relay = Supervisor::begin()?;
     let (mut deadline, pipe) = Deadline::new()?;
     let (mut stops, stops_pipe) = StopSender::new(stops)?;
     let mut elector = role::elector_command(pipe.as_raw_fd(), stops_pipe.as_raw_fd());
@@ -85,7 +87,8 @@ pub fn guard(stops: StopSignals<'_>, input: Input) -> io::Result<ProcessExit> {
     // Not in the terminal's group: Ctrl-C reaches only the guardian, which forwards it once.
     let elector = elector.process_group(0).spawn()?;
     drop((pipe, stops_pipe));
-    if input == Input::Released {
+    if scope == Scope::CommandOfSet {
+        relay = relay.in_set();
         // If this fails, the other side sees the end of the guardian instead.
         let _ = take_input();
     }
@@ -127,6 +130,12 @@ pub fn begin_elector(
     let mut stops = Stops::begin(stops)?;
     stops.inherit(guarded.stops);
     Ok((DeadlineSender::inherit(guarded.pipe), stops))
+}
+
+/// Whether the guardian of this elector is process 1, as in most containers.
+#[must_use]
+pub fn is_process_one() -> bool {
+    getppid() == Pid::from_raw(1)
 }
 
 /// Takes over standard input, so that no child inherits it, and leaves an empty one in its place.

@@ -114,19 +114,25 @@ pub struct Signalled {
     pub found: usize,
     /// The number of those that run as another user and may not be signalled.
     pub refused: usize,
+    /// How many of these would also survive the death of process 1 of the command's PID namespace, or have no such one.
+    pub unkillable: usize,
 }
 
-/// Sends a signal to every descendant that `/proc` shows.
+/// Sends a signal to every descendant that `/proc` shows. `None` only tests the permission.
 ///
 /// # Errors
 ///
 /// If `/proc` cannot be read.
-pub fn signal_descendants(signal: Signal) -> io::Result<Signalled> {
-    let found = descendants()?;
-    let mut signalled = Signalled { found: found.len(), refused: 0 };
-    for pid in found {
+pub fn signal_descendants(signal: impl Into<Option<Signal>>) -> io::Result<Signalled> {
+    let signal = signal.into();
+    let found = find_descendants()?;
+    let mut signalled = Signalled { found: found.len(), ..Signalled::default() };
+    for descendant in found {
         // Other errors mean that it has ended, which `reap` reports.
-        signalled.refused += usize::from(kill(pid, signal) == Err(Errno::EPERM));
+        if kill(descendant.pid, signal) == Err(Errno::EPERM) && !descendant.has_exited {
+            signalled.refused += 1;
+            signalled.unkillable += usize::from(!descendant.dies_with_namespace);
+        }
     }
     Ok(signalled)
 }
@@ -134,7 +140,7 @@ pub fn signal_descendants(signal: Signal) -> io::Result<Signalled> {
 /// Whether every descendant can be found, and may be killed.
 #[must_use]
 pub fn can_kill_descendants() -> bool {
-    descendants().is_ok_and(|found| found.into_iter().all(|pid| kill(pid, None) != Err(Errno::EPERM)))
+    signal_descendants(None).is_ok_and(|tested| tested.unkillable == 0)
 }
 
 /// All descendants of this process, with their numbers in its PID namespace. Includes zombies, because other threads of
@@ -144,6 +150,17 @@ pub fn can_kill_descendants() -> bool {
 ///
 /// If `/proc` cannot be read.
 pub fn descendants() -> io::Result<Vec<Pid>> {
+    Ok(find_descendants()?.iter().map(|descendant| descendant.pid).collect())
+}
+
+struct Descendant {
+    pid: Pid,
+    has_exited: bool,
+    /// It is in a PID namespace below that of this process, and is not its process 1.
+    dies_with_namespace: bool,
+}
+
+fn find_descendants() -> io::Result<Vec<Descendant>> {
     let own = Row::of("self")?.ok_or(io::ErrorKind::NotFound)?;
     let depth = own.numbers.len();
     let found = match below(own.pid) {
@@ -151,8 +168,15 @@ pub fn descendants() -> io::Result<Vec<Pid>> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => among_all(own.pid)?,
         found => found?,
     };
-    let numbers = found.into_iter().filter_map(|pid| Row::of(&pid.to_string()).ok().flatten());
-    Ok(numbers.filter_map(|row| row.numbers.get(depth - 1).copied().map(Pid::from_raw)).collect())
+    let describe = |pid: i32| {
+        let row = Row::of(&pid.to_string()).ok()??;
+        Some(Descendant {
+            pid: Pid::from_raw(*row.numbers.get(depth - 1)?),
+            has_exited: row.has_exited,
+            dies_with_namespace: row.numbers.get(depth).is_some_and(|&number| number != 1),
+        })
+    };
+    Ok(found.into_iter().filter_map(describe).collect())
 }
 
 /// Follows the lists of children, so that the time does not depend on how many other processes there are.
@@ -203,6 +227,8 @@ struct Row {
     parent: i32,
     /// Its numbers in all PID namespaces, from that of `/proc` to its own.
     numbers: Vec<i32>,
+    /// All its threads have ended, and it only waits to be reaped.
+    has_exited: bool,
 }
 
 impl Row {
@@ -218,6 +244,8 @@ impl Row {
             pid: of_process(field("Pid")?)?,
             parent: number(field("PPid")?)?,
             numbers: field("NSpid")?.split_whitespace().map(of_process).collect::<Option<_>>()?,
+            has_exited: field("State").is_some_and(|state| state.trim_start().starts_with(['Z', 'X']))
+                && field("Threads").and_then(number).is_some_and(|threads| threads <= 1),
         })
     }
 }
@@ -298,6 +326,16 @@ mod tests {
         let row = Row::parse("Name:\tx\nPid:\t70\nPPid:\t7\nNSpid:\t70\t12\t1\n").unwrap();
         assert_eq!((row.pid, row.parent, row.numbers), (70, 7, vec![70, 12, 1]));
         assert!(Row::parse("Name:\tx\n").is_none());
+    }
+
+    #[test]
+    fn a_zombie_has_exited_only_if_none_of_its_threads_runs() {
+        let has_exited = |state, threads| {
+            let status = format!("State:\t{state}\nPid:\t70\nPPid:\t7\nNSpid:\t70\nThreads:\t{threads}\n");
+            Row::parse(&status).unwrap().has_exited
+        };
+        assert!(has_exited("Z (zombie)", 1));
+        assert!(!has_exited("Z (zombie)", 2) && !has_exited("S (sleeping)", 1));
     }
 
     /// `kill(0, …)` signals the caller's whole process group.

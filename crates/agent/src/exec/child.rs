@@ -7,7 +7,7 @@ use std::process::Command;
 use anyhow::Context;
 use quorate_config::{Log, LogFormat, LogLevel};
 use quorate_supervisor::gate::runner::FORWARDED;
-use quorate_supervisor::guardian::{self, Input, StopSignals};
+use quorate_supervisor::guardian::{self, Scope, StopSignals};
 use quorate_supervisor::set;
 
 use super::outcome::ExitPolicy;
@@ -50,7 +50,7 @@ impl ChildArguments {
     pub fn execute(self, supervision: Supervision) -> anyhow::Result<Exit> {
         if supervision.is_alone() {
             let stops = StopSignals { kinds: &stop_signals(), from_runtime: &[] };
-            let ended = supervision::guard_elector(self.log, &self.election, stops, Input::Released)?;
+            let ended = supervision::guard_elector(self.log, &self.election, stops, Scope::CommandOfSet)?;
             return Ok(ended.unwrap_or(Exit::NotElected));
         }
         let socket = guardian::take_input().context("cannot take over the connection to the parent")?;

@@ -11,7 +11,7 @@ use quorate_runtime::steering::{Revision, WorkPolicy};
 use quorate_supervisor::gate::health::Check;
 use quorate_supervisor::gate::lifecycle::Lifecycle;
 use quorate_supervisor::gate::runner::{Acquire, Backoffs, CommandPlan, OnExit, OnLost, Roles};
-use quorate_supervisor::guardian::{Isolation, Task};
+use quorate_supervisor::guardian::{self, Isolation, Task};
 use quorate_supervisor::isolation::PidNamespace;
 
 use crate::agent_discovery::reachable;
@@ -116,6 +116,7 @@ impl ExecSettings {
             acquire: self.acquire_timeout.map_or(Acquire::Forever, Acquire::Within),
             roles: self.roles.clone(),
             isolation,
+            is_process_one: guardian::is_process_one(),
             watchdog: watchdog(config),
             hold_at_least: self.hold_at_least,
             hold_at_most: self.hold_at_most,

@@ -6,10 +6,9 @@ use std::io;
 use std::task::Poll;
 
 use nix::sys::signal::{SigSet, Signal};
-use nix::unistd::{Pid, getppid};
 use tokio::signal::unix::{Signal as Heard, SignalKind, signal};
 
-use crate::processes;
+use crate::{guardian, processes};
 
 /// SIGTERM and SIGINT end this process. Other signals that programs handle are forwarded, SIGHUP too: to most programs
 /// it means *reload*. These must be blocked until [`Forwards::new`].
@@ -58,7 +57,7 @@ pub fn stops_standby(signal: Signal) -> bool {
     match signal {
         Signal::SIGHUP | Signal::SIGQUIT => true,
         // Only if the guardian is the entry point of a container.
-        Signal::SIGWINCH | Signal::SIGUSR1 => getppid() == Pid::from_raw(1) && !has_terminal(),
+        Signal::SIGWINCH | Signal::SIGUSR1 => guardian::is_process_one() && !has_terminal(),
         _ => false,
     }
 }

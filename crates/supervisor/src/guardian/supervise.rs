@@ -14,6 +14,7 @@ use nix::sys::signalfd::{SfdFlags, SignalFd};
 use nix::unistd::{Pid, getppid};
 
 use super::deadline::Deadline;
+use super::last_resort::LastResort;
 use super::stops::Received;
 use crate::processes::{self, ProcessExit, Reaped};
 
@@ -35,7 +36,7 @@ const NOT_FORWARDED: [Signal; 6] =
 /// Between two searches for descendants to kill. A process that is forked during one search is found by the next.
 const SWEEP_PAUSE_MS: u16 = 5;
 
-/// Processes that are left after this many sweeps are frozen, in an uninterruptible wait, or another user's.
+/// Processes that are left after this many sweeps are frozen, or in an uninterruptible wait.
 const SWEEPS: u32 = 200;
 /// Between two searches from then on.
 const LATER_PAUSE_MS: u16 = 100;
@@ -44,7 +45,7 @@ pub(super) struct Supervisor {
     signals: SignalFd,
     parent: Pid,
     sweeps: Cell<u32>,
-    has_logged_refusal: Cell<bool>,
+    last_resort: LastResort,
 }
 
 impl Supervisor {
@@ -61,7 +62,12 @@ impl Supervisor {
         heard.thread_set_mask()?;
         // The work must not inherit the descriptor.
         let signals = SignalFd::with_flags(&heard, SfdFlags::SFD_CLOEXEC)?;
-        Ok(Self { signals, parent: getppid(), sweeps: Cell::default(), has_logged_refusal: Cell::default() })
+        Ok(Self { signals, parent: getppid(), sweeps: Cell::default(), last_resort: LastResort::Exit })
+    }
+
+    /// For the guardian of one command of a set.
+    pub(super) fn in_set(self) -> Self {
+        Self { last_resort: LastResort::KillParent(self.parent), ..self }
     }
 
     /// Forwards signals to the only child until it has ended, or has sent its exit code. The pipe must not block.
@@ -133,16 +139,10 @@ impl Supervisor {
         }
     }
 
-    /// Kills every descendant that can be found, and waits for a moment.
+    /// Kills every descendant that can be found, and waits for a moment. Ends `exec` if one may not be killed.
     fn sweep(&self) {
         match processes::signal_descendants(Signal::SIGKILL) {
-            Ok(signalled) if signalled.refused > 0 && !self.has_logged_refusal.replace(true) => {
-                tracing::error!(
-                    processes = signalled.refused,
-                    "no permission to kill processes of the command that run as another user: waiting until \
-                    they end by themselves"
-                );
-            }
+            Ok(killed) if killed.unkillable > 0 => self.last_resort.apply(killed.unkillable),
             Ok(_) => {}
             Err(_) => kill_without_proc(),
         }

@@ -74,6 +74,8 @@ pub struct CommandPlan {
     pub roles: Option<Roles>,
     /// What keeps its descendants together.
     pub isolation: Isolation,
+    /// Whether `exec` is process 1, so that the kernel kills the work when it exits.
+    pub is_process_one: bool,
     /// What happens if the work has not stopped in time.
     pub watchdog: Watchdog,
     /// How long to keep the lease at least, from the start of the command, even if the command ends sooner.

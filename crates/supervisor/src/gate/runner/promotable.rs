@@ -188,13 +188,15 @@ impl Runner {
         if limits.into_iter().flatten().any(|limit| !now.at.is_before(limit)) {
             let reason =
                 node.acting.as_ref().map_or(KillReason::StopTimeout, |acting| acting.kill_reason(now.at));
-            work.kill(
+            self.kill(
+                work,
                 reason,
                 now.at,
                 node.acting.as_ref().map_or(EXIT_TIMEOUT, |acting| acting.lease.exit_timeout()),
             );
         }
         if node.acting.is_some() {
+            work.rights.check(now.at);
             self.resign_if_stuck(work, now.at);
         }
     }

@@ -46,6 +46,8 @@ impl Runner {
             if leading.limit.is_some() {
                 // Work that must end is not checked any more. A check that hangs would count as a process that is left.
                 (unhealthy, failing) = (Box::pin(pending()), Box::pin(pending()));
+            } else {
+                leading.work.rights.check(now);
             }
             let wake = leading.wake(now, &self.plan.task);
             tokio::select! {
@@ -130,7 +132,7 @@ impl Runner {
         if leading.limit.is_some_and(|limit| !now.at.is_before(limit.instant(claim))) {
             let reason =
                 if claim.is_past_hard(now.at) { KillReason::HardDeadline } else { KillReason::StopTimeout };
-            leading.work.kill(reason, now.at, leading.lease.exit_timeout());
+            self.kill(&mut leading.work, reason, now.at, leading.lease.exit_timeout());
         }
         let is_kept = self.plan.on_exit == OnExit::Hold
             || now.at.is_before(leading.work.begun.plus(self.plan.hold_at_least));

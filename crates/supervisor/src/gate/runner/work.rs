@@ -8,16 +8,17 @@ use nix::unistd::Pid;
 use quorate_proto::{Moment, Term};
 use tokio::sync::oneshot;
 
+use super::rights::SignalRights;
 use crate::gate::SETTLE_TIME;
 use crate::gate::children::Child;
 use crate::gate::signal_forwarding::may_stop_command;
-use crate::processes::{self, ProcessExit};
+use crate::processes::{self, ProcessExit, Signalled};
 
 /// Between two searches for killed descendants that are alive. One that is forked during a search is found by the next.
 pub(super) const SWEEP_PAUSE: Duration = Duration::from_millis(5);
 
-/// Why work is killed, for the log.
-#[derive(Clone, Copy)]
+/// Why work is killed.
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum KillReason {
     /// `hard` has passed: the lease is about to end.
     HardDeadline,
@@ -57,7 +58,7 @@ pub(super) struct ProcessTree {
     killed: Option<Moment>,
     is_stuck: bool,
     has_logged_survivors: bool,
-    has_logged_refusal: bool,
+    pub(super) rights: SignalRights,
     /// The last forwarded signal that may have asked the command to stop, and when.
     forwarded: Option<(Signal, Moment)>,
 }
@@ -78,7 +79,7 @@ impl ProcessTree {
             killed: None,
             is_stuck: false,
             has_logged_survivors: false,
-            has_logged_refusal: false,
+            rights: SignalRights::new(term, now),
             forwarded: None,
         }
     }
@@ -102,7 +103,7 @@ impl ProcessTree {
 
     pub(super) fn request_stop(&mut self, stop_signal: Signal) {
         let is_refused = self.signal(stop_signal) == Err(Errno::EPERM);
-        self.log_refused(usize::from(is_refused));
+        self.rights.log_refused(usize::from(is_refused));
         // A stopped process does not handle signals.
         let _ = self.signal(Signal::SIGCONT);
         tracing::debug!(
@@ -153,7 +154,7 @@ impl ProcessTree {
         for signal in [stop_signal, Signal::SIGCONT] {
             // If /proc cannot be read, no process is asked here. They are killed later.
             let asked = processes::signal_descendants(signal).unwrap_or_default();
-            self.log_refused(asked.refused);
+            self.rights.log_refused(asked.refused);
         }
         tracing::debug!(
             election = self.election,
@@ -163,28 +164,16 @@ impl ProcessTree {
         );
     }
 
-    /// Logs it once: killing these processes will be refused, too.
-    fn log_refused(&mut self, processes: usize) {
-        if processes > 0 && !std::mem::replace(&mut self.has_logged_refusal, true) {
-            tracing::error!(
-                term = self.term,
-                processes,
-                "no permission to signal processes of the command that run as another user: they may keep \
-                working while another candidate leads"
-            );
-        }
-    }
-
     /// Kills the process group, and all descendants that left it. Logs processes that outlive that for longer than
     /// `timeout`: they are in an uninterruptible wait, or belong to another user.
-    pub(super) fn kill(&mut self, reason: KillReason, now: Moment, timeout: Duration) {
+    pub(super) fn kill(&mut self, reason: KillReason, now: Moment, timeout: Duration) -> Signalled {
         if self.end.is_none() {
             // Not reaped yet, so no other process has this number.
             let _ = killpg(self.pid, Signal::SIGKILL);
         }
         // If /proc cannot be read, only the group is killed.
         let killed = processes::signal_descendants(Signal::SIGKILL).unwrap_or_default();
-        self.log_refused(killed.refused);
+        self.rights.log_refused(killed.refused);
         if self.killed.is_none() {
             tracing::debug!(
                 election = self.election,
@@ -203,5 +192,6 @@ impl ProcessTree {
                 "killed processes have not exited yet; the lease is not released until they do"
             );
         }
+        killed
     }
 }

@@ -1,0 +1,60 @@
+//! Notices work that `exec` may not signal, if possible before it has to be stopped.
+
+use std::time::Duration;
+
+use quorate_proto::{Moment, Term};
+
+use crate::guardian::last_resort::REMEDY;
+use crate::processes;
+
+const CAP_KILL: u64 = 1 << 5;
+const CAP_SETUID: u64 = 1 << 7;
+/// Most commands change their user as they start. So a check follows the last one after the age that the command had then,
+/// but within these limits: each reads a file for every thread of the work.
+const MIN_INTERVAL: Duration = Duration::from_secs(1);
+const MAX_INTERVAL: Duration = Duration::from_mins(1);
+
+/// The permission to signal the processes of one run of a command.
+pub(super) struct SignalRights {
+    term: Option<Term>,
+    begun: Moment,
+    /// `None`: no further check is needed.
+    next_check: Option<Moment>,
+    has_logged: bool,
+}
+
+impl SignalRights {
+    pub(super) fn new(term: Option<Term>, now: Moment) -> Self {
+        Self { term, begun: now, next_check: Some(now.plus(MIN_INTERVAL)), has_logged: false }
+    }
+
+    /// Tests the permission if that is due. It needs no timer, because each renewal leads to a call.
+    pub(super) fn check(&mut self, now: Moment) {
+        if self.next_check.take_if(|next| !now.is_before(*next)).is_none() || !may_be_refused() {
+            return;
+        }
+        self.log_refused(processes::signal_descendants(None).unwrap_or_default().refused);
+        let interval = now.observer_elapsed(self.begun).clamp(MIN_INTERVAL, MAX_INTERVAL);
+        self.next_check = (!self.has_logged).then(|| now.plus(interval));
+    }
+
+    /// Logs it once.
+    pub(super) fn log_refused(&mut self, processes: usize) {
+        if processes > 0 && !std::mem::replace(&mut self.has_logged, true) {
+            tracing::error!(
+                term = self.term,
+                processes,
+                remedy = REMEDY,
+                "no permission to signal processes of the command that run as another user: they miss the stop \
+                signal. Outside of a container or a service of systemd they may keep working while another candidate leads"
+            );
+        }
+    }
+}
+
+/// Whether a descendant can become a user whom this process may not signal.
+fn may_be_refused() -> bool {
+    let capabilities = processes::own_mask("CapEff");
+    let can_change_user = capabilities & CAP_SETUID != 0 || processes::own_mask("NoNewPrivs") == 0;
+    can_change_user && capabilities & CAP_KILL == 0
+}
