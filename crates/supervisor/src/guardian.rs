@@ -38,6 +38,7 @@ use crate::processes::{self, ProcessExit};
 pub use deadline::DeadlineSender;
 pub(crate) use launcher::CANNOT_RUN;
 pub(crate) use launcher::can_thread_make_namespaces;
+pub(crate) use role::namespace_command;
 pub use role::{Guarded, Isolation, ProcessRole, Task, current_exe_command, work_command};
 pub(crate) use stops::container_stop_signal;
 pub use stops::{StopListener, StopSignals, Stops};

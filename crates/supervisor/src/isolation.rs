@@ -1,12 +1,13 @@
 //! Chooses whether the command runs in a PID namespace of its own.
 
 use std::fs;
+use std::io;
 use std::process::Stdio;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
 
-use crate::guardian::{self, Isolation, Task, work_command};
+use crate::guardian::{self, Isolation, Task, namespace_command};
 use crate::processes;
 
 /// `CAP_SYS_ADMIN`, which a PID namespace needs. A user namespace does not, but would change the command's user.
@@ -68,9 +69,15 @@ fn can_make_namespace() -> bool {
         nice: 0,
         command: vec!["/proc/self/exe".into(), "version".into()],
     };
-    let mut probe = work_command(Isolation::Namespace, &task);
-    probe.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-    probe.status().is_ok_and(|status| status.success())
+    let probe = || {
+        let (_, pipe) = io::pipe()?;
+        namespace_command(&task, &pipe)?
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .status()
+    };
+    probe().is_ok_and(|status| status.success())
 }
 
 /// Whether parts of `/proc` are covered by other mounts, as container engines do. A new `/proc` would show them.

@@ -107,6 +107,18 @@ pub fn reap() -> Reaped {
     }
 }
 
+/// Reaps all children that have ended, and returns whether any is left.
+#[must_use]
+pub fn reap_all() -> bool {
+    loop {
+        match reap() {
+            Reaped::One(..) | Reaped::Unnamed(_) => {}
+            Reaped::StillRunning => return true,
+            Reaped::NoneLeft => return false,
+        }
+    }
+}
+
 /// The processes to which a signal was sent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Signalled {

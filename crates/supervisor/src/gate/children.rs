@@ -1,12 +1,15 @@
 //! The children of this process: starts them, reaps them, and knows when none is left.
 
 use std::cell::RefCell;
-use std::io;
+use std::io::{self, PipeReader};
 use std::process::Command;
 use std::rc::Rc;
 
+use futures_util::future::OptionFuture;
 use nix::sys::signal::kill;
 use nix::unistd::Pid;
+use tokio::io::AsyncReadExt;
+use tokio::net::unix::pipe;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::oneshot;
 
@@ -24,6 +27,8 @@ type Awaited = Rc<RefCell<Vec<(Pid, oneshot::Sender<ProcessExit>)>>>;
 pub(super) struct Children {
     ends: Signal,
     awaited: Awaited,
+    /// The keeper of a PID namespace, and the pipe that may bring the exit code of its command before the keeper exits.
+    namespace: Option<(Pid, pipe::Receiver)>,
 }
 
 /// Starts children, on the thread of its [`Children`] only.
@@ -53,11 +58,23 @@ impl Children {
     ///
     /// The system refuses a handler for SIGCHLD.
     pub(super) fn new() -> io::Result<Self> {
-        Ok(Self { ends: signal(SignalKind::child())?, awaited: Rc::default() })
+        Ok(Self { ends: signal(SignalKind::child())?, awaited: Rc::default(), namespace: None })
     }
 
     pub(super) fn starter(&self) -> Starter {
         Starter(Rc::clone(&self.awaited))
+    }
+
+    /// Starts the keeper of a PID namespace. The child counts as ended as soon as an exit code comes through the pipe.
+    ///
+    /// # Errors
+    ///
+    /// The system cannot start the process.
+    pub(super) fn start_keeper(&mut self, command: Command, exit_code: PipeReader) -> io::Result<Child> {
+        let exit_code = pipe::Receiver::from_owned_fd(exit_code.into())?;
+        let child = self.starter().start(command)?;
+        self.namespace = Some((child.pid, exit_code));
+        Ok(child)
     }
 
     /// Reaps all children that have ended. Returns whether any is left.
@@ -79,8 +96,14 @@ impl Children {
         }
     }
 
-    /// Completes when a child may have ended.
+    /// Completes when a child may have ended. Cancel-safe.
     pub(super) async fn changed(&mut self) {
-        self.ends.recv().await;
+        let exit_code = OptionFuture::from(self.namespace.as_mut().map(|(_, pipe)| pipe.read_u8()));
+        tokio::select! {
+            _ = self.ends.recv() => {}
+            Some(read) = exit_code => if let (Some((keeper, _)), Ok(code)) = (self.namespace.take(), read) {
+                self.notify(ProcessExit { code, signal: None }, |awaited| awaited == keeper);
+            },
+        }
     }
 }

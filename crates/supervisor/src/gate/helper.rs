@@ -13,7 +13,7 @@ use tokio::sync::oneshot::error::TryRecvError;
 
 use super::children::{Child, Starter};
 use super::runner::{Environment, set_environment};
-use crate::guardian::{CANNOT_RUN, Isolation, Task, code, work_command};
+use crate::guardian::{CANNOT_RUN, Task, code, work_command};
 
 /// How much of a command's last line is logged, in bytes.
 const MAX_LINE_BYTES: u64 = 300;
@@ -42,7 +42,7 @@ impl Helpers {
     pub(super) async fn run(&self, words: &[impl AsRef<str>]) -> Result<(), HelperError> {
         let words = words.iter().map(|word| OsString::from(word.as_ref())).collect();
         // The launcher gives the helper normal priority, and lets it die with this process.
-        let mut command = work_command(Isolation::Group, &Task { command: words, ..self.task.clone() });
+        let mut command = work_command(&Task { command: words, ..self.task.clone() });
         set_environment(&mut command, &self.environment);
         command.process_group(0).stdin(Stdio::null());
         let not_run = |error: io::Error| HelperError::NotRun(format!("it cannot be started: {error}"));

@@ -36,13 +36,13 @@ use quorate_proto::{Moment, Term};
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
-use super::children::Children;
+use super::children::{Child, Children};
 use super::fence::Fence;
 use super::signal_forwarding::{Forwards, stops_standby};
 use super::{
     COMMAND_QUEUE_CAPACITY, Election, Gate, GateCommand, GateKind, Leadership, LeaseName, thread, threaded,
 };
-use crate::guardian::{DeadlineSender, last_resort, work_command};
+use crate::guardian::{DeadlineSender, Isolation, last_resort, namespace_command, work_command};
 use crate::processes::ProcessExit;
 use work::{KillReason, ProcessTree};
 
@@ -191,9 +191,20 @@ impl Runner {
         }
     }
 
-    /// The command for a term, or for none, ready to start.
-    fn command(&self, term: Option<Term>) -> Command {
-        let mut command = work_command(self.plan.isolation, &self.plan.task);
+    /// Starts the command for a term, or for none.
+    fn start_command(&mut self, term: Option<Term>) -> io::Result<Child> {
+        let task = &self.plan.task;
+        match self.plan.isolation {
+            Isolation::Group => self.children.starter().start(self.prepare(work_command(task), term)),
+            Isolation::Namespace => {
+                let (exit_code, inherited) = io::pipe()?;
+                let command = self.prepare(namespace_command(task, &inherited)?, term);
+                self.children.start_keeper(command, exit_code)
+            }
+        }
+    }
+
+    fn prepare(&self, mut command: Command, term: Option<Term>) -> Command {
         command.process_group(0);
         set_environment(&mut command, &self.environment(term));
         if io::stdin().is_terminal() {

@@ -1,22 +1,20 @@
 //! The launcher: makes sure that the kernel kills the work together with its parent, then becomes the work.
 
 use std::io::{self, Write};
-use std::os::fd::{AsRawFd, RawFd};
+use std::os::fd::RawFd;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 use std::sync::mpsc;
 use std::thread;
-use std::time::Instant;
 
 use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, unshare};
 use nix::sys::prctl;
-use nix::sys::signal::{SigSet, Signal, kill};
+use nix::sys::signal::{SigSet, Signal};
 use nix::unistd::{Pid, getppid};
-use rustix::io::{FdFlags, fcntl_setfd, ioctl_fionbio};
 
 use super::pid_offset;
-use super::role::{Isolation, Task, init_command, work_command};
+use super::role::{Task, init_command, work_command};
 use super::supervise::Supervisor;
 use super::{code, inherit_writer, pid_of, set_process_name};
 use crate::processes;
@@ -27,12 +25,19 @@ pub(crate) const CANNOT_RUN: &str = "quorate: cannot run";
 /// A hidden role of this program.
 #[derive(Debug, PartialEq, Eq)]
 pub enum LauncherRole {
-    /// Becomes the command, or the keeper of a namespace for it.
+    /// Becomes the command.
     Work {
         /// The process whose death kills the command.
         parent: Pid,
-        /// What keeps the command's descendants together.
-        isolation: Isolation,
+        /// The command.
+        task: Task,
+    },
+    /// Makes a namespace for the command.
+    Keeper {
+        /// The process whose death kills the namespace.
+        parent: Pid,
+        /// Inherited, for PID 1 of the namespace.
+        pipe: RawFd,
         /// The command.
         task: Task,
     },
@@ -40,7 +45,7 @@ pub enum LauncherRole {
     Init {
         /// The process whose death kills this one, numbered as in `/proc`.
         keeper: Pid,
-        /// Inherited, to send the exit code to the keeper.
+        /// Inherited, to send the exit code of a command that leaves processes behind.
         pipe: RawFd,
         /// The command.
         task: Task,
@@ -52,8 +57,8 @@ impl LauncherRole {
     #[must_use]
     pub fn play(&self) -> u8 {
         let played = match self {
-            Self::Work { parent, isolation: Isolation::Group, task } => exec_command(*parent, task),
-            Self::Work { parent, isolation: Isolation::Namespace, task } => keep(*parent, task),
+            Self::Work { parent, task } => exec_command(*parent, task),
+            Self::Keeper { parent, pipe, task } => keep(*parent, *pipe, task),
             Self::Init { keeper, pipe, task } => begin_namespace(*keeper, *pipe, task),
         };
         played.unwrap_or_else(|error| {
@@ -106,23 +111,17 @@ pub fn can_thread_make_namespaces() -> bool {
 }
 
 /// The parent of PID 1. It stays outside of the namespace, so that the kernel lets its death kill PID 1.
-fn keep(parent: Pid, task: &Task) -> io::Result<u8> {
+fn keep(parent: Pid, pipe: RawFd, task: &Task) -> io::Result<u8> {
     set_process_name(c"quorate-keeper");
     set_parent_death_signal(parent, || Ok(getppid()))?;
     let relay = Supervisor::begin()?;
     let own = processes::own_in_proc()?;
     leave_namespaces()?;
-    // This process keeps both ends, so the pipe is readable only if there is a code.
-    let (exit_code, inherited) = io::pipe()?;
-    ioctl_fionbio(&exit_code, true)?;
-    fcntl_setfd(&inherited, FdFlags::empty())?;
-    let init = init_command(own, inherited.as_raw_fd(), task).spawn()?;
-    Ok(relay.until_exit_code(pid_of(&init), &exit_code))
+    let init = init_command(own, pipe, task).spawn()?;
+    Ok(relay.until_ended(pid_of(&init)).code)
 }
 
-/// PID 1. When the command has ended, the processes that it left behind are asked to stop, too. The kernel kills those
-/// that take too long, together with this process.
-#[expect(clippy::disallowed_methods, reason = "no validity rests on it")]
+/// PID 1. It stays until the processes that the command left behind have ended, too: the elector decides about them.
 fn begin_namespace(keeper: Pid, pipe: RawFd, task: &Task) -> io::Result<u8> {
     set_process_name(c"quorate-init");
     // A namespace cannot see the parent of its PID 1, but the /proc of the keeper can, and is still mounted.
@@ -132,26 +131,13 @@ fn begin_namespace(keeper: Pid, pipe: RawFd, task: &Task) -> io::Result<u8> {
     pid_offset::randomize_next_pid();
     let relay = Supervisor::begin()?;
     // By another launcher, because the command must not inherit the signal mask, and this process must keep it.
-    let command = pid_of(&work_command(Isolation::Group, task).process_group(0).spawn()?);
-    let mut last = None;
-    let ended = relay.until_ended_or(command, None, |received| {
-        last = Some((received.signal, Instant::now()));
-        // The command may be ending.
-        let _ = kill(command, received.signal);
-    });
-    // What is left of the drain timeout, if a signal has asked the command to stop.
-    let left = last.and_then(|(_, at)| task.drain_timeout.checked_sub(at.elapsed()));
-    // A shell that died of a signal has not passed it on.
-    let asks = last.map_or(task.stop_signal, |(signal, _)| signal);
-    let asks = if ended.is_from(asks) { asks } else { task.stop_signal };
-    for signal in [asks, Signal::SIGCONT] {
-        // Fails if no process is left.
-        let _ = kill(Pid::from_raw(-1), signal);
-    }
-    if !relay.until_none_left(left.unwrap_or(task.stop_grace)) {
-        // PID 1 cannot be reaped before all others have exited, which may be never. The elector has to learn that the
-        // command has ended, so the keeper ends first. If this fails, the keeper waits for this process.
-        let _ = exit_code.and_then(|mut pipe| pipe.write_all(&[ended.code]));
+    let command = work_command(task).process_group(0).spawn()?;
+    let ended = relay.until_ended(pid_of(&command));
+    if processes::reap_all() {
+        // If the elector cannot be told, it learns of the end when this process exits, which kills the others.
+        if exit_code.and_then(|mut pipe| pipe.write_all(&[ended.code])).is_ok() {
+            relay.until_none_left();
+        }
     }
     Ok(ended.code)
 }

@@ -2,7 +2,8 @@
 
 use std::env;
 use std::ffi::OsString;
-use std::os::fd::RawFd;
+use std::io::{self, PipeWriter};
+use std::os::fd::{AsRawFd, RawFd};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
@@ -10,6 +11,7 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
+use rustix::io::{FdFlags, fcntl_setfd};
 use serde::{Deserialize, Serialize};
 
 use super::launcher::LauncherRole;
@@ -17,8 +19,7 @@ use super::launcher::LauncherRole;
 const ELECTOR: &str = "__elector";
 const WORK: &str = "__work";
 const INIT: &str = "__init";
-const NAMESPACE: &str = "namespace";
-const GROUP: &str = "group";
+const KEEPER: &str = "__keeper";
 
 /// The role of this process.
 #[derive(Debug, PartialEq, Eq)]
@@ -69,12 +70,13 @@ impl ProcessRole {
                 let arguments = std::iter::once(program).chain(rest).cloned().collect();
                 Some(Self::Elector(guarded, arguments))
             }
-            WORK => {
-                let [isolation, rest @ ..] = rest else { return None };
-                let isolation = if isolation == NAMESPACE { Isolation::Namespace } else { Isolation::Group };
-                Some(Self::Launcher(LauncherRole::Work {
+            WORK => Some(Self::Launcher(LauncherRole::Work { parent: parent()?, task: Task::parse(rest)? })),
+            KEEPER => {
+                let [pipe, rest @ ..] = rest else { return None };
+                let pipe = pipe.to_str()?.parse().ok()?;
+                Some(Self::Launcher(LauncherRole::Keeper {
                     parent: parent()?,
-                    isolation,
+                    pipe,
                     task: Task::parse(rest)?,
                 }))
             }
@@ -158,14 +160,19 @@ pub(super) fn elector_command(pipe: RawFd, stops: RawFd) -> Command {
 
 /// The work of this process, ready to start. It dies with the thread that starts it.
 #[must_use]
-pub fn work_command(isolation: Isolation, task: &Task) -> Command {
-    let word = match isolation {
-        Isolation::Group => GROUP,
-        Isolation::Namespace => NAMESPACE,
-    };
+pub fn work_command(task: &Task) -> Command {
     let mut command = current_exe_command();
-    command.args([WORK, &Pid::this().to_string(), word]).args(task.words());
+    command.args([WORK, &Pid::this().to_string()]).args(task.words());
     command
+}
+
+/// The same in a PID namespace. If the command leaves processes behind, the child stays until they have ended, and the
+/// exit code comes through `pipe` meanwhile. Close `pipe` before another child can inherit it.
+pub(crate) fn namespace_command(task: &Task, pipe: &PipeWriter) -> io::Result<Command> {
+    fcntl_setfd(pipe, FdFlags::empty())?;
+    let mut command = current_exe_command();
+    command.args([KEEPER, &Pid::this().to_string(), &pipe.as_raw_fd().to_string()]).args(task.words());
+    Ok(command)
 }
 
 /// PID 1 of a new namespace, which inherits `pipe`. `keeper` is this process, numbered as in `/proc`.
@@ -177,7 +184,7 @@ pub(super) fn init_command(keeper: i32, pipe: RawFd, task: &Task) -> Command {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::panic, reason = "a test that fails may panic")]
+    #![expect(clippy::panic, clippy::unwrap_used, reason = "a test that fails may panic")]
     use std::ffi::OsStr;
 
     use super::*;
@@ -195,10 +202,12 @@ mod tests {
             nice: -3,
             command: vec!["sleep".into(), "5".into()],
         };
-        let stage =
-            LauncherRole::Work { parent: Pid::this(), isolation: Isolation::Namespace, task: task.clone() };
+        let stage = LauncherRole::Work { parent: Pid::this(), task: task.clone() };
+        assert_eq!(ProcessRole::of(words(&work_command(&task))), ProcessRole::Launcher(stage));
+        let (_, pipe) = io::pipe().unwrap();
+        let stage = LauncherRole::Keeper { parent: Pid::this(), pipe: pipe.as_raw_fd(), task: task.clone() };
         assert_eq!(
-            ProcessRole::of(words(&work_command(Isolation::Namespace, &task))),
+            ProcessRole::of(words(&namespace_command(&task, &pipe).unwrap())),
             ProcessRole::Launcher(stage)
         );
         let stage = LauncherRole::Init { keeper: Pid::from_raw(7), pipe: 9, task: task.clone() };
@@ -218,7 +227,7 @@ mod tests {
             vec!["quorate", "__elector"],
             vec!["quorate", "__elector", "7", "run"],
             vec!["quorate", "__elector", "7", "9", "run"],
-            vec!["quorate", "__work", "x", "group", "15"],
+            vec!["quorate", "__work", "x", "15"],
         ] {
             let line: Vec<OsString> = line.into_iter().map(OsString::from).collect();
             assert_eq!(ProcessRole::of(line.clone()), ProcessRole::CommandLine(line));

@@ -4,9 +4,8 @@
 //! signals that are neither blocked nor handled. Children inherit the mask: each role clears it first.
 
 use std::cell::Cell;
-use std::io::{self, PipeReader, Read};
+use std::io;
 use std::os::fd::{AsFd, BorrowedFd};
-use std::time::{Duration, Instant};
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::signal::{SigSet, Signal, kill};
@@ -70,23 +69,12 @@ impl Supervisor {
         Self { last_resort: LastResort::KillParent(self.parent), ..self }
     }
 
-    /// Forwards signals to the only child until it has ended, or has sent its exit code. The pipe must not block.
-    pub(super) fn until_exit_code(&self, child: Pid, mut pipe: &PipeReader) -> u8 {
-        let mut code = [0];
-        loop {
-            match processes::reap() {
-                Reaped::One(_, ended) | Reaped::Unnamed(ended) => return ended.code,
-                // Impossible: the child is reaped only here.
-                Reaped::NoneLeft => return ProcessExit::unknown().code,
-                Reaped::StillRunning if pipe.read_exact(&mut code).is_ok() => return code[0],
-                Reaped::StillRunning => {
-                    if let Some(received) = self.next_to_forward([pipe.as_fd()]) {
-                        // The child may be ending.
-                        let _ = kill(child, received.signal);
-                    }
-                }
-            }
-        }
+    /// Forwards signals to the child until it has ended.
+    pub(super) fn until_ended(&self, child: Pid) -> ProcessExit {
+        self.until_ended_or(child, None, |received| {
+            // The child may be ending.
+            let _ = kill(child, received.signal);
+        })
     }
 
     /// Passes signals to `forward` until the child has ended. Once the deadline has passed, kills every descendant.
@@ -115,27 +103,17 @@ impl Supervisor {
         }
     }
 
-    /// Waits until no child is left, but no longer than the limit, and returns whether none is. Kills nothing.
-    #[expect(clippy::disallowed_methods, reason = "no validity rests on it")]
-    pub(super) fn until_none_left(&self, limit: Duration) -> bool {
-        let begun = Instant::now();
-        while processes::reap() != Reaped::NoneLeft {
-            if begun.elapsed() >= limit {
-                return false;
-            }
-            self.next(PollTimeout::from(SWEEP_PAUSE_MS), None);
+    /// Waits until no child is left. Kills nothing, and forwards nothing.
+    pub(super) fn until_none_left(&self) {
+        while processes::reap_all() {
+            self.next(PollTimeout::NONE, None);
         }
-        true
     }
 
     /// Kills every descendant and waits until none is left.
     pub(super) fn end_all(&self) {
-        loop {
-            match processes::reap() {
-                Reaped::NoneLeft => return,
-                Reaped::One(..) | Reaped::Unnamed(_) => {}
-                Reaped::StillRunning => self.sweep(),
-            }
+        while processes::reap_all() {
+            self.sweep();
         }
     }
 

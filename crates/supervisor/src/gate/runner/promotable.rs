@@ -204,7 +204,7 @@ impl Runner {
     fn start_promotable(&mut self, node: &mut PromotableProcess) {
         let now = clock::now().at;
         let election = self.leadership.election().to_owned();
-        match self.children.starter().start(self.command(None)) {
+        match self.start_command(None) {
             Ok(child) => {
                 tracing::info!(%election, pid = child.pid.as_raw(), "command started");
                 node.work = Some(ProcessTree::new(child, &election, None, now));

@@ -22,7 +22,7 @@ use super::lease::Lease;
 use super::work::KillReason;
 use super::{ExecOutcome, OnLost, Report, Runner, set_environment};
 use crate::gate::children::Child;
-use crate::guardian::{Isolation, Task, work_command};
+use crate::guardian::{Task, work_command};
 use crate::processes::ProcessExit;
 
 /// Lines for `sh -c` that promote and demote the process. Exit code 0 means success.
@@ -91,7 +91,7 @@ impl Runner {
     /// Starts a promotion or demotion. It runs outside of the process's PID namespace, and dies with this program.
     pub(super) fn start_line(&self, line: &str, term: Term) -> io::Result<Child> {
         let command = ["sh", "-c", line].map(OsString::from).to_vec();
-        let mut command = work_command(Isolation::Group, &Task { command, ..self.plan.task.clone() });
+        let mut command = work_command(&Task { command, ..self.plan.task.clone() });
         command.process_group(0).stdin(Stdio::null());
         set_environment(&mut command, &self.environment(Some(term)));
         self.children.starter().start(command)

@@ -76,9 +76,8 @@ impl Runner {
         let now = clock::now();
         let lease = self.lease(term, now)?;
         let now = now.at;
+        let started = self.fence.arm(&lease.claim, now).and_then(|()| self.start_command(Some(term)));
         let election = self.leadership.election();
-        let command = self.command(Some(term));
-        let started = self.fence.arm(&lease.claim, now).and_then(|()| self.children.starter().start(command));
         let child = match started {
             Ok(child) => child,
             Err(error) => {
