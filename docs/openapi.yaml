@@ -659,6 +659,8 @@ components:
         ended: { type: [string, "null"], description: Why it ended (docs/operations.md). }
         by: { type: [string, "null"], description: "Who asked for the end: a person, or the candidate on trial." }
         nobodyLedMs: { type: [number, "null"], description: How long nobody had led before it. }
+        exitCode: { type: integer, description: "The exit code of the command of `exec`, if that ended by itself." }
+        cutOff: { type: string, description: "How `exec` cut work off: `stopped`, `killed` or `children` (docs/operations.md)." }
 
     Event:
       type: object

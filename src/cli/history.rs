@@ -7,8 +7,8 @@ use jiff::Timestamp;
 use quorate_admin::history::History;
 use quorate_config::{Config, Loaded, duration};
 use quorate_proto::Term;
-use quorate_runtime::Tenure;
 use quorate_runtime::steering::gap_text;
+use quorate_runtime::{JobEnd, Tenure};
 
 use super::flags::{ConfigFlags, of_asking};
 use super::output::OutputFormat;
@@ -91,9 +91,18 @@ fn row(tenure: &Tenure, leading: &[Term]) -> [String; 8] {
                 .or_else(leads),
         ),
         or_dash(to.as_deref().and_then(|to| lasted(from, to))),
-        or_dash(ended.as_ref().map(|ended| format!("{ended}{by}"))),
+        or_dash(ended.as_ref().map(|ended| format!("{ended}{by}{}", result(tenure)))),
         or_dash(nobody_led_ms.map(gap_text)),
     ]
+}
+
+/// What became of the command, in parentheses; empty if there is nothing to add to the reason.
+fn result(tenure: &Tenure) -> String {
+    let is_completed = tenure.ended.as_deref() == Some(JobEnd::Completed.word());
+    let code = tenure.exit_code.filter(|_| !is_completed).map(|code| format!("exit code {code}"));
+    let cut_off = tenure.cut_off.as_ref().map(|how| format!("cut off: {how}"));
+    let parts: Vec<_> = code.into_iter().chain(cut_off).collect();
+    if parts.is_empty() { String::new() } else { format!(" ({})", parts.join(", ")) }
 }
 
 /// Rounded to seconds, or in milliseconds below one second; `None` if the end is before the beginning.

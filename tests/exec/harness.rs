@@ -10,7 +10,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use quorate_testkit::candidate::{Agent, Launch, Voters, children, count, eventually, has_lease, is_held};
 use quorate_testkit::not_tested;
-use quorate_testkit::process::quorate;
+use quorate_testkit::process::{quorate, said};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -206,6 +206,15 @@ impl Stage {
     pub fn is_released(&self, log: &str) {
         let may_be_held = usize::from(count(log, "voter error") + count(log, "released at") > 0);
         assert!(self.voters_held() <= may_be_held, "{log}");
+    }
+
+    /// A command of `quorate` for the election of this stage, and what it prints.
+    pub fn operate(&self, arguments: &[&str]) -> String {
+        said(tolerant_quorate(arguments, &self.voters).arg("--election=orders"))
+    }
+
+    pub fn history(&self) -> Vec<Value> {
+        serde_json::from_str(&self.operate(&["history", "--output=json"])).unwrap()
     }
 
     /// How many voters have a holder or its lease.

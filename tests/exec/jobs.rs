@@ -7,9 +7,8 @@ use nix::sys::signal::Signal;
 use quorate_local::RestartData;
 use quorate_testkit::candidate::{Agent, Voters, count, eventually};
 use quorate_testkit::process::said;
-use serde_json::Value;
 
-use crate::harness::{Stage, tolerant_quorate};
+use crate::harness::Stage;
 use crate::{ENDLESS, STEADY, TTL};
 
 const CRONTAB: [&str; 6] = ["--acquire-timeout", "0", "--on-exit", "exit", "--hold-at-least", "5s"];
@@ -141,15 +140,9 @@ fn a_job_begins_again_after_a_loss_if_that_was_chosen() {
     eventually("it begins again", || stage.text("runs").lines().count() == 2);
 }
 
-/// A command of `quorate` for the election of this stage, and what it prints.
-fn operate(stage: &Stage, arguments: &[&str]) -> String {
-    said(tolerant_quorate(arguments, &stage.voters).arg("--election=orders"))
-}
-
 /// Why each leadership ended, by `quorate history`.
 fn ends(stage: &Stage) -> Vec<String> {
-    let history: Vec<Value> = serde_json::from_str(&operate(stage, &["history", "--output=json"])).unwrap();
-    history.iter().filter_map(|tenure| Some(tenure["ended"].as_str()?.to_owned())).collect()
+    stage.history().iter().filter_map(|tenure| Some(tenure["ended"].as_str()?.to_owned())).collect()
 }
 
 #[test]
@@ -166,7 +159,7 @@ fn the_history_says_whether_a_job_completed_failed_or_was_cut_off() {
 
     let held = stage.exec("one", &[&job[..], &["--hold-at-least=1h"]].concat(), "true");
     eventually("it keeps the lease", || count(&held.log(), "keeping the lease") == 1);
-    operate(&stage, &["pause", "--for=1h"]);
+    stage.operate(&["pause", "--for=1h"]);
     let (code, log) = held.ended();
     assert_eq!((code, count(&log, "the job was stopped")), (Some(0), 0), "{log}");
     assert_eq!(ends(&stage), ["completed", "failed", "interrupted", "completed"]);
@@ -180,7 +173,7 @@ fn the_conflict_exit_code_is_only_for_a_job_that_another_host_runs() {
     stage.settled("runs");
     assert_eq!(stage.exec("second", &options, LONG_JOB).ended().0, Some(0));
 
-    operate(&stage, &["pause", "--for=1h"]);
+    stage.operate(&["pause", "--for=1h"]);
     assert_eq!(first.ended().0, Some(75), "it was cut off");
     assert_eq!(stage.exec("second", &options, LONG_JOB).ended().0, Some(75), "in a pause");
     assert_eq!(ends(&stage), ["pause"]);

@@ -21,6 +21,7 @@ mod pod_stops;
 mod probes;
 mod probes_http2;
 mod reduced_safety;
+mod results;
 mod roles;
 mod set_options;
 mod several;

@@ -40,7 +40,7 @@ pub struct Status {
 impl Status {
     /// Polls the voters, and then their Sentinels and nodes.
     pub async fn read(poller: &ElectionPoller<'_>) -> Self {
-        Self { elections: poller.poll().await, groups: poller.groups().await }
+        Self { elections: poller.poll_with_failure().await, groups: poller.groups().await }
     }
 
     /// Whether the two differ in more than the values that change all the time, such as round trips.

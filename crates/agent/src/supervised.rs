@@ -11,8 +11,8 @@ use quorate_host::clock;
 use quorate_proto::{Cooldown, Moment, Now};
 use quorate_redis::{object_name, without_slot};
 use quorate_runtime::{
-    CandidateControl, Claim, Directory, ElectionHandle, MetricEvent, MetricsSink, Resigner, StopDecision,
-    WorkEnd, WorkState,
+    CandidateControl, Claim, CooldownCause, Directory, ElectionHandle, MetricEvent, MetricsSink, Resigner,
+    StopDecision, WorkState,
 };
 use quorate_supervisor::gate::runner::{Acquire, CommandPlan, Obstacle, Report};
 use quorate_supervisor::gate::worker_health::WorkerElections;
@@ -67,6 +67,11 @@ impl Election for LocalElection {
                     }
                     handle.work_failed(clock::now().at.plus(pause));
                 }
+                handle.set_cooldown_cause(if has_failed {
+                    CooldownCause::WorkFailed
+                } else {
+                    CooldownCause::CommandEnded
+                });
                 resigner.resign(Cooldown::For(pause));
             }
             Report::Work(term, state) => handle.set_work_state(term, state),
@@ -85,13 +90,11 @@ impl Election for LocalElection {
                         if has_failed { WorkState::Failed } else { WorkState::Stopped },
                     );
                 }
-                if let Some(term) = term.filter(|_| how == WorkEnd::Exited && code == 0 && !has_failed) {
-                    handle.work_completed(term);
-                }
                 if code == 0 {
                     handle.work_succeeded();
                 }
             }
+            Report::Result(term, result) => handle.set_run_result(term, result),
             Report::JobEnded(term, end) => handle.job_ended(term, end),
         }
     }

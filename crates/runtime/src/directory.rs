@@ -74,6 +74,7 @@ impl ElectionEntry {
         let until = clock::now().at.plus(away);
         let mut noted = self.away_until.lock().unwrap_or_else(PoisonError::into_inner);
         *noted = Some(noted.map_or(until, |before| before.latest(until)));
+        self.handle.set_cooldown_cause(crate::CooldownCause::Request(until));
         self.resigner.resign(Cooldown::For(away));
     }
 

@@ -20,6 +20,7 @@ use tokio::sync::{broadcast, watch};
 
 pub(super) use self::changes::LeaderChange;
 pub(super) use self::operator_state::OperatorState;
+pub use self::work::CooldownCause;
 pub(super) use self::work::{WorkRecord, WorkResults};
 use super::candidate_info::CandidateInfo;
 use super::events::{ElectionEvent, Leader, rfc3339};

@@ -50,7 +50,7 @@ pub use control::{CandidateControl, DesiredState, ElectionProgress, ForeignRecor
 pub use directory::{Directory, ElectionEntries, ElectionEntry, Mode};
 pub use events::{ElectionEvent, ElectionEventKind, HolderInfo, Leader, Transition, printable, rfc3339};
 pub use gate_metrics::{GateErrorKind, GateName};
-pub use handle::ElectionHandle;
+pub use handle::{CooldownCause, ElectionHandle};
 pub use idle_polls::poll_voters;
 pub use metrics_sink::{
     AttemptResult, ENDS, ElectionReason, MetricEvent, MetricsSink, OperationKind, end_word, reset_word,
@@ -72,7 +72,7 @@ use quorate_host::clock;
 use quorate_proto::{Candidate, LeasePolicy, ResetPolicy, Timing};
 use quorate_redis::Notification;
 pub use quorate_redis::VoterErrorKind;
-pub use quorate_work::{Claim, JobEnd, Margins, StopDecision, WorkEnd, WorkState};
+pub use quorate_work::{Claim, JobEnd, Margins, RunResult, StopDecision, WorkEnd, WorkState};
 
 /// How many release notifications may wait for the election's task: several from each of nine voters. Further ones are
 /// dropped, and the next poll finds the release.

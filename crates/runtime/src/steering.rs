@@ -42,7 +42,8 @@ use quorate_proto::balance::MemberId;
 
 pub use self::history::{Tenure, gap_text};
 pub use self::history_query::{
-    read as read_history, read_settled as read_settled_history, replicate as replicate_history,
+    read as read_history, read_last_failure, read_settled as read_settled_history,
+    replicate as replicate_history,
 };
 pub use self::local_candidate::Preference;
 pub use self::note_store::{BulkReader, ListedSet, NoteStore};

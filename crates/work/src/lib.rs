@@ -8,5 +8,5 @@ mod state;
 mod watchdog;
 
 pub use claim::{Claim, ENDS, Margins, StopDecision};
-pub use state::{JobEnd, WorkEnd, WorkState};
+pub use state::{CutOff, JobEnd, RunResult, WorkEnd, WorkState};
 pub use watchdog::Watchdog;

@@ -48,3 +48,25 @@ words! {
         Interrupted = "interrupted",
     }
 }
+
+words! {
+    /// How Quorate has cut work off, which may be incomplete therefore.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+    pub enum CutOff {
+        /// A command that is meant to end by itself was asked to stop.
+        Stopped = "stopped",
+        /// The command, or a process of it, did not stop in time.
+        Killed = "killed",
+        /// The command ended by itself, and processes that it had started were stopped.
+        Children = "children",
+    }
+}
+
+/// What the history keeps of the last run of a term's command.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RunResult {
+    /// Its exit code as a shell shows it, if it ended by itself.
+    pub exit_code: Option<u8>,
+    /// Whether it was cut off.
+    pub cut_off: Option<CutOff>,
+}

@@ -24,12 +24,17 @@ pub(super) fn table(report: &Report, wall_us: u64, paint: Paint) -> String {
     if let Some(state) = report.work {
         fact("work", state.word(), report.unready_work().map_or(Mark::Good, |_| Mark::Bad));
     }
+    if let Some(failure) = &report.last_failure {
+        let code = failure.exit_code.map_or_else(String::new, |code| format!(" with exit code {code}"));
+        let at = time_and_age(failure.to.as_deref(), wall_us);
+        fact("failed", &format!("on {}{code}, at {at}", failure.identity), Mark::Warn);
+    }
     if let Some(pause) = &report.pause {
         fact("paused", &pause.details(), Mark::Warn);
     }
     if let Some(leader) = &report.leader {
         fact("term", &leader.leader.term.to_string(), Mark::None);
-        fact("since", &since(leader, wall_us), Mark::None);
+        fact("since", &time_and_age(leader.since.as_deref(), wall_us), Mark::None);
         let ttl = report.ttl_ms.map_or_else(String::new, |ttl| format!(" of {}", seconds(ttl)));
         let validity = seconds(report.validity_remaining_ms);
         fact("validity", &format!("{validity} left{ttl}, as the voters see it"), Mark::None);
@@ -130,15 +135,15 @@ pub(super) fn voters_mark(report: &Report) -> Mark {
     if report.margin.may_fail.is_some() || report.are_voters_new { Mark::None } else { Mark::Bad }
 }
 
-fn since(leader: &LeaderReport, wall_us: u64) -> String {
-    let Some(since) = &leader.since else { return "unknown".to_owned() };
-    let then_us = since.parse().ok().and_then(|at: jiff::Timestamp| u64::try_from(at.as_microsecond()).ok());
+fn time_and_age(time: Option<&str>, wall_us: u64) -> String {
+    let Some(time) = time else { return "unknown".to_owned() };
+    let then_us = time.parse().ok().and_then(|at: jiff::Timestamp| u64::try_from(at.as_microsecond()).ok());
     match then_us.and_then(|then_us| wall_us.checked_sub(then_us)) {
         Some(us) => {
             let whole = Duration::from_secs(us / 1_000_000);
-            format!("{since} ({} ago)", quorate_config::duration::format(whole))
+            format!("{time} ({} ago)", quorate_config::duration::format(whole))
         }
-        None => since.clone(),
+        None => time.to_owned(),
     }
 }
 

@@ -94,6 +94,14 @@ fn a_browser_sees_that_the_work_of_the_leader_is_not_ready() {
     assert_eq!(page.value("document.querySelectorAll('#candidates .good').length"), 0);
 }
 
+#[test]
+#[ignore = "needs Chromium"]
+fn a_browser_sees_the_exit_code_of_a_failed_command() {
+    let voters = Voters::experienced(3, TTL);
+    let one = Launch::exec("one", voters.urls(), TTL, &[], &["sh", "-c", "sleep 600 & exit 3"]).start();
+    open(&one).shows("failed (exit code 3, cut off: children)");
+}
+
 /// With the names of real pods, of today and of another day.
 fn assert_history_has_one_line_per_row(page: &mut Browser, mut status: Value) {
     const POD: &str = "billing-reconciler-7c9f8d6b5d-x2x4v";

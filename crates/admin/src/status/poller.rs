@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use futures_util::future::OptionFuture;
 use quorate_config::Config;
 use quorate_host::clock;
 use quorate_proto::TrustServers;
-use quorate_runtime::steering::{CandidateStatus, OperatorRequests};
+use quorate_runtime::steering::{CandidateStatus, OperatorRequests, read_last_failure};
 use quorate_runtime::{Leader, VoterChangeStatus, WorkState};
 use serde::Serialize;
 
@@ -83,6 +84,15 @@ impl<'a> ElectionPoller<'a> {
 
     /// Polls all of them.
     pub async fn poll(&self) -> StatusReport {
+        self.read(false).await
+    }
+
+    /// The same, with the last failure of a single election. That reads the history, which costs the voters more.
+    pub(super) async fn poll_with_failure(&self) -> StatusReport {
+        self.read(true).await
+    }
+
+    async fn read(&self, with_failure: bool) -> StatusReport {
         let Self { config, voters } = self;
         // The first poll connects to the voters. It also shows whether they respond if a set has no names.
         let mut first = Report::new(&config.election, &voters.poll().await);
@@ -90,7 +100,11 @@ impl<'a> ElectionPoller<'a> {
         let mut requests = OperatorRequests::default();
         let Some(set) = &config.election_set else {
             let notes = notes.for_leader(first.leader.as_ref().map(|shown| &shown.leader)).await;
-            let candidates = tokio::join!(notes.candidates(), notes.read(&mut requests)).0;
+            let failure =
+                OptionFuture::from(with_failure.then(|| read_last_failure(&notes, &config.election)));
+            let (candidates, _, failure) =
+                tokio::join!(notes.candidates(), notes.read(&mut requests), failure);
+            first.last_failure = failure.flatten().map(Box::new);
             first = with_work(first, &candidates);
             first.candidates = candidates.into_iter().map(CandidateReport::from).collect();
             return StatusReport::One(Box::new(with_pause(first, &requests)));

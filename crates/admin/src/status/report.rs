@@ -4,7 +4,7 @@
 //! role, phase, transitions) is null, and what only the voters know is added.
 
 use quorate_proto::{Term, TrustServers, VoterList, VoterSet, whole_ms};
-use quorate_runtime::{Leader, Pause, VoterChangeStatus, WorkState, voter_change};
+use quorate_runtime::{Leader, Pause, Tenure, VoterChangeStatus, WorkState, voter_change};
 use serde::Serialize;
 
 use super::candidate::CandidateReport;
@@ -110,6 +110,9 @@ pub struct Report {
     /// The state of the leader's work, if it publishes one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub work: Option<WorkState>,
+    /// The last leadership whose work has failed, if that was lately or nobody has led since.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_failure: Option<Box<Tenure>>,
     /// The last holder of the lease, if it is not certain that somebody leads.
     pub last_holder: Option<LeaderReport>,
     /// Each voter, in the order of the configuration.
@@ -189,6 +192,7 @@ impl Report {
             notes_for_people: notes::for_people(polls, &conditions, are_voters_new),
             are_voters_new,
             work: None,
+            last_failure: None,
             candidates: Vec::new(),
             pause: None,
             last_transitions: (),

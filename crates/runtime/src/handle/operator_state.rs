@@ -5,9 +5,9 @@ use std::time::Duration;
 use quorate_proto::{EndReason, Now, Term};
 
 use super::ElectionHandle;
-use crate::JobEnd;
 use crate::metrics_sink::end_word;
 use crate::steering::{HandoverReason, Pause, Tenure};
+use crate::{JobEnd, RunResult};
 
 /// The part of the status that `steering` reads and writes.
 #[derive(Default)]
@@ -34,6 +34,7 @@ pub(crate) struct EndedTerm {
     pub(crate) why: &'static str,
     /// Who requested it.
     pub(crate) by: Option<String>,
+    pub(crate) run: RunResult,
 }
 
 impl ElectionHandle {
@@ -68,7 +69,7 @@ impl ElectionHandle {
     pub(crate) fn failure_times(&self) -> Vec<f64> {
         let observations = self.observations();
         let failed = observations.operator_state.history.iter().rev();
-        let failed = failed.filter(|tenure| tenure.ended.as_deref() == Some(JobEnd::Failed.word()));
+        let failed = failed.filter(|tenure| tenure.has_failed());
         let ends = failed.filter_map(|tenure| tenure.to.as_ref()?.parse::<jiff::Timestamp>().ok());
         ends.map(|end| end.as_duration().as_secs_f64()).collect()
     }
@@ -107,7 +108,8 @@ impl ElectionHandle {
         let from_us = claim.since_wall_us;
         let to_us = now.wall_us.saturating_sub(late_us);
         let (why, by) = self.cause_of_end(term, end_word(reason));
-        self.observations().operator_state.ended = Some(EndedTerm { term, from_us, to_us, why, by });
+        let run = self.run_result(term);
+        self.observations().operator_state.ended = Some(EndedTerm { term, from_us, to_us, why, by, run });
     }
 
     pub(crate) fn set_cause(&self, term: Term, cause: HandoverReason, by: Option<String>) {

@@ -6,7 +6,7 @@ use quorate_host::clock;
 use quorate_proto::{Moment, Term};
 
 use super::ElectionHandle;
-use crate::WorkState;
+use crate::{RunResult, WorkState};
 
 /// The latest report about the work.
 #[derive(Clone, Copy, Debug)]
@@ -15,11 +15,23 @@ pub(crate) struct WorkRecord {
     term: Term,
     state: WorkState,
     since: Moment,
-    /// The command of this term has ended by itself with 0.
-    is_completed: bool,
+    /// How the command of this term has ended.
+    run: RunResult,
     /// The work of this term has been ready.
     was_ready: bool,
     results: WorkResults,
+    cooldown_cause: Option<CooldownCause>,
+}
+
+/// Why a candidate with a command does not campaign for a while.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CooldownCause {
+    /// It was asked to resign, until then at least.
+    Request(Moment),
+    /// Its command has ended without an error.
+    CommandEnded,
+    /// Its work has failed.
+    WorkFailed,
 }
 
 /// How work has ended since somebody last asked.
@@ -35,9 +47,10 @@ impl WorkRecord {
             term: 0,
             state: WorkState::Stopped,
             since: Moment::default(),
-            is_completed: false,
+            run: RunResult::default(),
             was_ready: false,
             results: WorkResults::default(),
+            cooldown_cause: None,
         }
     }
 }
@@ -50,7 +63,9 @@ impl ElectionHandle {
         if work.term == term && (work.state == state || work.state == WorkState::Failed) {
             return;
         }
-        work.is_completed &= work.term == term;
+        if work.term != term {
+            work.run = RunResult::default();
+        }
         work.was_ready = state == WorkState::Ready || work.was_ready && work.term == term;
         work.results.has_failed |= state == WorkState::Failed;
         work.term = term;
@@ -60,14 +75,41 @@ impl ElectionHandle {
         self.notify_deadlines();
     }
 
-    /// Records that the command of this term has ended by itself with 0.
-    pub fn work_completed(&self, term: Term) {
+    /// Records how the command of this term has ended. To be called before the lease is released.
+    pub fn set_run_result(&self, term: Term, run: RunResult) {
         if let Some(work) = self.observations().work.as_deref_mut().filter(|work| work.term == term) {
-            work.is_completed = true;
+            work.run = run;
             // A server that prints its usage and ends has not worked.
-            work.results.has_completed |= work.was_ready;
+            work.results.has_completed |= work.was_ready && run.exit_code == Some(0);
         }
         self.notify_deadlines();
+    }
+
+    /// How the command of this term has ended, unless a later one has begun.
+    pub(crate) fn run_result(&self, term: Term) -> RunResult {
+        self.observations()
+            .work
+            .as_deref()
+            .filter(|work| work.term == term)
+            .map(|work| work.run)
+            .unwrap_or_default()
+    }
+
+    /// Records the cause of the cooldown that follows. A request that still lasts stays the cause.
+    pub fn set_cooldown_cause(&self, cause: CooldownCause) {
+        let now = clock::now().at;
+        let mut observations = self.observations();
+        let Some(work) = observations.work.as_deref_mut() else { return };
+        let is_requested =
+            matches!(work.cooldown_cause, Some(CooldownCause::Request(until)) if now.is_before(until));
+        if !is_requested || matches!(cause, CooldownCause::Request(_)) {
+            work.cooldown_cause = Some(cause);
+        }
+    }
+
+    /// The cause of the present or the last cooldown, if this candidate has a command.
+    pub(crate) fn cooldown_cause(&self) -> Option<CooldownCause> {
+        self.observations().work.as_deref()?.cooldown_cause
     }
 
     /// How work has ended since the last call.
@@ -106,7 +148,7 @@ impl ElectionHandle {
         };
         let (state, since) = match work {
             WorkRecord { term, .. } if term != claim.term => (WorkState::Starting, claim.since),
-            WorkRecord { is_completed: true, .. } => return None,
+            WorkRecord { run: RunResult { exit_code: Some(0), .. }, .. } => return None,
             WorkRecord { state, since, .. } => (state, since),
         };
         let is_running = matches!(state, WorkState::Starting | WorkState::Ready | WorkState::Unready);

@@ -10,6 +10,7 @@ use quorate_proto::Term;
 use quorate_redis::{MAX_NOTE_TTL, Note};
 use serde::{Deserialize, Serialize};
 
+use crate::JobEnd;
 use crate::events::{printable, rfc3339};
 
 /// For a leader that wrote no end, although another one followed.
@@ -49,6 +50,13 @@ pub struct Tenure {
     pub by: Option<String>,
     /// How long nobody had led before, if the leader knew when the one before it had ended.
     pub nobody_led_ms: Option<f64>,
+    /// The exit code of the command of `quorate exec`, if that ended by itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub exit_code: Option<u8>,
+    /// How `quorate exec` cut work off: `stopped` (a job, before its end), `killed` (it did not stop in time), or
+    /// `children` (processes that the command left behind).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cut_off: Option<String>,
 }
 
 impl Tenure {
@@ -64,8 +72,20 @@ impl Tenure {
     }
 
     fn read(note: &Note) -> Option<Self> {
-        let Self { election, identity, cluster, term, from, to, ended_before: _, ended, by, nobody_led_ms } =
-            serde_json::from_str(&note.text).ok()?;
+        let Self {
+            election,
+            identity,
+            cluster,
+            term,
+            from,
+            to,
+            ended_before: _,
+            ended,
+            by,
+            nobody_led_ms,
+            exit_code,
+            cut_off,
+        } = serde_json::from_str(&note.text).ok()?;
         let shown = |text: Option<String>| text.as_deref().map(printable);
         Some(Self {
             election: printable(&election),
@@ -78,6 +98,8 @@ impl Tenure {
             ended: shown(ended),
             by: shown(by),
             nobody_led_ms,
+            exit_code,
+            cut_off: shown(cut_off),
         })
     }
 
@@ -85,6 +107,11 @@ impl Tenure {
     pub(super) fn is_unsettled(&self, wall_us: u64) -> bool {
         let lately = rfc3339(wall_us.saturating_sub(SETTLES_AFTER_US));
         self.is_expired() && self.to.as_ref().or(self.ended_before.as_ref()) > Some(&lately)
+    }
+
+    /// Whether it ended because its work failed.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.ended.as_deref() == Some(JobEnd::Failed.word())
     }
 
     /// Whether its leader has not written down why it ended.
@@ -214,6 +241,8 @@ mod tests {
             ended: Some("clock_diverged".to_owned()),
             by: Some("\"".repeat(1000)),
             nobody_led_ms: Some(1_234_567_890.1),
+            exit_code: Some(255),
+            cut_off: Some("children".to_owned()),
             ..tenure("", 1, Some("2026-01-02T03:04:11.000Z"))
         };
         let note = longest.note();

@@ -13,9 +13,12 @@ use super::history::{Tenure, election_of, gathered, merged};
 use super::history_recorder::{MAX_CONCURRENT_BUCKETS, READ_DELAY};
 use super::note_store::{Bucket, NoteStore};
 use super::retention::in_order;
+use crate::events::rfc3339;
 
 /// How many buckets one request reads. A full one takes a server about half a millisecond.
 const BUCKETS_PER_REQUEST: usize = 8;
+/// For how long a failure is shown once another leadership has followed, in microseconds: five minutes, as on the page.
+const FAILURE_SHOWN_US: u64 = 300_000_000;
 
 /// The latest leaderships of an election, oldest first. `None` if no quorum of voters responds.
 pub async fn read(note_store: &NoteStore, election: &str) -> Option<Vec<Tenure>> {
@@ -35,6 +38,15 @@ pub async fn read_settled(note_store: &NoteStore, name: Option<&str>) -> Option<
     }
     tokio::time::sleep(READ_DELAY).await;
     read_slots(note_store, name).await
+}
+
+/// The last leadership of an election whose work has failed, if that was lately or nobody has led since.
+pub async fn read_last_failure(note_store: &NoteStore, election: &str) -> Option<Tenure> {
+    let history = read(note_store, election).await?;
+    let lately = rfc3339(clock::now().wall_us.saturating_sub(FAILURE_SHOWN_US));
+    let (later_ones, failure) =
+        history.into_iter().rev().enumerate().find(|(_, tenure)| tenure.has_failed())?;
+    (later_ones == 0 || failure.to.as_ref() > Some(&lately)).then_some(failure)
 }
 
 async fn read_slots(note_store: &NoteStore, name: Option<&str>) -> Option<Vec<Tenure>> {

@@ -15,6 +15,7 @@ use super::history::{Tenure, concluded, election_of, gathered};
 use super::history_query::read_elsewhere;
 use super::note_store::{Bucket, NoteStore};
 use super::retention::{removals, repairs, take_excess};
+use crate::RunResult;
 use crate::events::{ElectionEvent, ElectionEventKind, rfc3339};
 use crate::handle::ElectionHandle;
 
@@ -247,9 +248,17 @@ impl BucketRecorder {
             }
             (ElectionEventKind::Released | ElectionEventKind::Lost, Some(term)) => {
                 let Some(led) = self.leads.remove(&(info.election.clone(), term)) else { return };
-                let end = handle.end_of(term).map(|end| (end.to_us, Some(end.why), end.by));
-                let (to_us, why, by) = end.unwrap_or((wall_us, event.reason, None));
-                self.queue(Tenure { to: Some(rfc3339(to_us)), ended: why.map(str::to_owned), by, ..led });
+                let end = handle.end_of(term).map(|end| (end.to_us, Some(end.why), end.by, end.run));
+                let (to_us, why, by, run) =
+                    end.unwrap_or((wall_us, event.reason, None, RunResult::default()));
+                self.queue(Tenure {
+                    to: Some(rfc3339(to_us)),
+                    ended: why.map(str::to_owned),
+                    by,
+                    exit_code: run.exit_code,
+                    cut_off: run.cut_off.map(|how| how.word().to_owned()),
+                    ..led
+                });
             }
             _ => {}
         }

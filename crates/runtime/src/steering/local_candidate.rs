@@ -9,6 +9,7 @@ use quorate_redis::Note;
 
 use super::placement::{SteeringEntries, SteeringEntry};
 use super::roster::CandidateStatus;
+use crate::CooldownCause;
 use crate::candidate_info::CandidateInfo;
 use crate::handle::ElectionHandle;
 use crate::status::Phase;
@@ -139,9 +140,16 @@ impl LocalCandidate {
             |after: Duration| self.able_since.is_some_and(|since| now.observer_elapsed(since) >= after);
         let wants_back = self.failback.is_some_and(is_settled) && !self.holds_back;
         self.wants_share = !(self.is_withdrawn || is_away || is_failing);
+        // The history has the code only when the term has ended.
+        let exit_code = only.and_then(|entry| entry.handle.run_result(entry.handle.term(now)?).exit_code);
+        let unable = unable.map(|why| match exit_code {
+            Some(code @ 1..) => format!("{why}: its command ended with exit code {code}"),
+            _ => why.to_owned(),
+        });
         let shared = &mut self.candidate;
-        let is_news = shared.unable.as_deref() != unable || shared.wants_back != wants_back;
-        (shared.unable, shared.wants_back) = (unable.map(str::to_owned), wants_back);
+        let is_news = shared.unable != unable || shared.wants_back != wants_back;
+        shared.unable = unable;
+        shared.wants_back = wants_back;
         is_news
     }
 
@@ -183,9 +191,13 @@ fn election_obstacle(
         // Reported before the lease is released, so that no candidate defers to this one.
         Phase::Stopping => Some(HANDING_OVER),
         _ if !control.is_campaigning() => has_begun.then_some("its program does not campaign now"),
-        Phase::Resigned => {
-            Some("it was asked to resign, and campaigns again when the time of `resign --for` is over")
-        }
+        Phase::Resigned => Some(match handle.cooldown_cause() {
+            Some(CooldownCause::WorkFailed) => FAILED,
+            Some(CooldownCause::CommandEnded) => "its command has ended there, and is not started again yet",
+            Some(CooldownCause::Request(_)) | None => {
+                "it was asked to resign, and campaigns again when the time of `resign --for` is over"
+            }
+        }),
         _ => None,
     })
 }

@@ -16,7 +16,7 @@ use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use quorate_host::clock;
 use quorate_proto::{Moment, Term, whole_ms};
-use quorate_work::WorkEnd;
+use quorate_work::{CutOff, RunResult, WorkEnd};
 use tokio::sync::{mpsc, oneshot};
 
 use super::Commands;
@@ -298,6 +298,12 @@ impl ElectionCommand {
                 code: KILLED,
                 has_failed: !is_expected,
             });
+            if let Some(term) = term {
+                self.election.report(Report::Result(
+                    term,
+                    RunResult { exit_code: None, cut_off: Some(CutOff::Killed) },
+                ));
+            }
         }
         match child.outcome {
             _ if child.is_exit_requested => {}

@@ -64,6 +64,14 @@ const end = (led, leader) => {
   return led.term === leader?.term ? 'now' : '';
 };
 
+const whyEnded = ({ ended, by, exitCode, cutOff }) => {
+  const result = [
+    exitCode !== undefined && ended !== 'completed' && `exit code ${exitCode}`,
+    cutOff && `cut off: ${cutOff}`,
+  ].filter(Boolean).join(', ');
+  return [ended, by && `by ${by}`, result && `(${result})`].filter(Boolean).join(' ');
+};
+
 const holder = (voter, leader) => {
   if (voter.holdsLeader) return [called(leader), 'name good'];
   return voter.foreignKey ? ['another client', 'bad'] : 'nobody';
@@ -183,7 +191,7 @@ const showOne = (status) => {
     [whole(led), 'name'],
     time(led.from),
     end(led, leader),
-    [led.by ? `${led.ended} by ${led.by}` : led.ended ?? '', 'name'],
+    [whyEnded(led), 'name'],
     String(led.term),
   ]));
   fill('changes', [...status.lastTransitions].reverse().map((change) => [

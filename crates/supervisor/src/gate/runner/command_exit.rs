@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Term, end_word};
-use quorate_work::{JobEnd, WorkEnd, WorkState};
+use quorate_work::{CutOff, JobEnd, RunResult, WorkEnd, WorkState};
 
 use super::lease::Lease;
 use super::work::ProcessTree;
@@ -54,42 +54,75 @@ impl Runner {
         if has_failed {
             tracing::warn!(%election, term, code = ended.code, "the command failed");
         }
-        if let Some(term) =
-            term.filter(|_| self.plan.on_exit == OnExit::Hold && how == WorkEnd::Exited && ended.code == 0)
+        let is_by_itself = reason.is_none() && !was_signalled && !work.is_overdue;
+        let result = RunResult {
+            exit_code: is_by_itself.then_some(ended.code),
+            cut_off: self.cut_off(work, is_by_itself),
+        };
+        if let Some(term) = term.filter(|_| self.plan.on_exit == OnExit::Hold && result.exit_code == Some(0))
         {
             // This command is meant to end, even before a probe has seen it.
             self.report(Report::Work(term, WorkState::Ready));
         }
         self.report(Report::Ended { term, how, code: ended.code, has_failed });
+        if let Some(term) = term {
+            self.report(Report::Result(term, result));
+        }
         let lasted = now.observer_elapsed(work.begun);
         let has_failed = has_failed || work.is_given_up;
         let ending = CommandExit { ended, reason, was_signalled, was_killed, has_failed, lasted };
+        if !is_by_itself {
+            self.warn_if_incomplete(work, term, &ending);
+        }
         match term {
             // Otherwise the history would take the end of the process for a shutdown.
             Some(term) if self.is_fatal_failure(&ending) && !work.is_overdue => {
                 self.report(Report::JobEnded(term, JobEnd::Failed));
             }
             Some(term) if self.plan.on_exit == OnExit::Exit => {
-                self.report_job(term, &ending, work.is_overdue);
+                self.report_job(term, work, result);
             }
             _ => {}
         }
         ending
     }
 
-    /// Reports for the history how a command ended that is not run again. A service that was stopped is not new.
-    fn report_job(&self, term: Term, ending: &CommandExit, is_overdue: bool) {
-        let code = ending.ended.code;
-        if is_overdue {
-            self.report(Report::JobEnded(term, JobEnd::Interrupted));
-        } else if ending.reason.is_none() && !ending.was_signalled {
-            self.report(Report::JobEnded(term, if code == 0 { JobEnd::Completed } else { JobEnd::Failed }));
-        } else if self.plan.is_job() {
-            tracing::warn!(election = %self.leadership.election(), term, code,
-                reason = ending.reason.map_or("signal", end_word),
-                "the job was stopped before its end, and may be incomplete");
-            self.report(Report::JobEnded(term, JobEnd::Interrupted));
+    /// A service that stops in time when it is asked to has not been cut off.
+    fn cut_off(&self, work: &ProcessTree, is_by_itself: bool) -> Option<CutOff> {
+        if is_by_itself {
+            (work.are_children_cut_off || work.was_killed()).then_some(CutOff::Children)
+        } else if work.was_killed() {
+            Some(CutOff::Killed)
+        } else {
+            (work.is_overdue || self.plan.runs_once()).then_some(CutOff::Stopped)
         }
+    }
+
+    /// For a command that has not ended by itself. `--hold-at-most` has a warning of its own.
+    fn warn_if_incomplete(&self, work: &ProcessTree, term: Option<Term>, ending: &CommandExit) {
+        let election = self.leadership.election();
+        let reason = ending.reason.map_or(if work.is_overdue { "overdue" } else { "signal" }, end_word);
+        if self.plan.runs_once() && !work.is_overdue {
+            tracing::warn!(%election, term, code = ending.ended.code, reason,
+                "the job was stopped before its end, and may be incomplete");
+        }
+        if ending.was_killed {
+            tracing::warn!(%election, term, reason,
+                "the work was killed, and may be incomplete: it has to stop within timing.drainTimeout in a handover, and \
+                 within timing.stopGrace otherwise");
+        }
+    }
+
+    /// Reports for the history how a command ended that is not run again. A service that was stopped is not new.
+    fn report_job(&self, term: Term, work: &ProcessTree, result: RunResult) {
+        let end = match result.exit_code {
+            Some(0) if result.cut_off.is_none() => JobEnd::Completed,
+            Some(0) => JobEnd::Interrupted,
+            Some(_) => JobEnd::Failed,
+            None if work.is_overdue || self.plan.is_job() => JobEnd::Interrupted,
+            None => return,
+        };
+        self.report(Report::JobEnded(term, end));
     }
 
     pub(super) fn disarm_fence(&mut self) {

@@ -117,6 +117,11 @@ impl CommandPlan {
         demotion.into_iter().chain(pause)
     }
 
+    /// Whether the command is meant to end by itself, and is not started again then.
+    pub(super) fn runs_once(&self) -> bool {
+        matches!(self.on_exit, OnExit::Exit | OnExit::Hold) && self.roles.is_none()
+    }
+
     /// Whether the command is a job: it runs once, and only if this candidate is elected in time.
     pub(super) fn is_job(&self) -> bool {
         self.acquire != Acquire::Forever && self.on_exit == OnExit::Exit

@@ -53,6 +53,8 @@ pub(super) struct ProcessTree {
     pub(super) is_overdue: bool,
     /// It was asked to stop because a probe or hook has failed.
     pub(super) is_given_up: bool,
+    /// The command ended by itself, and the processes that it left behind had to be stopped.
+    pub(super) are_children_cut_off: bool,
     ended_at: Moment,
     signalled_leftovers: bool,
     killed: Option<Moment>,
@@ -74,6 +76,7 @@ impl ProcessTree {
             end: None,
             is_overdue: false,
             is_given_up: false,
+            are_children_cut_off: false,
             ended_at: now,
             signalled_leftovers: false,
             killed: None,
