@@ -66,6 +66,10 @@ pub(super) struct ExecArguments {
     /// lease. It then counts as having ended with 124 [default: never]
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = positive)]
     hold_at_most: Option<Duration>,
+    /// After the command has ended by itself, keep the lease for up to this time while processes that it has started
+    /// finish. Then stop them, with a warning [default: 30s for a job; 1s for a service, and as process 1 of a container]
+    #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = positive)]
+    children_timeout: Option<Duration>,
     #[arg(
         long,
         help = "Let up to N processes run the command at a time, 1 to 64. Each has a slot of its own, from 0 to N - 1, \
@@ -197,6 +201,7 @@ impl ExecArguments {
             conflict_exit_code: self.conflict_exit_code,
             hold_at_least: self.hold_at_least,
             hold_at_most: self.hold_at_most,
+            children_timeout: self.children_timeout,
             limit: self.limit,
             pid_namespace: match self.pid_namespace {
                 Namespace::Auto => PidNamespace::Auto,

@@ -13,6 +13,7 @@ mod harness;
 mod health;
 mod host;
 mod jobs;
+mod leftovers;
 mod lifecycle;
 mod limits;
 mod other_users;

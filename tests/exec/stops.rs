@@ -170,7 +170,11 @@ fn what_a_command_leaves_behind_is_ended_before_the_lease_is_released() {
         let stage = Stage::new(STEADY);
         let line = "setsid sh -c 'trap \"\" TERM; touch left; while :; do sleep 0.05; done' & \
                     while ! test -e left; do sleep 0.01; done";
-        let agent = stage.exec("one", &[&["--on-exit", "exit"], &shelter[..]].concat(), line);
+        let agent = stage.exec(
+            "one",
+            &[&["--on-exit=exit", "--children-timeout=100ms"], &shelter[..]].concat(),
+            line,
+        );
         let (code, log) = agent.ended();
         assert_eq!((code, count(&log, "released")), (Some(0), 1), "{log}");
         assert!(stage.path("left").exists() && stage.work("one").is_empty(), "{:?}", stage.work("one"));

@@ -44,6 +44,8 @@ pub struct ExecSettings {
     pub hold_at_least: Duration,
     /// How long the command may run for one term.
     pub hold_at_most: Option<Duration>,
+    /// How long the processes that the command leaves behind may go on; `None`: longer for a job than for a service.
+    pub children_timeout: Option<Duration>,
     /// How many processes may run the command at a time.
     pub limit: usize,
     /// Whether the command gets a PID namespace.
@@ -120,6 +122,7 @@ impl ExecSettings {
             watchdog: watchdog(config),
             hold_at_least: self.hold_at_least,
             hold_at_most: self.hold_at_most,
+            children_timeout: self.children_timeout,
             health: self.health.clone(),
             lifecycle: self.lifecycle.clone(),
             backoffs: Backoffs::new(self.health_backoff),

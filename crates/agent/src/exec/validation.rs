@@ -66,6 +66,10 @@ fn roles_conflict(settings: &ExecSettings) -> Option<&'static str> {
             settings.hold_at_most.is_some(),
             "--hold-at-most: it is for jobs, and not for a command that can be promoted",
         ),
+        (
+            settings.children_timeout.is_some(),
+            "--children-timeout: it is for jobs, and not for a command that can be promoted",
+        ),
         (settings.limit > 1, "--limit: only the leader's command is promoted, and there is one leader"),
     ];
     is_given.into_iter().find_map(|(is_given, message)| is_given.then_some(message))

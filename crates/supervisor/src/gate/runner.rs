@@ -12,6 +12,7 @@ mod cleanup;
 mod command_exit;
 mod kill_deadline;
 mod lease;
+mod leftovers;
 mod min_hold;
 mod outer_leases;
 mod plan;

@@ -82,6 +82,8 @@ pub struct CommandPlan {
     pub hold_at_least: Duration,
     /// How long the command may run for one term.
     pub hold_at_most: Option<Duration>,
+    /// How long the processes that the command leaves behind may go on, if the user has chosen that.
+    pub children_timeout: Option<Duration>,
     /// The health check.
     pub health: Option<Check>,
     /// The probes and hooks.

@@ -4,6 +4,7 @@ use std::future::pending;
 use std::time::Duration;
 
 use futures_util::future::{LocalBoxFuture, OptionFuture};
+use nix::sys::signal::Signal;
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Term, end_word, whole_ms};
 use quorate_work::WorkState;
@@ -11,7 +12,7 @@ use quorate_work::WorkState;
 use super::kill_deadline::Limit;
 use super::lease::Lease;
 use super::work::{KillReason, ProcessTree, SWEEP_PAUSE};
-use super::{GateCommand, OnExit, Report, Runner};
+use super::{GateCommand, OnExit, Report, Runner, leftovers, stops_standby};
 use crate::gate::lifecycle::Failure;
 use crate::guardian::{Task, container_stop_signal};
 
@@ -24,6 +25,8 @@ struct Leading {
     reason: Option<EndReason>,
     /// The end of `--hold-at-most`, until it has passed.
     due: Option<Moment>,
+    /// Until when the processes that the command has left behind may finish, while that time lasts.
+    children_due: Option<Moment>,
     /// The `preStop` hook, while it runs. The stop signal follows it.
     pre_stop: Option<LocalBoxFuture<'static, ()>>,
 }
@@ -43,7 +46,7 @@ impl Runner {
                 break;
             }
             self.check_deadlines(&mut leading);
-            if leading.limit.is_some() {
+            if leading.limit.is_some() || leading.work.end.is_some() {
                 // Work that must end is not checked any more. A check that hangs would count as a process that is left.
                 (unhealthy, failing) = (Box::pin(pending()), Box::pin(pending()));
             } else {
@@ -57,7 +60,7 @@ impl Runner {
                 _ = moves.changed() => {}
                 // If the kernel refuses the timer, this loop checks again at once.
                 rung = self.alarm.wait(wake, now) => drop(rung),
-                signal = self.forwards.next() => leading.work.forward(signal, clock::now().at),
+                signal = self.forwards.next() => self.forward(&mut leading, signal),
                 why = &mut unhealthy => {
                     self.resign_unhealthy(&leading.work, &why);
                     unhealthy = Box::pin(pending());
@@ -97,6 +100,7 @@ impl Runner {
             limit: None,
             reason: None,
             due: self.plan.hold_at_most.map(|longest| now.plus(longest)),
+            children_due: None,
             pre_stop: None,
         })
     }
@@ -106,10 +110,7 @@ impl Runner {
         let now = clock::now();
         self.apply_renewals(&mut leading.lease, now.at);
         if leading.work.end.is_some() && leading.limit.is_none() {
-            let left = leading.work.left_to_stop(self.plan.task.drain_timeout);
-            // Processes that it has started may take a while to end.
-            self.report(Report::Work(leading.lease.term, WorkState::Stopping));
-            leading.limit = Some(Limit::after(now.at, left.unwrap_or(self.plan.task.stop_grace)));
+            self.wait_for_children(leading, now.at);
         }
         if leading.limit.is_none()
             && let Some((reason, limit)) = self.check_soft_deadline(&mut leading.lease, now)
@@ -126,7 +127,9 @@ impl Runner {
                 "the preStop hook is cut short: the time to stop or the lease is nearly over");
             self.send_stop_signal(leading);
         }
-        leading.work.signal_leftovers(self.plan.task.stop_signal);
+        if leading.children_due.is_none() {
+            leading.work.signal_leftovers(self.plan.task.stop_signal);
+        }
         let claim = &leading.lease.claim;
         if leading.limit.is_some_and(|limit| !now.at.is_before(limit.instant(claim))) {
             let reason =
@@ -137,6 +140,34 @@ impl Runner {
             || now.at.is_before(leading.work.begun.plus(self.plan.hold_at_least));
         if leading.reason.is_none() && !is_kept {
             self.resign_if_stuck(&mut leading.work, now.at);
+        }
+    }
+
+    /// The command has ended although `exec` had not asked it to stop, and has left processes behind.
+    fn wait_for_children(&self, leading: &mut Leading, now: Moment) {
+        let Some(ended) = leading.work.end else { return };
+        if leading.children_due.is_none() {
+            self.report(Report::Work(leading.lease.term, WorkState::Stopping));
+            // A forwarded signal that has stopped the command is meant for them, too.
+            if let Some(left) = leading.work.left_to_stop(self.plan.task.drain_timeout) {
+                return leading.limit_by(Limit::after(now, left));
+            }
+            let end = now.plus(leftovers::timeout(&self.plan, ended.code));
+            leading.children_due = Some(leading.due.take().map_or(end, |due| due.earliest(end)));
+        }
+        if leading.children_due.take_if(|due| !now.is_before(*due)).is_some() {
+            self.cut_off_children(&mut leading.work, leftovers::TIMED_OUT);
+            leading.limit_by(Limit::after(now, self.plan.task.stop_grace));
+        }
+    }
+
+    /// After the end of the command, a signal means what it means to a standby.
+    fn forward(&self, leading: &mut Leading, signal: Signal) {
+        if leading.children_due.is_none() {
+            leading.work.forward(signal, clock::now().at);
+        } else if stops_standby(signal) {
+            tracing::info!(signal = signal.as_str(), "shutting down");
+            self.shutdown.cancel();
         }
     }
 
@@ -153,6 +184,8 @@ impl Runner {
                     self.send_stop_signal(leading);
                 }
             }
+        } else if leading.children_due.take().is_some() {
+            self.cut_off_children(&mut leading.work, end_word(reason));
         } else if leading.pre_stop.is_some() && reason != EndReason::Resigned {
             self.send_stop_signal(leading);
         }
@@ -244,7 +277,10 @@ impl Leading {
             Some(limit) => limit.instant(&self.lease.claim),
             None => self.lease.claim.soft,
         };
-        self.due.into_iter().chain(self.hook_deadline(task)).fold(wake, Moment::earliest)
+        [self.due, self.children_due, self.hook_deadline(task)]
+            .into_iter()
+            .flatten()
+            .fold(wake, Moment::earliest)
     }
 
     /// When a `preStop` hook that still runs is cut short.

@@ -1,0 +1,105 @@
+//! Processes that a command leaves behind finish under the lease, or are reported as cut off.
+
+use std::fs;
+use std::process::Command;
+use std::time::Duration;
+
+use nix::sys::signal::Signal;
+use quorate_testkit::candidate::{count, eventually, lines, logged_us, throughout};
+use quorate_testkit::process::said;
+
+use crate::STEADY;
+use crate::harness::{FAMILY, GROUP, Stage, beater, shelters};
+use crate::under::ENTRY_POINT;
+
+const JOB: [&str; 2] = ["--acquire-timeout=0", "--on-exit=exit"];
+const WARNING: &str = "stopping the processes that the command left behind";
+
+#[test]
+fn the_archive_of_a_job_is_whole_although_its_script_ends_first() {
+    for shelter in shelters() {
+        let stage = Stage::new(STEADY);
+        let line =
+            "bash -c 'seq 1000 | tee >(until test -e go; do sleep 0.05; done; gzip >dump.gz) >/dev/null'";
+        let job = stage.exec("one", &[JOB, shelter].concat(), line);
+        eventually("the script has ended", || job.status()["work"] == "stopping");
+        job.signal(Signal::SIGUSR1);
+        // Longer than the children of a service get.
+        throughout(Duration::from_secs(2), || assert!(job.term().is_some()));
+        fs::write(stage.path("go"), "").unwrap();
+        let (code, log) = job.ended();
+        assert_eq!((code, count(&log, WARNING)), (Some(0), 0), "{log}");
+        assert_eq!(said(Command::new("gzip").arg("-dc").arg(stage.path("dump.gz"))).lines().count(), 1000);
+        assert!(stage.operate(&["history"]).contains("  completed  "));
+    }
+}
+
+#[test]
+fn a_job_that_leaves_a_daemon_behind_ends_with_a_warning_and_does_not_look_complete() {
+    for shelter in shelters() {
+        for limit in [&["--children-timeout=200ms"][..], &["--children-timeout=1h", "--hold-at-most=3s"]] {
+            let stage = Stage::new(STEADY);
+            let (code, log) =
+                stage.exec("one", &[&JOB, &shelter, limit].concat(), "setsid sleep 600 &").ended();
+            assert!(code == Some(0) && lines(&log, WARNING)[0]["level"] == "WARN", "{log}");
+            assert!(stage.work("one").is_empty());
+            let history = stage.operate(&["history"]);
+            assert!(history.contains("  interrupted (exit code 0, cut off: children)  "), "{history}");
+        }
+    }
+}
+
+#[test]
+fn the_orphans_of_a_service_and_of_a_container_do_not_get_the_time_of_a_job() {
+    for (on_exit, code, is_contained) in [("release", 0, false), ("exit", 3, false), ("exit", 0, true)] {
+        if is_contained && shelters().len() < 2 {
+            continue;
+        }
+        let stage = Stage::new(STEADY);
+        let launch = stage.launch(
+            "one",
+            &[GROUP, ["--on-exit", on_exit]].concat(),
+            &format!("sleep 20 & exit {code}"),
+        );
+        let one = if is_contained { launch.under("unshare", &ENTRY_POINT) } else { launch }.start();
+        let log = if on_exit == "exit" {
+            one.ended().1
+        } else {
+            one.logged("command ended");
+            one.log()
+        };
+        assert!(count(&log, WARNING) > 0, "the orphan has slept to its end: {log}");
+        let waited_us = logged_us(&lines(&log, WARNING)[0]) - logged_us(&lines(&log, "command started")[0]);
+        assert!(waited_us >= 990_000, "{log}");
+    }
+}
+
+#[test]
+fn a_pause_or_a_signal_ends_the_wait_and_the_command_is_not_run_again() {
+    for signal in [None, Some(Signal::SIGTERM), Some(Signal::SIGHUP)] {
+        let stage = Stage::new(STEADY);
+        let job = stage.exec("one", &["--on-exit=exit", "--children-timeout=1h"], "sleep 600 &");
+        eventually("the script has ended", || job.status()["work"] == "stopping");
+        match signal {
+            Some(signal) => job.signal(signal),
+            None => drop(stage.operate(&["pause", "--for=1h"])),
+        }
+        let (code, log) = job.ended();
+        assert_eq!((code, count(&log, WARNING), count(&log, "released")), (Some(0), 1, 1), "{log}");
+        assert_eq!(stage.history()[0]["cutOff"], "children");
+    }
+}
+
+#[test]
+fn children_that_are_waited_for_are_dead_before_the_lease_ends() {
+    for shelter in shelters() {
+        let stage = Stage::for_killing();
+        let options = [&shelter[..], &["--children-timeout=1h"]].concat();
+        let one = stage.exec("one", &options, &format!("{} &", beater("family")));
+        stage.settled("ready");
+        stage.voters.stop(0..2);
+        stage.ended_in_time(&one, &FAMILY);
+        assert_eq!(one.logged(WARNING)[0]["reason"], "lapsed");
+        stage.voters.resume(0..2);
+    }
+}
