@@ -29,8 +29,8 @@ pub(super) struct ExecArguments {
     /// which does not even end the shell [default: TERM]
     #[arg(long, value_name = "SIGNAL", value_parser = signal)]
     stop_signal: Option<Signal>,
-    /// After the command has ended by itself: hand over, campaign and run it again; or end with its exit code; or go
-    /// on leading without it
+    /// After the command has ended by itself: hand over, campaign and run it again; or, after exit code 0, restart it at
+    /// once under the same lease; or end with its exit code; or go on leading without it
     #[arg(long, value_enum, default_value_t = WhenExited::Release)]
     on_exit: WhenExited,
     /// After the command has ended with an error, or has failed a probe or hook: do as after any other end;
@@ -103,6 +103,7 @@ pub(super) struct ExecArguments {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum WhenExited {
     Release,
+    Restart,
     Exit,
     Hold,
 }
@@ -136,6 +137,9 @@ Examples:
   /usr/local/bin/quorate exec --election nightly --acquire-timeout 0 \\
     --on-exit exit --hold-at-least 1m --pid-namespace never \\
     --listen 127.0.0.1:0 -- /usr/local/bin/report
+
+  # a consumer that ends with 0 after some messages, to be started afresh
+  quorate exec --config quorate.yaml --on-exit restart -- ./consume --limit 100
 
   # at most three exports at a time, each for an hour at most
   quorate exec --election export --limit 3 --hold-at-most 1h \\
@@ -188,6 +192,7 @@ impl ExecArguments {
             stop_signal: self.stop_signal,
             on_exit: match self.on_exit {
                 WhenExited::Release => OnExit::Release,
+                WhenExited::Restart => OnExit::Restart,
                 WhenExited::Exit => OnExit::Exit,
                 WhenExited::Hold => OnExit::Hold,
             },

@@ -72,7 +72,7 @@ fn bad_options_are_usage_errors_with_what_is_allowed() {
         ("--acquire-timeout", "10", "a duration with its unit"),
         ("--health-http", "https://x", "http://HOST"),
         ("--health-interval", "0", "more than 0"),
-        ("--on-exit", "restart", "release"),
+        ("--on-exit", "again", "release, restart"),
         ("--acquire-timeout", "-5s", "a duration with its unit"),
         ("--health-interval", "1s", "--health-http <URL>|--health-tcp <HOST:PORT>|--health-cmd <LINE>"),
     ] {

@@ -22,6 +22,7 @@ mod pod_stops;
 mod probes;
 mod probes_http2;
 mod reduced_safety;
+mod restarts;
 mod results;
 mod roles;
 mod set_options;

@@ -12,7 +12,7 @@ use quorate_proto::{Cooldown, Moment, Now};
 use quorate_redis::{object_name, without_slot};
 use quorate_runtime::{
     CandidateControl, Claim, CooldownCause, Directory, ElectionHandle, MetricEvent, MetricsSink, Resigner,
-    StopDecision, WorkState,
+    StopDecision, WorkEnd, WorkState,
 };
 use quorate_supervisor::gate::runner::{Acquire, CommandPlan, Obstacle, Report};
 use quorate_supervisor::gate::worker_health::WorkerElections;
@@ -93,6 +93,11 @@ impl Election for LocalElection {
                 if code == 0 {
                     handle.work_succeeded();
                 }
+            }
+            Report::Restarting(term, cut_off) => {
+                metrics_sink.record(MetricEvent::WorkEnded(WorkEnd::Exited));
+                handle.work_restarts(term, cut_off);
+                handle.work_succeeded();
             }
             Report::Result(term, result) => handle.set_run_result(term, result),
             Report::JobEnded(term, end) => handle.job_ended(term, end),

@@ -55,6 +55,10 @@ fn roles_conflict(settings: &ExecSettings) -> Option<&'static str> {
             "--on-exit hold: nobody leads without a command that can be promoted",
         ),
         (
+            settings.on_exit == OnExit::Restart,
+            "--on-exit restart: a command that can be promoted is started again anyway, as a standby. Remove the flag",
+        ),
+        (
             settings.acquire_timeout.is_some(),
             "--acquire-timeout: a command that can be promoted runs on standbys, too",
         ),
@@ -75,8 +79,13 @@ fn roles_conflict(settings: &ExecSettings) -> Option<&'static str> {
     is_given.into_iter().find_map(|(is_given, message)| is_given.then_some(message))
 }
 
-/// What contradicts `--hold-at-most`.
+/// What contradicts `--hold-at-least` or `--hold-at-most`.
 fn hold_conflict(settings: &ExecSettings) -> Option<&'static str> {
+    if settings.on_exit == OnExit::Restart && !settings.hold_at_least.is_zero() {
+        return Some(
+            "--hold-at-least keeps a command from running again, and --on-exit restart runs it again; remove one of the two",
+        );
+    }
     let longest = settings.hold_at_most?;
     if settings.on_exit == OnExit::Hold {
         return Some("--hold-at-most: --on-exit hold keeps the lease without a limit; remove one of the two");

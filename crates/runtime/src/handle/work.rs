@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{Moment, Term};
+use quorate_work::CutOff;
 
 use super::ElectionHandle;
 use crate::{RunResult, WorkState};
@@ -78,11 +79,20 @@ impl ElectionHandle {
     /// Records how the command of this term has ended. To be called before the lease is released.
     pub fn set_run_result(&self, term: Term, run: RunResult) {
         if let Some(work) = self.observations().work.as_deref_mut().filter(|work| work.term == term) {
-            work.run = run;
+            work.run = RunResult { cut_off: run.cut_off.or(work.run.cut_off), ..run };
             // A server that prints its usage and ends has not worked.
             work.results.has_completed |= work.was_ready && run.exit_code == Some(0);
         }
         self.notify_deadlines();
+    }
+
+    /// Records that the command has ended with 0, and runs again in this term.
+    pub fn work_restarts(&self, term: Term, cut_off: Option<CutOff>) {
+        if let Some(work) = self.observations().work.as_deref_mut().filter(|work| work.term == term) {
+            work.run.cut_off = cut_off.or(work.run.cut_off);
+            // Its runs may all be shorter than the time that proves a revision.
+            work.results.has_completed |= work.was_ready;
+        }
     }
 
     /// How the command of this term has ended, unless a later one has begun.

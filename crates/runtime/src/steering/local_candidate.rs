@@ -193,7 +193,9 @@ fn election_obstacle(
         _ if !control.is_campaigning() => has_begun.then_some("its program does not campaign now"),
         Phase::Resigned => Some(match handle.cooldown_cause() {
             Some(CooldownCause::WorkFailed) => FAILED,
-            Some(CooldownCause::CommandEnded) => "its command has ended there, and is not started again yet",
+            Some(CooldownCause::CommandEnded) => {
+                "its command has ended there, and is not started again yet; see `exec --on-exit restart`"
+            }
             Some(CooldownCause::Request(_)) | None => {
                 "it was asked to resign, and campaigns again when the time of `resign --for` is over"
             }

@@ -24,11 +24,21 @@ impl Backoff {
         self.shortest
     }
 
+    /// Begins with the shortest pause again.
+    pub(crate) fn reset(&mut self) {
+        self.next = self.shortest;
+    }
+
+    /// The same if work has outlasted the longest pause.
+    pub(crate) fn reset_after(&mut self, lasted: Duration) {
+        if lasted > self.longest {
+            self.reset();
+        }
+    }
+
     /// The pause after work that took this long. Work that outlasts the longest pause resets it to the shortest.
     pub fn after(&mut self, lasted: Duration) -> Duration {
-        if lasted > self.longest {
-            self.next = self.shortest;
-        }
+        self.reset_after(lasted);
         let pause = self.next;
         self.next = (pause * 2).min(self.longest);
         pause

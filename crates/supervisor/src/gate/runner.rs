@@ -19,6 +19,7 @@ mod plan;
 mod policy;
 mod promotable;
 mod report;
+mod restart;
 mod rights;
 mod roles;
 mod term;

@@ -49,7 +49,7 @@ impl Runner {
         let to_until_ms = lease.map(|lease| signed_ms(now, lease.claim.until));
         tracing::info!(%election, term, how = how.word(), code = ended.code, to_until_ms,
             "command ended, with all its processes");
-        let was_signalled = work.left_to_stop(self.plan.task.drain_timeout + SETTLE_TIME).is_some();
+        let was_signalled = self.was_signalled(work);
         let has_failed = reason.is_none() && !was_signalled && ended.code != 0;
         if has_failed {
             tracing::warn!(%election, term, code = ended.code, "the command failed");
@@ -87,8 +87,13 @@ impl Runner {
         ending
     }
 
+    /// Whether the command ended soon after a forwarded signal that may have asked it to stop.
+    pub(super) fn was_signalled(&self, work: &ProcessTree) -> bool {
+        work.left_to_stop(self.plan.task.drain_timeout + SETTLE_TIME).is_some()
+    }
+
     /// A service that stops in time when it is asked to has not been cut off.
-    fn cut_off(&self, work: &ProcessTree, is_by_itself: bool) -> Option<CutOff> {
+    pub(super) fn cut_off(&self, work: &ProcessTree, is_by_itself: bool) -> Option<CutOff> {
         if is_by_itself {
             (work.are_children_cut_off || work.was_killed()).then_some(CutOff::Children)
         } else if work.was_killed() {

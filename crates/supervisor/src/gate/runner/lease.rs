@@ -44,7 +44,7 @@ impl Runner {
         Some(Lease { term, claim, closing: Vec::new() })
     }
 
-    fn usable_claim(&self, term: Term, now: Now) -> Option<Claim> {
+    pub(super) fn usable_claim(&self, term: Term, now: Now) -> Option<Claim> {
         let is_current = |claim: &Claim| claim.term == term && claim.leads_before_soft(now.at);
         // A late renewal would leave a leader whose work never starts.
         if self.leadership.claim()?.term == term

@@ -20,6 +20,8 @@ pub const ELECTION: &str = "{election}";
 pub enum OnExit {
     /// Hand over, campaign again, run it again.
     Release,
+    /// After exit code 0, run it again under the same lease. Otherwise as `Release`.
+    Restart,
     /// Release the lease, and end with the command's exit code.
     Exit,
     /// Keep leading without the command.

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use quorate_proto::Term;
-use quorate_work::{JobEnd, RunResult, WorkEnd, WorkState};
+use quorate_work::{CutOff, JobEnd, RunResult, WorkEnd, WorkState};
 use serde::{Deserialize, Serialize};
 
 use super::policy::Backoffs;
@@ -41,6 +41,8 @@ pub enum Report {
         /// Whether it ended by itself with an error.
         has_failed: bool,
     },
+    /// The command of this term has ended with 0, and runs again. It says whether its children were cut off.
+    Restarting(Term, Option<CutOff>),
     /// The result of this term's command. It follows `Ended`.
     Result(Term, RunResult),
     /// The command of this term has ended, and is not run again.

@@ -11,6 +11,7 @@ use quorate_work::WorkState;
 
 use super::kill_deadline::Limit;
 use super::lease::Lease;
+use super::restart::Runs;
 use super::work::{KillReason, ProcessTree, SWEEP_PAUSE};
 use super::{GateCommand, OnExit, Report, Runner, leftovers, stops_standby};
 use crate::gate::lifecycle::Failure;
@@ -34,8 +35,22 @@ struct Leading {
 impl Runner {
     /// Runs the command for a term, until all its processes have ended.
     pub(super) async fn lead(&mut self, term: Term) {
+        let mut runs = Runs::new();
+        while let Some(leading) = self.run_once(term).await {
+            let goes_on = leading.reason.is_none() && leading.lease.closing.is_empty();
+            if !(goes_on && self.should_restart(&mut runs, &leading.work)) {
+                return self.finish(leading).await;
+            }
+            if !self.prepare_restart(term, &leading.work).await {
+                return;
+            }
+        }
+    }
+
+    /// Starts the command, and returns when all its processes have ended. `None`: it was not started.
+    async fn run_once(&mut self, term: Term) -> Option<Leading> {
         let mut moves = self.leadership.deadline_changes();
-        let Some(mut leading) = self.begin(term) else { return };
+        let mut leading = self.begin(term)?;
         let mut unhealthy = self.unhealthy(self.plan.health.clone(), Some(term));
         let mut failing = self.failing(term);
         loop {
@@ -43,7 +58,7 @@ impl Runner {
             let now = clock::now().at;
             leading.work.record_exit(now);
             if !any_left {
-                break;
+                return Some(leading);
             }
             self.check_deadlines(&mut leading);
             if leading.limit.is_some() || leading.work.end.is_some() {
@@ -72,7 +87,6 @@ impl Runner {
                 Some(()) = OptionFuture::from(leading.pre_stop.as_mut()) => self.send_stop_signal(&mut leading),
             }
         }
-        self.finish(leading).await;
     }
 
     fn begin(&mut self, term: Term) -> Option<Leading> {
@@ -257,7 +271,7 @@ impl Runner {
         }
         if let Some(outcome) = self.outcome_of(&ending) {
             self.end(outcome);
-        } else if ending.reason.is_none() && self.plan.on_exit == OnExit::Release {
+        } else if ending.reason.is_none() && !self.plan.runs_once() {
             let pause = self.back_off(&ending);
             tracing::info!(election = %self.leadership.election(), pause_ms = whole_ms(pause),
                 "handing over: the command has ended");

@@ -94,6 +94,11 @@ impl ProcessTree {
         }
     }
 
+    /// How long the command itself has run.
+    pub(super) fn ran_for(&self) -> Duration {
+        self.ended_at.observer_elapsed(self.begun)
+    }
+
     pub(super) fn was_killed(&self) -> bool {
         self.killed.is_some()
     }
