@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use futures_util::future::{join_all, select_all};
 use quorate::{EndReason, Leadership};
 
@@ -12,6 +13,14 @@ pub struct Leaderships(pub Vec<Leadership>);
 impl Leaderships {
     pub fn may_work(&self) -> bool {
         self.0.iter().all(Leadership::may_work)
+    }
+
+    /// Why the work must stop, if it must. To be called within a runtime.
+    pub fn stop_reason(&self) -> Option<EndReason> {
+        let ended = self.0.iter().find(|leadership| !leadership.may_work())?;
+        // The reason may follow a moment after the end of `hold_at_most`, or after the withdrawal of a lost lease.
+        let likely = if ended.holds() { EndReason::HeldTooLong } else { EndReason::Lost };
+        Some(ended.wait().now_or_never().unwrap_or(likely))
     }
 
     pub fn remaining(&self) -> Duration {

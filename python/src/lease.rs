@@ -224,6 +224,12 @@ impl Lease {
         self.read_leaderships(Leaderships::may_work)
     }
 
+    /// Why the work must stop; `None` if it may go on, or the lease has been released.
+    fn stop_reason(&self) -> Option<&'static str> {
+        let _inside = self.shared.get()?.service.runtime.enter();
+        self.read_leaderships(Leaderships::stop_reason).map(word)
+    }
+
     /// For how many seconds no other process can have it.
     fn remaining(&self) -> f64 {
         self.read_leaderships(Leaderships::remaining).as_secs_f64()

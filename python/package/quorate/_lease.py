@@ -28,6 +28,12 @@ if TYPE_CHECKING:
 #: How often a body is cancelled at most, and how many seconds lie in between at least.
 _MAX_CUTS, _AGAIN = 100, 0.01
 
+_STOP_REASONS = {
+    "lapsed": "the lease was not renewed in time; check the voters, and whether this process was stopped",
+    "lost": "a majority of the voters has lost the lease",
+    "suspended": "the machine or its clock stood still",
+    "held-too-long": "hold_at_most has passed",
+}
 
 AWAIT_THE_LOCK = "acquire() would block the event loop: write `lease = await lock`, or `async with lock as lease:`"
 
@@ -59,6 +65,7 @@ class _AnyLease:
 
     #: Whether its release only waits for the functions of `to_thread`.
     _is_ending = False
+    _has_warned_of_stop = False
 
     def __init__(self, native: _native.Lease, wanted: _deadlocks.Wanted, is_lock: bool = False) -> None:
         self._native = native
@@ -98,10 +105,11 @@ class _AnyLease:
 
         False early enough to finish what was begun: three tenths of the ttl before anybody else can have the name,
         unless the process was suspended. Compares the time at each call, so it needs no network and is right after a
-        pause. Once false it stays false.
+        pause. Once false it stays false. Unless it was released or is handed over, the first false logs a warning.
         """
         if self._native.may_work():
             return True
+        self._warn_of_stop()
         if not self._native.is_ours() and self._warned_in != os.getpid():
             self._warned_in = os.getpid()
             LOGGER.warning(
@@ -111,6 +119,25 @@ class _AnyLease:
                 os.getpid(),
             )
         return False
+
+    def _warn_of_stop(self) -> None:
+        """Work that stops in time ends without an error, and would look complete."""
+        reason = self._native.stop_reason()
+        if reason is None or reason == "released" or self._has_warned_of_stop:
+            return
+        self._has_warned_of_stop = True
+        LOGGER.warning(
+            "the work under the lease of %r (term %d) has to stop early, and may be incomplete: %s",
+            self.name,
+            self._native.term,
+            _STOP_REASONS.get(reason, reason),
+        )
+
+    def _verified(self, is_confirmed: bool) -> bool:
+        if not is_confirmed and self._native.may_work():
+            LOGGER.warning("no majority of the voters has confirmed the lease of %r: work may be left undone", self.name)
+        self._warn_of_stop()
+        return is_confirmed
 
     def remaining(self) -> float:
         """For how many seconds certainly nobody else has the name: a timeout for requests that must not last longer."""
@@ -166,7 +193,7 @@ class Lease(_AnyLease, _native.LeaseBlock):
         For acts that no resource can refuse. Costs a round trip. Keep the lease during the act, and finish within
         `remaining()`: only your own release ends that time early.
         """
-        return finish(self._native.verify())
+        return self._verified(finish(self._native.verify()))
 
     def wait(self, timeout: Duration | None = None) -> str | None:
         """Waits until the work must stop, and says why; `None` once the timeout has passed.
@@ -175,7 +202,9 @@ class Lease(_AnyLease, _native.LeaseBlock):
         be reached for too long, or the process was stopped), "lost" (a majority lost its data), "suspended" (the
         machine or its clock stood still) or "held-too-long" (`hold_at_most` has passed).
         """
-        return finish(self._native.wait(limit("timeout", timeout)))
+        reason = finish(self._native.wait(limit("timeout", timeout)))
+        self._warn_of_stop()
+        return reason
 
     def release(self) -> None:
         """Lets the next one have it at once. Call this when the work has stopped; a second call does nothing."""
@@ -239,11 +268,13 @@ class AsyncLease(_AnyLease):
 
     async def verify(self) -> bool:
         """As `Lease.verify`."""
-        return await finish_async(self._native.verify())
+        return self._verified(await finish_async(self._native.verify()))
 
     async def wait(self, timeout: Duration | None = None) -> str | None:
         """As `Lease.wait`."""
-        return await finish_async(self._native.wait(limit("timeout", timeout)))
+        reason = await finish_async(self._native.wait(limit("timeout", timeout)))
+        self._warn_of_stop()
+        return reason
 
     async def release(self) -> None:
         """As `Lease.release`, once the functions of `to_thread` have returned."""
@@ -291,6 +322,7 @@ class AsyncLease(_AnyLease):
         # The body itself may release it, and go on.
         if self._task is None or self._task.done() or not self._native.is_kept():
             return
+        self._warn_of_stop()
         self._cuts += 1
         self._task.cancel()
         # `asyncio.wait_for` may have dropped it. The clean-up of others has nine tenths of the remaining time.

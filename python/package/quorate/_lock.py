@@ -203,7 +203,8 @@ class Lock(_native.LockBlock):
         with _deadlocks.task_waits(wanted):
             while True:
                 pending = self._begin(_admission.pace(), is_holder)
-                if lease := AsyncLease(await finish_async(pending), wanted, is_lock=True):
+                lease = AsyncLease(await finish_async(pending), wanted, is_lock=True)
+                if lease._native.may_work():
                     break
                 await lease.release()
         if not is_holder:

@@ -234,6 +234,9 @@ class Lease:
     def may_work(self) -> bool:
         return self._is_kept and self.reason is None
 
+    def stop_reason(self) -> str | None:
+        return self.reason if self._is_kept else None
+
     def remaining(self) -> float:
         if not (self._is_kept and self._is_held):
             return 0.0
