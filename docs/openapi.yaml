@@ -535,6 +535,7 @@ components:
           type: array
           items: { $ref: "#/components/schemas/Leadership" }
         candidates: { $ref: "#/components/schemas/Candidates" }
+        absentRevisions: { $ref: "#/components/schemas/AbsentRevisions" }
 
     SetStatus:
       description: Of a process with several elections, if the request names none.
@@ -564,6 +565,7 @@ components:
               leader: { $ref: "#/components/schemas/Leader" }
               work: { $ref: "#/components/schemas/Work" }
         candidates: { $ref: "#/components/schemas/Candidates" }
+        absentRevisions: { $ref: "#/components/schemas/AbsentRevisions" }
 
     Candidates:
       description: Read from the voters at least every 10 s. A candidate that crashed is listed for up to 30 s.
@@ -576,14 +578,30 @@ components:
           address: { type: [string, "null"] }
           priority: { type: integer, minimum: 0 }
           unable: { type: [string, "null"], description: Why it cannot lead. }
-          revision:
-            description: Only with trials (docs/rollouts.md).
-            type: object
-            required: [name, standing, attempts]
-            properties:
-              name: { type: string }
-              standing: { enum: [pending, trial, proven, failed, untried] }
-              attempts: { type: integer, description: How often it has been tried. }
+          revision: { $ref: "#/components/schemas/Revision" }
+
+    AbsentRevisions:
+      description: The revisions that have been tried in vain, and have no candidate now. Absent if there are none.
+      type: array
+      items: { $ref: "#/components/schemas/Revision" }
+
+    Revision:
+      description: Only with trials (docs/rollouts.md).
+      type: object
+      required: [name, standing, attempts]
+      properties:
+        name: { type: string }
+        standing: { enum: [pending, trial, proven, failed, untried] }
+        attempts: { type: integer, description: How often it has been tried. }
+        cause:
+          description: Why its last trial failed. Absent if that is not known.
+          type: object
+          required: [kind]
+          properties:
+            kind: { enum: [exit, postStartHook, startupProbe, livenessProbe, healthCheck, timeout, other] }
+            code: { type: integer, description: "With `exit`: the exit code of the command." }
+            seconds: { type: integer, description: "With `timeout`: the time that the work had to get ready." }
+        retry: { type: string, description: The command that tries a failed revision again. }
 
     Work:
       description: The state of the leader's work. Absent if the leader has no command, or publishes no state.

@@ -1,12 +1,14 @@
-//! What proves a revision, and where the proof is kept.
+//! What proves a revision, where the proof is kept, and who shows why a trial has failed.
 
 use std::time::Duration;
 
 use quorate_testkit::candidate::{Agent, Launch, eventually, throughout};
+use quorate_testkit::manual::Shown;
+use serde_json::{Value, json};
 
 use crate::STEADY;
 use crate::harness::{Stage, tolerant_quorate};
-use crate::lifecycle::{needs, serves};
+use crate::lifecycle::{hook, needs, serves};
 use crate::work_state::switch_over;
 
 const STAYS: &str = "exec sleep 600";
@@ -25,13 +27,120 @@ fn ready(launch: Launch) -> Agent {
     agent
 }
 
+fn status(stage: &Stage, format: &str) -> String {
+    let mut command = tolerant_quorate(&["status", "--election=orders", "-o", format], &stage.voters);
+    String::from_utf8(command.output().unwrap().stdout).unwrap()
+}
+
+fn is_unready_because(agent: &Agent, reason: &str) {
+    eventually(reason, || matches!(agent.send_request("/readyz"), (503, text) if text.contains(reason)));
+}
+
+#[test]
+fn one_crash_fails_a_revision_and_the_verdict_stays_while_its_pod_is_down() {
+    const VERDICT: &str = "in 1 try (exit code 3). `quorate switchover --to 7c9d5b6f4-a` tries it again";
+    let stage = Stage::new(STEADY);
+    let old = ready(pod(&stage, "old", &[QUICK], STAYS));
+    let volume = format!("--state-dir={}", stage.file(""));
+    let options =
+        ["--on-failure=exit", "--min-ready=1h", &volume, "--termination-log", &stage.file("message")];
+    let broken = pod(&stage, "7c9d5b6f4-a", &options, "printf 'bad settings' > message; exit 3").start();
+    assert_eq!(broken.ended().0, Some(3));
+    let message = stage.text("message");
+    assert!(message.starts_with("bad settings\nquorate: ") && message.contains(VERDICT), "{message}");
+
+    let absent = json!([{"name": "7c9d5b6f4", "standing": "failed", "attempts": 1,
+        "cause": {"kind": "exit", "code": 3}, "retry": "quorate switchover --to 7c9d5b6f4-a"}]);
+    eventually("the JSON has the verdict", || {
+        serde_json::from_str::<Value>(&status(&stage, "json"))
+            .is_ok_and(|all| all["absentRevisions"] == absent)
+    });
+    Shown::on("rollouts.md", "failed").assert_becomes(|| status(&stage, "table"));
+    eventually("the old pod serves it", || old.status()["absentRevisions"] == absent);
+
+    // Here only its files know the verdict.
+    let elsewhere = Stage::new(STEADY);
+    let _old = ready(pod(&elsewhere, "old", &[QUICK], STAYS));
+    is_unready_because(&pod(&elsewhere, "7c9d5b6f4-a", &options, STAYS).start(), VERDICT);
+}
+
+#[test]
+fn the_verdict_names_the_probe_or_hook_that_failed() {
+    let stage = Stage::new(STEADY);
+    let _old = ready(pod(&stage, "old", &[QUICK], STAYS));
+    for (name, flag, handler, cause) in [
+        ("a", "--startup-probe", needs(&stage, "never", 1), "(the startup probe failed)"),
+        ("b", "--liveness-probe", needs(&stage, "never", 1), "(the liveness probe failed)"),
+        ("c", "--post-start", hook(&stage, "false"), "(the postStart hook failed)"),
+    ] {
+        let broken = pod(&stage, name, &["--min-ready=1h", flag, &handler], STAYS).start();
+        is_unready_because(&broken, cause);
+        broken.end();
+    }
+}
+
+#[test]
+fn a_revision_that_has_timed_out_is_tried_again_on_request() {
+    let stage = Stage::new(STEADY);
+    let _old = ready(pod(&stage, "old", &[QUICK], STAYS));
+    let options = ["--readiness-probe", &needs(&stage, "never", 1), "--trial-timeout=1s"];
+    let new = pod(&stage, "new", &options, STAYS).start();
+    is_unready_because(&new, "in 1 try (timeout: not ready after 1 s)");
+    eventually("the old one works again", || stage.text("runs").matches("old").count() == 2);
+    assert_eq!(switch_over(&stage, "new", &[]).0, Some(75));
+    is_unready_because(&new, "in 2 tries (timeout: not ready after 1 s)");
+}
+
+#[test]
+fn a_flag_asks_for_up_to_three_trials() {
+    let stage = Stage::new(STEADY);
+    for flag in ["--trials=0", "--trials=4", "--trials=false"] {
+        assert!(pod(&stage, "new", &[flag], STAYS).refused(2).contains("from 1 to 3"));
+    }
+    let _old = ready(pod(&stage, "old", &[QUICK], STAYS));
+    let new = pod(&stage, "new", &["--trials=3", "--min-ready=1h"], "exit 3").start();
+    is_unready_because(&new, "is not proven after 1 try (exit code 3), and waits for a trial");
+}
+
+#[test]
+fn a_pod_that_is_deleted_before_it_leads_leaves_the_trial_to_the_next_one() {
+    let stage = Stage::new(STEADY);
+    let stops_slowly = "trap 'touch stopping' TERM; touch trapped; while :; do sleep 0.05; done";
+    let old = pod(&stage, "old", &[QUICK], stops_slowly).environment("QUORATE_TIMING_DRAIN_TIMEOUT", "5m");
+    let _old = ready(old);
+    stage.settled("trapped");
+    let new = pod(&stage, "new", &[], STAYS).start();
+    stage.settled("stopping");
+    let (_, log) = new.end();
+    assert!(!log.contains("this revision has failed"), "{log}");
+    eventually("it gets another", || {
+        status(&stage, "table").contains("waits for a trial. No pod of it runs now")
+    });
+}
+
+#[test]
+fn a_trial_gets_its_timeout_from_the_start_of_the_proven_work() {
+    let stage = Stage::new(STEADY);
+    let options = [QUICK, "--readiness-probe", &needs(&stage, "runs", 1)];
+    // Work without a probe has no start time.
+    let _first = ready(pod(&stage, "first", &[QUICK], STAYS));
+    let pods = ["second", "third"].map(|name| ready(pod(&stage, name, &options, STAYS)));
+    let timeouts =
+        pods.each_ref().map(|one| one.logged("asking the leader to hand over")[0]["timeout_s"].as_u64());
+    // Two minutes, and the probe's timeout.
+    assert_eq!(timeouts, [Some(4 * 140), Some(140)]);
+    assert!(pods.iter().all(|one| !one.log().contains("this revision has failed")));
+}
+
 #[test]
 fn an_end_with_0_proves_a_revision_only_if_its_work_was_ready() {
     let stage = Stage::new(STEADY);
     let _old = ready(pod(&stage, "old", &[QUICK], STAYS));
     let usage = pod(&stage, "usage", &["--readiness-probe", &needs(&stage, "never", 1)], "true").start();
     eventually("the old one works again", || stage.text("runs").ends_with("usage\nold\n"));
-    eventually("the trial was in vain", || usage.send_request("/readyz").1.contains("is not proven after"));
+    eventually("the trial was in vain", || {
+        usage.send_request("/readyz").1.contains("(exit code 0 before it was ready)")
+    });
     usage.end();
     ready(pod(&stage, "brief", &[], "true"));
 }

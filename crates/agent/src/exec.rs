@@ -8,6 +8,7 @@ mod extension;
 mod outcome;
 mod settings;
 mod slots;
+mod termination_log;
 mod validation;
 
 use anyhow::Context;
@@ -57,18 +58,25 @@ pub fn run(loaded: Loaded, settings: &ExecSettings, supervision: Supervision) ->
     // Nobody checks the port of a job, and cron would mail the warning after each run.
     let is_job = settings.acquire_timeout.is_some();
     let taken_port = if is_job { TakenPort::Replace } else { TakenPort::ReplaceAndWarn };
-    campaign(&config, taken_port, stops, options, |AgentContext { address, shutdown, .. }| {
-        let plan = settings.command_plan(&config, isolation, address);
-        if is_set {
-            return extension::for_set(plan, &config, shutdown);
-        }
-        let command = SingleCommand::new(plan, settings, &config.election, shutdown, deadline_sender);
-        Ok(if settings.limit > 1 {
-            command.for_slots(&config.election, settings.limit)
-        } else {
-            command.for_election()
-        })
-    })
+    let mut elections = None;
+    let exit =
+        campaign(&config, taken_port, stops, options, |AgentContext { address, directory, shutdown }| {
+            elections = Some(directory);
+            let plan = settings.command_plan(&config, isolation, address);
+            if is_set {
+                return extension::for_set(plan, &config, shutdown);
+            }
+            let command = SingleCommand::new(plan, settings, &config.election, shutdown, deadline_sender);
+            Ok(if settings.limit > 1 {
+                command.for_slots(&config.election, settings.limit)
+            } else {
+                command.for_election()
+            })
+        });
+    if let Some(directory) = elections {
+        termination_log::write_verdict(&directory, settings.rollout.termination_log.as_deref());
+    }
+    exit
 }
 
 /// The signals that ask for a clean end. SIGHUP is forwarded to the command. SIGINT stays ignored if it was ignored

@@ -11,8 +11,8 @@ use quorate_host::clock;
 use quorate_proto::{Cooldown, Moment, Now};
 use quorate_redis::{object_name, without_slot};
 use quorate_runtime::{
-    CandidateControl, Claim, CooldownCause, Directory, ElectionHandle, MetricEvent, MetricsSink, Resigner,
-    StopDecision, WorkEnd, WorkState,
+    CandidateControl, Claim, CooldownCause, Directory, ElectionHandle, FailureCause, MetricEvent,
+    MetricsSink, Resigner, StopDecision, WorkEnd, WorkState,
 };
 use quorate_supervisor::gate::runner::{Acquire, CommandPlan, Obstacle, Report};
 use quorate_supervisor::gate::worker_health::WorkerElections;
@@ -75,6 +75,7 @@ impl Election for LocalElection {
                 resigner.resign(Cooldown::For(pause));
             }
             Report::Work(term, state) => handle.set_work_state(term, state),
+            Report::Unhealthy(term, cause) => handle.set_work_failed(term, cause),
             Report::RanOut(term) => resigner.ran_out(term),
             Report::Ended { term, how, code, has_failed } => {
                 metrics_sink.record(MetricEvent::WorkEnded(how));
@@ -83,12 +84,9 @@ impl Election for LocalElection {
                 }
                 if let Some(term) = term.filter(|_| has_failed) {
                     handle.term_failed(term);
-                }
-                if let Some(term) = term {
-                    handle.set_work_state(
-                        term,
-                        if has_failed { WorkState::Failed } else { WorkState::Stopped },
-                    );
+                    handle.set_work_failed(term, FailureCause::Exit { code });
+                } else if let Some(term) = term {
+                    handle.set_work_state(term, WorkState::Stopped);
                 }
                 if code == 0 {
                     handle.work_succeeded();

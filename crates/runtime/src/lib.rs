@@ -72,7 +72,7 @@ use quorate_host::clock;
 use quorate_proto::{Candidate, LeasePolicy, ResetPolicy, Timing};
 use quorate_redis::Notification;
 pub use quorate_redis::VoterErrorKind;
-pub use quorate_work::{Claim, JobEnd, Margins, RunResult, StopDecision, WorkEnd, WorkState};
+pub use quorate_work::{Claim, FailureCause, JobEnd, Margins, RunResult, StopDecision, WorkEnd, WorkState};
 
 /// How many release notifications may wait for the election's task: several from each of nine voters. Further ones are
 /// dropped, and the next poll finds the release.

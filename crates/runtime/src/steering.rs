@@ -50,7 +50,7 @@ pub use self::note_store::{BulkReader, ListedSet, NoteStore};
 pub use self::operator_requests::{MAX_PAUSES, OperatorRequests, Pause, Switchover, SwitchoverCause};
 pub(super) use self::ports::{EventPort, Schedulers, SteeringPort};
 pub use self::refusal::SwitchoverError;
-pub use self::rollout::{Revision, RevisionStanding, RevisionStatus, WorkPolicy};
+pub use self::rollout::{MAX_TRIALS, Revision, RevisionStanding, RevisionStatus, TrialTimeout, WorkPolicy};
 pub use self::roster::{CandidateStatus, Roster};
 pub use self::rule::HandoverReason;
 pub use self::switcher::{Switcher, switchover_channel};

@@ -4,9 +4,11 @@
 //! crate, so that neither depends on the other. It reads no clock and does no I/O.
 
 mod claim;
+mod failure;
 mod state;
 mod watchdog;
 
 pub use claim::{Claim, ENDS, Margins, StopDecision};
+pub use failure::FailureCause;
 pub use state::{CutOff, JobEnd, RunResult, WorkEnd, WorkState};
 pub use watchdog::Watchdog;

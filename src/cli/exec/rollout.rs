@@ -1,9 +1,11 @@
 //! The flags for trials of a new revision, and for work that stays unready.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
 use quorate_agent::exec::RolloutSettings;
+use quorate_runtime::steering::MAX_TRIALS;
 
 use crate::cli::flags::{positive, time};
 
@@ -21,13 +23,19 @@ pub(super) struct RolloutFlags {
     /// How long work must be ready to prove its revision
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", default_value = "5s", value_parser = time)]
     min_ready: Duration,
-    /// Hand back to a proven revision if work on trial is not ready after this time [default: what the probes allow, plus 2m;
-    /// without a startup probe it doubles for the second and for the third trial]
+    /// How many trials a new revision gets, from 1 to 3. Each stops the old work, which has to start again if the trial fails
+    #[arg(long, allow_hyphen_values = true, value_name = "N", default_value = "1", value_parser = trials)]
+    trials: u32,
+    /// Hand back to a proven revision if work on trial is not ready after this time [default: what the probes allow, plus 2m,
+    /// or twice the time that the proven work took if that is longer; each `quorate switchover --to` doubles it]
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = positive)]
     trial_timeout: Option<Duration>,
     /// Hand over to a standby if the work fails its readiness probe for this time. Not with --on-exit exit, because a job would begin again
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", default_value = "5m", value_parser = positive)]
     unready_timeout: Duration,
+    /// At the exit, add to this existing file why the revision has failed [default: the container's terminationMessagePath]
+    #[arg(long, value_name = "FILE")]
+    termination_log: Option<PathBuf>,
 }
 
 impl RolloutFlags {
@@ -36,8 +44,16 @@ impl RolloutFlags {
             revision: self.revision.clone(),
             workload: self.workload.clone(),
             min_ready: self.min_ready,
+            trials: self.trials,
             trial_timeout: self.trial_timeout,
             unready_timeout: self.unready_timeout,
+            termination_log: self.termination_log.clone(),
         }
     }
+}
+
+fn trials(text: &str) -> Result<u32, String> {
+    text.parse().ok().filter(|count| (1..=MAX_TRIALS).contains(count)).ok_or_else(|| {
+        format!("give a number from 1 to {MAX_TRIALS}; `quorate inject --no-trials` turns trials off")
+    })
 }

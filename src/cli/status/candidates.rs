@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use quorate_admin::status::CandidateReport;
-use quorate_runtime::steering::RevisionStanding;
+use quorate_runtime::steering::{RevisionStanding, RevisionStatus};
 
 use crate::cli::style::Mark;
 
@@ -19,8 +19,12 @@ fn name(CandidateReport { identity, priority, unable, .. }: &CandidateReport) ->
     if more.is_empty() { identity.clone() } else { format!("{identity} ({})", more.join("; ")) }
 }
 
-/// Shows each revision that has candidates, once.
-pub(super) fn revision_lines(candidates: &[CandidateReport], fact: &mut impl FnMut(&str, &str, Mark)) {
+/// Shows each revision that has candidates, once, and then those whose pods are down after a trial.
+pub(super) fn revision_lines(
+    candidates: &[CandidateReport],
+    absent: &[RevisionStatus],
+    fact: &mut impl FnMut(&str, &str, Mark),
+) {
     let mut shown = BTreeSet::new();
     for candidate in candidates {
         let Some(revision) = candidate.revision.as_ref().filter(|revision| shown.insert(&revision.name))
@@ -32,6 +36,10 @@ pub(super) fn revision_lines(candidates: &[CandidateReport], fact: &mut impl FnM
             RevisionStanding::Failed => Mark::Bad,
             RevisionStanding::Pending | RevisionStanding::Trial | RevisionStanding::Untried => Mark::Warn,
         };
-        fact("rollout", &revision.message(&candidate.identity), mark);
+        fact("rollout", &revision.message(), mark);
+    }
+    // Only a warning, because the revision may have been rolled back.
+    for revision in absent {
+        fact("rollout", &format!("{}. No pod of it runs now", revision.message()), Mark::Warn);
     }
 }

@@ -38,7 +38,7 @@ pub(super) fn table(set: &SetReport, paint: Paint) -> String {
     if !set.candidates.is_empty() {
         fact("processes", &candidates::names(&set.candidates), Mark::None);
     }
-    candidates::revision_lines(&set.candidates, &mut fact);
+    candidates::revision_lines(&set.candidates, &set.absent_revisions, &mut fact);
     trust::line(set.trust_servers, &mut fact);
     let rows = set.leaders.iter().map(|share| {
         let names: Vec<_> = share.elections.iter().map(String::as_str).collect();

@@ -42,7 +42,7 @@ pub(super) fn table(report: &Report, wall_us: u64, paint: Paint) -> String {
     if !report.candidates.is_empty() {
         fact("candidates", &candidates::names(&report.candidates), Mark::None);
     }
-    candidates::revision_lines(&report.candidates, &mut fact);
+    candidates::revision_lines(&report.candidates, &report.absent_revisions, &mut fact);
     fact("voters", &voters(report), voters_mark(report));
     if let Some(spare) = report.margin.spare {
         let held = report.voters_held;

@@ -27,3 +27,8 @@ impl From<CandidateStatus> for CandidateReport {
         Self { identity, address, priority, unable, revision }
     }
 }
+
+/// The revisions that have been tried in vain, and that none of these candidates has.
+pub(super) fn absent_revisions(candidates: &[CandidateReport]) -> Vec<RevisionStatus> {
+    RevisionStatus::absent(candidates.iter().filter_map(|candidate| candidate.revision.as_ref()))
+}

@@ -6,11 +6,11 @@ use futures_util::future::OptionFuture;
 use quorate_config::Config;
 use quorate_host::clock;
 use quorate_proto::TrustServers;
-use quorate_runtime::steering::{CandidateStatus, OperatorRequests, read_last_failure};
+use quorate_runtime::steering::{CandidateStatus, OperatorRequests, RevisionStatus, read_last_failure};
 use quorate_runtime::{Leader, VoterChangeStatus, WorkState};
 use serde::Serialize;
 
-use super::candidate::CandidateReport;
+use super::candidate::{CandidateReport, absent_revisions};
 use super::groups::GroupReport;
 use super::report::{LeaderReport, Report};
 use crate::voters::VoterClients;
@@ -49,6 +49,9 @@ pub struct SetReport {
     pub elections: Vec<Report>,
     /// The processes that have this set.
     pub candidates: Vec<CandidateReport>,
+    /// The revisions that have been tried in vain, and have no candidate now.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub absent_revisions: Vec<RevisionStatus>,
     /// Whether a quorum of voters responded to every poll.
     #[serde(skip)]
     pub has_quorum: bool,
@@ -107,6 +110,7 @@ impl<'a> ElectionPoller<'a> {
             first.last_failure = failure.flatten().map(Box::new);
             first = with_work(first, &candidates);
             first.candidates = candidates.into_iter().map(CandidateReport::from).collect();
+            first.absent_revisions = absent_revisions(&first.candidates);
             return StatusReport::One(Box::new(with_pause(first, &requests)));
         };
         let has_quorum = first.has_quorum();
@@ -195,6 +199,7 @@ impl SetReport {
             leaders: shares.into_values().collect(),
             without_leader,
             elections,
+            absent_revisions: absent_revisions(&candidates),
             candidates,
             has_quorum,
         }

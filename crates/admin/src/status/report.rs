@@ -4,6 +4,7 @@
 //! role, phase, transitions) is null, and what only the voters know is added.
 
 use quorate_proto::{Term, TrustServers, VoterList, VoterSet, whole_ms};
+use quorate_runtime::steering::RevisionStatus;
 use quorate_runtime::{Leader, Pause, Tenure, VoterChangeStatus, WorkState, voter_change};
 use serde::Serialize;
 
@@ -128,6 +129,9 @@ pub struct Report {
     pub are_voters_new: bool,
     /// Those that have responded lately, of a single election.
     pub candidates: Vec<CandidateReport>,
+    /// The revisions that have been tried in vain, and have no candidate now.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub absent_revisions: Vec<RevisionStatus>,
     /// The pause in force.
     pub pause: Option<Pause>,
     last_transitions: (),
@@ -194,6 +198,7 @@ impl Report {
             work: None,
             last_failure: None,
             candidates: Vec::new(),
+            absent_revisions: Vec::new(),
             pause: None,
             last_transitions: (),
             history: (),

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_config::{Config, Readiness, Watchdog};
-use quorate_runtime::steering::{Revision, WorkPolicy};
+use quorate_runtime::steering::{Revision, TrialTimeout, WorkPolicy};
 use quorate_supervisor::gate::health::Check;
 use quorate_supervisor::gate::lifecycle::Lifecycle;
 use quorate_supervisor::gate::runner::{Acquire, Backoffs, CommandPlan, OnExit, OnLost, Roles};
@@ -18,8 +18,6 @@ use crate::agent_discovery::reachable;
 
 /// Work without a startup probe may take a while, too.
 const TRIAL_MARGIN: Duration = Duration::from_mins(2);
-/// In `--state-dir`.
-const LEDGER_FILE: &str = "revisions.json";
 
 /// The options of `exec` that are not keys of the configuration. docs/exec.md explains them.
 #[derive(Clone, Debug)]
@@ -71,10 +69,14 @@ pub struct RolloutSettings {
     pub workload: Option<String>,
     /// How long work must be ready to prove its revision.
     pub min_ready: Duration,
+    /// How often a revision may interrupt ready work by itself.
+    pub trials: u32,
     /// How long work on trial may take to become ready; `None`: what its probes allow, and a margin.
     pub trial_timeout: Option<Duration>,
     /// How long work may fail its readiness probe before its leader hands over.
     pub unready_timeout: Duration,
+    /// The file for the verdict on a failed revision; `None`: that of the container's termination message.
+    pub termination_log: Option<PathBuf>,
 }
 
 pub(super) fn watchdog(config: &Config) -> Watchdog {
@@ -139,14 +141,19 @@ impl ExecSettings {
             workload,
             name,
             min_ready: rollout.min_ready,
+            trials: rollout.trials,
             needs_trial: config.readiness == Readiness::Leader,
-            ledger_file: self.state_dir.as_ref().map(|directory| directory.join(LEDGER_FILE)),
+            state_dir: self.state_dir.clone(),
         });
+        let allowance = lifecycle.start_allowance() + TRIAL_MARGIN;
         WorkPolicy {
             revision,
             has_readiness: lifecycle.has_readiness(),
-            trial_timeout: rollout.trial_timeout.unwrap_or(lifecycle.start_allowance() + TRIAL_MARGIN),
-            doubles_trial_timeout: rollout.trial_timeout.is_none() && lifecycle.startup.is_none(),
+            trial_timeout: match rollout.trial_timeout {
+                Some(time) => TrialTimeout::Explicit(time),
+                None if lifecycle.startup.is_some() => TrialTimeout::Probed(allowance),
+                None => TrialTimeout::Guessed(allowance),
+            },
             unready_timeout: (self.on_exit != OnExit::Exit).then_some(rollout.unready_timeout),
             has_slots: self.limit > 1,
         }

@@ -254,6 +254,16 @@ struct Status<T> {
     #[serde(skip_serializing_if = "Option::is_none")]
     work: Option<WorkState>,
     candidates: Vec<Candidate>,
+    #[serde(rename = "absentRevisions", skip_serializing_if = "Vec::is_empty")]
+    absent_revisions: Vec<RevisionStatus>,
+}
+
+impl<T> Status<T> {
+    fn new(own: T, work: Option<WorkState>, candidates: Vec<Candidate>) -> Self {
+        let absent_revisions =
+            RevisionStatus::absent(candidates.iter().filter_map(|one| one.revision.as_ref()));
+        Self { own, work, candidates, absent_revisions }
+    }
 }
 
 /// With the fields that `quorate status` shows.
@@ -286,16 +296,11 @@ async fn status(
     };
     let document = if endpoints.is_about_set(query) {
         let candidates = listed(endpoints.directory.candidates(now.at));
-        Json(Status { own: SetStatus::new(&endpoints.directory, now), work: None, candidates })
-            .into_response()
+        Json(Status::new(SetStatus::new(&endpoints.directory, now), None, candidates)).into_response()
     } else {
         let entry = endpoints.one(query)?;
-        Json(Status {
-            own: entry.handle.snapshot(now),
-            work: entry.leader_work(now.at),
-            candidates: listed(entry.candidates(now.at)),
-        })
-        .into_response()
+        let candidates = listed(entry.candidates(now.at));
+        Json(Status::new(entry.handle.snapshot(now), entry.leader_work(now.at), candidates)).into_response()
     };
     Ok(([(CACHE_CONTROL, "no-store")], document).into_response())
 }

@@ -57,5 +57,5 @@ fn unproven_revision(directory: &Directory) -> Option<String> {
     // An empty list of names must not stop a rollout.
     let is_excused = matches!(revision.standing, RevisionStanding::Proven | RevisionStanding::Untried)
         || directory.has_no_names();
-    (!is_excused).then(|| revision.message(&directory.candidate_info().identity))
+    (!is_excused).then(|| revision.message())
 }

@@ -52,7 +52,7 @@ pub(super) async fn write_events(
                 let status = revision.borrow_and_update().clone().filter(|status| status.standing != standing);
                 if let Some(status) = status {
                     standing = status.standing;
-                    let message = status.message(&context.identity);
+                    let message = status.message();
                     context.recorder.record(&context.election, PodEvent::Revision { standing, message });
                 }
             }

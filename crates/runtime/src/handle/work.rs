@@ -7,7 +7,7 @@ use quorate_proto::{Moment, Term};
 use quorate_work::CutOff;
 
 use super::ElectionHandle;
-use crate::{RunResult, WorkState};
+use crate::{FailureCause, RunResult, WorkState};
 
 /// The latest report about the work.
 #[derive(Clone, Copy, Debug)]
@@ -18,8 +18,8 @@ pub(crate) struct WorkRecord {
     since: Moment,
     /// How the command of this term has ended.
     run: RunResult,
-    /// The work of this term has been ready.
-    was_ready: bool,
+    /// When the work of this term was first ready.
+    ready_at: Option<Moment>,
     results: WorkResults,
     cooldown_cause: Option<CooldownCause>,
 }
@@ -38,8 +38,22 @@ pub enum CooldownCause {
 /// How work has ended since somebody last asked.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct WorkResults {
+    /// There was work at all, however briefly.
+    pub(crate) has_run: bool,
     pub(crate) has_failed: bool,
+    /// Work that was ready has ended with 0.
     pub(crate) has_completed: bool,
+    /// Why it has failed, or that it ended with 0 before it was ready.
+    pub(crate) cause: Option<FailureCause>,
+}
+
+impl WorkResults {
+    pub(crate) fn merge(&mut self, Self { has_run, has_failed, has_completed, cause }: Self) {
+        self.has_run |= has_run;
+        self.has_failed |= has_failed;
+        self.has_completed |= has_completed;
+        self.cause = cause.or(self.cause);
+    }
 }
 
 impl WorkRecord {
@@ -49,7 +63,7 @@ impl WorkRecord {
             state: WorkState::Stopped,
             since: Moment::default(),
             run: RunResult::default(),
-            was_ready: false,
+            ready_at: None,
             results: WorkResults::default(),
             cooldown_cause: None,
         }
@@ -59,6 +73,15 @@ impl WorkRecord {
 impl ElectionHandle {
     /// Records the state of the work of a term. [`WorkState::Failed`] is final for that term.
     pub fn set_work_state(&self, term: Term, state: WorkState) {
+        self.record_work(term, state, (state == WorkState::Failed).then_some(FailureCause::Other));
+    }
+
+    /// Records [`WorkState::Failed`] with its cause. The first cause of a term counts.
+    pub fn set_work_failed(&self, term: Term, cause: FailureCause) {
+        self.record_work(term, WorkState::Failed, Some(cause));
+    }
+
+    fn record_work(&self, term: Term, state: WorkState, cause: Option<FailureCause>) {
         let mut observations = self.observations();
         let Some(work) = observations.work.as_deref_mut() else { return };
         if work.term == term && (work.state == state || work.state == WorkState::Failed) {
@@ -67,11 +90,14 @@ impl ElectionHandle {
         if work.term != term {
             work.run = RunResult::default();
         }
-        work.was_ready = state == WorkState::Ready || work.was_ready && work.term == term;
-        work.results.has_failed |= state == WorkState::Failed;
+        let now = clock::now().at;
+        work.ready_at =
+            work.ready_at.filter(|_| work.term == term).or((state == WorkState::Ready).then_some(now));
+        let has_failed = state == WorkState::Failed;
+        work.results.merge(WorkResults { has_run: true, has_failed, has_completed: false, cause });
         work.term = term;
         work.state = state;
-        work.since = clock::now().at;
+        work.since = now;
         drop(observations);
         self.notify_deadlines();
     }
@@ -80,8 +106,13 @@ impl ElectionHandle {
     pub fn set_run_result(&self, term: Term, run: RunResult) {
         if let Some(work) = self.observations().work.as_deref_mut().filter(|work| work.term == term) {
             work.run = RunResult { cut_off: run.cut_off.or(work.run.cut_off), ..run };
+            let is_completed = run.exit_code == Some(0);
             // A server that prints its usage and ends has not worked.
-            work.results.has_completed |= work.was_ready && run.exit_code == Some(0);
+            if is_completed && work.ready_at.is_some() {
+                work.results.has_completed = true;
+            } else if is_completed && work.state != WorkState::Failed {
+                work.results.cause = Some(FailureCause::Exit { code: 0 });
+            }
         }
         self.notify_deadlines();
     }
@@ -91,7 +122,7 @@ impl ElectionHandle {
         if let Some(work) = self.observations().work.as_deref_mut().filter(|work| work.term == term) {
             work.run.cut_off = cut_off.or(work.run.cut_off);
             // Its runs may all be shorter than the time that proves a revision.
-            work.results.has_completed |= work.was_ready;
+            work.results.has_completed |= work.ready_at.is_some();
         }
     }
 
@@ -120,6 +151,11 @@ impl ElectionHandle {
     /// The cause of the present or the last cooldown, if this candidate has a command.
     pub(crate) fn cooldown_cause(&self) -> Option<CooldownCause> {
         self.observations().work.as_deref()?.cooldown_cause
+    }
+
+    /// When the work of this term was first ready.
+    pub(crate) fn work_ready_at(&self, term: Term) -> Option<Moment> {
+        self.observations().work.as_deref().filter(|work| work.term == term)?.ready_at
     }
 
     /// How work has ended since the last call.

@@ -23,7 +23,7 @@ use super::notice::NOTICE;
 use super::pacing::{DEBOUNCE, NextRead, TICK};
 use super::placement::{DecisionInputs, PendingActions, SteeringEntries};
 use super::rebalancer::{MembersRead, Rebalancer};
-use super::rollout::{Move, Rollout};
+use super::rollout::{Move, RevisionNote, Rollout};
 use super::work_steering::{Notes, WorkSteering};
 use super::{
     Change, NOTE_TTL_INTERVALS, SteeringSettings, Switcher, all_have_read_after, first_read_limit, interval,
@@ -369,7 +369,9 @@ impl Steering {
     /// Returns what removes its note, or a last note with news about its revision, and whether to notify the others.
     pub(super) fn tombstone(&mut self) -> (Option<Announcement>, bool) {
         self.unlisted.cancel();
-        let has_update = self.work.as_deref_mut().is_some_and(WorkSteering::take_update);
+        // The others may not have read a verdict that was published a moment ago.
+        let has_update = self.work.as_deref_mut().is_some_and(WorkSteering::take_update)
+            || self.local.candidate.revision.as_ref().is_some_and(RevisionNote::has_own_report);
         let note =
             if has_update { self.local.last_note(LAST_NOTE_TTL) } else { self.local.candidate.tombstone() };
         (self.note_store.announcement(Some(note)), has_update)

@@ -10,8 +10,11 @@ mod last_pod;
 mod ledger;
 #[cfg(test)]
 mod model;
+mod own_trial;
 mod peers;
+mod reports;
 mod revision;
+mod timeouts;
 mod trials;
 
 use std::path::PathBuf;
@@ -21,13 +24,18 @@ use quorate_proto::{Moment, Term};
 
 pub(super) use self::ledger::Ledger;
 use self::peers::Peers;
+pub(super) use self::reports::TrialReports;
 pub(crate) use self::revision::RevisionNote;
 pub use self::revision::{RevisionStanding, RevisionStatus};
-use self::trials::{MAX_TRIALS, Trials};
+pub use self::timeouts::TrialTimeout;
+use self::timeouts::seconds_rounded_up;
+pub use self::trials::MAX_TRIALS;
+use self::trials::Trials;
 use super::operator_requests::SwitchoverCause;
 use super::roster::CandidateStatus;
 use super::work_note::OwnWork;
-use crate::{CandidateInfo, Leader, WorkState};
+use crate::handle::WorkResults;
+use crate::{CandidateInfo, FailureCause, Leader, WorkState};
 
 /// The time for which work may stay unready doubles with each handover in a row, at most this often.
 const MAX_UNREADY_DOUBLINGS: u32 = 4;
@@ -40,9 +48,7 @@ pub struct WorkPolicy {
     /// Whether the work has a probe or hook that says when it is ready. Other work is ready as soon as it runs.
     pub has_readiness: bool,
     /// How long work on trial may take to get ready, while a proven candidate can take over.
-    pub trial_timeout: Duration,
-    /// That time is a guess, so it doubles for the second and for the third trial.
-    pub doubles_trial_timeout: bool,
+    pub trial_timeout: TrialTimeout,
     /// How long work may stay unready, while a proven candidate can take over. `None`: for ever.
     pub unready_timeout: Option<Duration>,
     /// The elections are the slots of one name, and a candidate leads at most one of them.
@@ -58,10 +64,12 @@ pub struct Revision {
     pub name: String,
     /// How long work must be ready to prove it.
     pub min_ready: Duration,
+    /// How often it may interrupt ready work by itself, from 1 to [`MAX_TRIALS`].
+    pub trials: u32,
     /// Only the leader is Ready, so a rollout cannot go on without a trial.
     pub needs_trial: bool,
-    /// Where proofs and counts outlive this process.
-    pub ledger_file: Option<PathBuf>,
+    /// Where proofs and verdicts outlive this process.
+    pub state_dir: Option<PathBuf>,
 }
 
 /// An election that another candidate leads, or nobody.
@@ -87,10 +95,10 @@ pub(super) struct Facts<'a> {
     pub(super) own_work: &'a [OwnWork<'a>],
     /// May be left empty unless [`Rollout::watches_leaders`].
     pub(super) other_elections: &'a [OtherElection<'a>],
-    /// Work has failed here since the last step.
-    pub(super) has_failed: bool,
-    /// Work that was ready has ended here with 0 since the last step.
-    pub(super) has_completed: bool,
+    /// How work has ended here since the last step.
+    pub(super) results: WorkResults,
+    /// The term that an operator's switchover to this candidate is to end, while there is one.
+    pub(super) requested_term: Option<Term>,
 }
 
 /// A switchover that this candidate asks for.
@@ -114,9 +122,15 @@ pub(super) struct Rollout {
 }
 
 impl Rollout {
-    /// `ledger` is what an earlier process of this pod knew.
-    pub(super) fn new(policy: WorkPolicy, info: &CandidateInfo, ledger: Ledger, now: Moment) -> Self {
-        let trials = Trials::new(&policy, info, ledger, now);
+    /// `ledger` and `reports` are what an earlier process of this pod knew.
+    pub(super) fn new(
+        policy: WorkPolicy,
+        info: &CandidateInfo,
+        ledger: Ledger,
+        reports: TrialReports,
+        now: Moment,
+    ) -> Self {
+        let trials = Trials::new(&policy, info, ledger, reports, now);
         Self { policy, trials, unready_handovers: 0, last_unready_handover: now }
     }
 
@@ -127,6 +141,10 @@ impl Rollout {
 
     pub(super) fn ledger(&self) -> Option<&Ledger> {
         self.trials.as_ref().map(Trials::ledger)
+    }
+
+    pub(super) fn reports(&self) -> Option<&TrialReports> {
+        self.trials.as_ref().map(Trials::reports)
     }
 
     /// Whether it lets candidates of a proven revision go first, and does without a share of a set.
@@ -159,20 +177,21 @@ impl Rollout {
         trial.or_else(|| self.hand_over_unready_work(facts))
     }
 
-    /// The time that work has to get ready in the trial with this number.
-    fn trial_timeout(&self, attempt: u32) -> Duration {
-        let doublings = if self.policy.doubles_trial_timeout { attempt.clamp(1, MAX_TRIALS) - 1 } else { 0 };
-        self.policy.trial_timeout.saturating_mul(1 << doublings)
+    /// The time that work on trial has to get ready.
+    pub(super) fn trial_timeout(&self) -> Duration {
+        self.trials.as_ref().map_or(Duration::MAX, Trials::trial_timeout)
     }
 
     /// Hands over work that has not been ready for too long, if a proven candidate can take it.
     fn hand_over_unready_work(&mut self, facts: &Facts<'_>) -> Option<Move> {
-        let trial_timeout = self.trial_timeout(self.trials.as_ref().map_or(1, Trials::attempts));
+        let trial_timeout = self.trial_timeout();
         let WorkPolicy { has_readiness, has_slots, .. } = self.policy;
         let unready_timeout = self.policy.unready_timeout.unwrap_or(Duration::MAX);
         // A start that a trial would allow is not too slow after a failover either.
-        let start_timeout = unready_timeout.max(self.trial_timeout(MAX_TRIALS));
-        let has_trials_left = self.trials.as_ref().is_none_or(Trials::has_trials_left);
+        let start_timeout = unready_timeout
+            .max(self.policy.trial_timeout.of_attempt(MAX_TRIALS))
+            .max(self.trials.as_ref().map_or(Duration::ZERO, |trials| trials.timeouts().for_failover()));
+        let is_exhausted = self.trials.as_ref().is_some_and(Trials::is_exhausted);
         let growth = 1 << self.unready_handovers.min(MAX_UNREADY_DOUBLINGS);
         let has_lasted = |work: &OwnWork<'_>| work.is_ready() && work.state_for >= unready_timeout;
         if !facts.own_work.is_empty() && facts.own_work.iter().all(has_lasted) {
@@ -184,7 +203,7 @@ impl Rollout {
             let timeout = match work.state {
                 Some(WorkState::Starting | WorkState::Unready) if is_on_trial => {
                     // A failed revision that has won an election only stands in until a proven candidate is back.
-                    return work.led_for >= trial_timeout || !has_trials_left && !work.is_chosen;
+                    return work.led_for >= trial_timeout || is_exhausted && !work.is_chosen;
                 }
                 Some(WorkState::Starting) if has_readiness => start_timeout,
                 Some(WorkState::Unready) => unready_timeout,
@@ -199,6 +218,8 @@ impl Rollout {
         if !is_on_trial {
             self.unready_handovers += 1;
             self.last_unready_handover = facts.now;
+        } else if let Some(trials) = self.trials.as_mut().filter(|_| work.led_for >= trial_timeout) {
+            trials.record_cause(facts, FailureCause::Timeout { seconds: seconds_rounded_up(trial_timeout) });
         }
         Some(Move {
             election: work.election.to_owned(),

@@ -57,7 +57,7 @@ impl CandidateStatus {
     /// Its revision, if it has trials.
     #[must_use]
     pub fn revision_status(&self) -> Option<RevisionStatus> {
-        self.revision.as_ref().map(RevisionNote::status)
+        self.revision.as_ref().map(|note| note.status(&self.identity))
     }
 
     /// The state of the work of a leadership of this candidate; `None` if only the lease counts.
@@ -89,9 +89,11 @@ impl CandidateStatus {
 
     /// The note with this status. What matters least is left out until it fits.
     pub(super) fn note(&self, lasts: Duration) -> Note {
-        let shorten: [fn(&mut Self); 4] = [
+        let shorten: [fn(&mut Self); 6] = [
+            |status| status.revision.iter_mut().for_each(|note| note.keep_reports(1)),
             |status| status.address = None,
             |status| status.revision.iter_mut().for_each(RevisionNote::shorten),
+            |status| status.revision.iter_mut().for_each(|note| note.keep_reports(0)),
             |status| status.work = None,
             |status| status.revision = None,
         ];

@@ -22,6 +22,8 @@ pub(super) struct OwnWork<'a> {
     pub(super) state: Option<WorkState>,
     /// How long the work has had that state.
     pub(super) state_for: Duration,
+    /// How long after the election the work was first ready.
+    pub(super) ready_after: Option<Duration>,
     /// A switchover has chosen this candidate, so somebody may be waiting for the state.
     pub(super) is_chosen: bool,
     /// A switchover of this election is under way.
@@ -104,6 +106,7 @@ mod tests {
             led_for: Duration::ZERO,
             state: Some(state),
             state_for: Duration::ZERO,
+            ready_after: None,
             is_chosen: false,
             has_request: false,
         }

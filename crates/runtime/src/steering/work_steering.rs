@@ -1,17 +1,20 @@
-//! Connects the rule of rollouts with a candidacy: gathers the facts, keeps the ledger in its file, and logs.
+//! Connects the rule of rollouts with a candidacy: gathers the facts, keeps the ledger and the reports in files, and logs.
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use futures_util::future::{FutureExt, join_all};
 use quorate_host::{clock, files};
 use quorate_proto::Moment;
 use quorate_redis::Note;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use super::operator_requests::{OperatorRequests, Switchover, SwitchoverCause};
 use super::placement::{SteeringEntries, SteeringEntry};
 use super::rollout::{
-    Facts, Ledger, Move, OtherElection, RevisionNote, RevisionStanding, RevisionStatus, Rollout, WorkPolicy,
+    Facts, Ledger, Move, OtherElection, RevisionStanding, RevisionStatus, Rollout, TrialReports, WorkPolicy,
 };
 use super::roster::{CandidateStatus, Roster};
 use super::switchover::REQUEST_TTL;
@@ -22,21 +25,30 @@ use crate::handle::WorkResults;
 
 /// A file system that hangs must not hold back pauses and switchovers for longer.
 const SAVE_TIMEOUT: Duration = Duration::from_secs(1);
+/// In `--state-dir`.
+const LEDGER_FILE: &str = "revisions.json";
+const REPORTS_FILE: &str = "trials.json";
 
 /// The part of a candidacy that exists only with a command.
 pub(super) struct WorkSteering {
     rollout: Rollout,
     directory: Directory,
-    ledger_file: Option<PathBuf>,
-    /// The ledger as it was last written to its file.
-    saved: Ledger,
+    ledger: StateFile<Ledger>,
+    reports: StateFile<TrialReports>,
     /// A switchover that is requested once the next note of this candidate has been written.
     pending: Option<Move>,
-    /// This candidate has changed the ledger, and the others have to read it.
+    /// This candidate has changed the ledger or a report, and the others have to read it.
     has_update: bool,
     results: WorkResults,
     /// The last response of [`Self::awaits_leader`].
     awaits_leader: bool,
+}
+
+/// A value that outlives this process, if there is a `--state-dir`.
+struct StateFile<T> {
+    path: Option<PathBuf>,
+    /// The value as it was last written.
+    saved: T,
 }
 
 /// What a candidacy has read from the voters.
@@ -50,16 +62,18 @@ pub(super) struct Notes<'a> {
 
 impl WorkSteering {
     pub(super) fn new(policy: &WorkPolicy, directory: Directory) -> Self {
-        let ledger_file = policy.revision.as_ref().and_then(|revision| revision.ledger_file.clone());
-        let saved = ledger_file.as_deref().map(load).unwrap_or_default();
+        let state_dir = policy.revision.as_ref().and_then(|revision| revision.state_dir.as_deref());
+        let ledger = StateFile::<Ledger>::load(state_dir, LEDGER_FILE);
+        let reports = StateFile::<TrialReports>::load(state_dir, REPORTS_FILE);
+        let info = directory.candidate_info();
         let rollout =
-            Rollout::new(policy.clone(), directory.candidate_info(), saved.clone(), clock::now().at);
-        directory.set_revision(rollout.note().map(|note| note.status()));
+            Rollout::new(policy.clone(), info, ledger.saved.clone(), reports.saved.clone(), clock::now().at);
+        directory.set_revision(rollout.note().map(|note| note.status(&info.identity)));
         Self {
             rollout,
             directory,
-            ledger_file,
-            saved,
+            ledger,
+            reports,
             pending: None,
             has_update: false,
             results: WorkResults::default(),
@@ -83,14 +97,20 @@ impl WorkSteering {
         let has_request = |entry: &SteeringEntry| requested.contains(election(entry));
         let own_work: Vec<_> =
             entries.iter().filter_map(|entry| own_work(entry, has_request(entry), now)).collect();
-        let before = me.revision.as_ref().map(RevisionNote::status);
+        let before = me.revision_status();
         if notes.is_informed && self.pending.is_none() {
             let others =
                 entries.iter().filter(|entry| self.rollout.watches_leaders() && !entry.handle.holds(now));
             let other_elections: Vec<_> =
                 others.map(|entry| other_election(entry, has_request(entry), now)).collect();
             entries.iter().for_each(|entry| self.collect_results(entry));
-            let WorkResults { has_failed, has_completed } = std::mem::take(&mut self.results);
+            let results = std::mem::take(&mut self.results);
+            let requested_term = requested
+                .iter()
+                .filter_map(|election| notes.requests.switchover(election, now))
+                .filter(|wanted| wanted.to == me.id && wanted.cause.is_none())
+                .map(|wanted| wanted.term)
+                .max();
             let hindrance = self.rollout.trial_hindrance();
             self.pending = self.rollout.step(&Facts {
                 now,
@@ -98,18 +118,21 @@ impl WorkSteering {
                 others: &notes.roster.others(&me.id, now),
                 own_work: &own_work,
                 other_elections: &other_elections,
-                has_failed,
-                has_completed,
+                results,
+                requested_term,
             });
             if let Some(reason) = self.rollout.trial_hindrance().filter(|reason| Some(*reason) != hindrance) {
                 tracing::debug!(election = %self.directory.candidate_info().election, "steering: no trial: {reason}");
             }
-            let has_cause = !own_work.is_empty() || has_failed || has_completed;
-            self.has_update |= has_cause && self.rollout.ledger().is_some_and(|ledger| *ledger != self.saved);
+            let has_cause = !own_work.is_empty() || results.has_failed || results.has_completed;
+            let is_changed = self.ledger.differs_from(self.rollout.ledger());
+            // Of a set, every leader learns of a report, and only the one on trial has news.
+            let has_verdict = self.rollout.is_unproven() && self.reports.differs_from(self.rollout.reports());
+            self.has_update |= has_cause && is_changed || has_verdict && (has_cause || results.has_run);
         }
         let work = Some(WorkNote::new(&own_work));
         let revision = self.rollout.note();
-        let status = revision.as_ref().map(RevisionNote::status);
+        let status = revision.as_ref().map(|note| note.status(&me.identity));
         if let Some(status) = status.as_ref().filter(|_| status != before) {
             self.log_standing(status, before.as_ref());
             self.directory.set_revision(Some(status.clone()));
@@ -142,9 +165,7 @@ impl WorkSteering {
 
     /// Records for the next step how the work of an election has ended.
     pub(super) fn collect_results(&mut self, entry: &SteeringEntry) {
-        let results = entry.handle.take_work_results();
-        self.results.has_failed |= results.has_failed;
-        self.results.has_completed |= results.has_completed;
+        self.results.merge(entry.handle.take_work_results());
     }
 
     /// Whether the others have to be notified of the next note.
@@ -157,11 +178,12 @@ impl WorkSteering {
         self.pending.take()
     }
 
-    /// What writes the ledger to its file, if it has changed.
+    /// What writes the ledger and the reports to their files, if they have changed.
     pub(super) fn save(&mut self) -> Option<impl Future<Output = ()> + use<>> {
-        let ledger = self.rollout.ledger().filter(|ledger| **ledger != self.saved)?;
-        self.saved = ledger.clone();
-        Some(store(self.ledger_file.clone()?, serde_json::to_vec(ledger).unwrap_or_default()))
+        let changed =
+            [self.ledger.update(self.rollout.ledger()), self.reports.update(self.rollout.reports())];
+        let writes: Vec<_> = changed.into_iter().flatten().map(|(path, text)| store(path, text)).collect();
+        (!writes.is_empty()).then(|| join_all(writes).map(drop))
     }
 
     /// The note that requests this switchover, unless there is another request.
@@ -175,7 +197,8 @@ impl WorkSteering {
         }
         match cause {
             SwitchoverCause::Trial => {
-                tracing::info!(%election, term, "asking the leader to hand over, for a trial of this revision");
+                let timeout_s = self.rollout.trial_timeout().as_secs();
+                tracing::info!(%election, term, timeout_s, "asking the leader to hand over, for a trial of this revision");
             }
             SwitchoverCause::Unready if self.rollout.is_unproven() => {
                 tracing::warn!(%election, term, to = to.identity,
@@ -196,12 +219,29 @@ impl WorkSteering {
         }
         let election = &info.election;
         let standing = status.standing.word();
-        let reason = status.message(&info.identity);
+        let reason = status.message();
         if status.standing == RevisionStanding::Failed {
             tracing::warn!(%election, standing, reason, "this revision has failed, so its pods are not Ready");
         } else {
             tracing::info!(%election, standing, reason, "the standing of this revision has changed");
         }
+    }
+}
+
+impl<T: Clone + Default + PartialEq + Serialize + DeserializeOwned> StateFile<T> {
+    fn load(state_dir: Option<&Path>, name: &str) -> Self {
+        let path = state_dir.map(|directory| directory.join(name));
+        Self { saved: path.as_deref().map(load).unwrap_or_default(), path }
+    }
+
+    fn differs_from(&self, value: Option<&T>) -> bool {
+        value.is_some_and(|value| *value != self.saved)
+    }
+
+    /// Takes the value as saved. Returns the file and its new text, if it has to be written.
+    fn update(&mut self, value: Option<&T>) -> Option<(PathBuf, Vec<u8>)> {
+        self.saved = value.filter(|value| **value != self.saved)?.clone();
+        Some((self.path.clone()?, serde_json::to_vec(&self.saved).unwrap_or_default()))
     }
 }
 
@@ -221,14 +261,14 @@ async fn store(path: PathBuf, text: Vec<u8>) {
     );
 }
 
-fn load(path: &Path) -> Ledger {
+fn load<T: Default + DeserializeOwned>(path: &Path) -> T {
     let read = files::read(path).and_then(|text| Ok(serde_json::from_slice(&text)?));
     read.unwrap_or_else(|error| {
         if error.kind() != std::io::ErrorKind::NotFound {
             tracing::warn!(file = %path.display(), %error,
                 "cannot read which revisions are proven: learning it from the other candidates");
         }
-        Ledger::default()
+        T::default()
     })
 }
 
@@ -245,6 +285,7 @@ fn own_work(entry: &SteeringEntry, has_request: bool, now: Moment) -> Option<Own
         led_for: now.observer_elapsed(claim.since),
         state,
         state_for: state_for.unwrap_or_default(),
+        ready_after: entry.handle.work_ready_at(claim.term).map(|at| at.observer_elapsed(claim.since)),
         is_chosen: entry.is_chosen(now),
         has_request,
     })

@@ -43,6 +43,11 @@ impl Record {
         self.proofs % 2 == 1
     }
 
+    /// Changes when the revision is proven, loses its proof, or is forgotten.
+    pub(super) fn generation(self) -> [u32; 2] {
+        [self.epoch, self.proofs]
+    }
+
     /// Whether it says nothing that a new revision's record would not.
     pub(super) fn is_blank(self) -> bool {
         self == Self { epoch: self.epoch, ..Self::default() }
@@ -118,9 +123,9 @@ impl Ledger {
         }
     }
 
-    /// The record of one revision alone.
-    pub(super) fn only(&self, revision: Digest) -> Self {
-        Self(BTreeMap::from([(revision, self.get(revision))]))
+    /// The records of these revisions alone.
+    pub(super) fn only(&self, revisions: impl Iterator<Item = Digest>) -> Self {
+        Self(revisions.map(|revision| (revision, self.get(revision))).collect())
     }
 }
 

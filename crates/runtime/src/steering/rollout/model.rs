@@ -5,6 +5,7 @@
 //! in the product.
 
 mod deployment;
+mod one_trial;
 mod pod;
 mod voters;
 mod world;
@@ -14,7 +15,7 @@ use std::time::Duration;
 use self::deployment::Strategy;
 use self::pod::Behavior;
 use self::world::World;
-use super::trials::MAX_TRIALS;
+use super::{MAX_TRIALS, TrialTimeout};
 
 /// How many runs are searched, unless `QUORATE_ROLLOUT_SEEDS` gives another number.
 const SEEDS: u64 = 60;
@@ -46,8 +47,9 @@ impl Rng {
 }
 
 /// A Deployment whose first revision works.
-fn installed(replicas: usize, strategy: Strategy, seed: u64) -> World {
+fn installed(replicas: usize, strategy: Strategy, seed: u64, trials: u32) -> World {
     let mut world = World::new(replicas, strategy, seed);
+    world.options.trials = trials;
     world.roll_out(GOOD);
     world.run(Duration::from_mins(1));
     assert!(world.is_rolled_out() && world.has_ready_work(), "seed {seed}");
@@ -59,7 +61,7 @@ fn all_deployments() -> impl Iterator<Item = World> {
     let kinds = [1, 2, 3, 6]
         .into_iter()
         .flat_map(|replicas| [Strategy::Default, Strategy::LeaderOnly].map(|one| (replicas, one)));
-    kinds.zip(0..).map(|((replicas, strategy), seed)| installed(replicas, strategy, seed))
+    kinds.zip(0..).map(|((replicas, strategy), seed)| installed(replicas, strategy, seed, 1))
 }
 
 #[test]
@@ -69,22 +71,26 @@ fn a_good_rollout_has_one_handover_unless_kubernetes_deletes_the_leader_first() 
         world.run(Duration::from_mins(3));
         assert!(world.is_rolled_out() && world.has_ready_work(), "{world}");
         assert!(world.handovers == 1 || world.has_deleted_leader && world.handovers <= 3, "{world}");
+        assert_eq!(world.failed_steps, 0, "{world}");
     }
 }
 
 #[test]
-fn a_broken_revision_gets_three_trials_and_a_rollback_moves_nothing() {
-    for broken in [Behavior::CrashesAfter(Duration::ZERO), Behavior::NeverReady] {
+fn a_broken_revision_gets_its_trials_and_a_rollback_moves_nothing() {
+    let behaviors = [Behavior::CrashesAfter(Duration::ZERO), Behavior::NeverReady];
+    for (broken, trials) in [1, MAX_TRIALS].into_iter().flat_map(|trials| behaviors.map(|one| (one, trials)))
+    {
         for mut world in all_deployments() {
+            world.options.trials = trials;
             world.roll_out(broken);
-            world.run(Duration::from_mins(20));
+            world.run(Duration::from_mins(if trials == 1 { 4 } else { 20 }));
             assert!(
                 !world.is_rolled_out() && world.has_ready_work() && !world.was_broken_pod_ready,
                 "{world}"
             );
-            assert_eq!(world.interruptions, MAX_TRIALS, "{world}");
+            assert_eq!(world.interruptions, trials, "{world}");
             // There and back each time: no other pod of the broken revision gets in between.
-            assert!(world.handovers <= 2 * (MAX_TRIALS + u32::from(world.has_deleted_leader)), "{world}");
+            assert!(world.handovers <= 2 * (trials + u32::from(world.has_deleted_leader)), "{world}");
             world.handovers = 0;
             world.roll_back(0);
             world.run(Duration::from_mins(2));
@@ -107,7 +113,7 @@ fn a_failed_revision_stands_in_only_until_a_proven_pod_is_back() {
 #[test]
 fn a_start_that_the_last_trial_allows_is_not_interrupted_after_a_failover() {
     let mut world = World::new(3, Strategy::Default, 1);
-    world.trial_timeout = Duration::from_mins(2);
+    world.options.trial_timeout = TrialTimeout::Guessed(Duration::from_mins(2));
     world.roll_out(Behavior::ReadyAfter(Duration::from_mins(6)));
     world.run(Duration::from_mins(7));
     world.delete_leader();
@@ -139,8 +145,9 @@ fn a_rollback_soon_after_a_good_rollout_ends() {
 }
 
 #[test]
-fn a_start_that_is_too_slow_for_the_first_trial_gets_more_time() {
+fn a_start_that_is_too_slow_for_the_first_of_three_trials_gets_more_time() {
     for mut world in all_deployments() {
+        world.options.trials = MAX_TRIALS;
         world.roll_out(Behavior::ReadyAfter(Duration::from_secs(200)));
         world.run(Duration::from_mins(12));
         assert!(world.is_rolled_out() && world.has_ready_work(), "{world}");
@@ -160,10 +167,10 @@ fn a_fix_does_not_wait_for_a_first_revision_that_never_gets_ready() {
 #[test]
 fn every_run_ends_with_working_work_after_a_bounded_number_of_handovers() {
     let seeds = std::env::var("QUORATE_ROLLOUT_SEEDS").ok().and_then(|text| text.parse().ok());
-    for seed in 0..seeds.unwrap_or(SEEDS) {
+    for (seed, trials) in (0..seeds.unwrap_or(SEEDS)).zip([1, MAX_TRIALS].into_iter().cycle()) {
         let mut rng = Rng(seed);
         let strategy = [Strategy::Default, Strategy::OneUnavailable, Strategy::LeaderOnly][rng.below(3)];
-        let mut world = installed(1 + rng.below(4), strategy, seed);
+        let mut world = installed(1 + rng.below(4), strategy, seed, trials);
         let steps = 1 + rng.below(6);
         for _ in 0..steps {
             match rng.below(7) {
@@ -185,7 +192,7 @@ fn every_run_ends_with_working_work_after_a_bounded_number_of_handovers() {
             assert!(world.has_ready_work() && world.handovers == handovers, "{world}");
         }
         // Without good pods the broken ones crash in turn, as they would without Quorate.
-        assert!(world.interruptions as usize <= steps * MAX_TRIALS as usize, "{world}");
+        assert!(world.interruptions as usize <= steps * trials as usize, "{world}");
         // With `readiness: leader` no pod is Ready during a trial, so a further rollout may delete any of them.
         let may_lose_good_pods = strategy != Strategy::Default || world.has_disturbed_pods;
         assert!(world.has_good_pod() || may_lose_good_pods, "{world}");

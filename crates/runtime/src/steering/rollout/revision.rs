@@ -1,9 +1,13 @@
 //! How a candidate's revision stands: what it publishes, and what people are shown.
 
+use std::cmp::Reverse;
+
 use quorate_proto::words;
 use serde::{Deserialize, Serialize};
 
 use super::ledger::Ledger;
+use super::reports::{TrialReport, TrialReports};
+use crate::FailureCause;
 use crate::events::printable;
 use crate::steering::digest::Digest;
 
@@ -35,6 +39,15 @@ pub struct RevisionStatus {
     pub standing: RevisionStanding,
     /// How often it has been tried.
     pub attempts: u32,
+    /// Why its last trial failed, if that is known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cause: Option<FailureCause>,
+    /// The command that tries it again, if it has failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub retry: Option<String>,
+    /// The other unproven revisions that the candidate knows, as they stand if their pods are down.
+    #[serde(skip)]
+    others: Vec<Self>,
     /// Another revision has been tried in vain, so a rollout may be stalled.
     #[serde(skip)]
     pub is_fallback: bool,
@@ -47,22 +60,45 @@ impl RevisionStatus {
         matches!(self.standing, RevisionStanding::Pending | RevisionStanding::Failed) && self.attempts > 0
     }
 
-    /// The standing and its reason, for a candidate of this name.
+    /// The revisions that have been tried in vain and have no candidate now, from the revisions of all candidates.
     #[must_use]
-    pub fn message(&self, identity: &str) -> String {
-        let Self { name, standing, attempts, is_fallback: _ } = self;
+    pub fn absent<'a>(present: impl Iterator<Item = &'a Self>) -> Vec<Self> {
+        let present: Vec<_> = present.collect();
+        let known = present.iter().flat_map(|one| &one.others);
+        let mut absent: Vec<_> =
+            known.filter(|other| present.iter().all(|one| one.name != other.name)).collect();
+        // Some candidates may not have read the latest verdict yet.
+        absent.sort_by_key(|one| (&one.name, Reverse((one.attempts, one.cause))));
+        absent.dedup_by(|later, first| later.name == first.name);
+        absent.into_iter().cloned().collect()
+    }
+
+    /// The standing and its reason.
+    #[must_use]
+    pub fn message(&self) -> String {
+        let Self { name, standing, attempts, cause, retry, others: _, is_fallback: _ } = self;
+        let retry = retry.as_deref().unwrap_or_default();
+        let advice = match cause {
+            Some(FailureCause::Timeout { .. }) => "; if the work only starts slowly, raise --trial-timeout",
+            _ => "",
+        };
+        let cause = cause.map_or_else(String::new, |cause| format!(" ({})", cause.message()));
         let tries = if *attempts == 1 { "1 try".to_owned() } else { format!("{attempts} tries") };
         match standing {
             RevisionStanding::Proven => format!("revision {name} is proven"),
-            RevisionStanding::Trial => format!("revision {name} is on trial: its work has yet to stay ready"),
+            RevisionStanding::Trial if cause.is_empty() => {
+                format!("revision {name} is on trial: its work has yet to stay ready")
+            }
+            RevisionStanding::Trial => {
+                format!("revision {name} is on trial: its work has yet to stay ready, and has failed{cause}")
+            }
             RevisionStanding::Pending if *attempts == 0 => format!("revision {name} waits for its trial"),
             RevisionStanding::Pending => {
-                format!("revision {name} is not proven after {tries}, and waits for a trial")
+                format!("revision {name} is not proven after {tries}{cause}, and waits for a trial")
             }
             RevisionStanding::Failed => format!(
-                "revision {name} has failed: its work did not stay ready in {tries}. \
-                 `quorate switchover --to {identity}` tries it again. \
-                 That pod's log says why; if the work only starts slowly, raise --trial-timeout"
+                "revision {name} has failed: its work did not stay ready in {tries}{cause}. \
+                 `{retry}` tries it again. That pod's log says why{advice}"
             ),
             RevisionStanding::Untried => format!(
                 "revision {name} is untried: its work has not run yet. There is no trial during a pause, while this \
@@ -84,10 +120,18 @@ pub(crate) struct RevisionNote {
     /// It is about to ask for a trial, unless a candidate with a lower number is, too.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) wants_trial: bool,
+    /// It has asked for a trial, which is counted already, and does not lead yet.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) awaits_trial: bool,
+    /// How long the work of this revision took to get ready at its last start.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) start_s: Option<u64>,
     /// How long its work must be ready to prove it.
     #[serde(default)]
     pub(super) min_ready_s: u64,
     pub(super) ledger: Ledger,
+    #[serde(default, skip_serializing_if = "TrialReports::is_empty")]
+    pub(super) reports: TrialReports,
 }
 
 impl RevisionNote {
@@ -95,15 +139,49 @@ impl RevisionNote {
         Digest::of(&self.name)
     }
 
-    pub(crate) fn status(&self) -> RevisionStatus {
-        let attempts = self.ledger.get(self.id()).attempts;
+    /// `identity` is the candidate that publishes this note.
+    pub(crate) fn status(&self, identity: &str) -> RevisionStatus {
         let is_fallback =
             self.ledger.iter().any(|(id, other)| id != self.id() && !other.is_proven() && other.attempts > 0);
-        RevisionStatus { name: printable(&self.name), standing: self.standing, attempts, is_fallback }
+        let others = self.reports.iter().filter(|report| report.name != self.name);
+        let others =
+            others.map(|report| self.absent_status(report)).filter(RevisionStatus::has_failed).collect();
+        RevisionStatus { others, is_fallback, ..self.status_of(&self.name, self.standing, identity) }
     }
 
-    /// Leaves out what is known about other revisions, to make a note shorter.
+    fn absent_status(&self, report: &TrialReport) -> RevisionStatus {
+        let has_trials_left = report.has_trials_left(self.ledger.get(report.id()));
+        let standing = if has_trials_left { RevisionStanding::Pending } else { RevisionStanding::Failed };
+        self.status_of(&report.name, standing, &report.pod)
+    }
+
+    fn status_of(&self, name: &str, standing: RevisionStanding, pod: &str) -> RevisionStatus {
+        let id = Digest::of(name);
+        let report = self.reports.get(id);
+        RevisionStatus {
+            name: printable(name),
+            standing,
+            attempts: self.ledger.get(id).attempts.saturating_add(report.map_or(0, |report| report.retries)),
+            cause: report.and_then(|report| report.cause),
+            retry: (standing == RevisionStanding::Failed)
+                .then(|| format!("quorate switchover --to {}", printable(pod))),
+            others: Vec::new(),
+            is_fallback: false,
+        }
+    }
+
+    /// Whether it says how a trial of its own revision went.
+    pub(crate) fn has_own_report(&self) -> bool {
+        self.reports.get(self.id()).is_some()
+    }
+
+    /// Leaves out all further reports, to make a note shorter.
+    pub(crate) fn keep_reports(&mut self, count: usize) {
+        self.reports.truncate(count);
+    }
+
+    /// Leaves out the other revisions that have no report, to make a note shorter.
     pub(crate) fn shorten(&mut self) {
-        self.ledger = self.ledger.only(self.id());
+        self.ledger = self.ledger.only(self.reports.iter().map(TrialReport::id).chain([self.id()]));
     }
 }

@@ -7,17 +7,21 @@ use quorate_proto::{Moment, Term};
 
 use super::last_pod::{Stall, deletion_time};
 use super::ledger::{Ledger, Record};
+use super::own_trial::OwnTrial;
 use super::peers::{Peers, PodOwner, Relation};
+use super::reports::{TrialReport, TrialReports};
 use super::revision::{RevisionNote, RevisionStanding};
+use super::timeouts::Timeouts;
 use super::{Facts, Move, OtherElection, Revision, WorkPolicy};
 use crate::steering::digest::Digest;
 use crate::steering::operator_requests::SwitchoverCause;
 use crate::steering::roster::CandidateStatus;
+use crate::steering::work_note::WorkNote;
 use crate::steering::{NOTE_TTL_INTERVALS, interval};
-use crate::{CandidateInfo, WorkState};
+use crate::{CandidateInfo, FailureCause, WorkState};
 
-/// How often a revision may interrupt ready work.
-pub(super) const MAX_TRIALS: u32 = 3;
+/// How often a revision may interrupt ready work at most, with any `--trials` and any number of missed trials.
+pub const MAX_TRIALS: u32 = 3;
 /// The pause after the first attempt, in ttls. It doubles with each further one …
 const TTLS_BETWEEN: u32 = 3;
 /// … at most this often.
@@ -51,9 +55,13 @@ pub(super) struct Trials {
     revision: Revision,
     pod_owner: PodOwner,
     ttl: Duration,
-    trial_timeout: Duration,
+    timeouts: Timeouts,
     has_slots: bool,
     ledger: Ledger,
+    reports: TrialReports,
+    own_trial: OwnTrial,
+    /// The term that an operator's last switchover to this candidate was to end.
+    last_retry: Option<Term>,
     /// When each revision last had a candidate, or was first heard of.
     seen: BTreeMap<Digest, Moment>,
     standing: RevisionStanding,
@@ -79,16 +87,20 @@ impl Trials {
         policy: &WorkPolicy,
         info: &CandidateInfo,
         ledger: Ledger,
+        reports: TrialReports,
         now: Moment,
     ) -> Option<Self> {
         let revision = policy.revision.clone()?;
         Some(Self {
             pod_owner: PodOwner::new(&revision, info),
+            timeouts: Timeouts::new(policy, revision.trials),
             revision,
             ttl: info.ttl,
-            trial_timeout: policy.trial_timeout,
             has_slots: policy.has_slots,
             ledger,
+            reports,
+            own_trial: OwnTrial::Idle,
+            last_retry: None,
             seen: BTreeMap::new(),
             // Others may know that a stored proof has been withdrawn.
             standing: RevisionStanding::Pending,
@@ -111,13 +123,20 @@ impl Trials {
             name: self.revision.name.clone(),
             standing: self.standing,
             wants_trial: self.wants_since.is_some(),
+            awaits_trial: self.own_trial.is_awaited(),
+            start_s: self.timeouts.own_start_s(),
             min_ready_s: self.revision.min_ready.as_secs(),
             ledger: self.ledger.clone(),
+            reports: self.reports.clone(),
         }
     }
 
     pub(super) fn ledger(&self) -> &Ledger {
         &self.ledger
+    }
+
+    pub(super) fn reports(&self) -> &TrialReports {
+        &self.reports
     }
 
     pub(super) fn peers(&self) -> Peers<'_> {
@@ -140,12 +159,18 @@ impl Trials {
         self.hindrance
     }
 
-    pub(super) fn attempts(&self) -> u32 {
-        self.record().attempts
+    /// How long the work may take to get ready while the revision is not proven.
+    pub(super) fn trial_timeout(&self) -> Duration {
+        self.timeouts.for_trial(self.record().attempts, &self.report())
     }
 
-    pub(super) fn has_trials_left(&self) -> bool {
-        self.record().trials < MAX_TRIALS
+    pub(super) fn timeouts(&self) -> &Timeouts {
+        &self.timeouts
+    }
+
+    /// Whether the last trial of this revision is over.
+    pub(super) fn is_exhausted(&self) -> bool {
+        !self.has_trials_left() && self.own_trial != OwnTrial::Running
     }
 
     /// After the proof it takes a moment until this process has its share of a set. The last old pod may have a higher
@@ -159,6 +184,15 @@ impl Trials {
         self.ledger.get(self.pod_owner.revision)
     }
 
+    fn report(&self) -> TrialReport {
+        let known = self.reports.get(self.pod_owner.revision).cloned().unwrap_or_default();
+        TrialReport { trials: self.revision.trials, ..known }
+    }
+
+    fn has_trials_left(&self) -> bool {
+        self.report().has_trials_left(self.record())
+    }
+
     pub(super) fn step(&mut self, facts: &Facts<'_>) -> Option<Move> {
         let before = self.record();
         self.learn(facts);
@@ -166,6 +200,8 @@ impl Trials {
         let eligibilities: Vec<_> =
             facts.other_elections.iter().map(|one| self.eligibility(one, facts)).collect();
         self.end_stall(facts, &eligibilities);
+        self.update_reports(facts);
+        self.timeouts.learn(facts, Peers { pod_owner: &self.pod_owner, ledger: &self.ledger });
         let record = self.record();
         if record != before {
             self.last_try = facts.now;
@@ -237,8 +273,9 @@ impl Trials {
     fn record_own_work(&mut self, facts: &Facts<'_>) {
         let mut ready = facts.own_work.iter().filter(|work| work.state == Some(WorkState::Ready));
         // One broken name of a set says nothing about the revision.
-        let has_failed = facts.has_failed && ready.clone().next().is_none();
-        let has_worked = facts.has_completed || ready.any(|work| work.state_for >= self.revision.min_ready);
+        let has_failed = facts.results.has_failed && ready.clone().next().is_none();
+        let has_worked =
+            facts.results.has_completed || ready.any(|work| work.state_for >= self.revision.min_ready);
         // A candidate without a revision may be in another cluster, and then no trial could restore the proof.
         let has_alternative =
             facts.others.iter().any(|one| one.revision.is_some() && self.peers().is_proven_relative(one));
@@ -249,6 +286,46 @@ impl Trials {
         } else if has_worked {
             record.set_proven(true);
         }
+    }
+
+    /// Merges the reports of this workload, and adds what has become of a trial here.
+    fn update_reports(&mut self, facts: &Facts<'_>) {
+        let notes = facts.others.iter().filter_map(|one| self.pod_owner.revision_of(one));
+        self.reports.merge(notes.map(|note| &note.reports), &self.ledger, self.pod_owner.revision);
+        let is_retry = facts.requested_term.is_some_and(|term| self.last_retry.replace(term) != Some(term));
+        if self.record().is_proven() {
+            self.own_trial = OwnTrial::Idle;
+            return;
+        }
+        // Another pod of this revision may have led instead, and failed.
+        if self.own_trial.step(facts, self.ttl) && self.report().cause.is_none() {
+            self.publish(facts, |report| report.missed = report.missed.saturating_add(1));
+        }
+        if is_retry && self.record().attempts > 0 {
+            self.publish(facts, |report| {
+                report.retries = report.retries.saturating_add(1);
+                report.cause = None;
+            });
+        }
+        if let Some(cause) = facts.results.cause {
+            self.record_cause(facts, cause);
+        }
+    }
+
+    /// Records why the work of this unproven revision has failed here.
+    pub(super) fn record_cause(&mut self, facts: &Facts<'_>, cause: FailureCause) {
+        self.publish(facts, |report| report.cause = Some(cause));
+    }
+
+    fn publish(&mut self, facts: &Facts<'_>, change: impl FnOnce(&mut TrialReport)) {
+        let mut report = TrialReport {
+            name: self.revision.name.clone(),
+            generation: self.record().generation(),
+            pod: facts.me.identity.clone(),
+            ..self.report()
+        };
+        change(&mut report);
+        self.reports.publish(report);
     }
 
     /// Forgets the proof if the rollout waits for a trial of this revision.
@@ -307,16 +384,30 @@ impl Trials {
         let could_replace = self.ledger.iter().any(|(_, other)| other.is_proven())
             || facts.others.iter().any(|one| self.peers().is_proven_relative(one));
         let may_go_untried = record.attempts == 0 || !could_replace;
-        let is_leaving = facts.other_elections.iter().any(|election| election.has_request);
         if !facts.own_work.is_empty() || eligibilities.contains(&TrialEligibility::Own) {
             RevisionStanding::Trial
         } else if may_go_untried && (is_closed || !is_open && self.standing == RevisionStanding::Untried) {
             RevisionStanding::Untried
-        } else if is_closed || record.trials >= MAX_TRIALS && !is_leaving && self.wants_since.is_none() {
+        } else if is_closed || !self.has_trials_left() && !self.is_verdict_open(facts) {
             RevisionStanding::Failed
         } else {
             RevisionStanding::Pending
         }
+    }
+
+    /// A trial is counted before it begins. Meanwhile no pod of the revision may report that it has failed.
+    fn is_verdict_open(&self, facts: &Facts<'_>) -> bool {
+        // A note with this pod's name is that of a process that was killed.
+        let is_trying = |one: &&CandidateStatus| {
+            one.identity != facts.me.identity
+                && self.peers().relation(one) == Relation::SameRevision
+                && (one.work.as_ref().is_some_and(WorkNote::is_busy)
+                    || one.revision.as_ref().is_some_and(|note| note.awaits_trial))
+        };
+        let is_under_way = self.own_trial.is_awaited()
+            || facts.other_elections.iter().any(|election| election.has_request)
+            || facts.others.iter().any(is_trying);
+        self.wants_since.is_some() || is_under_way && self.report().cause.is_none()
     }
 
     /// Asks for a trial if one is due, and no candidate with a lower number wants one.
@@ -336,6 +427,10 @@ impl Trials {
         let record = self.ledger.record_mut(self.pod_owner.revision);
         record.attempts = record.attempts.saturating_add(1);
         record.trials = record.trials.saturating_add(u32::from(is_ready));
+        self.publish(facts, |report| report.cause = None);
+        if is_ready {
+            self.own_trial = OwnTrial::Awaited { election: election.to_owned(), since: facts.now };
+        }
         self.last_try = facts.now;
         self.wants_since = None;
         Some(Move {
@@ -352,7 +447,8 @@ impl Trials {
         facts: &Facts<'a>,
         eligibilities: &[TrialEligibility],
     ) -> Result<(&'a str, Term, bool), &'static str> {
-        let Record { trials, attempts, .. } = self.record();
+        let attempts = self.record().attempts;
+        let has_trials_left = self.has_trials_left();
         let growth = attempts.checked_sub(1).map_or(0, |doublings| 1 << doublings.min(MAX_DOUBLINGS));
         let must_back_off = facts.now.observer_elapsed(self.last_try) < self.ttl * TTLS_BETWEEN * growth;
         let hindrances = [
@@ -371,11 +467,12 @@ impl Trials {
         // Work that is not ready may only be slow. It gets more time each time, so that two revisions cannot keep
         // interrupting each other's start.
         let unready_for = facts.now.observer_elapsed(self.other_ready_at);
-        let is_overdue =
-            |led_for: Duration| led_for.min(unready_for) >= self.trial_timeout.saturating_mul(growth);
+        let is_overdue = |led_for: Duration| {
+            led_for.min(unready_for) >= self.timeouts.for_other_revision().saturating_mul(growth)
+        };
         let open = facts.other_elections.iter().zip(eligibilities).filter_map(|(election, eligibility)| {
             let &TrialEligibility::Open { term, is_ready } = eligibility else { return None };
-            let is_allowed = if is_ready { trials < MAX_TRIALS } else { is_overdue(election.led_for) };
+            let is_allowed = if is_ready { has_trials_left } else { is_overdue(election.led_for) };
             is_allowed.then_some((election.election, term, is_ready))
         });
         // A name whose work is ready under the other revision is a fair test. Each attempt takes another one.

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::Moment;
-use quorate_work::WorkState;
+use quorate_work::{FailureCause, WorkState};
 use tokio::time::{Interval, MissedTickBehavior, interval, sleep};
 
 use super::handler::{Handlers, Verdict};
@@ -21,6 +21,7 @@ const STARTUP_PERIOD: Duration = Duration::from_secs(1);
 
 /// Why work is given up.
 pub(in crate::gate) struct Failure {
+    pub(in crate::gate) cause: FailureCause,
     pub(in crate::gate) why: String,
     /// The time to stop that the probe gives it.
     pub(in crate::gate) grace_period: Option<Duration>,
@@ -40,7 +41,8 @@ impl Lifecycle {
         if let Some(hook) = &self.post_start
             && let Err(why) = handlers.first_hook(hook).await
         {
-            return Failure { why: format!("the postStart hook failed: {why}"), grace_period: None };
+            let why = format!("the postStart hook failed: {why}");
+            return Failure { cause: FailureCause::PostStartHook, why, grace_period: None };
         }
         if let Some(probe) = &self.startup
             && let Err(failure) = Prober::begin("startup", probe, handlers, begun).await.until_started().await
@@ -109,7 +111,7 @@ impl<'a> Prober<'a> {
                 return Ok(());
             }
             if self.has_failed() && clock::now().at.observer_elapsed(begun) >= allowance {
-                return Err(self.failure());
+                return Err(self.failure(FailureCause::StartupProbe));
             }
         }
     }
@@ -122,7 +124,7 @@ impl<'a> Prober<'a> {
             ticks.tick().await;
             self.attempt().await;
         }
-        self.failure()
+        self.failure(FailureCause::LivenessProbe)
     }
 
     async fn until_passed(&mut self) {
@@ -198,9 +200,9 @@ impl<'a> Prober<'a> {
         self.failed >= self.probe.failure_threshold
     }
 
-    fn failure(self) -> Failure {
+    fn failure(self, cause: FailureCause) -> Failure {
         let why = format!("the {} probe failed: {}", self.kind, self.why);
-        Failure { why, grace_period: self.probe.grace_period }
+        Failure { cause, why, grace_period: self.probe.grace_period }
     }
 }
 

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use quorate_proto::Term;
-use quorate_work::{CutOff, JobEnd, RunResult, WorkEnd, WorkState};
+use quorate_work::{CutOff, FailureCause, JobEnd, RunResult, WorkEnd, WorkState};
 use serde::{Deserialize, Serialize};
 
 use super::policy::Backoffs;
@@ -28,6 +28,8 @@ pub enum Report {
     },
     /// The state of this term's work has changed.
     Work(Term, WorkState),
+    /// This term's work has failed a probe, a hook or a health check.
+    Unhealthy(Term, FailureCause),
     /// `soft` of this term has passed, and the work is being stopped.
     RanOut(Term),
     /// The command has ended, with all its processes.

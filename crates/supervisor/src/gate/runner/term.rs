@@ -7,7 +7,7 @@ use futures_util::future::{LocalBoxFuture, OptionFuture};
 use nix::sys::signal::Signal;
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Term, end_word, whole_ms};
-use quorate_work::WorkState;
+use quorate_work::{FailureCause, WorkState};
 
 use super::kill_deadline::Limit;
 use super::lease::Lease;
@@ -77,6 +77,7 @@ impl Runner {
                 rung = self.alarm.wait(wake, now) => drop(rung),
                 signal = self.forwards.next() => self.forward(&mut leading, signal),
                 why = &mut unhealthy => {
+                    self.report(Report::Unhealthy(term, FailureCause::HealthCheck));
                     self.resign_unhealthy(&leading.work, &why);
                     unhealthy = Box::pin(pending());
                 }
@@ -228,6 +229,7 @@ impl Runner {
         tracing::warn!(election = %self.leadership.election(), term = leading.lease.term,
             why = failure.why, pause_ms = whole_ms(pause), "the work is unhealthy: handing over");
         leading.work.is_given_up = true;
+        self.report(Report::Unhealthy(leading.lease.term, failure.cause));
         self.hand_over(pause, true);
         let drain_timeout = self.plan.task.drain_timeout;
         let time = failure.grace_period.map_or(drain_timeout, |time| time.min(drain_timeout));

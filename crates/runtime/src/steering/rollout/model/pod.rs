@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate_proto::Moment;
 
 use crate::WorkState;
-use crate::steering::rollout::{Ledger, Rollout};
+use crate::steering::rollout::{Ledger, Rollout, TrialReports};
 use crate::steering::roster::CandidateStatus;
 
 /// What the work of a revision does after each start.
@@ -37,8 +37,9 @@ pub(super) struct Pod {
     pub(super) name: String,
     pub(super) revision: usize,
     pub(super) process: Option<Process>,
-    /// The file in its volume.
+    /// The files in its volume.
     pub(super) ledger: Ledger,
+    pub(super) reports: TrialReports,
     pub(super) next_start: Moment,
     pub(super) restarts: u32,
     pub(super) is_ready: bool,

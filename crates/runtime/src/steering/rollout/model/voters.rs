@@ -1,6 +1,7 @@
 //! The voters of the model, as one store of notes and one lease.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use quorate_proto::{Moment, Term};
 
@@ -36,6 +37,13 @@ impl Voters {
     pub(super) fn release(&mut self, now: Moment) {
         self.lease = None;
         self.free_since = now;
+    }
+
+    /// A process that ends after a failure leaves its note for a second.
+    pub(super) fn write_last_note(&mut self, status: CandidateStatus, now: Moment) {
+        let status = CandidateStatus { unable: Some("it is being stopped".to_owned()), work: None, ..status };
+        self.notes.insert(status.id.clone(), (status, now.plus(Duration::from_secs(1))));
+        self.called = now;
     }
 
     pub(super) fn exchange_notes(&mut self, process: &mut Process, now: Moment) {

@@ -10,18 +10,28 @@ use super::Rng;
 use super::deployment::{ReplicaSet, Strategy, reconcile};
 use super::pod::{Behavior, Pod, Process};
 use super::voters::{Lease, Voters};
+use crate::handle::WorkResults;
 use crate::steering::operator_requests::{Switchover, SwitchoverCause};
 use crate::steering::rollout::{
-    Facts, Ledger, OtherElection, Revision, RevisionStanding, Rollout, WorkPolicy,
+    Facts, Ledger, Move, OtherElection, Revision, RevisionStanding, RevisionStatus, Rollout, TrialReports,
+    TrialTimeout, WorkPolicy,
 };
 use crate::steering::roster::CandidateStatus;
 use crate::steering::rule::{Contenders, Placement, View, place};
 use crate::steering::work_note::{OwnWork, WorkNote};
-use crate::{CandidateInfo, HolderInfo, WorkState};
+use crate::{CandidateInfo, FailureCause, HolderInfo, WorkState};
 
 const TICK: Duration = Duration::from_millis(500);
 pub(super) const TTL: Duration = Duration::from_secs(10);
 const ELECTION: &str = "billing";
+
+/// How the candidates are set up.
+pub(super) struct Options {
+    pub(super) trials: u32,
+    pub(super) trial_timeout: TrialTimeout,
+    /// Pods of version 0.2.0 do not.
+    pub(super) publishes_start: bool,
+}
 
 pub(super) struct World {
     seed: u64,
@@ -35,7 +45,11 @@ pub(super) struct World {
     voters: Voters,
     log: Vec<String>,
     pub(super) behaviors: Vec<Behavior>,
-    pub(super) trial_timeout: Duration,
+    pub(super) options: Options,
+    /// So many requests for a trial do not reach the voters.
+    pub(super) lost_requests: u32,
+    /// Steps in which a pod has called its revision failed.
+    pub(super) failed_steps: u32,
     pub(super) handovers: u32,
     /// Trials that stopped ready work.
     pub(super) interruptions: u32,
@@ -59,7 +73,13 @@ impl World {
             voters: Voters::default(),
             log: Vec::new(),
             behaviors: Vec::new(),
-            trial_timeout: Duration::from_mins(1),
+            options: Options {
+                trials: 1,
+                trial_timeout: TrialTimeout::Guessed(Duration::from_mins(1)),
+                publishes_start: true,
+            },
+            lost_requests: 0,
+            failed_steps: 0,
             handovers: 0,
             interruptions: 0,
             was_broken_pod_ready: false,
@@ -101,6 +121,48 @@ impl World {
         if let Some(index) = self.pods.iter().position(|pod| Some(&pod.name) == leader) {
             self.delete_pod(index);
         }
+    }
+
+    pub(super) fn kill_leader(&mut self) {
+        let leader = self.voters.lease.as_ref().map(|lease| &lease.identity);
+        if let Some(index) = self.pods.iter().position(|pod| Some(&pod.name) == leader) {
+            self.kill_container(index);
+        }
+    }
+
+    /// An operator's switchover to a pod of the wanted revision.
+    pub(super) fn retry(&mut self) {
+        self.record("an operator asks for a trial");
+        let target = self.wanted_candidate().zip(self.voters.lease.as_ref());
+        self.voters.request = target.map(|(to, lease)| Switchover {
+            to: to.id.clone(),
+            identity: to.identity.clone(),
+            term: lease.term,
+            by: String::new(),
+            cause: None,
+        });
+        self.voters.called = self.now;
+    }
+
+    fn wanted_candidate(&self) -> Option<&CandidateStatus> {
+        let mut pods = self.pods.iter().filter(|pod| pod.revision == self.wanted);
+        pods.find_map(|pod| Some(&pod.process.as_ref()?.status))
+    }
+
+    /// Why the wanted revision has failed, by one of its pods.
+    pub(super) fn cause(&self) -> Option<FailureCause> {
+        self.wanted_candidate()?.revision_status()?.cause
+    }
+
+    pub(super) fn has_reports(&self) -> bool {
+        self.pods.iter().any(|pod| !pod.reports.is_empty())
+    }
+
+    /// What `status` shows of revisions without a candidate.
+    pub(super) fn absent_revisions(&self) -> Vec<RevisionStatus> {
+        let present: Vec<_> =
+            self.voters.notes.values().filter_map(|(one, _)| one.revision_status()).collect();
+        RevisionStatus::absent(present.iter())
     }
 
     pub(super) fn flush_voters(&mut self) {
@@ -181,6 +243,7 @@ impl World {
                     revision,
                     process: None,
                     ledger,
+                    reports: TrialReports::default(),
                     next_start,
                     restarts: 0,
                     is_ready: false,
@@ -206,19 +269,24 @@ impl World {
             workload: "shop/deployment/billing".to_owned(),
             name: pod.revision.to_string(),
             min_ready: Duration::from_secs(5),
+            trials: self.options.trials,
             needs_trial: self.strategy == Strategy::LeaderOnly,
-            ledger_file: None,
+            state_dir: None,
         };
         let policy = WorkPolicy {
             revision: Some(revision),
             has_readiness: true,
-            trial_timeout: self.trial_timeout,
-            doubles_trial_timeout: true,
+            trial_timeout: self.options.trial_timeout,
             unready_timeout: Some(Duration::from_mins(5)),
             has_slots: false,
         };
-        let rollout =
-            Rollout::new(policy, &CandidateInfo::example(ELECTION, TTL), pod.ledger.clone(), self.now);
+        let rollout = Rollout::new(
+            policy,
+            &CandidateInfo::example(ELECTION, TTL),
+            pod.ledger.clone(),
+            pod.reports.clone(),
+            self.now,
+        );
         let id = format!("{:016x}", self.rng.below(1 << 30));
         let status = CandidateStatus {
             id,
@@ -251,9 +319,10 @@ impl World {
         let revision = self.pods[index].revision;
         let work = self.steer(&mut process, revision);
         self.pods[index].ledger = process.rollout.ledger().cloned().unwrap_or_default();
+        self.pods[index].reports = process.rollout.reports().cloned().unwrap_or_default();
         if work == Some(WorkState::Failed) {
             self.record(&format!("{} crashes", process.status.identity));
-            self.voters.notes.remove(&process.status.id);
+            self.voters.write_last_note(process.status, now);
             self.voters.release(self.now);
             self.pods[index].stop(now);
             return;
@@ -262,6 +331,8 @@ impl World {
         let status = process.status.revision_status();
         let is_proven = status.as_ref().is_some_and(|status| status.standing == RevisionStanding::Proven);
         let is_untried = status.as_ref().is_some_and(|status| status.standing == RevisionStanding::Untried);
+        self.failed_steps +=
+            u32::from(status.as_ref().is_some_and(|status| status.standing == RevisionStanding::Failed));
         let is_ready = match (self.strategy, work) {
             (_, Some(WorkState::Ready)) => is_proven,
             (Strategy::LeaderOnly, _) => false,
@@ -289,6 +360,7 @@ impl World {
                 led_for,
                 state: Some(state),
                 state_for,
+                ready_after: (state == WorkState::Ready).then(|| led_for.saturating_sub(state_for)),
                 is_chosen: lease.is_chosen,
                 has_request,
             }
@@ -300,18 +372,25 @@ impl World {
         let state = own_work.and_then(|work| work.state);
         let ledger = process.rollout.ledger().cloned();
         let watches = own_work.is_none() && process.rollout.watches_leaders();
+        let has_failed = state == Some(WorkState::Failed);
+        let cause = has_failed.then_some(FailureCause::Exit { code: 1 });
+        let request =
+            self.voters.request.as_ref().filter(|one| one.to == process.status.id && one.cause.is_none());
         let wanted = process.rollout.step(&Facts {
             now,
             me: &process.status,
             others: &process.others.iter().collect::<Vec<_>>(),
             own_work: own_work.as_slice(),
             other_elections: watches.then_some(other).as_slice(),
-            has_failed: state == Some(WorkState::Failed),
-            has_completed: false,
+            results: WorkResults { has_run: state.is_some(), has_failed, has_completed: false, cause },
+            requested_term: request.map(|request| request.term),
         });
         let before = process.status.clone();
         process.status.work = Some(WorkNote::new(own_work.as_slice()));
         process.status.revision = process.rollout.note();
+        if let Some(note) = process.status.revision.as_mut().filter(|_| !self.options.publishes_start) {
+            note.start_s = None;
+        }
         if process.status != before {
             self.voters.exchange_notes(process, now);
         }
@@ -319,18 +398,23 @@ impl World {
             self.voters.called = now;
         }
         if let Some(wanted) = wanted.filter(|_| !has_request) {
-            self.record(&format!(
-                "{} asks: {:?} to {}",
-                process.status.identity, wanted.cause, wanted.to.identity
-            ));
-            self.interruptions += u32::from(wanted.cause == SwitchoverCause::Trial && self.has_ready_work());
-            let CandidateStatus { id: to, identity, .. } = wanted.to;
-            let cause = Some(wanted.cause);
-            self.voters.request =
-                Some(Switchover { to, identity, term: wanted.term, by: String::new(), cause });
-            self.voters.called = now;
+            self.request(&process.status.identity, wanted);
         }
         state
+    }
+
+    fn request(&mut self, by: &str, wanted: Move) {
+        if wanted.cause == SwitchoverCause::Trial && self.lost_requests > 0 {
+            self.lost_requests -= 1;
+            self.record(&format!("the request of {by} is lost"));
+            return;
+        }
+        self.record(&format!("{by} asks: {:?} to {}", wanted.cause, wanted.to.identity));
+        self.interruptions += u32::from(wanted.cause == SwitchoverCause::Trial && self.has_ready_work());
+        let CandidateStatus { id: to, identity, .. } = wanted.to;
+        let cause = Some(wanted.cause);
+        self.voters.request = Some(Switchover { to, identity, term: wanted.term, by: String::new(), cause });
+        self.voters.called = self.now;
     }
 
     /// Hands over or takes the lease, as the rule of who should lead says.
