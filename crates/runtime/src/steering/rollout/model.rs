@@ -184,6 +184,12 @@ fn every_run_ends_with_working_work_after_a_bounded_number_of_handovers() {
             world.run(rng.seconds_below(limit));
         }
         world.run(Duration::from_mins(20));
+        // A later step may have cut the only trial short.
+        if trials == 1 && steps > 1 && world.wanted_works() && !world.is_rolled_out() {
+            assert!(world.has_ready_work() && world.failed_steps > 0, "{world}");
+            world.retry();
+            world.run(Duration::from_mins(5));
+        }
         let handovers = world.handovers;
         world.run(Duration::from_mins(5));
         assert!(!world.was_broken_pod_ready, "{world}");
