@@ -10,6 +10,7 @@ mod sentinels;
 mod side_by_side;
 mod steering;
 mod stored;
+mod trials;
 mod trust;
 mod unused;
 mod work;

@@ -1,0 +1,66 @@
+//! Trials next to version 0.2.0, which gives three and knows neither causes nor start times.
+
+use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
+
+use super::harness::{LONG_TTL, released};
+
+const COMMIT: &str = "fff6d756";
+const QUICK: &str = "--min-ready=200ms";
+const PROBE: &str =
+    r#"--readiness-probe={"exec": {"command": ["true"]}, "periodSeconds": 1, "timeoutSeconds": 20}"#;
+
+/// A pod that is named like its revision.
+fn pod(voters: &Voters, revision: &str, more: &[&str], command: &[&str]) -> Launch {
+    let options = [&["--workload=shop/deployment/billing", "--revision", revision, PROBE], more].concat();
+    Launch::exec(revision, voters.urls(), LONG_TTL, &options, command)
+}
+
+fn good(voters: &Voters, revision: &str) -> Launch {
+    pod(voters, revision, &[QUICK], &["sleep", "600"])
+}
+
+fn answering(launch: Launch, text: &str) -> Agent {
+    let agent = launch.start();
+    eventually(text, || agent.send_request("/readyz").1.contains(text));
+    agent
+}
+
+fn proven(launch: Launch) -> Agent {
+    let agent = launch.start();
+    eventually("it leads, and is Ready", || agent.leads() && agent.code("/readyz") == 200);
+    agent
+}
+
+#[test]
+#[ignore = "needs a released program"]
+fn trials_work_in_both_directions_and_each_version_reads_the_notes_and_files_of_the_other() {
+    let Some(program) = released(COMMIT) else { return };
+    let voters = Voters::experienced(3, LONG_TTL);
+    let volumes = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let crashing = |voters: &Voters, number: usize| {
+        let volume = format!("--state-dir={}", volumes[number].path().display());
+        pod(voters, &format!("broken{number}"), &[&volume, "--min-ready=1h"], &["false"])
+    };
+    let old = proven(good(&voters, "old").by(&program));
+    let broken = answering(crashing(&voters, 0), "did not stay ready in 1 try (exit code 1)");
+    // That of a third trial: four times two minutes and the probe's timeout.
+    assert_eq!(broken.logged("asking the leader to hand over")[0]["timeout_s"], 4 * 140);
+    eventually("the released one leads again, and reads the verdict", || {
+        old.leads() && old.status()["candidates"][0]["revision"]["standing"] == "failed"
+    });
+    broken.end();
+
+    let new = proven(good(&voters, "new"));
+    old.end();
+    let term = new.term();
+    let broken = answering(crashing(&voters, 1).by(&program), "is not proven after");
+    eventually("the present one leads again", || new.term() > term);
+    broken.end();
+    proven(good(&voters, "back").by(&program));
+
+    // Here only the files know of the trials, and the priority prevents further ones.
+    let elsewhere = Voters::experienced(3, LONG_TTL);
+    let _leader = proven(good(&elsewhere, "leader").environment("QUORATE_PRIORITY", "1"));
+    answering(crashing(&elsewhere, 0).by(&program), "has failed");
+    answering(crashing(&elsewhere, 1), "has failed");
+}
