@@ -46,7 +46,7 @@ groups:
           job: quorate
           severity: warning
         annotations:
-          "description": "A revision of {{ $labels.namespace }}/{{ $labels.election }} has failed its trials. `quorate status` names it, and `quorate history` shows how each trial ended."
+          "description": "A revision of {{ $labels.namespace }}/{{ $labels.election }} has failed its trial. `quorate status` names it, the cause, and the command that tries it again."
           "summary": "A new revision does not work, and its rollout has stalled."
       - alert: QuorateSplitBrain
         expr: |-
@@ -429,7 +429,7 @@ groups:
           job: quorate-sets
           severity: warning
         annotations:
-          "description": "A revision of {{ $labels.namespace }}/{{ $labels.election }} has failed its trials. `quorate status` names it, and `quorate history` shows how each trial ended."
+          "description": "A revision of {{ $labels.namespace }}/{{ $labels.election }} has failed its trial. `quorate status` names it, the cause, and the command that tries it again."
           "summary": "A new revision does not work, and its rollout has stalled."
       - alert: QuorateSplitBrain
         expr: |-

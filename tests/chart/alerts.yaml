@@ -349,7 +349,7 @@ tests:
           - exp_labels: {severity: warning, namespace: n, election: l}
             exp_annotations:
               summary: A new revision does not work, and its rollout has stalled.
-              description: A revision of n/l has failed its trials. `quorate status` names it, and `quorate history` shows how each trial ended.
+              description: A revision of n/l has failed its trial. `quorate status` names it, the cause, and the command that tries it again.
       - {eval_time: 10m, alertname: QuorateRevisionFailed}
 
   - name: a gate without rights, and one that only misses the API server for a while

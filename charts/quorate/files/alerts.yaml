@@ -68,7 +68,7 @@
   for: 5m
   severity: warning
   summary: A new revision does not work, and its rollout has stalled.
-  description: A revision of {{ $labels.namespace }}/{{ $labels.election }} has failed its trials. `quorate status` names it, and `quorate history` shows how each trial ended.
+  description: A revision of {{ $labels.namespace }}/{{ $labels.election }} has failed its trial. `quorate status` names it, the cause, and the command that tries it again.
 - alert: SplitBrain
   # A candidate counts only if it was scraped as leader after the newest leader took over (the scrape's time less its
   # tenure): a clean handover between two scrapes never fires, and no candidate's wall clock is trusted. One second is
