@@ -127,7 +127,7 @@ work:
   lifecycle: {}
   ## @param work.trials How many trials a new revision gets, 1 to 3; `true`: one; `false`: it is Ready without having run its work (`docs/rollouts.md`)
   trials: true
-  ## @param work.trialTimeout How long work on trial may take to get ready; empty: what its probes allow, plus 2m
+  ## @param work.trialTimeout How long work on trial may take to get ready; empty: about 2m, or longer for work that starts slowly (`docs/rollouts.md`)
   trialTimeout: ""
   ## @param work.unreadyTimeout How long work may stay unready before a standby takes over; empty: 5m
   unreadyTimeout: ""
