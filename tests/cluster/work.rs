@@ -8,6 +8,7 @@ use std::time::Duration;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use quorate_testkit::candidate::{boot, since};
+use serde_json::{Value, json};
 
 use super::kubernetes::{Space, TEST_TIMEOUT, eventually, name};
 use super::ours::Ours;
@@ -198,6 +199,36 @@ impl InjectedFault {
             Self::KillAll | Self::KillElector | Self::StopElector | Self::FillMemory => {}
         }
     }
+}
+
+/// The candidate is not process 1 there, so its exit leaves the work to the container runtime.
+#[test]
+fn in_a_shared_pid_namespace_work_that_may_not_be_killed_ends_with_its_container() {
+    if Ours::or_not_tested("what a node does to a container").is_none() {
+        return;
+    }
+    let mut manifest: Value = serde_yaml::from_str(include_str!("exec.yaml")).unwrap();
+    let pod = &mut manifest["spec"]["template"]["spec"];
+    pod["shareProcessNamespace"] = true.into();
+    pod["terminationGracePeriodSeconds"] = 1.into();
+    let work = &mut pod["containers"][0];
+    work["securityContext"] = json!({"capabilities": {"drop": ["KILL"]}});
+    let command = "/shared/quorate exec --ttl=10s -- setpriv --reuid=65534 --regid=65534 --clear-groups";
+    work["command"] = command.split(' ').collect();
+    // The runtime shares two processors with all other tests.
+    work["env"].as_array_mut().unwrap().extend([
+        json!({"name": "QUORATE_TIMING_FENCE_MARGIN", "value": "2500ms"}),
+        json!({"name": "QUORATE_TIMING_STOP_GRACE", "value": "500ms"}),
+    ]);
+    let team = Team::new("shared-pids", &manifest.to_string());
+    let former = team.last().unwrap();
+    InjectedFault::StopElector.apply_to(&team, &former.pod);
+    team.succeeded(&former, boot());
+    eventually("the container has ended", TEST_TIMEOUT, || {
+        let pod = team.space.get(&["pod", &former.pod]);
+        pod["status"]["containerStatuses"][0]["lastState"]["terminated"]["exitCode"] == 75
+    });
+    assert_eq!(team.late(), []);
 }
 
 fn nothing_acts_late(injected_fault: InjectedFault) {

@@ -5,6 +5,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use quorate_testkit::manual::Shown;
+use serde_json::Value;
 
 use super::workload::Workload;
 use crate::kubernetes::name;
@@ -36,6 +37,10 @@ pub fn crashing_release_and_its_verdict(workload: &Workload<'_>) {
         let status = ["exec", &old[0], "--container=work", "--", "/opt/quorate/quorate", "status"];
         let shown = Shown::on("rollouts.md", "failed");
         workload.until("the status says why", || shown.is(&workload.try_kubectl(&status)));
+        workload.until("the termination message says why", || {
+            let last_state = |pod: &Value| pod["status"]["containerStatuses"][0]["lastState"].to_string();
+            workload.pods().iter().any(|pod| last_state(pod).contains("(exit code 3)"))
+        });
     }
     assert!(old.iter().all(|pod| workload.is_ready(pod)), "an old pod was replaced");
 }
