@@ -68,7 +68,7 @@ pub(super) struct ExecArguments {
     hold_at_most: Option<Duration>,
     /// After the command has ended by itself, keep the lease for up to this time while processes that it has started
     /// finish. Then stop them, with a warning [default: 30s for a job; 1s for a service, and as process 1 of a container]
-    #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = positive)]
+    #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = time)]
     children_timeout: Option<Duration>,
     #[arg(
         long,

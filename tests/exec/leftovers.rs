@@ -103,3 +103,36 @@ fn children_that_are_waited_for_are_dead_before_the_lease_ends() {
         stage.voters.resume(0..2);
     }
 }
+
+#[test]
+fn a_cron_job_does_not_succeed_if_the_end_of_its_lease_cuts_its_children_off() {
+    for is_paused in [true, false] {
+        let stage = if is_paused { Stage::new(STEADY) } else { Stage::for_killing() };
+        let job = stage.exec("one", &JOB, "sleep 600 &");
+        eventually("the script has ended", || job.status()["work"] == "stopping");
+        if is_paused {
+            stage.operate(&["pause", "--for=1h"]);
+        } else {
+            stage.voters.stop(0..2);
+        }
+        let (code, log) = job.ended();
+        stage.voters.resume(0..2);
+        assert_eq!((code, count(&log, WARNING)), (Some(75), 1), "{log}");
+    }
+}
+
+#[test]
+fn a_leader_that_holds_without_its_command_serves_while_the_children_finish() {
+    let stage = Stage::new(STEADY);
+    let one =
+        stage.exec("one", &["--on-exit=hold", "--children-timeout=1h"], "(sleep 1; touch late; sleep 600) &");
+    stage.settled("late");
+    eventually("it serves", || one.code("/readyz?role=leader") == 200);
+}
+
+#[test]
+fn the_orphans_of_a_server_with_roles_are_stopped_with_a_warning() {
+    let stage = Stage::new(STEADY);
+    let one = stage.exec("one", &["--promote=true", "--demote=true"], "sleep 600 &");
+    assert_eq!(one.logged(WARNING)[0]["reason"], "server_ended");
+}

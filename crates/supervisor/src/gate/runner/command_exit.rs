@@ -19,6 +19,8 @@ pub(super) struct CommandExit {
     pub(super) ended: ProcessExit,
     /// Why it was stopped; `None`: it ended by itself.
     pub(super) reason: Option<EndReason>,
+    /// Why the leadership ended, if that has cut off the processes that it left behind.
+    pub(super) children_stop_reason: Option<EndReason>,
     /// It ended soon after a signal that may have asked it to stop.
     pub(super) was_signalled: bool,
     pub(super) was_killed: bool,
@@ -70,7 +72,15 @@ impl Runner {
         }
         let lasted = now.observer_elapsed(work.begun);
         let has_failed = has_failed || work.is_given_up;
-        let ending = CommandExit { ended, reason, was_signalled, was_killed, has_failed, lasted };
+        let ending = CommandExit {
+            ended,
+            reason,
+            children_stop_reason: work.children_stop_reason,
+            was_signalled,
+            was_killed,
+            has_failed,
+            lasted,
+        };
         if !is_by_itself {
             self.warn_if_incomplete(work, term, &ending);
         }

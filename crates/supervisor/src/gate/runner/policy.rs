@@ -54,6 +54,14 @@ impl Runner {
             // Work that fails a probe may well end with 0 when it is stopped, and a Job would take that for a success.
             return Some(ExecOutcome::Failed(ending.ended.code.max(1)));
         }
+        // If the end of the leadership has cut its children off, `exec` ends as if that had hit the command itself.
+        let ends_exec = |reason| match reason {
+            EndReason::Resigned => plan.on_lost == OnLost::ExitJob && !self.shutdown.is_cancelled(),
+            _ => plan.on_lost != OnLost::Restandby,
+        };
+        if ending.children_stop_reason.is_some_and(ends_exec) {
+            return Some(ExecOutcome::Lost);
+        }
         let with_its_code = Some(ExecOutcome::Command(ending.ended));
         let Some(reason) = ending.reason else {
             // A signal that asked the command to stop is meant for this process, too.

@@ -167,7 +167,11 @@ impl Runner {
         // A demotion is a descendant, too. It must not be stopped with the processes that the command left behind.
         let is_demoting = node.acting.as_ref().is_some_and(PromotedTerm::is_demoting);
         if node.limit.is_none() && work.end.is_some() && !is_demoting {
-            node.limit = Some(now.at.plus(work.left_to_stop(drain_timeout).unwrap_or(stop_grace)));
+            let left = work.left_to_stop(drain_timeout);
+            node.limit = Some(now.at.plus(left.unwrap_or(stop_grace)));
+            if left.is_none() && !work.was_killed() {
+                self.cut_off_children(work, "server_ended");
+            }
             if let Some(acting) = &node.acting {
                 self.report(Report::Work(acting.lease.term, WorkState::Stopping));
             }

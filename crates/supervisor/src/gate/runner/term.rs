@@ -162,16 +162,22 @@ impl Runner {
     fn wait_for_children(&self, leading: &mut Leading, now: Moment) {
         let Some(ended) = leading.work.end else { return };
         if leading.children_due.is_none() {
-            self.report(Report::Work(leading.lease.term, WorkState::Stopping));
+            // Such a leader serves without its command.
+            let is_holding = self.plan.on_exit == OnExit::Hold && ended.code == 0;
+            let state = if is_holding { WorkState::Ready } else { WorkState::Stopping };
+            self.report(Report::Work(leading.lease.term, state));
             // A forwarded signal that has stopped the command is meant for them, too.
             if let Some(left) = leading.work.left_to_stop(self.plan.task.drain_timeout) {
                 return leading.limit_by(Limit::after(now, left));
             }
-            let end = now.plus(leftovers::timeout(&self.plan, ended.code));
-            leading.children_due = Some(leading.due.take().map_or(end, |due| due.earliest(end)));
+            leading.children_due = Some(now.plus(leftovers::timeout(&self.plan, ended.code)));
         }
-        if leading.children_due.take_if(|due| !now.is_before(*due)).is_some() {
-            self.cut_off_children(&mut leading.work, leftovers::TIMED_OUT);
+        let is_overdue = leading.due.is_some_and(|due| !now.is_before(due));
+        if leading.children_due.take_if(|due| is_overdue || !now.is_before(*due)).is_some() {
+            self.cut_off_children(
+                &mut leading.work,
+                if is_overdue { "hold_at_most" } else { leftovers::TIMED_OUT },
+            );
             leading.limit_by(Limit::after(now, self.plan.task.stop_grace));
         }
     }
@@ -200,6 +206,7 @@ impl Runner {
                 }
             }
         } else if leading.children_due.take().is_some() {
+            leading.work.children_stop_reason = Some(reason);
             self.cut_off_children(&mut leading.work, end_word(reason));
         } else if leading.pre_stop.is_some() && reason != EndReason::Resigned {
             self.send_stop_signal(leading);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill, killpg};
 use nix::unistd::Pid;
-use quorate_proto::{Moment, Term};
+use quorate_proto::{EndReason, Moment, Term};
 use tokio::sync::oneshot;
 
 use super::rights::SignalRights;
@@ -55,6 +55,8 @@ pub(super) struct ProcessTree {
     pub(super) is_given_up: bool,
     /// The command ended by itself, and the processes that it left behind had to be stopped.
     pub(super) are_children_cut_off: bool,
+    /// Why the leadership ended, if that is what has cut them off.
+    pub(super) children_stop_reason: Option<EndReason>,
     ended_at: Moment,
     signalled_leftovers: bool,
     killed: Option<Moment>,
@@ -77,6 +79,7 @@ impl ProcessTree {
             is_overdue: false,
             is_given_up: false,
             are_children_cut_off: false,
+            children_stop_reason: None,
             ended_at: now,
             signalled_leftovers: false,
             killed: None,
