@@ -4,7 +4,7 @@ use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 
 use nix::sys::signal::{Signal, kill};
-use quorate_testkit::candidate::{Agent, Launch, children, count, eventually, lines};
+use quorate_testkit::candidate::{Agent, Launch, boot, children, count, eventually, lines, since};
 
 use crate::STEADY;
 use crate::harness::{GROUP, NAMESPACE, Stage, elector, send, shelters};
@@ -136,4 +136,21 @@ fn on_a_host_the_remedy_is_logged_while_all_is_well_and_exec_exits_when_the_leas
         (Some(75), 1, 1),
         "{log}"
     );
+}
+
+#[test]
+fn a_job_that_leaves_such_a_daemon_behind_ends_with_its_own_code_after_its_hold() {
+    if !is_root() {
+        return;
+    }
+    for around in [&CONTAINER[..], &[]] {
+        let stage = Stage::new(STEADY);
+        let options = ["--acquire-timeout=0", "--on-exit=exit", "--children-timeout=0", "--hold-at-least=3s"];
+        let line = format!("{WORK} >/dev/null & until test -s acts; do sleep 0.02; done; exit 7");
+        let begun = boot();
+        let (code, log) =
+            start(&stage, stage.launch("one", &[&GROUP[..], &options].concat(), &line), around).ended();
+        assert_eq!((code, count(&log, EXITING), count(&log, "releasing")), (Some(7), 1, 0), "{log}");
+        assert!(since(begun).as_secs() >= 3);
+    }
 }

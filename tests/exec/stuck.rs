@@ -270,6 +270,7 @@ fn a_command_that_may_not_be_killed_still_works_and_keeps_the_lease() {
     stage.work("one").into_iter().for_each(|process| send(process.pid, Signal::SIGKILL));
     eventually("it releases", || count(&one.log(), "released") == 1);
     assert_eq!(count(&one.log(), "stuck"), 0);
+    assert_eq!(count(&one.log(), "the work was killed"), 0, "not by Quorate");
 }
 
 #[test]

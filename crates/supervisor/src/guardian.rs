@@ -98,7 +98,7 @@ pub fn guard(stops: StopSignals<'_>, scope: Scope) -> io::Result<ProcessExit> {
     let elector = pid_of(&elector);
     let forward = |received| stops.forward(received, elector);
     let ended = relay.until_ended_or(elector, Some(&mut deadline), forward);
-    relay.end_all();
+    relay.end_all(ended);
     tracing::debug!(
         code = ended.code,
         signal = ended.signal.map(Signal::as_str),

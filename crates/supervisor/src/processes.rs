@@ -120,14 +120,14 @@ pub fn reap_all() -> bool {
 }
 
 /// The processes to which a signal was sent.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Signalled {
     /// The number of all descendants.
     pub found: usize,
     /// The number of those that run as another user and may not be signalled.
     pub refused: usize,
-    /// How many of these would also survive the death of process 1 of the command's PID namespace, or have no such one.
-    pub unkillable: usize,
+    /// Those of them that cannot be killed together with a PID namespace of the command, either.
+    pub unkillable: Vec<Pid>,
 }
 
 /// Sends a signal to every descendant that `/proc` shows. `None` only tests the permission.
@@ -143,7 +143,7 @@ pub fn signal_descendants(signal: impl Into<Option<Signal>>) -> io::Result<Signa
         // Other errors mean that it has ended, which `reap` reports.
         if kill(descendant.pid, signal) == Err(Errno::EPERM) && !descendant.has_exited {
             signalled.refused += 1;
-            signalled.unkillable += usize::from(!descendant.dies_with_namespace);
+            signalled.unkillable.extend((!descendant.dies_with_namespace).then_some(descendant.pid));
         }
     }
     Ok(signalled)
@@ -152,7 +152,7 @@ pub fn signal_descendants(signal: impl Into<Option<Signal>>) -> io::Result<Signa
 /// Whether every descendant can be found, and may be killed.
 #[must_use]
 pub fn can_kill_descendants() -> bool {
-    signal_descendants(None).is_ok_and(|tested| tested.unkillable == 0)
+    signal_descendants(None).is_ok_and(|tested| tested.unkillable.is_empty())
 }
 
 /// All descendants of this process, with their numbers in its PID namespace. Includes zombies, because other threads of

@@ -44,9 +44,9 @@ use super::signal_forwarding::{Forwards, stops_standby};
 use super::{
     COMMAND_QUEUE_CAPACITY, Election, Gate, GateCommand, GateKind, Leadership, LeaseName, thread, threaded,
 };
-use crate::guardian::{DeadlineSender, Isolation, last_resort, namespace_command, work_command};
+use crate::guardian::{DeadlineSender, Isolation, namespace_command, work_command};
 use crate::processes::ProcessExit;
-use work::{KillReason, ProcessTree};
+use work::ProcessTree;
 
 pub use super::signal_forwarding::FORWARDED;
 pub use outer_leases::OuterLeases;
@@ -229,15 +229,6 @@ impl Runner {
 
     fn report(&self, report: Report) {
         self.election.report(report);
-    }
-
-    /// Kills the work. If that is not permitted, ends `exec`: as process 1 at once, because that kills the work for certain.
-    /// Otherwise the lease is the better protection, for as long as it can be renewed.
-    fn kill(&self, work: &mut ProcessTree, reason: KillReason, now: Moment, exit_timeout: Duration) {
-        let killed = work.kill(reason, now, exit_timeout);
-        if killed.unkillable > 0 && (self.plan.is_process_one || reason == KillReason::HardDeadline) {
-            last_resort::exit();
-        }
     }
 
     /// Ends the leadership, once, if killed processes do not exit. Otherwise they would keep the lease without limit.

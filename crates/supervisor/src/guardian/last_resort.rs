@@ -13,7 +13,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, getppid};
 
 /// The exit code of `exec` after it has lost its lease.
-const LEASE_LOST: i32 = 75;
+pub(crate) const LEASE_LOST: u8 = 75;
 
 /// What lets `exec` signal work of another user.
 pub(crate) const REMEDY: &str = "run exec as root with the capability KILL (in a pod: securityContext.capabilities.add), and \
@@ -22,27 +22,28 @@ pub(crate) const REMEDY: &str = "run exec as root with the capability KILL (in a
 /// How a guardian ends `exec`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LastResort {
-    /// It is the first process of `exec`, and exits.
-    Exit,
+    /// It is the first process of `exec`, and exits with this code.
+    Exit(u8),
     /// It guards one command of a set, whose elector would take its exit for the end of the work. So it kills that elector,
     /// which leaves the work to the first guardian.
     KillParent(Pid),
 }
 
 impl LastResort {
-    /// `processes` is the number of those that may not be killed.
-    pub(super) fn apply(self, processes: usize) {
+    /// `processes` are those that may not be killed.
+    pub(super) fn apply(self, processes: &[Pid]) {
         match self {
-            Self::Exit => {
+            Self::Exit(code) => {
                 if can_log_without_waiting() {
                     tracing::error!(
-                        processes,
+                        processes = processes.len(),
+                        first_pid = processes.first().map(|pid| pid.as_raw()),
                         remedy = REMEDY,
                         "no permission to kill processes of the command that run as another user: exiting, which \
-                        ends them in a container or a service of systemd. Anywhere else, kill them now"
+                        ends them in a container or a system service with KillMode=mixed. Anywhere else, kill them now"
                     );
                 }
-                exit()
+                exit(code)
             }
             // The parent may be ending.
             Self::KillParent(parent) if getppid() == parent => drop(kill(parent, Signal::SIGKILL)),
@@ -52,8 +53,8 @@ impl LastResort {
 }
 
 /// Ends this process at once. The guardian of an elector then finds the work, and applies its [`LastResort`].
-pub(crate) fn exit() -> ! {
-    std::process::exit(LEASE_LOST)
+pub(crate) fn exit(code: u8) -> ! {
+    std::process::exit(code.into())
 }
 
 /// A log that nobody reads must not keep the work running.

@@ -13,7 +13,7 @@ use nix::sys::signalfd::{SfdFlags, SignalFd};
 use nix::unistd::{Pid, getppid};
 
 use super::deadline::Deadline;
-use super::last_resort::LastResort;
+use super::last_resort::{LEASE_LOST, LastResort};
 use super::stops::Received;
 use crate::processes::{self, ProcessExit, Reaped};
 
@@ -61,7 +61,12 @@ impl Supervisor {
         heard.thread_set_mask()?;
         // The work must not inherit the descriptor.
         let signals = SignalFd::with_flags(&heard, SfdFlags::SFD_CLOEXEC)?;
-        Ok(Self { signals, parent: getppid(), sweeps: Cell::default(), last_resort: LastResort::Exit })
+        Ok(Self {
+            signals,
+            parent: getppid(),
+            sweeps: Cell::default(),
+            last_resort: LastResort::Exit(LEASE_LOST),
+        })
     }
 
     /// For the guardian of one command of a set.
@@ -110,8 +115,11 @@ impl Supervisor {
         }
     }
 
-    /// Kills every descendant and waits until none is left.
-    pub(super) fn end_all(&self) {
+    /// Kills every descendant and waits until none is left, after the elector has ended in this way.
+    pub(super) fn end_all(mut self, elector: ProcessExit) {
+        if let (LastResort::Exit(code), None) = (&mut self.last_resort, elector.signal) {
+            *code = elector.code;
+        }
         while processes::reap_all() {
             self.sweep();
         }
@@ -120,7 +128,7 @@ impl Supervisor {
     /// Kills every descendant that can be found, and waits for a moment. Ends `exec` if one may not be killed.
     fn sweep(&self) {
         match processes::signal_descendants(Signal::SIGKILL) {
-            Ok(killed) if killed.unkillable > 0 => self.last_resort.apply(killed.unkillable),
+            Ok(killed) if !killed.unkillable.is_empty() => self.last_resort.apply(&killed.unkillable),
             Ok(_) => {}
             Err(_) => kill_without_proc(),
         }

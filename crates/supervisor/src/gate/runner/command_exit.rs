@@ -106,7 +106,7 @@ impl Runner {
     pub(super) fn cut_off(&self, work: &ProcessTree, is_by_itself: bool) -> Option<CutOff> {
         if is_by_itself {
             (work.are_children_cut_off || work.was_killed()).then_some(CutOff::Children)
-        } else if work.was_killed() {
+        } else if work.was_hit_by_kill() {
             Some(CutOff::Killed)
         } else {
             (work.is_overdue || self.plan.runs_once()).then_some(CutOff::Stopped)
@@ -121,7 +121,7 @@ impl Runner {
             tracing::warn!(%election, term, code = ending.ended.code, reason,
                 "the job was stopped before its end, and may be incomplete");
         }
-        if ending.was_killed {
+        if work.was_hit_by_kill() {
             tracing::warn!(%election, term, reason,
                 "the work was killed, and may be incomplete: it has to stop within timing.drainTimeout in a handover, and \
                  within timing.stopGrace otherwise");

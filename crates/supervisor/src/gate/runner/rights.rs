@@ -1,10 +1,13 @@
-//! Notices work that `exec` may not signal, if possible before it has to be stopped.
+//! Notices work that `exec` may not signal, if possible before it has to be stopped, and decides when `exec` exits
+//! because of it.
 
 use std::time::Duration;
 
 use quorate_proto::{Moment, Term};
 
-use crate::guardian::last_resort::REMEDY;
+use super::work::{KillReason, ProcessTree};
+use super::{OnExit, Runner};
+use crate::guardian::last_resort::{self, LEASE_LOST, REMEDY};
 use crate::processes;
 
 const CAP_KILL: u64 = 1 << 5;
@@ -46,8 +49,38 @@ impl SignalRights {
                 processes,
                 remedy = REMEDY,
                 "no permission to signal processes of the command that run as another user: they miss the stop \
-                signal. Outside of a container or a service of systemd they may keep working while another candidate leads"
+                signal. They may keep working while another candidate leads, except in a container or a system \
+                service with KillMode=mixed"
             );
+        }
+    }
+}
+
+impl Runner {
+    /// Kills the work. If that is not permitted, `exec` exits at the hard deadline, or sooner if the lease is of no use.
+    pub(super) fn kill(
+        &self,
+        work: &mut ProcessTree,
+        reason: KillReason,
+        now: Moment,
+        exit_timeout: Duration,
+    ) {
+        if work.kill(reason, now, exit_timeout).unkillable.is_empty() {
+            return;
+        }
+        let plan = &self.plan;
+        let has_left_daemon = work.are_children_cut_off && work.children_stop_reason.is_none();
+        // Such a job keeps its exit code, or it would be retried.
+        let finished_job = work.end.filter(|_| has_left_daemon && plan.on_exit == OnExit::Exit);
+        let exits_early = if finished_job.is_some() {
+            // A lease that is kept for the daemon would stop all later runs, on every host.
+            (plan.is_job() || plan.is_process_one) && !now.is_before(work.begun.plus(plan.hold_at_least))
+        } else {
+            // Only its exit ends the work for certain.
+            plan.is_process_one
+        };
+        if exits_early || reason == KillReason::HardDeadline {
+            last_resort::exit(finished_job.map_or(LEASE_LOST, |ended| ended.code));
         }
     }
 }

@@ -60,6 +60,8 @@ pub(super) struct ProcessTree {
     ended_at: Moment,
     signalled_leftovers: bool,
     killed: Option<Moment>,
+    /// The first kill was refused for every process.
+    has_escaped_kill: bool,
     is_stuck: bool,
     has_logged_survivors: bool,
     pub(super) rights: SignalRights,
@@ -83,6 +85,7 @@ impl ProcessTree {
             ended_at: now,
             signalled_leftovers: false,
             killed: None,
+            has_escaped_kill: false,
             is_stuck: false,
             has_logged_survivors: false,
             rights: SignalRights::new(term, now),
@@ -104,6 +107,11 @@ impl ProcessTree {
 
     pub(super) fn was_killed(&self) -> bool {
         self.killed.is_some()
+    }
+
+    /// Whether a kill has been tried, and was permitted for some process.
+    pub(super) fn was_hit_by_kill(&self) -> bool {
+        self.was_killed() && !self.has_escaped_kill
     }
 
     /// True once: when the command has ended or is overdue, and its processes have not exited after their kill.
@@ -186,6 +194,7 @@ impl ProcessTree {
         let killed = processes::signal_descendants(Signal::SIGKILL).unwrap_or_default();
         self.rights.log_refused(killed.refused);
         if self.killed.is_none() {
+            self.has_escaped_kill = killed.found > 0 && killed.unkillable.len() == killed.found;
             tracing::debug!(
                 election = self.election,
                 term = self.term,
