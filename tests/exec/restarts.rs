@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use nix::sys::signal::Signal;
 use quorate_testkit::candidate::{count, eventually, lines, logged_us, throughout};
 
 use crate::STEADY;
@@ -99,4 +100,19 @@ fn options_that_contradict_a_restart_are_refused() {
         let said = stage.launch("one", &[&[RESTART], options].concat(), "true").refused(64);
         assert!(said.contains("--on-exit restart"), "{said}");
     }
+}
+
+#[test]
+fn an_end_after_a_reload_is_followed_by_a_restart_and_one_after_sigquit_is_not() {
+    let stage = Stage::new(STEADY);
+    let one = stage.exec(
+        "one",
+        &[RESTART],
+        &format!("trap 'exit 0' HUP QUIT; {NOTE}; while :; do sleep 0.05; done"),
+    );
+    eventually("it runs", || runs(&stage) == 1);
+    one.signal(Signal::SIGHUP);
+    eventually("it runs again", || runs(&stage) == 2);
+    one.signal(Signal::SIGQUIT);
+    assert_eq!((one.ended().0, runs(&stage)), (Some(0), 2));
 }

@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use nix::sys::signal::Signal;
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Term, whole_ms};
 use quorate_work::WorkState;
@@ -33,7 +34,16 @@ impl Runner {
     /// Whether a run that was not asked to stop is followed by another one in this term.
     pub(super) fn should_restart(&mut self, runs: &mut Runs, work: &ProcessTree) -> bool {
         let has_succeeded = work.end.is_some_and(|ended| ended.code == 0) && !work.is_overdue;
-        if self.plan.on_exit != OnExit::Restart || !has_succeeded || self.was_signalled(work) {
+        // Such a worker also ends soon after a reload.
+        let is_stop_signal = match work.last_forwarded() {
+            Some(Signal::SIGQUIT) => true,
+            Some(Signal::SIGUSR1 | Signal::SIGWINCH) => self.plan.is_process_one,
+            _ => false,
+        };
+        if self.plan.on_exit != OnExit::Restart
+            || !has_succeeded
+            || is_stop_signal && self.was_signalled(work)
+        {
             return false;
         }
         // A success ends a row of failures. A worker with very short runs must not wait longer and longer, either.

@@ -154,6 +154,11 @@ impl ProcessTree {
         drain_timeout.checked_sub(self.ended_at.observer_elapsed(asked))
     }
 
+    /// The last forwarded signal that may have asked the command to stop.
+    pub(super) fn last_forwarded(&self) -> Option<Signal> {
+        self.forwarded.map(|(signal, _)| signal)
+    }
+
     /// The forwarded signal that ended the command. A shell that dies of a signal has not passed it on.
     fn died_of_forwarded(&self) -> Option<Signal> {
         let (signal, _) = self.forwarded?;
