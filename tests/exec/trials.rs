@@ -230,3 +230,17 @@ fn a_proof_outlives_the_process_and_the_voters_in_its_file_and_a_damaged_file_is
     let other_voters = Stage::new(STEADY);
     ready(pod(&other_voters, "one", &["--min-ready=1h", &volume], STAYS));
 }
+
+#[test]
+fn a_trial_between_two_runs_of_a_restarting_worker_counts() {
+    let stage = Stage::new(STEADY);
+    let options = [QUICK, "--on-exit=restart", "--readiness-probe", &needs(&stage, "up", 1)];
+    let line = format!("test -e end && {STAYS}; touch up; until test -e end; do sleep 0.05; done; rm up");
+    let _old = ready(pod(&stage, "old", &options, &line));
+    std::fs::write(stage.path("end"), "").unwrap();
+    eventually("it starts again", || {
+        stage.text("runs").lines().count() == 2 && status(&stage, "table").contains("work       starting")
+    });
+    let new = pod(&stage, "new", &["--min-ready=1h"], "exit 3").start();
+    is_unready_because(&new, "has failed: its work did not stay ready in 1 try");
+}

@@ -44,6 +44,9 @@ pub(crate) struct WorkNote {
     /// It leads more elections than are listed; `true` if the work of all these is ready.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     more: Option<bool>,
+    /// Work that has been ready in its term is being started again, under `--on-exit restart`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_restarting: bool,
 }
 
 /// What a note says about the work of one leadership.
@@ -64,6 +67,9 @@ impl WorkNote {
         Self {
             leads: listed.iter().map(|work| (Digest::of(work.election), work.term, work.state)).collect(),
             more: (!rest.is_empty()).then(|| rest.iter().all(|work| work.is_ready())),
+            is_restarting: leads
+                .iter()
+                .any(|work| work.state == Some(WorkState::Starting) && work.ready_after.is_some()),
         }
     }
 

@@ -366,9 +366,11 @@ impl Trials {
             Relation::OtherRevision if is_preferred => TrialEligibility::Closed,
             Relation::OtherRevision => {
                 let state = candidate.work_state(election.election, leader.term);
+                // A trial between two runs of a healthy worker stops good work, too.
+                let is_restarting = candidate.work.as_ref().is_some_and(|work| work.is_restarting);
                 TrialEligibility::Open {
                     term: leader.term,
-                    is_ready: state.is_none_or(|state| state == WorkState::Ready),
+                    is_ready: is_restarting || state.is_none_or(|state| state == WorkState::Ready),
                 }
             }
         }
