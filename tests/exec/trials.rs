@@ -244,3 +244,23 @@ fn a_trial_between_two_runs_of_a_restarting_worker_counts() {
     let new = pod(&stage, "new", &["--min-ready=1h"], "exit 3").start();
     is_unready_because(&new, "has failed: its work did not stay ready in 1 try");
 }
+
+#[test]
+fn the_verdict_for_a_set_names_a_health_check_and_asks_for_one_election() {
+    let stage = Stage::new(STEADY);
+    let _old = ready(pod(&stage, "old", &[QUICK, "--election=others"], STAYS));
+    let options = [
+        "--min-ready=1h",
+        "--election=others",
+        "--health-cmd=false",
+        "--health-interval=100ms",
+        "--health-start-period=0",
+    ];
+    let _new = pod(&stage, "new", &options, STAYS).start();
+    eventually("the verdict is shown", || {
+        let status = stage.operate(&["status", "--election=others"]);
+        status.contains(
+            "(the health check failed). `quorate switchover --to new --election NAME` tries it again",
+        )
+    });
+}

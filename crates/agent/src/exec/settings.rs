@@ -142,6 +142,7 @@ impl ExecSettings {
             name,
             min_ready: rollout.min_ready,
             trials: rollout.trials,
+            has_set: config.election_set.is_some() && self.limit == 1,
             needs_trial: config.readiness == Readiness::Leader,
             state_dir: self.state_dir.clone(),
         });

@@ -68,6 +68,8 @@ pub struct Revision {
     pub trials: u32,
     /// Only the leader is Ready, so a rollout cannot go on without a trial.
     pub needs_trial: bool,
+    /// Its pods have a set of elections.
+    pub has_set: bool,
     /// Where proofs and verdicts outlive this process.
     pub state_dir: Option<PathBuf>,
 }

@@ -80,7 +80,8 @@ impl RevisionStatus {
         let retry = retry.as_deref().unwrap_or_default();
         let advice = match cause {
             Some(FailureCause::Timeout { .. }) => "; if the work only starts slowly, raise --trial-timeout",
-            _ => "",
+            None => "; a pause, an eviction or a lost lease may also have cut the trial short",
+            Some(_) => "",
         };
         let cause = cause.map_or_else(String::new, |cause| format!(" ({})", cause.message()));
         let tries = if *attempts == 1 { "1 try".to_owned() } else { format!("{attempts} tries") };
@@ -123,6 +124,9 @@ pub(crate) struct RevisionNote {
     /// It has asked for a trial, which is counted already, and does not lead yet.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) awaits_trial: bool,
+    /// It has several elections, so a switchover has to name one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_set: bool,
     /// How long the work of this revision took to get ready at its last start.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) start_s: Option<u64>,
@@ -158,13 +162,14 @@ impl RevisionNote {
     fn status_of(&self, name: &str, standing: RevisionStanding, pod: &str) -> RevisionStatus {
         let id = Digest::of(name);
         let report = self.reports.get(id);
+        let election = if self.has_set { " --election NAME" } else { "" };
         RevisionStatus {
             name: printable(name),
             standing,
             attempts: self.ledger.get(id).attempts.saturating_add(report.map_or(0, |report| report.retries)),
             cause: report.and_then(|report| report.cause),
             retry: (standing == RevisionStanding::Failed)
-                .then(|| format!("quorate switchover --to {}", printable(pod))),
+                .then(|| format!("quorate switchover --to {}{election}", printable(pod))),
             others: Vec::new(),
             is_fallback: false,
         }

@@ -124,6 +124,7 @@ impl Trials {
             standing: self.standing,
             wants_trial: self.wants_since.is_some(),
             awaits_trial: self.own_trial.is_awaited(),
+            has_set: self.revision.has_set,
             start_s: self.timeouts.own_start_s(),
             min_ready_s: self.revision.min_ready.as_secs(),
             ledger: self.ledger.clone(),

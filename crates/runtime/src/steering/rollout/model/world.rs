@@ -270,6 +270,7 @@ impl World {
             name: pod.revision.to_string(),
             min_ready: Duration::from_secs(5),
             trials: self.options.trials,
+            has_set: false,
             needs_trial: self.strategy == Strategy::LeaderOnly,
             state_dir: None,
         };
