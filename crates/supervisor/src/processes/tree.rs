@@ -1,0 +1,259 @@
+//! Finds and signals the descendants of this process, through `/proc`.
+//!
+//! If `/proc` belongs to another PID namespace, its numbers are translated (`NSpid`).
+
+use std::io;
+
+use nix::errno::Errno;
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+
+/// The processes to which a signal was sent.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Signalled {
+    /// The number of all descendants.
+    pub found: usize,
+    /// The number of those that run as another user and may not be signalled.
+    pub refused: usize,
+    /// Those of them that cannot be killed together with a PID namespace of the command, either.
+    pub unkillable: Vec<Pid>,
+}
+
+/// Sends a signal to every descendant that `/proc` shows. `None` only tests the permission.
+///
+/// # Errors
+///
+/// If `/proc` cannot be read.
+pub fn signal_descendants(signal: impl Into<Option<Signal>>) -> io::Result<Signalled> {
+    let signal = signal.into();
+    let found = find_descendants()?;
+    let mut signalled = Signalled { found: found.len(), ..Signalled::default() };
+    for descendant in found {
+        // Other errors mean that it has ended, which `reap` reports.
+        if kill(descendant.pid, signal) == Err(Errno::EPERM) && !descendant.has_exited {
+            signalled.refused += 1;
+            signalled.unkillable.extend((!descendant.dies_with_namespace).then_some(descendant.pid));
+        }
+    }
+    Ok(signalled)
+}
+
+/// Whether every descendant can be found, and may be killed.
+#[must_use]
+pub fn can_kill_descendants() -> bool {
+    signal_descendants(None).is_ok_and(|tested| tested.unkillable.is_empty())
+}
+
+/// All descendants of this process, with their numbers in its PID namespace. Includes zombies, because other threads of
+/// a zombie may still run.
+///
+/// # Errors
+///
+/// If `/proc` cannot be read.
+pub fn descendants() -> io::Result<Vec<Pid>> {
+    Ok(find_descendants()?.iter().map(|descendant| descendant.pid).collect())
+}
+
+struct Descendant {
+    pid: Pid,
+    has_exited: bool,
+    /// It is in a PID namespace below that of this process, and is not its process 1.
+    dies_with_namespace: bool,
+}
+
+fn find_descendants() -> io::Result<Vec<Descendant>> {
+    let own = Row::of("self")?.ok_or(io::ErrorKind::NotFound)?;
+    let depth = own.numbers.len();
+    let found = match below(own.pid) {
+        // Some kernels are built without lists of children.
+        Err(error) if error.kind() == io::ErrorKind::NotFound => among_all(own.pid)?,
+        found => found?,
+    };
+    let describe = |pid: i32| {
+        let row = Row::of(&pid.to_string()).ok()??;
+        Some(Descendant {
+            pid: Pid::from_raw(*row.numbers.get(depth - 1)?),
+            has_exited: row.has_exited,
+            dies_with_namespace: row.numbers.get(depth).is_some_and(|&number| number != 1),
+        })
+    };
+    Ok(found.into_iter().filter_map(describe).collect())
+}
+
+/// Follows the lists of children, so that the time does not depend on how many other processes there are.
+fn below(own: i32) -> io::Result<Vec<i32>> {
+    let mut found = children_of(own)?;
+    let mut next = 0;
+    while let Some(&pid) = found.get(next) {
+        // It may have ended meanwhile. Its children are then this process's, and the next search finds them.
+        found.extend(children_of(pid).unwrap_or_default());
+        next += 1;
+    }
+    Ok(found)
+}
+
+fn children_of(pid: i32) -> io::Result<Vec<i32>> {
+    let mut children = Vec::new();
+    for task in std::fs::read_dir(format!("/proc/{pid}/task"))? {
+        let list = std::fs::read_to_string(task?.path().join("children"))?;
+        children.extend(list.split_whitespace().filter_map(|pid| pid.parse::<i32>().ok()));
+    }
+    Ok(children)
+}
+
+fn among_all(own: i32) -> io::Result<Vec<i32>> {
+    let mut rows = Vec::new();
+    for entry in std::fs::read_dir("/proc")? {
+        let name = entry?.file_name();
+        let Some(name) = name.to_str().filter(|name| name.bytes().all(|byte| byte.is_ascii_digit())) else {
+            continue;
+        };
+        // A process that is gone or hidden is not a descendant.
+        rows.extend(Row::of(name).ok().flatten());
+    }
+    let mut found = vec![own];
+    let mut next = 0;
+    while let Some(&parent) = found.get(next) {
+        found.extend(rows.iter().filter(|row| row.parent == parent).map(|row| row.pid));
+        next += 1;
+    }
+    Ok(found.split_off(1))
+}
+
+/// A process as `/proc` shows it. One that is being reaped has the number 0 there, which for `kill` means the caller's
+/// process group. So such a row is not parsed.
+struct Row {
+    /// Its number and its parent's, in the PID namespace of `/proc`.
+    pid: i32,
+    parent: i32,
+    /// Its numbers in all PID namespaces, from that of `/proc` to its own.
+    numbers: Vec<i32>,
+    /// All its threads have ended, and it only waits to be reaped.
+    has_exited: bool,
+}
+
+impl Row {
+    fn of(name: &str) -> io::Result<Option<Self>> {
+        Ok(Self::parse(&std::fs::read_to_string(format!("/proc/{name}/status"))?))
+    }
+
+    fn parse(status: &str) -> Option<Self> {
+        let field = |name: &str| status.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));
+        let number = |text: &str| text.trim().parse::<i32>().ok();
+        let of_process = |text: &str| number(text).filter(|&number| number > 0);
+        Some(Self {
+            pid: of_process(field("Pid")?)?,
+            parent: number(field("PPid")?)?,
+            numbers: field("NSpid")?.split_whitespace().map(of_process).collect::<Option<_>>()?,
+            has_exited: field("State").is_some_and(|state| state.trim_start().starts_with(['Z', 'X']))
+                && field("Threads").and_then(number).is_some_and(|threads| threads <= 1),
+        })
+    }
+}
+
+/// The number of this process's parent in `/proc`, which may belong to another PID namespace.
+///
+/// # Errors
+///
+/// If `/proc` cannot be read.
+pub fn parent_in_proc() -> io::Result<i32> {
+    Row::of("self")?.map(|row| row.parent).ok_or_else(|| io::ErrorKind::InvalidData.into())
+}
+
+/// The number of this process in `/proc`.
+///
+/// # Errors
+///
+/// If `/proc` cannot be read.
+pub fn own_in_proc() -> io::Result<i32> {
+    Row::of("self")?.map(|row| row.pid).ok_or_else(|| io::ErrorKind::InvalidData.into())
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use std::os::unix::process::CommandExt;
+
+    use nix::sys::signal::killpg;
+
+    use super::*;
+
+    #[test]
+    fn a_status_is_read_across_namespaces() {
+        let row = Row::parse("Name:\tx\nPid:\t70\nPPid:\t7\nNSpid:\t70\t12\t1\n").unwrap();
+        assert_eq!((row.pid, row.parent, row.numbers), (70, 7, vec![70, 12, 1]));
+        assert!(Row::parse("Name:\tx\n").is_none());
+    }
+
+    #[test]
+    fn a_zombie_has_exited_only_if_none_of_its_threads_runs() {
+        let has_exited = |state, threads| {
+            let status = format!("State:\t{state}\nPid:\t70\nPPid:\t7\nNSpid:\t70\nThreads:\t{threads}\n");
+            Row::parse(&status).unwrap().has_exited
+        };
+        assert!(has_exited("Z (zombie)", 1));
+        assert!(!has_exited("Z (zombie)", 2) && !has_exited("S (sleeping)", 1));
+    }
+
+    /// `kill(0, …)` signals the caller's whole process group.
+    #[test]
+    fn a_process_that_is_being_reaped_is_nobody_to_signal() {
+        assert!(Row::parse("State:\tX (dead)\nPid:\t70\nPPid:\t0\nNSpid:\t0\n").is_none());
+        assert!(Row::parse("State:\tX (dead)\nPid:\t0\nPPid:\t0\nNSpid:\t70\n").is_none());
+        assert!(Row::parse("Pid:\t70\nPPid:\t7\nNSpid:\t70\t0\n").is_none());
+    }
+
+    #[test]
+    fn children_are_found_down_to_the_grandchildren_and_strangers_are_not() {
+        let mut shell = std::process::Command::new("sh").args(["-c", "sleep 60 & wait"]).spawn().unwrap();
+        let child = Pid::from_raw(i32::try_from(shell.id()).unwrap());
+        let under = |pid: Pid| {
+            let rows = descendants().unwrap().into_iter();
+            rows.filter(|&found| {
+                found != pid
+                    && Row::of(&found.to_string())
+                        .ok()
+                        .flatten()
+                        .is_some_and(|row| row.parent == pid.as_raw())
+            })
+            .collect::<Vec<_>>()
+        };
+        while under(child).is_empty() {
+            std::thread::yield_now();
+        }
+        let found = descendants().unwrap();
+        assert!(
+            found.contains(&child) && !found.contains(&Pid::from_raw(1)) && !found.contains(&Pid::this())
+        );
+        for pid in under(child) {
+            kill(pid, Signal::SIGKILL).unwrap();
+        }
+        shell.wait().unwrap();
+    }
+
+    /// A group of processes that starts and reaps others without end.
+    struct Busy(std::process::Child);
+
+    impl Busy {
+        fn start() -> Self {
+            let line = "while :; do (exec true) & (exec true) & wait; done";
+            Self(std::process::Command::new("sh").args(["-c", line]).process_group(0).spawn().unwrap())
+        }
+    }
+
+    impl Drop for Busy {
+        fn drop(&mut self) {
+            let _ = killpg(Pid::from_raw(self.0.id().cast_signed()), Signal::SIGKILL);
+            let _ = self.0.wait();
+        }
+    }
+
+    /// About one search in 700 meets a process while it is being reaped.
+    #[test]
+    fn however_many_are_being_reaped_only_processes_are_found() {
+        let _busy = [Busy::start(), Busy::start()];
+        for _ in 0..4_000 {
+            assert!(descendants().unwrap().iter().all(|pid| pid.as_raw() > 0));
+        }
+    }
+}
