@@ -49,6 +49,14 @@ enum TrialEligibility {
     Open { term: Term, is_ready: bool },
 }
 
+/// Which revisions have had candidates, as of the last step.
+#[derive(Debug)]
+struct Presence {
+    /// When each revision last had a candidate, or was first heard of.
+    seen: BTreeMap<Digest, Moment>,
+    last_step: Moment,
+}
+
 /// The trials of this candidate's revision.
 #[derive(Debug)]
 pub(super) struct Trials {
@@ -62,8 +70,7 @@ pub(super) struct Trials {
     own_trial: OwnTrial,
     /// The term that an operator's last switchover to this candidate was to end.
     last_retry: Option<Term>,
-    /// When each revision last had a candidate, or was first heard of.
-    seen: BTreeMap<Digest, Moment>,
+    presence: Presence,
     standing: RevisionStanding,
     holds_back: bool,
     /// This revision has been seen to lead without a proof.
@@ -73,7 +80,6 @@ pub(super) struct Trials {
     /// When the work of another revision was last seen to be ready, or the process began.
     other_ready_at: Moment,
     last_unproven: Moment,
-    last_step: Moment,
     wants_since: Option<Moment>,
     /// The `min_ready` of the last old pod, while there is one.
     last_old_pod: Option<Duration>,
@@ -101,7 +107,7 @@ impl Trials {
             reports,
             own_trial: OwnTrial::Idle,
             last_retry: None,
-            seen: BTreeMap::new(),
+            presence: Presence { seen: BTreeMap::new(), last_step: now },
             // Others may know that a stored proof has been withdrawn.
             standing: RevisionStanding::Pending,
             holds_back: true,
@@ -109,7 +115,6 @@ impl Trials {
             last_try: now,
             other_ready_at: now,
             last_unproven: now,
-            last_step: now,
             wants_since: None,
             last_old_pod: None,
             stall: Stall::default(),
@@ -242,16 +247,16 @@ impl Trials {
     /// Merges the ledgers of this workload, and forgets revisions that have had no candidate for a while.
     fn learn(&mut self, facts: &Facts<'_>) {
         let now = facts.now;
-        if now.observer_elapsed(std::mem::replace(&mut self.last_step, now)) > MAX_STEP {
-            self.seen.clear();
+        if now.observer_elapsed(std::mem::replace(&mut self.presence.last_step, now)) > MAX_STEP {
+            self.presence.seen.clear();
         }
         self.ledger.record_mut(self.pod_owner.revision);
-        self.seen.insert(self.pod_owner.revision, now);
+        self.presence.seen.insert(self.pod_owner.revision, now);
         for note in facts.others.iter().filter_map(|one| self.pod_owner.revision_of(one)) {
             self.ledger.merge(&note.ledger);
-            self.seen.insert(note.id(), now);
+            self.presence.seen.insert(note.id(), now);
         }
-        let is_present = |revision: Digest| self.seen.get(&revision) == Some(&now);
+        let is_present = |revision: Digest| self.presence.seen.get(&revision) == Some(&now);
         let rank = |revision, record: Record| {
             (revision == self.pod_owner.revision, is_present(revision), !record.is_blank())
         };
@@ -260,14 +265,15 @@ impl Trials {
             self.ledger.iter().any(|(revision, record)| record.is_proven() && is_present(revision));
         let mut seen = BTreeMap::new();
         for (revision, record) in self.ledger.clone().iter() {
-            let last_seen = self.seen.get(&revision).copied().filter(|_| !record.is_blank()).unwrap_or(now);
+            let last_seen =
+                self.presence.seen.get(&revision).copied().filter(|_| !record.is_blank()).unwrap_or(now);
             let lasts = if record.is_proven() { PROOF_TTL } else { FAILURE_TTL };
             if has_proven && now.observer_elapsed(last_seen) >= lasts {
                 self.ledger.record_mut(revision).forget();
             }
             seen.insert(revision, last_seen);
         }
-        self.seen = seen;
+        self.presence.seen = seen;
     }
 
     /// Proves the revision, or withdraws its proof.
