@@ -135,7 +135,9 @@ class _AnyLease:
 
     def _verified(self, is_confirmed: bool) -> bool:
         if not is_confirmed and self._native.may_work():
-            LOGGER.warning("no majority of the voters has confirmed the lease of %r: work may be left undone", self.name)
+            LOGGER.warning(
+                "no majority of the voters has confirmed the lease of %r: work may be left undone", self.name
+            )
         self._warn_of_stop()
         return is_confirmed
 
