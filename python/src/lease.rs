@@ -230,6 +230,13 @@ impl Lease {
         self.read_leaderships(Leaderships::stop_reason).map(word)
     }
 
+    /// Logs a warning without waiting for the handlers, which may take longer than the work has to stop.
+    fn warn(&self, message: String) {
+        if let Some(shared) = self.shared.get() {
+            shared.service.queue.log(Record::warning(message));
+        }
+    }
+
     /// For how many seconds no other process can have it.
     fn remaining(&self) -> f64 {
         self.read_leaderships(Leaderships::remaining).as_secs_f64()

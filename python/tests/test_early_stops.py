@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import signal
+import threading
 from collections.abc import Callable
 
 import pytest
@@ -12,26 +13,34 @@ import quorate
 from conftest import Servers, eventually
 
 
-def warnings(caplog: pytest.LogCaptureFixture, text: str = "may be incomplete") -> list[str]:
-    return [one.getMessage() for one in caplog.records if one.levelno == logging.WARNING and text in one.getMessage()]
+def warnings_about(name: str, voters: quorate.Voters, caplog: pytest.LogCaptureFixture) -> list[str]:
+    """Logs are written in their order, so all earlier ones are there once the warning about a dropped lease is."""
+    voters.lock(f"after-{name}").acquire()
+    eventually("the last warning", lambda: f"'after-{name}'" in caplog.text)
+    records = [record for record in caplog.records if f"lease of '{name}'" in record.getMessage()]
+    for record in records:
+        assert record.levelno == logging.WARNING
+        assert record.thread != threading.get_ident(), "a slow handler would delay the end of the work"
+    return [record.getMessage() for record in records]
 
 
 def test_a_block_that_stops_in_time_warns_once(
-    new_servers: Callable[..., Servers], caplog: pytest.LogCaptureFixture
+    new_servers: Callable[..., Servers], voters: quorate.Voters, caplog: pytest.LogCaptureFixture
 ) -> None:
     servers = new_servers(1)
     with servers.voters().lock("invoices") as lease:
         servers[0].process.send_signal(signal.SIGSTOP)
-        assert not lease.verify() and warnings(caplog, "work may be left undone")
+        assert not lease.verify()
         eventually("the lease is in doubt", lambda: not lease)
         servers[0].process.send_signal(signal.SIGCONT)
         assert not lease
-    [warning] = warnings(caplog)
-    assert "'invoices'" in warning and "not renewed in time" in warning
+    unconfirmed, stopped = warnings_about("invoices", voters, caplog)
+    assert "work may be left undone" in unconfirmed
+    assert "may be incomplete: the lease was not renewed in time" in stopped
 
 
 def test_a_leader_whose_block_is_cancelled_warns(
-    new_servers: Callable[..., Servers], caplog: pytest.LogCaptureFixture
+    new_servers: Callable[..., Servers], voters: quorate.Voters, caplog: pytest.LogCaptureFixture
 ) -> None:
     servers = new_servers(1)
 
@@ -43,18 +52,20 @@ def test_a_leader_whose_block_is_cancelled_warns(
             break
 
     asyncio.run(lead())
-    assert len(warnings(caplog)) == 1
+    [warning] = warnings_about("reports", voters, caplog)
+    assert "may be incomplete" in warning
 
 
 def test_the_end_of_hold_at_most_warns(voters: quorate.Voters, caplog: pytest.LogCaptureFixture) -> None:
     lease = voters.lock("too-long", hold_at_most=1).acquire()
     assert lease.wait() == "held-too-long"
     lease.release()
-    assert "hold_at_most has passed" in warnings(caplog)[0]
+    [warning] = warnings_about("too-long", voters, caplog)
+    assert "hold_at_most has passed" in warning
 
 
 def test_a_released_lease_is_false_without_a_warning(voters: quorate.Voters, caplog: pytest.LogCaptureFixture) -> None:
     with voters.lock("finished") as lease:
         assert lease and lease.wait(timeout=0.01) is None
     assert not lease and not lease.verify() and lease.wait() == "released"
-    assert not warnings(caplog, "lease of")
+    assert not warnings_about("finished", voters, caplog)

@@ -126,17 +126,15 @@ class _AnyLease:
         if reason is None or reason == "released" or self._has_warned_of_stop:
             return
         self._has_warned_of_stop = True
-        LOGGER.warning(
-            "the work under the lease of %r (term %d) has to stop early, and may be incomplete: %s",
-            self.name,
-            self._native.term,
-            _STOP_REASONS.get(reason, reason),
+        self._native.warn(
+            f"the work under the lease of {self.name!r} (term {self._native.term}) has to stop early, "
+            f"and may be incomplete: {_STOP_REASONS.get(reason, reason)}"
         )
 
     def _verified(self, is_confirmed: bool) -> bool:
         if not is_confirmed and self._native.may_work():
-            LOGGER.warning(
-                "no majority of the voters has confirmed the lease of %r: work may be left undone", self.name
+            self._native.warn(
+                f"no majority of the voters has confirmed the lease of {self.name!r}: work may be left undone"
             )
         self._warn_of_stop()
         return is_confirmed

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Generic, NamedTuple, TypeVar
 
+from .._waiting import LOGGER
 from ..errors import NotHeldError, QuorateError
 
 if TYPE_CHECKING:
@@ -236,6 +237,9 @@ class Lease:
 
     def stop_reason(self) -> str | None:
         return self.reason if self._is_kept else None
+
+    def warn(self, message: str) -> None:
+        LOGGER.warning("%s", message)
 
     def remaining(self) -> float:
         if not (self._is_kept and self._is_held):
