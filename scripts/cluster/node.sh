@@ -101,8 +101,11 @@ nodeStatusUpdateFrequency: 2s
 nodeLeaseDurationSeconds: 8
 YAML
     entrance "$1"
+    # Garbage collection counts a container that is still starting as dead, and would remove the crashed one before it. With that
+    # go the exit code and the log that tests of a single trial look for.
     run "kubelet-$1" "${ENTER[@]}" "$BIN/kubelet" --config "/run/cluster/state/node-$1/kubelet.yaml" \
-        --kubeconfig "/run/cluster/state/node-$1.conf" --hostname-override "node-$1" --node-ip "$NET.0.1$1"
+        --kubeconfig "/run/cluster/state/node-$1.conf" --hostname-override "node-$1" --node-ip "$NET.0.1$1" \
+        --maximum-dead-containers-per-container 2
 }
 
 # The sysctls of conntrack are the host's: left alone.
