@@ -11,7 +11,8 @@ use quorate_inject::ImageConfig;
 use quorate_proto::Moment;
 
 use crate::image::Resolved;
-use crate::{Credentials, Error, Registries, reference};
+use crate::reference::Reference;
+use crate::{Credentials, Error, Registries};
 
 /// Covers the pods that a rollout makes at once. After it a tag may have moved, or a login may have been revoked.
 const FRESHNESS: Duration = Duration::from_secs(10);
@@ -27,7 +28,7 @@ pub struct CachedRegistries {
 }
 
 /// The image, and the digest of the logins for it.
-type Key = (String, String);
+type Key = (Reference, String);
 /// Locked during a request.
 type Slot = Arc<tokio::sync::Mutex<Option<Entry>>>;
 
@@ -64,9 +65,9 @@ impl CachedRegistries {
     ///
     /// As [`Registries::read`].
     pub async fn read(&self, image: &str, credentials: &Credentials) -> Result<ImageConfig, Error> {
-        let image = reference(image)?;
+        let image: Reference = image.parse()?;
         let asked = clock::now().at;
-        let key = (image.whole(), credentials.digest(&image));
+        let key = (image.clone(), credentials.digest(&image));
         let slot = self.slots.lock().unwrap_or_else(PoisonError::into_inner).slot(key);
         let mut entry = slot.lock().await;
         // Callers that have waited for a request share its failure, too. Else each would wait for a timeout of its own.
@@ -111,12 +112,13 @@ impl Slots {
 }
 
 #[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test that fails may panic")]
 mod tests {
     use super::*;
 
     #[test]
     fn a_full_cache_drops_failures_first_and_then_what_was_used_longest_ago() {
-        let key = |number: usize| (number.to_string(), String::new());
+        let key = |number: usize| (number.to_string().parse().unwrap(), String::new());
         let mut slots = Slots::default();
         // A slot with a request under way counts as useful.
         let mut requests: Vec<_> =

@@ -5,16 +5,13 @@ use std::fmt;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
-use oci_client::Reference;
 use ring::digest::SHA256;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::docker;
+use crate::reference::{DOCKER_HUB, Reference};
 use crate::repository::hex;
-
-/// The registry of an image that names none.
-pub(crate) const DOCKER_HUB: &str = "docker.io";
 
 /// Logins for registries. The default has none. `Debug` shows only how many there are.
 #[derive(Clone, Default, PartialEq, Eq, Hash)]

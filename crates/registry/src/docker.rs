@@ -8,7 +8,8 @@ use docker_credential::{CredentialRetrievalError, DockerCredential, get_credenti
 use serde::de::IgnoredAny;
 use tokio::sync::oneshot;
 
-use crate::credentials::{DOCKER_HUB, Login};
+use crate::credentials::Login;
+use crate::reference::DOCKER_HUB;
 
 /// Under this name `docker login` keeps the login for Docker Hub.
 const DOCKER_HUB_SERVER: &str = "https://index.docker.io/v1/";

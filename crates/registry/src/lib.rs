@@ -8,6 +8,7 @@ mod credentials;
 mod docker;
 mod error;
 mod image;
+mod reference;
 mod repository;
 mod tls;
 mod transport;
@@ -15,13 +16,13 @@ mod transport;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use oci_client::Reference;
 pub use quorate_inject::ImageConfig;
 
 pub use cache::CachedRegistries;
 pub use credentials::Credentials;
 pub use error::Error;
 use image::Resolved;
+use reference::Reference;
 use repository::Repository;
 use transport::Transport;
 
@@ -61,7 +62,7 @@ impl Registries {
     ///
     /// The registry cannot be asked or refuses, or the platforms differ.
     pub async fn read(&self, image: &str, credentials: &Credentials) -> Result<ImageConfig, Error> {
-        Ok(self.resolve(&reference(image)?, credentials, None).await?.config)
+        Ok(self.resolve(&image.parse()?, credentials, None).await?.config)
     }
 
     async fn resolve(
@@ -82,9 +83,4 @@ impl Registries {
         };
         tokio::time::timeout(self.timeout, read).await.unwrap_or(Err(Error::Timeout(self.timeout)))
     }
-}
-
-fn reference(image: &str) -> Result<Reference, Error> {
-    // The parser's `\w` would also take letters beyond ASCII.
-    image.parse().ok().filter(|_| image.is_ascii()).ok_or(Error::Name)
 }

@@ -2,26 +2,22 @@
 
 use std::fmt::Write;
 
-use oci_client::Reference;
-use oci_client::manifest::{
-    IMAGE_MANIFEST_LIST_MEDIA_TYPE, IMAGE_MANIFEST_MEDIA_TYPE, OCI_IMAGE_INDEX_MEDIA_TYPE,
-    OCI_IMAGE_MEDIA_TYPE,
-};
 use reqwest::header::{CONTENT_TYPE, WWW_AUTHENTICATE};
 use reqwest::{Method, RequestBuilder, Response, StatusCode};
 use ring::digest;
 use serde::Deserialize;
 use url::{Url, form_urlencoded};
 
-use crate::credentials::{DOCKER_HUB, Login};
+use crate::credentials::Login;
+use crate::reference::{DOCKER_HUB, Reference};
 use crate::transport::{self, Transport};
 use crate::{Credentials, Error};
 
 pub(crate) const MANIFEST_TYPES: [&str; 4] = [
-    OCI_IMAGE_INDEX_MEDIA_TYPE,
-    OCI_IMAGE_MEDIA_TYPE,
-    IMAGE_MANIFEST_LIST_MEDIA_TYPE,
-    IMAGE_MANIFEST_MEDIA_TYPE,
+    "application/vnd.oci.image.index.v1+json",
+    "application/vnd.oci.image.manifest.v1+json",
+    "application/vnd.docker.distribution.manifest.list.v2+json",
+    "application/vnd.docker.distribution.manifest.v2+json",
 ];
 
 pub(crate) struct Repository<'a> {
@@ -238,7 +234,7 @@ impl Authorization {
 }
 
 fn manifest_path(image: &Reference) -> String {
-    format!("manifests/{}", image.digest().or(image.tag()).unwrap_or("latest"))
+    format!("manifests/{}", image.digest_or_tag())
 }
 
 fn is_refusal(response: &Response) -> bool {
