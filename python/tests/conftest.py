@@ -83,7 +83,8 @@ class Server:
         role = [str(folder / "sentinel.conf"), "--sentinel"] if sentinel else []
         command = [binary, *role, "--port", str(self.port), "--bind", "127.0.0.1", "--dir", str(folder)]
         settings = ["--save", "", "--repl-backlog-ttl", "0", *(["--requirepass", password] if password else [])]
-        self.process = subprocess.Popen([*command, *settings, *options], stdout=subprocess.DEVNULL)
+        # pytest shows what the server has logged during a test that fails.
+        self.process = subprocess.Popen([*command, *settings, *options])
         self.client = redis.Redis(port=self.port, password=password)
         eventually("the server answers", self.answers)
 

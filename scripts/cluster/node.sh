@@ -116,8 +116,15 @@ start_proxy() { # node
         --conntrack-tcp-timeout-established 0 --conntrack-tcp-timeout-close-wait 0
 }
 
+# A kubelet removes the logs of a pod together with it. A hard link keeps them, with all that is written later.
+keep_pod_logs() {
+    mkdir -p pod-logs
+    run pod-logs bash -c 'while sleep 1; do cp --recursive --link --no-clobber node-?/log/pods/* pod-logs 2>/dev/null; done'
+}
+
 kubelets() {
     local node
+    keep_pod_logs
     for node in 1 2; do
         start_kubelet "$node"
         start_proxy "$node"

@@ -16,6 +16,8 @@ use quorate_testkit::alone::Share;
 use quorate_testkit::candidate::{boot, since};
 pub use quorate_testkit::process::said;
 
+use super::ours::Ours;
+
 /// For what takes a cluster a moment: a pod that starts, a name that spreads.
 pub const TEST_TIMEOUT: Duration = Duration::from_mins(3);
 
@@ -135,6 +137,18 @@ impl Space {
         listed["items"].as_array().unwrap().iter().filter(stays).cloned().collect()
     }
 
+    /// Objects, events and whole logs. A cluster of ours also has those of deleted pods, and of its own programs.
+    fn keep_logs(&self) {
+        let folder = quorate_testkit::logs::folder();
+        let dump =
+            ["cluster-info", "dump", "--output=yaml", "--namespaces", &self.name, "--output-directory"];
+        // The cluster may be what has failed.
+        let _ = self.kubectl(&dump).arg(&folder).output();
+        if let Some(ours) = Ours::with_kubeconfig(Path::new(&self.kubeconfig)) {
+            let _ = ours.script(&["logs", &self.name]).arg(&folder).status();
+        }
+    }
+
     /// What helps to understand a failure.
     fn tell(&self) {
         let logs =
@@ -152,6 +166,7 @@ impl Drop for Space {
     fn drop(&mut self) {
         if std::thread::panicking() {
             self.tell();
+            self.keep_logs();
             eprintln!("the test {}", LAST_PANIC.take());
         }
         let mut removal = self.names(kubectl());

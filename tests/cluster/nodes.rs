@@ -1,8 +1,12 @@
 //! The cluster itself: what the other tests rely on.
 
+use std::process::Command;
+
 use quorate_testkit::alone::Share;
+use quorate_testkit::logs;
 
 use super::kubernetes::{Space, TEST_TIMEOUT, eventually, name, said};
+use super::ours::Ours;
 
 /// Servers on both nodes behind a Service, and a pod that asks it by its name.
 const SERVERS: &str = r#"
@@ -62,6 +66,36 @@ fn pods_run_on_every_node_and_find_a_service_by_its_name() {
     let nodes: std::collections::BTreeSet<_> =
         space.pods("app=servers").iter().map(|pod| pod["spec"]["nodeName"].to_string()).collect();
     assert_eq!(nodes.len(), 2, "{nodes:?}");
+}
+
+#[test]
+fn a_failed_test_keeps_the_log_of_a_pod_that_is_gone() {
+    let Some(_ours) = Ours::or_not_tested("the logs of deleted pods") else { return };
+    let failing = || {
+        let space = Space::new("logs");
+        let run = [
+            "run",
+            "gone",
+            "--image=quorate.test/redis:7.0",
+            "--restart=Never",
+            "--rm",
+            "--attach",
+            "--command",
+        ];
+        eventually("it takes pods", TEST_TIMEOUT, || {
+            space.said(&["get", "serviceaccounts"]).contains("default")
+        });
+        space.said(&[&run[..], &["--", "sh", "-c", "echo $HOSTNAME was here; sleep 2"]].concat());
+        panic!("this failure is intended");
+    };
+    let test = || std::thread::Builder::new().name("intended".to_owned());
+    assert!(test().spawn(failing).unwrap().join().is_err());
+
+    let folder = test().spawn(logs::folder).unwrap().join().unwrap();
+    for text in ["gone was here", "kind: EventList", "Started kubelet"] {
+        said(Command::new("grep").args(["--recursive", "--quiet", text]).arg(&folder));
+    }
+    std::fs::remove_dir_all(folder).unwrap();
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use std::env;
 use std::ffi::OsString;
+use std::path::Path;
 use std::process::Command;
 
 use quorate_testkit::alone::Alone;
@@ -28,6 +29,12 @@ impl Ours {
     /// The same for a test that breaks a node or the control plane.
     pub fn alone_or_not_tested(what: &str) -> Option<Self> {
         Self::or_not_tested(what).map(|ours| Self { _alone: Some(Alone::new()), ..ours })
+    }
+
+    /// The cluster in whose folder this file lies.
+    pub fn with_kubeconfig(kubeconfig: &Path) -> Option<Self> {
+        let name = kubeconfig.parent()?.strip_prefix(package().join("target/cluster")).ok()?;
+        Some(Self { name: name.to_str()?.to_owned(), _alone: None })
     }
 
     pub fn script(&self, words: &[&str]) -> Command {

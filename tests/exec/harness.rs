@@ -231,6 +231,7 @@ impl Stage {
 impl Drop for Stage {
     fn drop(&mut self) {
         let errors = self.text(ERRORS);
+        quorate_testkit::logs::keep("error-output", &errors);
         if std::thread::panicking() && !errors.is_empty() {
             println!("error output:\n{errors}");
         }

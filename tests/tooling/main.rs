@@ -2,6 +2,7 @@
 #![expect(clippy::unwrap_used, reason = "a test ends where a value is not what it must be")]
 
 mod ci;
+mod failures;
 mod struct_sizes;
 mod tools;
 mod words;

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
-use quorate_local::{RestartData, ServerOptions};
+use quorate_local::RestartData;
 use quorate_model::{Caller, Server, VoterModel};
 use quorate_proto::{
     Ballot, ClockId, GrantTerm, HighWater, HostReading, LeaseKey, ListVersion, Memory as Remembered,
@@ -82,7 +82,7 @@ struct Pair {
 impl Pair {
     fn new(version: Version, trust: TrustServers) -> Self {
         let wall_clock = WallClock::new();
-        let mut rig = Rig::with(ServerOptions::new(wall_clock.program(&version.binary())));
+        let mut rig = Rig::with(quorate_testkit::server_options(wall_clock.program(&version.binary())));
         rig.voter = Voter::new(VoterSettings { trust, ..quorate_testkit::settings(&rig.server.url()) });
         let run = run_of(&rig);
         let neighbour =

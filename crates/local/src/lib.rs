@@ -41,13 +41,15 @@ pub struct ServerOptions {
     pub is_sentinel: bool,
     /// More lines of the server's configuration, such as `requirepass …`.
     pub lines: Vec<String>,
+    /// Is given the port and the whole log of each of the server's processes when that ends.
+    pub on_log: Option<fn(u16, &str)>,
 }
 
 impl ServerOptions {
     /// A plain server without configuration of its own.
     #[must_use]
     pub fn new(binary: impl Into<PathBuf>) -> Self {
-        Self { binary: binary.into(), is_tls: false, is_sentinel: false, lines: Vec::new() }
+        Self { binary: binary.into(), is_tls: false, is_sentinel: false, lines: Vec::new(), on_log: None }
     }
 
     /// Adds a line of configuration.
@@ -104,9 +106,14 @@ pub enum LocalError {
 pub struct LocalServer {
     options: ServerOptions,
     port: ReservedPort,
-    /// Dropped before the directory that it writes to.
     process: Option<Process>,
     directory: TemporaryDirectory,
+}
+
+impl Drop for LocalServer {
+    fn drop(&mut self) {
+        self.kill();
+    }
 }
 
 impl LocalServer {
@@ -156,7 +163,10 @@ impl LocalServer {
 
     /// Kills the server at once and reaps it. Nothing of its memory survives.
     pub fn kill(&mut self) {
-        self.process = None;
+        let has_run = self.process.take().is_some();
+        if has_run && let Some(on_log) = self.options.on_log {
+            on_log(self.port(), &std::fs::read_to_string(self.log()).unwrap_or_default());
+        }
     }
 
     /// Suspends the process (`SIGSTOP`): the kernel accepts connections, but no request is answered.

@@ -17,6 +17,7 @@ pub mod failover;
 pub mod forwarder;
 pub mod lease_client;
 pub mod lockers;
+pub mod logs;
 pub mod manual;
 pub mod mock;
 pub mod onlookers;
@@ -112,7 +113,7 @@ impl Version {
     }
 
     pub fn options(self) -> ServerOptions {
-        ServerOptions::new(self.binary())
+        server_options(self.binary())
     }
 
     pub fn start(self) -> LocalServer {
@@ -128,6 +129,12 @@ impl Version {
     pub fn knows_flags(self) -> bool {
         self != Self::Redis62
     }
+}
+
+/// A plain server whose log is kept if the test fails.
+pub fn server_options(binary: impl Into<PathBuf>) -> ServerOptions {
+    let on_log = |port, log: &str| logs::keep(&format!("server-{port}"), log);
+    ServerOptions { on_log: Some(on_log), ..ServerOptions::new(binary) }
 }
 
 /// If the program is missing, the error says how to install it.

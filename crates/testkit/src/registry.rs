@@ -87,6 +87,15 @@ impl Image {
     }
 }
 
+impl Drop for Registry {
+    fn drop(&mut self) {
+        crate::logs::keep(
+            "registry",
+            &fs::read_to_string(self.folder.path().join("log")).unwrap_or_default(),
+        );
+    }
+}
+
 impl Registry {
     pub async fn start(options: RegistryOptions) -> Self {
         let folder = tempfile::tempdir().unwrap();

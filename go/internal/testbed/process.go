@@ -133,8 +133,7 @@ func Start(t T, variables []string, command ...string) *Process {
 		p.Signal(syscall.SIGKILL)
 		<-p.exited
 		if t.Failed() {
-			lines := strings.Split(p.Output(), "\n")
-			t.Logf("%s ended with:\n%s", strings.Join(command, " "), strings.Join(lines[max(0, len(lines)-30):], "\n"))
+			t.Logf("%s printed:\n%s", strings.Join(command, " "), p.Output())
 		}
 	})
 	return p

@@ -7,7 +7,7 @@ use std::process::{Child, Command, Output, Stdio};
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate_local::{LocalServer, RestartData, ServerOptions};
+use quorate_local::{LocalServer, RestartData};
 use quorate_testkit::Version;
 use quorate_testkit::candidate::{Agent, LETTERS, Launch, boot, eventually, field};
 use quorate_testkit::failover::follow;
@@ -42,7 +42,7 @@ impl Voter {
         let wall_clock = WallClock::new();
         let directory = tempfile::tempdir().unwrap();
         let binary = wall_clock.program(&VERSIONS[index % VERSIONS.len()].binary());
-        let options = ServerOptions::new(host.program(directory.path(), &binary));
+        let options = quorate_testkit::server_options(host.program(directory.path(), &binary));
         let server = quorate_testkit::start(options.clone());
         let replica = quorate_testkit::start(options);
         replica.replicate(Some(&server)).unwrap();

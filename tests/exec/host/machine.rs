@@ -153,6 +153,7 @@ impl Started {
 
 impl Drop for Started {
     fn drop(&mut self) {
+        quorate_testkit::logs::keep(&format!("command-{}", self.process.pid()), &self.output());
         if std::thread::panicking() {
             println!("{}", self.output());
         }

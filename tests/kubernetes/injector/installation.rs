@@ -42,6 +42,7 @@ impl Replica {
 
 impl Drop for Replica {
     fn drop(&mut self) {
+        quorate_testkit::logs::keep("injector", &self.log());
         if std::thread::panicking() {
             eprintln!("{}", self.log());
         }

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use quorate_local::ServerOptions;
 use quorate_proto::{
     Ballot, ClockId, GrantTerm, HostReading, MAX_TTL, Observation, Operation, PollOptions, RecordLocation,
     RecordVersion, Refusal, VoterRequest, VoterResponse,
@@ -23,7 +22,10 @@ struct Stepped {
 impl Stepped {
     fn new(version: Version) -> Self {
         let wall_clock = WallClock::new();
-        Self { rig: Rig::with(ServerOptions::new(wall_clock.program(&version.binary()))), wall_clock }
+        Self {
+            rig: Rig::with(quorate_testkit::server_options(wall_clock.program(&version.binary()))),
+            wall_clock,
+        }
     }
 
     /// A request of a host whose clocks show this second.

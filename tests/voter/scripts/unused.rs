@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_local::{RestartData, ServerOptions};
+use quorate_local::RestartData;
 use quorate_proto::{Operation, PollOptions, ServerUse, VoterResponse};
 use quorate_redis::Voter;
 use quorate_testkit::on_every_server;
@@ -72,7 +72,7 @@ on_every_server! {
 on_every_server! {
     async fn only_the_uptime_before_the_memory_began_is_stored_less_two_seconds(version) {
         let mut wall_clock = WallClock::new();
-        let rig = Rig::with(ServerOptions::new(wall_clock.program(&version.binary())));
+        let rig = Rig::with(quorate_testkit::server_options(wall_clock.program(&version.binary())));
         wall_clock.step(100_000_000);
         let instance = rig.propose(1).await.memory.instance;
         wall_clock.step(1_000_000_000);

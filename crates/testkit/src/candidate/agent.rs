@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::log_reader::LogReader;
 use super::{body, boot, eventually, lines, send_request, since};
 use crate::process::{Process, said};
-use crate::{TEST_TIMEOUT, poll_interval, threads};
+use crate::{TEST_TIMEOUT, logs, poll_interval, threads};
 
 /// A candidate process, killed when dropped.
 pub struct Agent {
@@ -163,6 +163,7 @@ impl Drop for Agent {
             let last: Vec<_> = log.lines().skip(log.lines().count().saturating_sub(20)).collect();
             println!("the last that {} logged:\n{}", self.identity, last.join("\n"));
         }
+        logs::keep(&format!("{}-{}", self.identity, self.pid()), &self.log.written());
         // After its elector has ended, a running guardian ends everything that the elector had started.
         let children =
             if matches!(self.child.try_wait(), Ok(None)) { children(self.pid()) } else { Vec::new() };

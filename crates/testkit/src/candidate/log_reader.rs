@@ -70,7 +70,8 @@ impl LogReader {
         self.written()
     }
 
-    fn written(&self) -> String {
+    /// What has arrived so far.
+    pub(super) fn written(&self) -> String {
         let mut pipe = self.pipe.lock().unwrap();
         pipe.drain();
         let mut text = String::from_utf8_lossy(&pipe.bytes).into_owned();
