@@ -26,6 +26,12 @@ PREFIX ?= /usr/local
 DESTDIR ?=
 # Part of a test's name; empty runs all.
 TESTS ?=
+# Not empty: the tests of upgrades also run the releases before the last one. Each takes minutes to compile, once.
+OLDER ?=
+LAST_RELEASE = fff6d756
+OLDER_RELEASES = 1723ee8 8712a15 a473ba2
+# A test that runs one has its commit in its name.
+SKIP_OLDER = $(if $(OLDER),,$(addprefix --skip ,$(OLDER_RELEASES)))
 # The profile of what `install`, `static` and `image` build. `dev` is not optimised, and is ready in seconds after the demo.
 PROFILE ?= quick
 BUILT = target/$(patsubst dev,debug,$(PROFILE))
@@ -76,7 +82,7 @@ SUITES = test-servers test-gates test-chart test-go check-macos test-more test-p
 .PHONY: test-all
 test-all: ## all tests, which takes over an hour on two cores and needs root
 	@scripts/tools.sh root
-	for target in tools test $(SUITES); do $(MAKE) --no-print-directory $$target PROFILE=dev; done
+	for target in tools test $(SUITES); do $(MAKE) --no-print-directory $$target PROFILE=dev OLDER=yes; done
 	@[ ! -s target/not-tested ] || { printf '\nSome tests could not try these cases here:\n'; sort --unique target/not-tested; }
 
 MORE_TOOLS = rust namespaces nextest servers scripting neighbours resources registry chart network browser
@@ -85,8 +91,10 @@ BUILD_RELEASED = $(if $(TESTS),:,$(MAKE) --no-print-directory released)
 
 # Exit code 3 means that the repository's history is missing.
 .PHONY: released
-released: ## compile the earlier releases that the tests of upgrades run
-	@for commit in 1723ee8 8712a15 a473ba2 fff6d756; do scripts/released.sh $$commit >/dev/null || [ $$? -eq 3 ] || exit; done
+released: ## compile the last release for the tests of upgrades (OLDER=yes: all releases)
+	@for commit in $(LAST_RELEASE) $(if $(OLDER),$(OLDER_RELEASES)); do \
+	    scripts/released.sh $$commit >/dev/null || [ $$? -eq 3 ] || exit; \
+	done
 
 .PHONY: test-more
 test-more: ## the examples of the API, and the Rust tests that take long or need more than one redis-server
@@ -95,7 +103,7 @@ test-more: ## the examples of the API, and the Rust tests that take long or need
 	@scripts/dependencies.sh put
 	@$(BUILD_RELEASED)
 	$(CARGO_TEST) --doc --quiet -- $(TESTS)
-	CHAOS_SEED='$(CHAOS_SEED)' $(RUN_TESTS) --tests -- --ignored $(TESTS)
+	CHAOS_SEED='$(CHAOS_SEED)' $(RUN_TESTS) --tests -- --ignored $(SKIP_OLDER) $(TESTS)
 
 .PHONY: test-chart
 test-chart: ## the charts with Helm 3 and 4, and their alerts with Prometheus
@@ -114,7 +122,7 @@ test-busy: ## the tests of `make test` and `make test-more` next to four busy pr
 	@scripts/tools.sh $(MORE_TOOLS)
 	$(CARGO_TEST) --no-run
 	@$(BUILD_RELEASED)
-	$(BUSY) $(RUN_TESTS) --tests -- --include-ignored $(TESTS)
+	$(BUSY) $(RUN_TESTS) --tests -- --include-ignored $(SKIP_OLDER) $(TESTS)
 
 # The tests name three servers: these take their places.
 SERVER_TESTS = $(RUN_TESTS) --test voter -- --include-ignored
@@ -187,9 +195,9 @@ check-macos: ## that the Rust library and the Python package compile for macOS, 
 .PHONY: test-go
 test-go: ## the Go modules: gofmt, go vet, and tests with the race detector, real agents and an API server (TESTS=PartOfAName)
 	@scripts/tools.sh rust redis apiserver
-	@scripts/released.sh a473ba2 >/dev/null || [ $$? -eq 3 ]
+	@$(MAKE) --no-print-directory released
 	cargo build --locked
-	scripts/bounded.sh $(TEST_LIMIT) scripts/go.sh test '$(TESTS)'
+	scripts/bounded.sh $(TEST_LIMIT) scripts/go.sh test '$(TESTS)' '$(if $(OLDER),,a473ba2|./a473ba2)'
 
 .PHONY: test-gates
 test-gates: ## the injector, a controller of kube-rs, and what the leader shows in Kubernetes, on an API server started for it (TESTS=part_of_a_name)
@@ -249,7 +257,7 @@ chaos: ## real candidates and servers, killed, stopped, cut off and slowed at ra
 CLUSTER ?= quorate
 # Never a cluster that the environment happens to name: nodes are drained.
 TEST_CLUSTER = NEXTEST_CONFIG=tests/cluster/nextest.toml NEXTEST_TEST_THREADS=$(CLUSTER_THREADS) \
-    RUST_TEST_THREADS=$(CLUSTER_THREADS) RUST_TEST_NOCAPTURE=1 $(RUN_TESTS) --test cluster -- $(TESTS)
+    RUST_TEST_THREADS=$(CLUSTER_THREADS) RUST_TEST_NOCAPTURE=1 $(RUN_TESTS) --test cluster -- $(SKIP_OLDER) $(TESTS)
 CLUSTER_SH = CLUSTER='$(CLUSTER)' scripts/cluster.sh
 
 .PHONY: cluster-up
@@ -257,7 +265,7 @@ cluster-up: PROFILE = dev
 cluster-up: ## a real Kubernetes with two nodes on this machine, for `make test-cluster` (CLUSTER=name)
 	@scripts/tools.sh root rust static notices servers cluster registry
 	@$(MAKE) --no-print-directory static PROFILE='$(PROFILE)'
-	scripts/cluster/images.sh
+	scripts/cluster/images.sh $(LAST_RELEASE) $(if $(OLDER),8712a15)
 	@$(CLUSTER_SH) up
 
 .PHONY: test-cluster

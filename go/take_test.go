@@ -18,7 +18,10 @@ import (
 )
 
 // The last commit whose agent knows neither Quorate-Lease-Id nor GET /holder.
+// The Makefile knows the tests that run it by this commit in their names.
 const earlierAgent = "a473ba2"
+
+const lastRelease = "fff6d756"
 
 type takeFunc func(*quorate.Client, context.Context, string, ...quorate.Option) (*quorate.Lease, error)
 
@@ -76,20 +79,22 @@ func (r *relayed) becomesIdle(t *testing.T) {
 	}
 }
 
-func withBothAgents(t *testing.T, test func(t *testing.T, ctx context.Context, r *relayed, name string)) {
+func withEachAgent(t *testing.T, test func(t *testing.T, ctx context.Context, r *relayed, name string)) {
 	t.Parallel()
 	t.Run("present", func(t *testing.T) {
 		ctx, name := begin(t)
 		test(t, ctx, newRelayed(t, ctx, voters, name), name)
 	})
-	t.Run(earlierAgent, func(t *testing.T) {
-		ctx, name := begin(t)
-		test(t, ctx, newRelayed(t, ctx, voters.Released(t, earlierAgent), name), name)
-	})
+	for _, commit := range []string{lastRelease, earlierAgent} {
+		t.Run(commit, func(t *testing.T) {
+			ctx, name := begin(t)
+			test(t, ctx, newRelayed(t, ctx, voters.Released(t, commit), name), name)
+		})
+	}
 }
 
 func TestACallThatIsCancelledWhileItsGrantIsOnItsWayLeavesTheNameFree(t *testing.T) {
-	withBothAgents(t, func(t *testing.T, ctx context.Context, r *relayed, name string) {
+	withEachAgent(t, func(t *testing.T, ctx context.Context, r *relayed, name string) {
 		// In the second round the client knows what its agent can do.
 		for range 2 {
 			for _, take := range takes {
@@ -109,7 +114,7 @@ func TestACallThatIsCancelledWhileItsGrantIsOnItsWayLeavesTheNameFree(t *testing
 }
 
 func TestCallsThatAreCancelledAtAnyMomentLeaveTheirNamesFree(t *testing.T) {
-	withBothAgents(t, func(t *testing.T, ctx context.Context, r *relayed, name string) {
+	withEachAgent(t, func(t *testing.T, ctx context.Context, r *relayed, name string) {
 		const calls = 90
 		client := clientOf(t, r.agent)
 		for i := range calls {
@@ -145,7 +150,7 @@ func TestLostMessagesLeaveTheNameFree(t *testing.T) {
 	r.becomesIdle(t)
 }
 
-func TestWhatAnEarlierAgentCannotDoIsSaid(t *testing.T) {
+func TestWhatAnEarlierAgentCannotDoIsSaid_a473ba2(t *testing.T) {
 	ctx, name := begin(t)
 	r := newRelayed(t, ctx, voters.Released(t, earlierAgent), name)
 	if _, err := r.client.Holder(ctx, name); !errors.Is(err, errors.ErrUnsupported) || !strings.Contains(err.Error(), "upgrade") {

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Builds, checks and measures the modules of go/.
 #
-# usage: scripts/go.sh compile        what `test` would have to compile first: minutes, the first time
-#        scripts/go.sh test [NAME]    formatting, go vet, and the tests with the race detector; needs target/debug/quorate
-#        scripts/go.sh bench          controllers with Quorate and with a Lease, as JSON lines; needs target/release/quorate
+# usage: scripts/go.sh compile              what `test` would have to compile first: minutes, the first time
+#        scripts/go.sh test [NAME [SKIP]]   formatting, go vet, and the tests with the race detector; needs target/debug/quorate
+#        scripts/go.sh bench                controllers with Quorate and with a Lease, as JSON lines; needs target/release/quorate
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -31,14 +31,14 @@ vet() {
     done
 }
 
-check() { # part of a test's name
+check() { # patterns of the tests to run, and of those to skip
     local module unformatted process running=() status=0
     unformatted=$(gofmt -l go)
     [ -z "$unformatted" ] || die "run gofmt -w on $unformatted"
     [ "$(go -C go list -m all)" = quorate.dev/go ] || die 'the client must have no dependencies'
     vet
     for module in "${MODULES[@]}"; do
-        go -C "$module" test -count=1 -vet=off -parallel "$PARALLEL" -run "$1" ./... &
+        go -C "$module" test -count=1 -vet=off -parallel "$PARALLEL" -run "$1" -skip "$2" ./... &
         running+=($!)
     done
     for process in "${running[@]}"; do
@@ -62,7 +62,7 @@ case ${1:-} in
         ;;
     test)
         with_races
-        check "${2:-}"
+        check "${2:-}" "${3:-}"
         ;;
     bench) bench ;;
     *)

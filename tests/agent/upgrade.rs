@@ -2,6 +2,7 @@
 
 mod changed_voters;
 mod commands;
+mod fixtures;
 mod harness;
 mod names_and_keys;
 mod notes;

@@ -66,17 +66,17 @@ fn an_update_of_the_voters_waits_for_one_that_is_rejoining() {
     watch.end().was_only_handed_over(0..=0);
 }
 
-/// The chart of the version before; none where the repository's history is missing.
-fn released_chart() -> Option<TempDir> {
-    if !package().join("target/cluster-images/released.tar").exists() {
+/// The chart of a release; none where the repository's history is missing.
+fn released_chart(commit: &str) -> Option<TempDir> {
+    if !package().join(format!("target/cluster-images/{commit}.tar")).exists() {
         quorate_testkit::not_tested("upgrades: there is no image of the released version");
         return None;
     }
     let folder = tempfile::tempdir().unwrap();
-    let archive = "git archive 8712a15 charts/quorate | tar --extract --directory \"$0\"";
+    let archive = format!("git archive {commit} charts/quorate | tar --extract --directory \"$0\"");
     said(
         Command::new("bash")
-            .args(["-o", "pipefail", "-c", archive])
+            .args(["-o", "pipefail", "-c", &archive])
             .arg(folder.path())
             .current_dir(package()),
     );
@@ -85,12 +85,21 @@ fn released_chart() -> Option<TempDir> {
 
 #[test]
 fn an_upgrade_from_the_released_chart_and_its_rollback_only_hand_over() {
-    let Some(released) = released_chart() else { return };
+    upgrade_and_roll_back("fff6d756");
+}
+
+#[test]
+fn an_upgrade_from_the_chart_of_8712a15_and_its_rollback_only_hand_over() {
+    upgrade_and_roll_back("8712a15");
+}
+
+fn upgrade_and_roll_back(commit: &str) {
+    let Some(released) = released_chart(commit) else { return };
     // While charts are installed next to it, the nodes may have too little CPU for a leader with a ttl of 5 s.
     let _alone = Alone::new();
     let space = Space::new("upgrade");
     let release = Release::of(&space, HELMS[1]);
-    release.become_version(&released.path().join("charts/quorate"), "8712a15");
+    release.become_version(&released.path().join("charts/quorate"), commit);
     let watch = Watch::over(&space);
     eventually("the watch sees who leads", TEST_TIMEOUT, || watch.leader().is_some());
     release.become_version(&package().join("charts/quorate"), "");

@@ -12,7 +12,7 @@ use crate::upgrade::harness::{Program, TTL, released};
 
 #[test]
 #[ignore = "needs a released program"]
-fn the_released_program_stays_out_after_a_change_until_a_reset() {
+fn the_program_of_8712a15_stays_out_after_a_change_until_a_reset() {
     if !Program::are_there() {
         return;
     }
@@ -22,7 +22,7 @@ fn the_released_program_stays_out_after_a_change_until_a_reset() {
     let old = voters.urls();
     voters.servers.extend(more.servers);
     let former: Vec<_> = old.iter().map(|(name, url)| format!("{name}={url}")).collect();
-    let previous = |identity, urls| Launch::new(identity, urls, ttl).by(Program::Previous.path()).start();
+    let previous = |identity, urls| Launch::new(identity, urls, ttl).by(Program::Format2.path()).start();
     let command = |name| {
         let mut command = quorate(&[name, "--yes", "--ttl=3s"], voters.urls());
         command.env("QUORATE_TIMING_VOTER_TIMEOUT", "600ms");
@@ -54,7 +54,7 @@ fn the_released_program_stays_out_after_a_change_until_a_reset() {
 
 #[test]
 #[ignore = "needs a released program"]
-fn released_and_present_candidates_with_both_lists_take_turns_through_a_change() {
+fn candidates_of_a473ba2_and_present_ones_with_both_lists_take_turns_through_a_change() {
     let Some(program) = released("a473ba2") else { return };
     let former = Voters::experienced(3, TTL);
     let present = Voters::new(3);

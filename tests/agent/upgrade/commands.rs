@@ -3,8 +3,8 @@
 use quorate_testkit::candidate::eventually;
 use serde_json::Value;
 
-use crate::upgrade::harness::Program::{Format1, Present, Previous};
-use crate::upgrade::harness::{MEMORY, Program, RECORD, Rollout, TTL};
+use crate::upgrade::harness::Program::{Format1, Format2, Present};
+use crate::upgrade::harness::{MEMORY, Program, RECORD, Rollout, TTL, with_releases};
 
 fn shows_the_leader(rollout: &Rollout, reader: Program) {
     let identity = rollout.leader().identity.as_str();
@@ -50,30 +50,28 @@ fn resets(rollout: &mut Rollout, reader: Program) {
     assert_eq!(rollout.redis(&["EXISTS", MEMORY, RECORD]), ["0"; 3]);
 }
 
-fn reads_and_resets(writer: Program) {
+fn reads_and_resets(writer: Program, reader: Program) {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     rollout.lead(writer);
-    shows_the_leader(&rollout, writer.other());
-    let checked = rollout.json(writer.other(), "check");
+    shows_the_leader(&rollout, reader);
+    let checked = rollout.json(reader, "check");
     let findings = checked["findings"].as_array().unwrap();
     assert!(
         findings.iter().all(|one| one["topic"] != "standing" && one["topic"] != "electorate"),
         "{checked:#}"
     );
-    resets(&mut rollout, writer.other());
+    resets(&mut rollout, reader);
 }
 
-#[test]
-#[ignore = "needs a released program"]
-fn this_version_reads_and_resets_what_8712a15_stores() {
-    reads_and_resets(Previous);
+fn this_version_reads_and_resets_what_a_release_stores(release: Program) {
+    reads_and_resets(release, Present);
 }
+with_releases!(this_version_reads_and_resets_what_a_release_stores, of_8712a15: Format2);
 
-#[test]
-#[ignore = "needs a released program"]
-fn the_commands_of_8712a15_read_and_reset_what_this_version_stores() {
-    reads_and_resets(Present);
+fn released_commands_read_and_reset_what_this_version_stores(release: Program) {
+    reads_and_resets(Present, release);
 }
+with_releases!(released_commands_read_and_reset_what_this_version_stores, of_8712a15: Format2);
 
 #[test]
 #[ignore = "needs a released program"]
@@ -94,7 +92,7 @@ fn records_of_format_1_are_a_note_when_1723ee8_is_gone() {
     rollout.lead(Format1);
     rollout.end_all();
     all_voters_have_a_finding(&rollout, "note");
-    rollout.lead(Previous);
+    rollout.lead(Format2);
     shows_the_leader(&rollout, Present);
     all_voters_have_a_finding(&rollout, "note");
     rollout.end_all();

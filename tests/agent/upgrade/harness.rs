@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::sync::LazyLock;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use quorate_host::clock;
@@ -24,24 +24,49 @@ pub const RECORD: &str = "quorate:{orders}:record";
 pub enum Program {
     /// Commit 1723ee8. This version only opens what it stored.
     Format1,
-    /// Commit 8712a15. It runs next to this version.
-    Previous,
-    /// Commit fff6d756, which is version 0.2.0. It runs next to this version, too.
-    Version02,
+    /// Commit 8712a15. It runs next to this version, as all later ones do.
+    Format2,
+    /// Commit a473ba2.
+    Version01,
+    /// The last release.
+    Last,
     Present,
 }
 
-/// In the order of [`Program`], built once. `None` if the repository's history is missing, as in an unpacked archive.
-static PROGRAMS: LazyLock<Option<[PathBuf; 4]>> = LazyLock::new(|| {
-    Some([
-        released("1723ee8")?,
-        released("8712a15")?,
-        released("fff6d756")?,
-        PathBuf::from(env!("CARGO_BIN_EXE_quorate")),
-    ])
-});
+/// Makes one test with the last release and one with each of the older ones that are named.
+macro_rules! with_releases {
+    ($body:ident $(, $name:ident: $older:ident)*) => {
+        mod $body {
+            use $crate::upgrade::harness::Program;
 
+            #[test]
+            #[ignore = "needs a released program"]
+            fn last_release() {
+                super::$body(Program::Last);
+            }
+            $(
+                #[test]
+                #[ignore = "needs a released program"]
+                fn $name() {
+                    super::$body(Program::$older);
+                }
+            )*
+        }
+    };
+}
+pub(super) use with_releases;
+
+/// In the order of [`Program`].
+const COMMITS: [&str; 4] = ["1723ee8", "8712a15", "a473ba2", "fff6d756"];
+
+/// Built once for each machine. `None` if the repository's history is missing, as in an unpacked archive.
 pub fn released(commit: &str) -> Option<PathBuf> {
+    let [older @ .., last] = COMMITS;
+    let test = std::thread::current();
+    assert!(
+        commit == last || older.iter().any(|older| test.name().unwrap().contains(older)),
+        "put {commit} into the name of this test: the Makefile knows the tests of older releases by that"
+    );
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/released.sh");
     let built = Command::new(script).arg(commit).output().unwrap();
     let said = String::from_utf8_lossy(&built.stderr);
@@ -55,16 +80,24 @@ pub fn released(commit: &str) -> Option<PathBuf> {
 
 impl Program {
     pub fn are_there() -> bool {
-        PROGRAMS.is_some()
+        Self::Last.built().is_some()
     }
 
     pub fn path(self) -> &'static Path {
-        &PROGRAMS.as_ref().unwrap()[self as usize]
+        self.built().unwrap()
     }
 
-    /// The one that runs next to it.
-    pub fn other(self) -> Self {
-        if self == Self::Present { Self::Previous } else { Self::Present }
+    pub fn built(self) -> Option<&'static Path> {
+        static BUILT: [OnceLock<Option<PathBuf>>; COMMITS.len()] = [const { OnceLock::new() }; COMMITS.len()];
+        if self == Self::Present {
+            return Some(Path::new(env!("CARGO_BIN_EXE_quorate")));
+        }
+        BUILT[self as usize].get_or_init(|| released(COMMITS[self as usize])).as_deref()
+    }
+
+    /// This release and the present program, in both orders.
+    pub fn and_present(self) -> [[Self; 2]; 2] {
+        [[self, Self::Present], [Self::Present, self]]
     }
 }
 
@@ -83,8 +116,12 @@ impl Rollout {
     pub fn new(ttl: Duration) -> Option<Self> {
         Program::are_there().then(|| {
             let servers = [Version::Redis62, Version::Redis70, Version::Valkey81].map(Version::start).into();
-            Self { voters: Voters { servers }, agents: Vec::new(), terms: Vec::new(), ttl, started: 0 }
+            Self::on(Voters { servers }, ttl)
         })
+    }
+
+    pub fn on(voters: Voters, ttl: Duration) -> Self {
+        Self { voters, agents: Vec::new(), terms: Vec::new(), ttl, started: 0 }
     }
 
     /// Starts a candidate that would halt at an epoch reset, and waits until it takes part.

@@ -7,12 +7,10 @@ use quorate_testkit::candidate::{Launch, Voters, eventually};
 use quorate_testkit::process::{quorate, said};
 use serde_json::Value;
 
-use super::harness::{LONG_TTL, released};
+use super::harness::{LONG_TTL, Program, with_releases};
 
-#[test]
-#[ignore = "needs a released program"]
-fn each_program_keeps_the_pauses_and_reads_the_history_of_the_other() {
-    let Some(old) = released("a473ba2") else { return };
+fn each_program_keeps_the_pauses_and_reads_the_history_of_the_other(release: Program) {
+    let Some(old) = release.built() else { return };
     let new = Path::new(env!("CARGO_BIN_EXE_quorate"));
     let voters = Voters::experienced(3, LONG_TTL);
     let run = |program: &Path, words: &[&str]| -> Value {
@@ -21,9 +19,9 @@ fn each_program_keeps_the_pauses_and_reads_the_history_of_the_other() {
         serde_json::from_str(&said(line.args(quorate(words, voters.urls()).get_args()).arg("--output=json")))
             .unwrap()
     };
-    let agent = Launch::new("old", voters.urls(), LONG_TTL).by(&old).start();
+    let agent = Launch::new("old", voters.urls(), LONG_TTL).by(old).start();
     eventually("it leads", || agent.leads());
-    run(&old, &["pause", "--election=orders", "--for=1h"]);
+    run(old, &["pause", "--election=orders", "--for=1h"]);
     // With a leader, so that `resume` need not wait for one.
     let _tenants = Launch::new("new", voters.urls(), LONG_TTL).election("tenant-{1..105}").start();
     std::thread::scope(|scope| {
@@ -37,12 +35,13 @@ fn each_program_keeps_the_pauses_and_reads_the_history_of_the_other() {
             });
         }
     });
-    run(&old, &["pause", "--all", "--for=1h"]);
-    run(&old, &["resume", "--all"]);
-    for program in [old.as_path(), new] {
+    run(old, &["pause", "--all", "--for=1h"]);
+    run(old, &["resume", "--all"]);
+    for program in [old, new] {
         assert!(run(program, &["status", "--election=orders"])["pause"].is_object());
         assert!(run(program, &["status", "--election=tenant-1"])["pause"].is_null());
         assert_eq!(run(program, &["history", "--election=orders"])[0]["ended"], "pause");
     }
     assert_eq!(run(new, &["resume", "--election=orders"])["leader"]["identity"], "old");
 }
+with_releases!(each_program_keeps_the_pauses_and_reads_the_history_of_the_other, of_a473ba2: Version01);

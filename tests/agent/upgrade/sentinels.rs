@@ -8,7 +8,7 @@ use super::harness::{TTL, released};
 
 #[test]
 #[ignore = "needs a released program"]
-fn both_programs_share_a_trusted_memory_under_sentinel_and_the_present_one_notices_a_failover_by_hand() {
+fn a473ba2_shares_a_trusted_memory_under_sentinel_and_this_version_notices_a_failover_by_hand() {
     let Some(program) = released("a473ba2") else { return };
     let group = Sentinels::new(Version::Redis70);
     let launch = |identity| {

@@ -3,8 +3,8 @@
 use quorate_local::RestartData;
 use quorate_testkit::candidate::{Launch, eventually, field, record, throughout};
 
-use crate::upgrade::harness::Program::{Format1, Present, Previous, Version02};
-use crate::upgrade::harness::{LONG_TTL, MEMORY, Program, Rollout, TTL};
+use crate::upgrade::harness::Program::{Format1, Format2, Present};
+use crate::upgrade::harness::{LONG_TTL, MEMORY, Program, Rollout, TTL, with_releases};
 
 fn replace_forward_and_back(mut rollout: Rollout, released: Program) {
     for _ in 0..3 {
@@ -19,57 +19,37 @@ fn replace_forward_and_back(mut rollout: Rollout, released: Program) {
     rollout.end_all();
 }
 
-#[test]
-#[ignore = "needs a released program"]
-fn candidates_are_replaced_one_by_one_forward_and_back() {
+fn candidates_are_replaced_one_by_one_forward_and_back(release: Program) {
     let Some(rollout) = Rollout::new(LONG_TTL) else { return };
-    replace_forward_and_back(rollout, Previous);
+    replace_forward_and_back(rollout, release);
 }
+with_releases!(candidates_are_replaced_one_by_one_forward_and_back, of_8712a15: Format2);
 
 #[test]
 #[ignore = "needs a released program"]
-fn candidates_are_replaced_one_by_one_on_records_of_format_1() {
+fn candidates_are_replaced_one_by_one_on_records_of_1723ee8() {
     let Some(mut rollout) = Rollout::new(LONG_TTL) else { return };
     rollout.lead(Format1);
     rollout.end_all();
-    replace_forward_and_back(rollout, Previous);
+    replace_forward_and_back(rollout, Format2);
 }
 
-#[test]
-#[ignore = "needs a released program"]
-fn each_follows_a_crashed_leader_of_the_other_and_not_too_early() {
+fn each_follows_a_crashed_leader_of_the_other_and_not_too_early(release: Program) {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
-    rollout.lead(Previous);
-    for program in [Present, Previous, Present] {
+    rollout.lead(release);
+    for program in [Present, release, Present] {
         rollout.start(program);
         let until = rollout.crash();
         rollout.await_successor(until);
     }
     rollout.end_all();
 }
+with_releases!(each_follows_a_crashed_leader_of_the_other_and_not_too_early, of_8712a15: Format2);
 
-#[test]
-#[ignore = "needs a released program"]
-fn candidates_of_fff6d756_are_replaced_one_by_one_forward_and_back() {
-    let Some(rollout) = Rollout::new(LONG_TTL) else { return };
-    replace_forward_and_back(rollout, Version02);
-}
-
-#[test]
-#[ignore = "needs a released program"]
-fn fff6d756_follows_a_crashed_leader_of_this_version_and_not_too_early() {
-    let Some(mut rollout) = Rollout::new(TTL) else { return };
-    rollout.lead(Present);
-    rollout.start(Version02);
-    let until = rollout.crash();
-    rollout.await_successor(until);
-    rollout.end_all();
-}
-
-fn keeps_leading_while_voters_restart(leader: Program) {
+fn keeps_leading_while_voters_restart(leader: Program, standby: Program) {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     rollout.lead(leader);
-    rollout.start(leader.other());
+    rollout.start(standby);
     let onlookers = rollout.onlookers();
     for (index, data) in [RestartData::Empty, RestartData::Saved, RestartData::Empty].into_iter().enumerate()
     {
@@ -90,17 +70,15 @@ fn keeps_leading_while_voters_restart(leader: Program) {
     rollout.end_all();
 }
 
-#[test]
-#[ignore = "needs a released program"]
-fn a_leader_of_8712a15_stays_while_voters_restart_and_hands_over() {
-    keeps_leading_while_voters_restart(Previous);
+fn a_released_leader_stays_while_voters_restart_and_hands_over(release: Program) {
+    keeps_leading_while_voters_restart(release, Present);
 }
+with_releases!(a_released_leader_stays_while_voters_restart_and_hands_over, of_8712a15: Format2);
 
-#[test]
-#[ignore = "needs a released program"]
-fn a_leader_of_this_version_stays_while_voters_restart_and_hands_over() {
-    keeps_leading_while_voters_restart(Present);
+fn a_leader_of_this_version_stays_while_voters_restart_and_hands_over(release: Program) {
+    keeps_leading_while_voters_restart(Present, release);
 }
+with_releases!(a_leader_of_this_version_stays_while_voters_restart_and_hands_over, of_8712a15: Format2);
 
 #[test]
 #[ignore = "needs a released program"]
@@ -108,8 +86,8 @@ fn records_are_converted_under_a_sitting_leader_of_8712a15() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     rollout.lead(Format1);
     rollout.end_all();
-    rollout.lead(Previous);
-    rollout.start(Previous);
+    rollout.lead(Format2);
+    rollout.start(Format2);
     assert_eq!(rollout.records_of_format_1(), 3);
     rollout.start(Present);
     let onlookers = rollout.onlookers();
@@ -135,7 +113,7 @@ fn marks_on_a_record_that_8712a15_has_removed_do_not_stay() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     let has = |rollout: &Rollout, name| rollout.redis(&["HEXISTS", MEMORY, name]).iter().any(|is| is == "1");
     rollout.lead(Present);
-    rollout.start(Previous);
+    rollout.start(Format2);
     let until = rollout.crash();
     rollout.await_successor(until);
     rollout.end_all();

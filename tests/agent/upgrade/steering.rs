@@ -6,20 +6,18 @@ use std::time::Duration;
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually, lines};
 use quorate_testkit::process;
 
-use crate::upgrade::harness::Program::{Present, Previous, Version02};
-use crate::upgrade::harness::{Program, Rollout, TTL};
+use crate::upgrade::harness::Program::Present;
+use crate::upgrade::harness::{Program, Rollout, TTL, with_releases};
 
-#[test]
-#[ignore = "needs a released program"]
-fn a_single_election_is_switched_over_and_paused_by_the_commands_of_either() {
+fn a_single_election_is_switched_over_and_paused_by_the_commands_of_either(release: Program) {
     /// The shortest with the longest voter timeout of tests. A pause may wait for it.
     const TTL: Duration = Duration::from_secs(5);
-    for first in [Previous, Present] {
+    for [first, second] in release.and_present() {
         let Some(mut rollout) = Rollout::new(TTL) else { return };
         rollout.voters.educate(TTL);
         rollout.lead(first);
-        rollout.start(first.other());
-        for (program, next) in [(Present, 1), (Previous, 0), (Previous, 1), (Present, 0)] {
+        rollout.start(second);
+        for (program, next) in [(Present, 1), (release, 0), (release, 1), (Present, 0)] {
             let to = format!("--to={}", rollout.agents[next].identity);
             eventually("it is able", || {
                 rollout.command(program, &["switchover", "--dry-run", &to]).0 == Some(0)
@@ -27,20 +25,21 @@ fn a_single_election_is_switched_over_and_paused_by_the_commands_of_either() {
             let (code, said) = rollout.command(program, &["switchover", &to]);
             assert!(code == Some(0) && rollout.agents[next].leads(), "{said}");
         }
-        for program in [Present, Previous] {
-            let (code, said) = rollout.command(program, &["pause", "--for=1h"]);
+        for [pausing, resuming] in release.and_present() {
+            let (code, said) = rollout.command(pausing, &["pause", "--for=1h"]);
             assert!(code == Some(0) && !rollout.agents.iter().any(Agent::leads), "{said}");
-            assert_eq!(rollout.command(program.other(), &["resume"]).0, Some(0));
+            assert_eq!(rollout.command(resuming, &["resume"]).0, Some(0));
             eventually("one leads again", || rollout.agents.iter().any(Agent::leads));
         }
     }
 }
+with_releases!(a_single_election_is_switched_over_and_paused_by_the_commands_of_either, of_8712a15: Format2);
 
 fn led(agent: &Agent) -> usize {
     agent.status()["elections"].as_array().unwrap().iter().filter(|one| one["role"] == "leader").count()
 }
 
-fn shares_and_pauses_a_set(first: Program) {
+fn shares_and_pauses_a_set(first: Program, second: Program) {
     /// A command asks only once. The default ttl has room for this much.
     const LONG_VOTER_TIMEOUT: (&str, &str) = ("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
     if !Program::are_there() {
@@ -52,7 +51,7 @@ fn shares_and_pauses_a_set(first: Program) {
     };
     let one = start("one", first);
     eventually("it leads all", || led(&one) == 4);
-    let both = [one, start("two", first.other())];
+    let both = [one, start("two", second)];
     eventually("each leads two", || both.iter().all(|agent| led(agent) == 2));
 
     let elected = || both.each_ref().map(|agent| lines(&agent.log(), "elected").len());
@@ -71,20 +70,12 @@ fn shares_and_pauses_a_set(first: Program) {
     eventually("the other leads all", || led(&two) == 4);
 }
 
-#[test]
-#[ignore = "needs a released program"]
-fn this_version_joins_a_set_of_8712a15() {
-    shares_and_pauses_a_set(Previous);
+fn this_version_joins_a_set_of_a_release(release: Program) {
+    shares_and_pauses_a_set(release, Present);
 }
+with_releases!(this_version_joins_a_set_of_a_release, of_8712a15: Format2);
 
-#[test]
-#[ignore = "needs a released program"]
-fn a_member_of_8712a15_joins_a_set_of_this_version() {
-    shares_and_pauses_a_set(Present);
+fn a_released_member_joins_a_set_of_this_version(release: Program) {
+    shares_and_pauses_a_set(Present, release);
 }
-
-#[test]
-#[ignore = "needs a released program"]
-fn this_version_joins_a_set_of_fff6d756() {
-    shares_and_pauses_a_set(Version02);
-}
+with_releases!(a_released_member_joins_a_set_of_this_version, of_8712a15: Format2);

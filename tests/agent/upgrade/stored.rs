@@ -3,14 +3,14 @@
 use quorate_local::RestartData;
 use quorate_testkit::candidate::{boot, eventually, field, record, since};
 
-use crate::upgrade::harness::Program::{Format1, Present, Previous, Version02};
+use crate::upgrade::harness::Program::{Format1, Format2, Last, Present};
 use crate::upgrade::harness::{LONG_TTL, MEMORY, Program, RECORD, Rollout, TTL};
 
 /// A term of the year 2100: no clock leads to a larger one.
-const FAR_AHEAD: u64 = 4_102_444_800_000;
+pub const FAR_AHEAD: u64 = 4_102_444_800_000;
 
 /// Lets these programs lead one after the other. The last one still does. All terms are far ahead of the clock.
-fn led_by(rollout: &mut Rollout, programs: &[Program]) {
+pub fn led_by(rollout: &mut Rollout, programs: &[Program]) {
     rollout.lead(programs[0]);
     rollout.end_all();
     if programs[0] == Format1 {
@@ -27,7 +27,7 @@ fn led_by(rollout: &mut Rollout, programs: &[Program]) {
     assert_eq!(rollout.records_of_format_1(), if programs[0] == Format1 { 3 } else { 0 });
 }
 
-fn is_converted(rollout: &Rollout) {
+pub fn is_converted(rollout: &Rollout) {
     assert_eq!(rollout.records_of_format_1(), 0);
     let term = *rollout.terms.last().unwrap();
     for server in &rollout.voters.servers {
@@ -47,7 +47,8 @@ fn opens_after_a_clean_end(programs: &[Program]) {
     rollout.lead(Present);
     is_converted(&rollout);
     rollout.end_all();
-    rollout.lead(Previous);
+    // The way back. A program of format 1 has none.
+    rollout.lead(if programs == [Last] { Last } else { Format2 });
     rollout.end_all();
 }
 
@@ -78,37 +79,37 @@ fn what_1723ee8_held_when_it_was_killed_opens() {
 #[test]
 #[ignore = "needs a released program"]
 fn what_8712a15_released_opens() {
-    opens_after_a_clean_end(&[Previous]);
+    opens_after_a_clean_end(&[Format2]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
 fn what_8712a15_held_when_it_was_killed_opens() {
-    opens_after_a_crash(&[Previous]);
+    opens_after_a_crash(&[Format2]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
 fn what_8712a15_released_in_format_1_opens() {
-    opens_after_a_clean_end(&[Format1, Previous]);
+    opens_after_a_clean_end(&[Format1, Format2]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
 fn what_8712a15_held_in_format_1_when_it_was_killed_opens() {
-    opens_after_a_crash(&[Format1, Previous]);
+    opens_after_a_crash(&[Format1, Format2]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn what_fff6d756_released_opens() {
-    opens_after_a_clean_end(&[Version02]);
+fn what_the_last_release_released_opens() {
+    opens_after_a_clean_end(&[Last]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn what_fff6d756_held_when_it_was_killed_opens() {
-    opens_after_a_crash(&[Version02]);
+fn what_the_last_release_held_when_it_was_killed_opens() {
+    opens_after_a_crash(&[Last]);
 }
 
 /// The memory is new, but the record is not.

@@ -6,7 +6,7 @@ use crate::upgrade::harness::{Program, Rollout, TTL};
 
 #[test]
 #[ignore = "needs a released program"]
-fn the_released_program_neither_leads_nor_writes_where_servers_are_trusted() {
+fn the_program_of_8712a15_neither_leads_nor_writes_where_servers_are_trusted() {
     for trust in ["data", "all"] {
         let Some(Rollout { voters, .. }) = Rollout::new(TTL) else { return };
         let launch = |identity| Launch::new(identity, voters.urls(), TTL / 2);
@@ -14,7 +14,7 @@ fn the_released_program_neither_leads_nor_writes_where_servers_are_trusted() {
         eventually("it holds all voters", || leader.holds(3));
         let stored = || voters.servers.iter().map(|server| field(server, ":instance")).collect::<Vec<_>>();
         let before = stored();
-        let released = launch("released").by(Program::Previous.path()).start();
+        let released = launch("released").by(Program::Format2.path()).start();
         eventually("it is inert", || released.log().contains(&format!("2-{trust}")));
         assert_eq!(leader.end().0, Some(0));
         throughout(TTL / 4, || assert!(!released.leads()));

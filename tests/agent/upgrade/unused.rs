@@ -41,12 +41,12 @@ fn used_by(program: Program, version: Version) -> Rig {
 
 on_every_server! {
     #[ignore = "needs a released program"]
-    async fn a_server_that_a_released_program_has_used_is_not_unused_without_its_data(version) {
+    async fn a_server_that_1723ee8_or_8712a15_has_used_is_not_unused_without_its_data(version) {
         if !Program::are_there() {
             return;
         }
         assert_eq!(is_unused(&Rig::new(version)).await, Some(true));
-        for program in [Program::Format1, Program::Previous] {
+        for program in [Program::Format1, Program::Format2] {
             let rig = used_by(program, version);
             assert_eq!(is_unused(&rig).await, Some(false), "{program:?}");
             // On Redis 6.2 the statistics alone may have given that result.

@@ -9,14 +9,14 @@ use quorate_testkit::candidate::{Launch, Voters, eventually, leader_and_standby}
 use quorate_testkit::process::said;
 use serde_json::{Value, json};
 
-use super::harness::{LONG_TTL, released};
+use super::harness::{LONG_TTL, Program, released, with_releases};
 use crate::verify::{promised_end, takes_over_by_release};
 
 const COMMIT: &str = "a473ba2";
 
 #[test]
 #[ignore = "needs a released program"]
-fn a_released_leader_hands_over_for_a_trial_and_takes_the_work_back_from_a_broken_revision() {
+fn a_leader_of_a473ba2_hands_over_for_a_trial_and_takes_the_work_back_from_a_broken_revision() {
     let Some(program) = released(COMMIT) else { return };
     let voters = Voters::experienced(3, LONG_TTL);
     let pod = |name: &str, options: &[&str]| {
@@ -41,19 +41,18 @@ fn a_released_leader_hands_over_for_a_trial_and_takes_the_work_back_from_a_broke
     eventually("the released one sees it", || old.sees("billing-good"));
 }
 
-#[test]
-#[ignore = "needs a released program"]
-fn a_released_standby_does_not_lead_within_a_promise() {
-    let Some(program) = released(COMMIT) else { return };
+fn a_released_standby_does_not_lead_within_a_promise(release: Program) {
+    let Some(program) = release.built() else { return };
     let voters = Voters::experienced(3, LONG_TTL);
     let [leader, standby] = leader_and_standby(|identity| {
         let launch = Launch::new(identity, voters.urls(), LONG_TTL);
-        if identity == "leader" { launch } else { launch.by(&program) }
+        if identity == "leader" { launch } else { launch.by(program) }
     });
     let end = promised_end(&leader, leader.term().unwrap(), "&forMs=1500");
     leader.signal(Signal::SIGTERM);
     takes_over_by_release(&standby, end);
 }
+with_releases!(a_released_standby_does_not_lead_within_a_promise, of_a473ba2: Version01);
 
 /// One workload of each kind, with probes and hooks.
 pub fn workloads() -> String {
@@ -79,7 +78,7 @@ pub fn workloads() -> String {
 
 #[test]
 #[ignore = "needs a released program"]
-fn released_manifests_are_written_byte_for_byte_and_upgraded_and_undone() {
+fn manifests_of_a473ba2_are_written_byte_for_byte_and_upgraded_and_undone() {
     let Some(former) = released(COMMIT) else { return };
     let present = quorate_testkit::program();
     let file = tempfile::NamedTempFile::new().unwrap();

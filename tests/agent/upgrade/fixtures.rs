@@ -1,0 +1,130 @@
+//! What older releases stored opens, without their programs: `fixtures/` has the records that they wrote.
+//!
+//! The test that runs those programs writes each file that is missing.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use quorate_local::LocalServer;
+use quorate_testkit::candidate::{Voters, boot, field};
+use serde::{Deserialize, Serialize};
+
+use super::harness::Program::{Format1, Format2, Present, Version01};
+use super::harness::{MEMORY, Program, RECORD, Rollout, TTL};
+use super::stored::{FAR_AHEAD, is_converted, led_by};
+
+/// The name of each fixture, and the programs that have led one after the other.
+const WRITERS: [(&str, &[Program]); 4] = [
+    ("1723ee8", &[Format1]),
+    ("8712a15-format-1", &[Format1, Format2]),
+    ("8712a15", &[Format2]),
+    ("a473ba2", &[Version01]),
+];
+/// The fields of `INFO` by which records know their server. In a fixture, `$NAME` stands for the value.
+const SERVER_IDS: [&str; 2] = ["run_id", "master_replid"];
+
+/// The fields of each hash, by its key.
+type Hashes = BTreeMap<String, BTreeMap<String, String>>;
+
+#[derive(Deserialize, Serialize)]
+struct Fixture {
+    term: u64,
+    /// Of each voter, while the leader leads. There is no lease key, so the records alone must keep a successor waiting.
+    held: Vec<Hashes>,
+    /// The same after its clean end.
+    released: Vec<Hashes>,
+}
+
+fn path(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/agent/upgrade/fixtures/{name}.json"))
+}
+
+/// The placeholder and the value of each.
+fn ids(server: &LocalServer) -> Vec<(String, String)> {
+    let info = server.command(&["INFO"]).unwrap();
+    let fields =
+        info.lines().filter_map(|line| line.split_once(':')).filter(|(name, _)| SERVER_IDS.contains(name));
+    fields.map(|(name, value)| (format!("${name}"), value.to_owned())).collect()
+}
+
+fn dump(server: &LocalServer) -> Hashes {
+    let mut ids = ids(server);
+    // Marks of this machine's clock would prove here, and nowhere else, that the lease has long ended.
+    if let Some((clock, _)) = field(server, ":marks").trim().split_once(',') {
+        ids.push(("1".repeat(clock.len()), clock.to_owned()));
+    }
+    let hash = |key: &str| {
+        let text = server.command(&["HGETALL", key]).unwrap();
+        let text = ids.iter().fold(text, |text, (placeholder, id)| text.replace(id, placeholder));
+        let lines: Vec<&str> = text.split('\n').collect();
+        lines.chunks_exact(2).map(|pair| (pair[0].to_owned(), pair[1].to_owned())).collect()
+    };
+    [MEMORY, RECORD].map(|key| (key.to_owned(), hash(key))).into()
+}
+
+fn restore(server: &LocalServer, hashes: &Hashes) {
+    let ids = ids(server);
+    for (key, fields) in hashes {
+        for (name, value) in fields {
+            let value =
+                ids.iter().fold(value.clone(), |value, (placeholder, id)| value.replace(placeholder, id));
+            server.command(&["HSET", key, name, &value]).unwrap();
+        }
+    }
+}
+
+impl Fixture {
+    fn written_by(programs: &[Program]) -> Option<Self> {
+        let mut rollout = Rollout::new(TTL)?;
+        led_by(&mut rollout, programs);
+        let held = rollout.voters.servers.iter().map(dump).collect();
+        rollout.end_all();
+        let released = rollout.voters.servers.iter().map(dump).collect();
+        Some(Self { term: *rollout.terms.last().unwrap(), held, released })
+    }
+
+    fn restored(&self, stored: &[Hashes]) -> Rollout {
+        let mut rollout = Rollout::on(Voters::new(3), TTL);
+        rollout.terms.push(self.term);
+        for (server, hashes) in rollout.voters.servers.iter().zip(stored) {
+            restore(server, hashes);
+        }
+        rollout
+    }
+
+    fn opens(&self) {
+        assert!(self.term > FAR_AHEAD);
+        let mut rollout = self.restored(&self.released);
+        rollout.lead(Present);
+        is_converted(&rollout);
+        rollout.end_all();
+
+        let mut rollout = self.restored(&self.held);
+        let until = boot() + TTL;
+        rollout.start(Present);
+        rollout.await_successor(until);
+        is_converted(&rollout);
+        rollout.end_all();
+    }
+}
+
+#[test]
+fn what_older_releases_released_or_held_opens() {
+    for (name, _) in WRITERS {
+        println!("the records of {name}");
+        serde_json::from_slice::<Fixture>(&fs::read(path(name)).unwrap()).unwrap().opens();
+    }
+}
+
+#[test]
+#[ignore = "needs a released program"]
+fn new_fixtures_of_1723ee8_and_later_releases_open() {
+    for (name, programs) in WRITERS {
+        let Some(fixture) = Fixture::written_by(programs) else { return };
+        fixture.opens();
+        if !path(name).exists() {
+            fs::write(path(name), serde_json::to_string_pretty(&fixture).unwrap() + "\n").unwrap();
+        }
+    }
+}
