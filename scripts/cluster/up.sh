@@ -1,6 +1,10 @@
 # shellcheck shell=bash
 # Makes a cluster, seen from the host.
 
+# All pods together weigh as much as so many busy programs. They share the processors with the control plane, Helm and the tests,
+# which a real node does not, and a leader that waits behind those loses its lease.
+PODS_WEIGHT=8
+
 up() {
     local nodes=yes began=$SECONDS
     case ${1:-} in
@@ -41,6 +45,7 @@ make_cgroups() {
         mkdir -p "/sys/fs/cgroup/$CGROUP"
         delegate "/sys/fs/cgroup/$CGROUP"
         mkdir -p "/sys/fs/cgroup/$CGROUP"/node-{1,2}
+        echo $((100 * PODS_WEIGHT)) >"/sys/fs/cgroup/$CGROUP/cpu.weight"
         return
     fi
     for hierarchy in /sys/fs/cgroup/*/; do
@@ -51,6 +56,7 @@ make_cgroups() {
             done
         done
     done
+    echo $((1024 * PODS_WEIGHT)) >"/sys/fs/cgroup/cpu/$CGROUP/cpu.shares"
 }
 
 # cgroup v2: the controllers that a kubelet wants, handed down.

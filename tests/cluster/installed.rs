@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use quorate_testkit::alone::Alone;
-
 use super::kubernetes::{Space, TEST_TIMEOUT, eventually, is_ready, name, package};
 use super::release::{HELMS, Release, VALUES};
 use super::watch::Watch;
@@ -58,7 +56,6 @@ fn it_is_installed_tested_upgraded_rolled_back_and_removed() {
 /// With the ttl everything restarts: the candidates, and the voters, whose probe knows it.
 #[test]
 fn other_timings_fewer_candidates_and_a_new_password_only_hand_over() {
-    let _alone = Alone::new();
     let space = Space::new("upgrade");
     let release = Release::install(&space, HELMS[1], &[]);
     let password = || space.get(&["secret", "elector-quorate-voters"])["data"]["password"].clone();

@@ -35,8 +35,6 @@ fn a_rollout_returns_and_with_the_deletion_cost_leadership_is_handed_over_once()
 
 #[test]
 fn voters_restart_one_by_one_and_the_leader_stays() {
-    // While charts are installed next to it, the nodes may have too little CPU for a leader with a ttl of 5 s.
-    let _alone = Alone::new();
     let space = Space::new("voters");
     let _release = installed(&space);
     let watch = Watch::over(&space);
@@ -54,8 +52,6 @@ fn voters_restart_one_by_one_and_the_leader_stays() {
 /// The controller does not look at voters with lower numbers before it replaces the last one.
 #[test]
 fn an_update_of_the_voters_waits_for_one_that_is_rejoining() {
-    // While charts are installed next to it, the nodes may have too little CPU for a leader with a ttl of 5 s.
-    let _alone = Alone::new();
     let space = Space::new("rejoining");
     let _release = installed(&space);
     let watch = Watch::over(&space);
@@ -95,8 +91,6 @@ fn an_upgrade_from_the_chart_of_8712a15_and_its_rollback_only_hand_over() {
 
 fn upgrade_and_roll_back(commit: &str) {
     let Some(released) = released_chart(commit) else { return };
-    // While charts are installed next to it, the nodes may have too little CPU for a leader with a ttl of 5 s.
-    let _alone = Alone::new();
     let space = Space::new("upgrade");
     let release = Release::of(&space, HELMS[1]);
     release.become_version(&released.path().join("charts/quorate"), commit);

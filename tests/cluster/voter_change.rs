@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use quorate_testkit::alone::Alone;
-
 use super::documented::Terminal;
 use super::kubernetes::{Space, TEST_TIMEOUT, eventually, name, package};
 use super::release::{HELMS, Release, VALUES};
@@ -30,8 +28,6 @@ fn stored(space: &Space, release: &str) -> String {
 
 #[test]
 fn voters_change_from_3_to_5_to_3_to_ones_own_and_the_work_is_only_handed_over() {
-    // While charts are installed next to it, the nodes may have too little CPU for a leader with a ttl of 5 s.
-    let _alone = Alone::new();
     let chart = package().join("charts/quorate");
     let team = Team::of("change", |space| {
         Release::of(space, HELMS[0]).install_chart(&chart, &[&VALUES[..], &WORK].concat());

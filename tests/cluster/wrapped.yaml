@@ -11,4 +11,4 @@ work:
   command:
     - sh
     - -c
-    - while :; do redis-cli -h sink rpush acts "$QUORATE_TERM $HOSTNAME acts" >/dev/null; done
+    - while :; do redis-cli -h sink -r -1 -i 0.01 rpush acts "$QUORATE_TERM $HOSTNAME acts" >/dev/null; done
