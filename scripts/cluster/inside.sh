@@ -9,6 +9,9 @@ SCRIPTS=/run/cluster/scripts
 # shellcheck disable=SC1091
 . ./settings
 
+# The programs collect garbage less often: processor time is scarcer than memory here.
+export GOGC=400
+
 die() {
     printf 'cluster: %s\n' "$*" >&2
     exit 1

@@ -8,10 +8,11 @@ own=/run/cluster/state/node-$1
 
 hostname "node-$1"
 mount -t tmpfs -o mode=755 node /mnt
-mkdir -p /mnt/cluster /mnt/lock "$own/lib" "$own/log"
+mkdir -p /mnt/cluster /mnt/lock "$own/log"
 mount --rbind /run/cluster /mnt/cluster
 mount --no-mtab --move /mnt /run
-mount --bind "$own/lib" /var/lib
+# On a disk, the end of each container would wait for all unwritten data of the machine.
+mount -t tmpfs -o mode=755 lib /var/lib
 mount --bind "$own/log" /var/log
 mount --make-rshared /
 ip link set lo up

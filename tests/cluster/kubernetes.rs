@@ -89,6 +89,9 @@ impl Space {
 
     /// With exactly the name that a page has.
     pub fn named(name: &str) -> Self {
+        eventually("that of an earlier run is gone", TEST_TIMEOUT, || {
+            !ending_spaces().iter().any(|one| one == name)
+        });
         Self::create(env::var_os("KUBECONFIG").unwrap_or_default(), name.to_owned())
     }
 
@@ -104,6 +107,11 @@ impl Space {
     pub fn names(&self, mut command: Command) -> Command {
         command.env("KUBECONFIG", &self.kubeconfig);
         command
+    }
+
+    /// Its cluster, if that is one of ours.
+    pub fn ours(&self) -> Option<Ours> {
+        Ours::with_kubeconfig(Path::new(&self.kubeconfig))
     }
 
     /// kubectl in this namespace.
@@ -144,7 +152,7 @@ impl Space {
             ["cluster-info", "dump", "--output=yaml", "--namespaces", &self.name, "--output-directory"];
         // The cluster may be what has failed.
         let _ = self.kubectl(&dump).arg(&folder).output();
-        if let Some(ours) = Ours::with_kubeconfig(Path::new(&self.kubeconfig)) {
+        if let Some(ours) = self.ours() {
             let _ = ours.script(&["logs", &self.name]).arg(&folder).status();
         }
     }
@@ -169,14 +177,26 @@ impl Drop for Space {
             self.keep_logs();
             eprintln!("the test {}", LAST_PANIC.take());
         }
-        let mut removal = self.names(kubectl());
-        let removed = removal.args(["delete", "namespace", &self.name, "--timeout=90s"]).output();
-        if let Ok(output) = removed
-            && !output.status.success()
-        {
-            eprintln!("{} is left: {}", self.name, words(&output));
+        // The cluster finishes this while the next test runs. Voters would use their whole grace period to wait for each other.
+        for what in [&["namespace", &self.name][..], &["pods", "--all", "--grace-period=1"]] {
+            if let Ok(output) = self.kubectl(&["delete", "--wait=false"]).args(what).output()
+                && !output.status.success()
+            {
+                eprintln!("{} is left: {}", self.name, words(&output));
+            }
         }
     }
+}
+
+/// The namespaces that are still being deleted.
+pub fn ending_spaces() -> Vec<String> {
+    let list = [
+        "get",
+        "namespaces",
+        "--field-selector=status.phase=Terminating",
+        "--output=jsonpath={.items[*].metadata.name}",
+    ];
+    said(kubectl().args(list)).split_whitespace().map(str::to_owned).collect()
 }
 
 pub fn name(object: &Value) -> String {

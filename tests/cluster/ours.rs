@@ -2,6 +2,7 @@
 
 use std::env;
 use std::ffi::OsString;
+use std::fs::{self, File};
 use std::path::Path;
 use std::process::Command;
 
@@ -45,6 +46,12 @@ impl Ours {
 
     pub fn kubeconfig(&self) -> OsString {
         self.run(&["kubeconfig"]).trim().into()
+    }
+
+    /// The network namespace of its control plane, which reaches all pods.
+    pub fn network(&self) -> File {
+        let holder = fs::read_to_string(Path::new(&self.kubeconfig()).with_file_name("holder")).unwrap();
+        File::open(format!("/proc/{}/ns/net", holder.split(' ').next().unwrap())).unwrap()
     }
 
     /// A way out of the cluster, to a port of this host.

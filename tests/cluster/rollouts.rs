@@ -6,7 +6,9 @@ use quorate_testkit::alone::Alone;
 use quorate_testkit::candidate::{boot, since};
 use tempfile::TempDir;
 
-use super::kubernetes::{Space, TEST_TIMEOUT, eventually, is_ready, kubectl, name, package, said, words};
+use super::kubernetes::{
+    Space, TEST_TIMEOUT, ending_spaces, eventually, is_ready, kubectl, name, package, said, words,
+};
 use super::release::{HELMS, Release};
 use super::watch::Watch;
 
@@ -128,6 +130,7 @@ fn a_drain_of_the_leaders_node_only_hands_over_and_of_the_other_one_not_even_tha
     let _alone = Alone::new();
     let space = Space::new("drain");
     let release = installed(&space);
+    eventually("no pod of an earlier test can stop a drain", TEST_TIMEOUT, || ending_spaces().is_empty());
     let drain = |node: &str| {
         let _drained = Drained::new(node.to_owned());
         eventually("everything is on the other node", TEST_TIMEOUT, || {

@@ -1,14 +1,16 @@
-//! Polls every candidate through the API server, to see who leads.
+//! Polls every candidate, to see who leads: directly on a cluster of ours, and else through the API server.
 
 use std::collections::{BTreeMap, HashSet};
+use std::fs::File;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
-use std::net::TcpStream;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpStream};
 use std::process::Stdio;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread::{JoinHandle, sleep, spawn};
 use std::time::Duration;
 
+use nix::sched::{CloneFlags, setns};
 use quorate_testkit::candidate::boot;
 use quorate_testkit::process::Process;
 use serde_json::Value;
@@ -16,6 +18,7 @@ use serde_json::Value;
 use super::kubernetes::{Space, kubectl, name};
 
 pub const CANDIDATES: &str = "app.kubernetes.io/component=candidate";
+const PORT: u16 = 9797;
 /// Between two requests to the same candidate.
 const PACE: Duration = Duration::from_millis(20);
 /// A pod that is gone does not answer; anyone who asks goes on.
@@ -24,7 +27,7 @@ const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
 /// `kubectl proxy`: a plain way to the API server, and through it to pods.
 struct Proxy {
     _process: Process,
-    port: u16,
+    address: SocketAddr,
 }
 
 impl Proxy {
@@ -35,12 +38,13 @@ impl Proxy {
         let mut line = String::new();
         BufReader::new(process.stdout.as_mut().unwrap()).read_line(&mut line).unwrap();
         let port = line.trim().rsplit(':').next().and_then(|port| port.parse().ok());
-        Self { _process: process, port: port.unwrap_or_else(|| panic!("kubectl proxy: {line:?}")) }
+        let port = port.unwrap_or_else(|| panic!("kubectl proxy: {line:?}"));
+        Self { _process: process, address: (Ipv4Addr::LOCALHOST, port).into() }
     }
 }
 
-fn get(port: u16, path: &str) -> Option<Value> {
-    let mut stream = TcpStream::connect(("127.0.0.1", port)).ok()?;
+fn get(address: SocketAddr, path: &str) -> Option<Value> {
+    let mut stream = TcpStream::connect_timeout(&address, ANSWERED_WITHIN).ok()?;
     stream.set_read_timeout(Some(ANSWERED_WITHIN)).ok()?;
     write!(stream, "GET {path} HTTP/1.0\r\nHost: 127.0.0.1\r\n\r\n").ok()?;
     let mut response = String::new();
@@ -69,7 +73,13 @@ impl Watch {
     pub fn over(space: &Space) -> Self {
         let ended = Arc::new(AtomicBool::new(false));
         let seen = Arc::default();
-        let asker = Asker { space: space.name.clone(), ended: Arc::clone(&ended), seen: Arc::clone(&seen) };
+        let asker = Asker {
+            space: space.name.clone(),
+            network: space.ours().map(|ours| ours.network()),
+            present: Mutex::default(),
+            ended: Arc::clone(&ended),
+            seen: Arc::clone(&seen),
+        };
         Self { ended, seen, asking: Some(spawn(move || asker.ask_all())) }
     }
 
@@ -102,6 +112,10 @@ impl Drop for Watch {
 
 struct Asker {
     space: String,
+    /// In which pods are reached directly.
+    network: Option<File>,
+    /// The pods that had an address in the last list.
+    present: Mutex<HashSet<String>>,
     ended: Arc<AtomicBool>,
     seen: Arc<Mutex<Vec<Yes>>>,
 }
@@ -111,14 +125,17 @@ impl Asker {
     fn ask_all(&self) {
         let proxy = Proxy::start();
         let listed = format!("/api/v1/namespaces/{}/pods?labelSelector={CANDIDATES}", self.space);
-        let mut known = HashSet::new();
         std::thread::scope(|scope| {
             while !self.ended.load(Ordering::Relaxed) {
-                let pods = get(proxy.port, &listed).map(|list| list["items"].clone());
-                for pod in pods.iter().filter_map(Value::as_array).flatten().map(name) {
-                    if known.insert(pod.clone()) {
-                        let port = proxy.port;
-                        scope.spawn(move || self.send_request(port, &pod));
+                if let Some(pods) = get(proxy.address, &listed).unwrap_or_default()["items"].as_array() {
+                    let addresses: BTreeMap<String, IpAddr> =
+                        pods.iter().filter_map(name_and_address).collect();
+                    let mut present = self.present.lock().unwrap();
+                    present.retain(|pod| addresses.contains_key(pod));
+                    for (pod, address) in addresses {
+                        if present.insert(pod.clone()) {
+                            scope.spawn(move || self.poll(proxy.address, &pod, address));
+                        }
                     }
                 }
                 sleep(PACE * 10);
@@ -126,16 +143,19 @@ impl Asker {
         });
     }
 
-    fn send_request(&self, port: u16, pod: &str) {
-        let path = format!("/api/v1/namespaces/{}/pods/{pod}:9797/proxy/status", self.space);
-        while !self.ended.load(Ordering::Relaxed) {
+    fn poll(&self, proxy: SocketAddr, pod: &str, address: IpAddr) {
+        let (server, path) = if let Some(network) = &self.network {
+            // Only this thread moves.
+            setns(network, CloneFlags::CLONE_NEWNET).unwrap();
+            (SocketAddr::new(address, PORT), "/status".to_owned())
+        } else {
+            (proxy, format!("/api/v1/namespaces/{}/pods/{pod}:{PORT}/proxy/status", self.space))
+        };
+        while !self.ended.load(Ordering::Relaxed) && self.present.lock().unwrap().contains(pod) {
             let asked = boot();
-            let status = get(port, &path).unwrap_or_default();
-            // The pod is gone, and a Deployment does not use its name again.
-            if status["reason"] == "NotFound" {
-                return;
-            }
-            if status["role"] == "leader" {
+            let status = get(server, &path).unwrap_or_default();
+            // Another pod may have got the address.
+            if status["role"] == "leader" && status["identity"] == pod {
                 let answered = boot();
                 let term = status["term"].as_u64().unwrap();
                 let reason = elected_for(&status, term);
@@ -144,6 +164,10 @@ impl Asker {
             sleep(PACE);
         }
     }
+}
+
+fn name_and_address(pod: &Value) -> Option<(String, IpAddr)> {
+    Some((name(pod), pod["status"]["podIP"].as_str()?.parse().ok()?))
 }
 
 /// Why its term began.
