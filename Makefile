@@ -77,7 +77,7 @@ test: ## core, voters, agent, exec, inject and library on this machine's redis-s
 
 # What `make test-all` and .ci/run run after `make test`. In CI the first ones mostly wait, while what later ones need is compiled.
 # The last two run alongside the tests on the cluster.
-SUITES = test-servers test-gates test-chart test-go check-macos test-more test-python test-release test-cluster test-proof spin
+SUITES = test-servers test-gates test-chart test-go check-macos test-more test-python test-release test-cluster test-testbed test-proof spin
 
 .PHONY: test-all
 test-all: ## all tests, which takes over an hour on two cores and needs root
@@ -257,7 +257,9 @@ chaos: ## real candidates and servers, killed, stopped, cut off and slowed at ra
 CLUSTER ?= quorate
 # Never a cluster that the environment happens to name: nodes are drained.
 TEST_CLUSTER = NEXTEST_CONFIG=tests/cluster/nextest.toml NEXTEST_TEST_THREADS=$(CLUSTER_THREADS) \
-    RUST_TEST_THREADS=$(CLUSTER_THREADS) RUST_TEST_NOCAPTURE=1 $(RUN_TESTS) --test cluster -- $(SKIP_OLDER) $(TESTS)
+    RUST_TEST_THREADS=$(CLUSTER_THREADS) RUST_TEST_NOCAPTURE=1 $(RUN_TESTS) --test cluster -- $(SELECTED)
+# These run no Quorate.
+TESTBED_TESTS = lifecycle:: compared::kubernetes_alone
 CLUSTER_SH = CLUSTER='$(CLUSTER)' scripts/cluster.sh
 
 .PHONY: cluster-up
@@ -268,9 +270,13 @@ cluster-up: ## a real Kubernetes with two nodes on this machine, for `make test-
 	scripts/cluster/images.sh $(LAST_RELEASE) $(if $(OLDER),8712a15)
 	@$(CLUSTER_SH) up
 
-.PHONY: test-cluster
-test-cluster: TEST_LIMIT = 45m
+.PHONY: test-cluster test-testbed
+test-cluster test-testbed: TEST_LIMIT = 45m
+test-cluster: SELECTED = $(SKIP_OLDER) $(or $(TESTS),$(addprefix --skip ,$(TESTBED_TESTS)))
+test-testbed: SELECTED = $(TESTBED_TESTS)
 test-cluster: ## the chart and real pods on that cluster, or on one of yours (KUBECONFIG=file, TESTS=part_of_a_name)
+test-testbed: ## what those tests rely on: the scripts of that cluster, and how Kubernetes behaves without Quorate
+test-cluster test-testbed:
 ifeq ($(origin KUBECONFIG),command line)
 	@scripts/tools.sh rust nextest chart
 	$(CARGO_TEST) --test cluster --no-run

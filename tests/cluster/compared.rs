@@ -194,14 +194,24 @@ impl Row {
 
 #[test]
 fn a_singleton_keeps_the_protections_that_its_workload_has_without_quorate() {
+    run_rows(true);
+}
+
+/// No change of the product can fail it, so it belongs to `make test-testbed`.
+#[test]
+fn kubernetes_alone_gives_those_protections() {
+    run_rows(false);
+}
+
+fn run_rows(has_quorate: bool) {
     // Its pods leave other tests too little of the processors.
     let _alone = Alone::new();
     let shared = Shared::new();
-    let waiting = Mutex::new(ROWS.iter().flat_map(|row| [(row, true), (row, false)]));
+    let waiting = Mutex::new(ROWS.iter());
     let next = || waiting.lock().unwrap().next();
     let failed = Mutex::new(Vec::new());
     let run_some = || {
-        while let Some((row, has_quorate)) = next() {
+        while let Some(row) = next() {
             let name = format!("{}-{}", row.name, if has_quorate { "with" } else { "without" });
             // A thread of its own puts the name into the message of a failure, and lets the other rows go on.
             let builder = thread::Builder::new().name(name.clone());
