@@ -98,3 +98,11 @@ fn a_proof_that_runs_alongside_the_cluster_runs_once_and_can_fail() {
 fn variables_do_not_narrow_a_run() {
     expect(&repository(), "TESTS=none MAKEFLAGS=-n .ci/run", true, ALL);
 }
+
+#[test]
+fn the_summary_has_the_processor_time_of_each_stage() {
+    let busy = "echo '(ulimit -t 2; while :; do :; done) || :' >../test-go.sh; .ci/run";
+    let summary = expect(&repository(), busy, true, ALL);
+    let row = summary.lines().find(|line| line.ends_with("passed  test-go")).unwrap();
+    assert!(row.split_whitespace().nth(2).unwrap().parse::<u32>().unwrap() >= 1, "{summary}");
+}
