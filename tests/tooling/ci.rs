@@ -106,3 +106,12 @@ fn the_summary_has_the_processor_time_of_each_stage() {
     let row = summary.lines().find(|line| line.ends_with("passed  test-go")).unwrap();
     assert!(row.split_whitespace().nth(2).unwrap().parse::<u32>().unwrap() >= 1, "{summary}");
 }
+
+#[test]
+fn the_output_of_a_failed_stage_outlasts_the_checkout() {
+    let checkout = repository();
+    let summary = expect(&checkout, "echo 'echo two lead >&2; exit 1' >../test-go.sh; .ci/run", false, ALL);
+    fs::remove_dir_all(checkout.path("")).unwrap();
+    let folder = summary.trim_end().rsplit(": ").next().unwrap();
+    assert!(fs::read_to_string(format!("{folder}/test-go.log")).unwrap().contains("two lead"));
+}
