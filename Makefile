@@ -76,7 +76,7 @@ test: ## core, voters, agent, exec, inject and library on this machine's redis-s
 	@scripts/left-out.sh
 
 # What `make test-all` and .ci/run run after `make test`. In CI the first ones mostly wait, while what later ones need is compiled.
-# The last two run alongside the tests on the cluster.
+# The last two run alongside all others.
 SUITES = test-servers test-gates test-chart test-go check-macos test-more test-python test-release test-cluster test-testbed test-proof spin
 
 .PHONY: test-all

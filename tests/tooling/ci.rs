@@ -81,9 +81,9 @@ fn a_stage_that_leaves_a_case_out_or_changes_a_file_has_not_passed() {
 }
 
 #[test]
-fn a_proof_that_runs_alongside_the_cluster_runs_once_and_can_fail() {
+fn a_proof_that_runs_alongside_other_stages_runs_once_and_can_fail() {
     let checkout = repository();
-    let makefile = MAKEFILE.replace("spin test-go", "test-cluster test-proof spin");
+    let makefile = MAKEFILE.replace("spin test-go", "test-servers test-proof spin");
     fs::write(checkout.path("Makefile"), makefile).unwrap();
     checkout.run("rm scripts/bounded.sh; echo 'echo two lead; exit 1' >../spin.sh");
     let bounded = concat!(env!("CARGO_MANIFEST_DIR"), "/scripts/bounded.sh");
