@@ -68,7 +68,7 @@ BUSY = scripts/busy.sh '$(RUNS)'
 test: export QUORATE_TEST_REDIS_62 = redis-6.2-is-only-for-ignored-tests
 test: export QUORATE_TEST_VALKEY_81 = valkey-8.1-is-only-for-ignored-tests
 test: ## core, voters, agent, exec, inject and library on this machine's redis-server, and a short simulation
-	@scripts/tools.sh basics rust
+	@scripts/tools.sh basics rust nextest
 	$(CARGO_TEST) --no-run
 	@scripts/dependencies.sh put
 	@rm -f target/not-tested && touch target/not-tested

@@ -10,7 +10,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 # Without Cargo.lock: cargo compiles the packages whose pins have changed, and the others still serve.
-key=$(cat rust-toolchain.toml .cargo/config.toml | sha256sum | cut -c 1-16)
+key=$(sed -n '/^\[profile.dev\]/,/^$/p' Cargo.toml | cat - rust-toolchain.toml .cargo/config.toml | sha256sum | cut -c 1-16)
 built=${2:-target/debug}
 # The key, and how many packages the entry has: it grows with each kind of build, of which `make lint` is another than `make test`.
 mark=$built/cached
