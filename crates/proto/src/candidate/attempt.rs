@@ -106,7 +106,8 @@ impl Attempt {
         if let Some(release) = plan.release {
             let hedge_at = grants.hedge_at(cx.voters, now);
             for voter in release.voters().iter() {
-                if !release.has_reached(cx.voters, voter, now) {
+                // A poll under way replaces the notification, and may not show whose release it has seen.
+                if !release.has_reached(cx.voters, voter, now) || !cx.voters[voter].polls.is_idle() {
                     cx.voters[voter].polls.schedule(hedge_at);
                 }
             }

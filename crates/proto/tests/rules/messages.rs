@@ -102,6 +102,12 @@ impl Lab {
         }
     }
 
+    /// Those that are under way.
+    pub fn lose_notifications_of(&mut self, sender: usize) {
+        self.in_flight
+            .retain(|sent| !matches!(sent.message, Message::Notification { voter, .. } if voter == sender));
+    }
+
     /// The message that has been under way for longest arrives.
     pub(super) fn deliver_next(&mut self) {
         if let Some(UnderWay { message, .. }) = self.in_flight.pop_front() {

@@ -240,3 +240,30 @@ fn a_voter_that_comes_free_under_a_leader_goes_back_to_it() {
         assert_eq!(lab.count_asked(since, of_standbys), 0);
     }
 }
+
+/// The poll shows no holder, and was sent before the notification. So the attempt cannot tell that it shows the release.
+#[test]
+fn a_poll_that_crosses_the_notification_of_a_needed_voter_does_not_stall_the_attempt() {
+    let mut lab = Lab::with_standby(3, Mutation::none());
+    // Voters of this age remove a released record.
+    lab.pass(10 * TTL);
+    lab.cut_for_all([0], Link::Refused);
+    lab.pass(TTL);
+    let seen = lab.observe(2).seen;
+    let notification = invented(&mut lab, 2);
+    let since = lab.now();
+    lab.resign(0, Cooldown::ForGood);
+    lab.send_event(1, Event::ReleaseNotification { voter: 2, released: None });
+    lab.pass(ONE_WAY);
+    // A grant that is refused pins the name, with a record that has no holder.
+    let term = GrantTerm::Proposed(1);
+    let stale = Operation::Grant { ballot: Ballot(9), ttl: TTL, seen, key_did_not_expire: false, term };
+    assert!(matches!(lab.ask_directly(2, stale), VoterResponse::Refused(_)));
+    lab.pass(ONE_WAY * 99 / 100);
+    assert_eq!(lab.count_asked(since, |who, voter, _| (who, voter) == (1, 2)), 1, "the poll is under way");
+    // The last voter's notification overtakes the other one, and does not come again.
+    lab.send_event(1, notification);
+    lab.lose_notifications_of(2);
+    lab.pass(40 * ONE_WAY);
+    assert_eq!(lab.leaders(), [1]);
+}
