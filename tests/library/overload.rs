@@ -78,6 +78,24 @@ fn a_burst_of_tries_gets_its_locks_with_one_attempt_each_and_no_lease_is_lost() 
 }
 
 #[test]
+fn tries_of_a_burst_that_run_out_of_time_in_a_slow_process_still_get_their_free_locks() {
+    let servers = Servers::experienced(3, TTL);
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    runtime.block_on(async {
+        let voters = connect(&servers);
+        in_the_end(voters.lock("first").take()).await.unwrap().release().await;
+        let one = |number| voters.lock(format!("name-{number}")).try_take().map(Result::err);
+        let stall = async {
+            tokio::task::yield_now().await;
+            std::thread::sleep(TTL / 4);
+        };
+        let (refusals, ()) = tokio::join!(biased; join_all((0..3 * MANY).map(one)), stall);
+        let refusals: Vec<_> = refusals.into_iter().flatten().collect();
+        assert!(refusals.is_empty(), "{} such as {}", refusals.len(), refusals[0]);
+    });
+}
+
+#[test]
 fn those_who_wait_for_a_holder_or_are_not_polled_keep_no_permit() {
     let servers = Servers::experienced(3, LONG_TTL);
     block_on(async {

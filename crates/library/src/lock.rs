@@ -32,8 +32,11 @@ pub(super) use self::waiting_room::WaitingRooms;
 use super::builder::{ElectionBuilder, SILENCE};
 use super::error::{Error, NotAcquired};
 use super::leadership::Leadership;
-use super::overload::name_overload;
+use super::overload::{is_due_to_overload, name_overload};
 use super::voters::Voters;
+
+/// How often a single try goes back into the queue of its process, after the load there has used up its time.
+const MAX_REQUEUES: u32 = 2;
 
 impl Voters {
     /// Describes a lock on `name`: an invoice, a tenant, tonight's job. Nothing has to be set up for a name, and
@@ -205,9 +208,18 @@ impl LockBuilder {
         if_held: IfHeld,
         wait: Option<Duration>,
     ) -> Result<Lock, NotAcquired> {
-        let taken = self.campaign_for_slot(slot, if_held, wait).await;
+        let node = || self.voters.node(self.candidate.prefix());
+        let mut requeues_left = if is_one_try(if_held, wait) { MAX_REQUEUES } else { 0 };
+        let taken = loop {
+            match self.campaign_for_slot(slot, if_held, wait).await {
+                Err(refused) if requeues_left > 0 && is_due_to_overload(&node(), &refused.error) => {
+                    requeues_left -= 1;
+                }
+                taken => break taken,
+            }
+        };
         let leadership = taken.map_err(|refused| match wait.filter(|limit| !limit.is_zero()) {
-            Some(limit) => name_overload(&self.voters.node(self.candidate.prefix()), refused, limit),
+            Some(limit) => name_overload(&node(), refused, limit),
             None => refused,
         })?;
         Ok(Lock { _held: self.record_held(&leadership), leadership, slot })

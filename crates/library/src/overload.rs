@@ -9,15 +9,26 @@ use super::error::{Error, NotAcquired};
 
 /// Blames this process, and not the voters or the name, if nothing was found out while its requests were queued.
 pub(super) fn name_overload(node: &Node, refused: NotAcquired, waited: Duration) -> NotAcquired {
-    match &refused.error {
-        _ if node.admission().load().queued == 0 => refused,
+    match undecided_under_load(node, &refused.error) {
+        Some(lock) => why_not_admitted(node, lock.to_owned(), waited).into(),
+        None => refused,
+    }
+}
+
+/// Whether [`name_overload`] would blame this process.
+pub(super) fn is_due_to_overload(node: &Node, error: &Error) -> bool {
+    undecided_under_load(node, error).is_some() && node.missing_voters().is_none()
+}
+
+/// The name of the lock, if the error has no cause to show while requests are queued.
+fn undecided_under_load<'a>(node: &Node, error: &'a Error) -> Option<&'a str> {
+    match error {
+        _ if node.admission().load().queued == 0 => None,
         Error::VotersMissing { missing, .. } if missing.values().all(|cause| cause != NO_RESPONSE_YET) => {
-            refused
+            None
         }
-        Error::VotersMissing { lock, .. } | Error::Undecided { lock, .. } => {
-            why_not_admitted(node, lock.clone(), waited).into()
-        }
-        _ => refused,
+        Error::VotersMissing { lock, .. } | Error::Undecided { lock, .. } => Some(lock),
+        _ => None,
     }
 }
 
