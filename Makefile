@@ -68,7 +68,8 @@ BUSY = scripts/busy.sh '$(RUNS)'
 test: export QUORATE_TEST_REDIS_62 = redis-6.2-is-only-for-ignored-tests
 test: export QUORATE_TEST_VALKEY_81 = valkey-8.1-is-only-for-ignored-tests
 test: ## core, voters, agent, exec, inject and library on this machine's redis-server, and a short simulation
-	@scripts/tools.sh basics rust nextest
+	@scripts/tools.sh basics rust
+	@scripts/tools.sh nextest || echo 'going on without cargo-nextest, which is slower'
 	$(CARGO_TEST) --no-run
 	@scripts/dependencies.sh put
 	@rm -f target/not-tested && touch target/not-tested
@@ -76,7 +77,7 @@ test: ## core, voters, agent, exec, inject and library on this machine's redis-s
 	@scripts/left-out.sh
 
 # What `make test-all` and .ci/run run after `make test`. In CI the first ones mostly wait, while what later ones need is compiled.
-# The last two run alongside all others.
+# The last two run alongside the other suites.
 SUITES = test-servers test-gates test-chart test-go check-macos test-more test-python test-release test-cluster test-testbed test-proof spin
 
 .PHONY: test-all
@@ -270,10 +271,11 @@ cluster-up: ## a real Kubernetes with two nodes on this machine, for `make test-
 	scripts/cluster/images.sh $(LAST_RELEASE) $(if $(OLDER),8712a15)
 	@$(CLUSTER_SH) up
 
-.PHONY: test-cluster test-testbed
+.PHONY: test-cluster
+.PHONY: test-testbed
 test-cluster test-testbed: TEST_LIMIT = 45m
 test-cluster: SELECTED = $(SKIP_OLDER) $(or $(TESTS),$(addprefix --skip ,$(TESTBED_TESTS)))
-test-testbed: SELECTED = $(TESTBED_TESTS)
+test-testbed: SELECTED = $(or $(TESTS),$(TESTBED_TESTS))
 test-cluster: ## the chart and real pods on that cluster, or on one of yours (KUBECONFIG=file, TESTS=part_of_a_name)
 test-testbed: ## what those tests rely on: the scripts of that cluster, and how Kubernetes behaves without Quorate
 test-cluster test-testbed:
