@@ -205,7 +205,8 @@ test-gates: ## the injector, a controller of kube-rs, and what the leader shows 
 	@scripts/tools.sh root rust redis cluster chart registry
 	$(CARGO_TEST) --test kubernetes --no-run
 	cargo build --locked --workspace --profile test --example controller
-	export CLUSTER=gates; trap 'scripts/cluster.sh down' EXIT; scripts/cluster.sh up --control-plane; \
+	export CLUSTER=gates; trap 'scripts/cluster.sh down' EXIT; \
+	    trap 'scripts/cluster.sh logs "$${QUORATE_TEST_LOGS:-target/test-logs}"' ERR; scripts/cluster.sh up --control-plane; \
 	    KUBECONFIG=$$(scripts/cluster.sh kubeconfig) scripts/bounded.sh $(TEST_LIMIT) \
 	    $(CARGO_TEST) --test kubernetes -- --nocapture --test-threads=$(CLUSTER_THREADS) $(TESTS)
 

@@ -11,7 +11,7 @@
 #   stop PART, start PART   etcd, apiserver, controllers, scheduler, dns; kubelet-1, containerd-1, proxy-1 and -2
 #   cut NODE, repair NODE   1 or 2: nothing that it sends or is sent arrives, or does again
 #   on NODE COMMAND…        a command in the namespaces of a node
-#   logs NAMESPACE FOLDER   copy the logs of its programs, and of all pods that the namespace has ever had
+#   logs FOLDER [NAMESPACE] copy the logs of its programs, and of all pods that it or the namespace has ever had
 #   remains                 what there is of it; fails if there is anything
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -52,10 +52,12 @@ alone() {
     flock 9
 }
 
-copy_logs() { # namespace, folder
-    mkdir -p "$2/pods"
-    cp --recursive --no-target-directory "$STATE/log" "$2/cluster-$CLUSTER"
-    find "$STATE/pod-logs" -maxdepth 1 -name "$1_*" -exec cp --recursive --target-directory "$2/pods" {} +
+copy_logs() { # folder, namespace or nothing
+    [ -d "$STATE/log" ] || die "$CLUSTER has no logs, because it is not up"
+    mkdir -p "$1/pods"
+    cp --recursive --no-target-directory "$STATE/log" "$1/cluster-$CLUSTER"
+    [ -d "$STATE/pod-logs" ] || return 0
+    find "$STATE/pod-logs" -maxdepth 1 -name "${2:-*}_*" -exec cp --recursive --target-directory "$1/pods" {} +
 }
 
 [ $# -gt 0 ] || usage
@@ -84,8 +86,8 @@ case $verb in
         ;;
     stop | start | cut | repair | on) inside "$@" ;;
     logs)
-        [ $# -eq 3 ] || usage
-        copy_logs "$2" "$3"
+        [[ $# -eq 2 || $# -eq 3 ]] || usage
+        copy_logs "$2" "${3-}"
         ;;
     remains) remains ;;
     *) usage ;;

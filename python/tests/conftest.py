@@ -209,7 +209,8 @@ def run() -> Iterator[Callable[..., Program]]:
     for program in programs:
         if program.poll() is None:
             program.kill()
-        program.communicate()
+        # pytest shows it if the test has failed.
+        print(*program.communicate(), sep="")
 
 
 class Operator:

@@ -153,7 +153,7 @@ impl Space {
         // The cluster may be what has failed.
         let _ = self.kubectl(&dump).arg(&folder).output();
         if let Some(ours) = self.ours() {
-            let _ = ours.script(&["logs", &self.name]).arg(&folder).status();
+            let _ = ours.script(&["logs"]).arg(&folder).arg(&self.name).status();
         }
     }
 

@@ -76,6 +76,9 @@ impl SecondCluster {
 
 impl Drop for SecondCluster {
     fn drop(&mut self) {
+        if std::thread::panicking() {
+            let _ = self.0.script(&["logs"]).arg(quorate_testkit::logs::folder()).status();
+        }
         let _ = self.0.script(&["down"]).output();
     }
 }

@@ -15,6 +15,7 @@ fn is_noticed(test: &str, bug: &str, violation: &str) {
         });
         let message = outcome.unwrap_err().downcast::<String>().unwrap();
         assert!(message.starts_with(violation), "{message}");
+        std::fs::remove_dir_all(quorate_testkit::logs::folder()).unwrap();
     });
     assert!(has_passed, "{bug} with CHAOS_SEED={} was not reported as: {violation}", super::seed());
 }
