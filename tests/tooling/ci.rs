@@ -115,3 +115,11 @@ fn the_output_of_a_failed_stage_outlasts_the_checkout() {
     let folder = summary.trim_end().rsplit(": ").next().unwrap();
     assert!(fs::read_to_string(format!("{folder}/test-go.log")).unwrap().contains("two lead"));
 }
+
+#[test]
+fn a_process_that_a_failed_stage_leaves_behind_does_not_hold_the_run() {
+    let checkout = repository();
+    checkout.run("echo 'sleep 60 & echo $! >../pid; exit 1' >../test-go.sh");
+    expect(&checkout, ".ci/run", false, ALL);
+    checkout.run("pid=$(cat ../pid); grep -q sleep /proc/$pid/cmdline && kill $pid");
+}
