@@ -42,4 +42,4 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - run: |
           seed=$((16#$(git rev-parse 'HEAD^{tree}' | cut -c 1-7)))
-          sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" make "$TARGET" PROFILE=dev CHAOS_SEED="$seed"
+          sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" make "$TARGET" PROFILE=dev OLDER=yes CHAOS_SEED="$seed"
