@@ -101,6 +101,9 @@ fn upgrade_and_roll_back(commit: &str) {
     release.become_version(&package().join("charts/quorate"), "");
     release.helm(&["rollback", "elector", "1", "--wait", "--timeout=5m"]);
     release.helm(&["rollback", "elector", "2", "--wait", "--timeout=5m"]);
+    eventually("the watch sees the last leader", TEST_TIMEOUT, || {
+        watch.leader() == Some(release.await_leader())
+    });
     let watched = watch.end();
     println!("measured: without a leader, upgrade and rollback: {:.0?} at most", watched.longest_without());
     // Each of three rollouts replaces the leader once, and may replace the next one, too.

@@ -162,7 +162,7 @@ mod tests {
         #![proptest_config(ProptestConfig { cases: 2000, rng_seed: RngSeed::Fixed(64), failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]
-        fn a_name_gives_back_the_parts_that_it_was_made_of(
+        fn a_name_yields_the_parts_that_it_was_made_of(
             registry in r"[aB1](-{0,2}[aB1]){0,2}\.test(:[0-9]{1,5})?",
             repository in r"[a1]((\.|_|__|-{0,3}|/)[a1]){0,6}",
             tag in "[aB1_][aB1_.-]{0,6}",

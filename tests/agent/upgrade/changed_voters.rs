@@ -8,7 +8,7 @@ use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::onlookers::Onlookers;
 use quorate_testkit::process::{Process, quorate, said};
 
-use crate::upgrade::harness::{Program, TTL, released};
+use crate::upgrade::harness::{Program, TTL, with_releases};
 
 #[test]
 #[ignore = "needs a released program"]
@@ -52,10 +52,10 @@ fn the_program_of_8712a15_stays_out_after_a_change_until_a_reset() {
     eventually("it leads again", || back.term() > term);
 }
 
-#[test]
-#[ignore = "needs a released program"]
-fn candidates_of_a473ba2_and_present_ones_with_both_lists_take_turns_through_a_change() {
-    let Some(program) = released("a473ba2") else { return };
+with_releases!(released_and_present_candidates_take_turns_through_a_change, of_a473ba2: Version01);
+
+fn released_and_present_candidates_take_turns_through_a_change(release: Program) {
+    let Some(program) = release.built() else { return };
     let former = Voters::experienced(3, TTL);
     let present = Voters::new(3);
     let former_urls: Vec<_> = former.urls().iter().map(|(name, url)| format!("{name}={url}")).collect();
@@ -66,9 +66,12 @@ fn candidates_of_a473ba2_and_present_ones_with_both_lists_take_turns_through_a_c
     let by_wire = ["d", "e", "f"].into_iter().zip(wires.iter().map(Forwarder::url));
     let with_former = |launch: Launch| launch.environment("QUORATE_FORMER_VOTERS", &former_urls);
 
-    wires.iter().for_each(Forwarder::cut);
-    let old = with_former(Launch::new("old", by_wire, TTL)).by(&program).start();
-    eventually("the released one leads by the former list", || old.leads());
+    let leads_by_former_list = release == Program::Version01;
+    if leads_by_former_list {
+        wires.iter().for_each(Forwarder::cut);
+    }
+    let old = with_former(Launch::new("old", by_wire, TTL)).by(program).start();
+    eventually("the released one leads", || old.leads());
     let first = old.term();
     let new = with_former(Launch::new("new", direct(), TTL)).start();
     eventually("the present one stands by", || new.sees("old") && new.code("/readyz") == 200);
@@ -84,9 +87,11 @@ fn candidates_of_a473ba2_and_present_ones_with_both_lists_take_turns_through_a_c
     command.envs([("QUORATE_FORMER_VOTERS", &*former_urls), ("QUORATE_TIMING_VOTER_TIMEOUT", "800ms")]);
     let mut command = Process(command.stdout(Stdio::piped()).spawn().unwrap());
     let lines = command.lines();
-    assert!(lines.iter().any(|line| line.contains("to hold a majority of d,e,f: it holds orders")));
-    throughout(TTL / 4, || assert_eq!(field(&former.servers[0], ":voters"), "1 a,b,c"));
-    wires.iter().for_each(Forwarder::heal);
+    if leads_by_former_list {
+        assert!(lines.iter().any(|line| line.contains("to hold a majority of d,e,f: it holds orders")));
+        throughout(TTL / 4, || assert_eq!(field(&former.servers[0], ":voters"), "1 a,b,c"));
+        wires.iter().for_each(Forwarder::heal);
+    }
     assert_eq!((command.wait().unwrap().code(), old.term()), (Some(0), third));
     assert!(onlookers.finish().iter().all(|yes| yes.identity == "old"));
     assert_eq!(old.end().0, Some(0));

@@ -5,9 +5,10 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use quorate_local::LocalServer;
-use quorate_testkit::candidate::{Voters, boot, field};
+use quorate_testkit::candidate::{Voters, boot, field, logged_us};
 use serde::{Deserialize, Serialize};
 
 use super::harness::Program::{Format1, Format2, Present, Version01};
@@ -97,6 +98,10 @@ impl Fixture {
         assert!(self.term > FAR_AHEAD);
         let mut rollout = self.restored(&self.released);
         rollout.lead(Present);
+        let [began, elected] =
+            ["listening", "elected"].map(|line| logged_us(&rollout.leader().logged(line)[0]));
+        let waited = Duration::from_micros(elected.abs_diff(began));
+        assert!(waited < TTL, "a released name was free only after {waited:?}");
         is_converted(&rollout);
         rollout.end_all();
 

@@ -1,29 +1,29 @@
-//! The program of commit a473ba2 neither stores which server its Sentinels name, nor discovers any.
+//! Releases under Sentinel. That of commit a473ba2 neither stores which server its Sentinels name, nor discovers any.
 
 use quorate_testkit::candidate::{Launch, eventually, field};
 use quorate_testkit::onlookers::Onlookers;
 use quorate_testkit::{Sentinels, Version};
 
-use super::harness::{TTL, released};
+use super::harness::{Program, TTL, with_releases};
 
-#[test]
-#[ignore = "needs a released program"]
-fn a473ba2_shares_a_trusted_memory_under_sentinel_and_this_version_notices_a_failover_by_hand() {
-    let Some(program) = released("a473ba2") else { return };
+with_releases!(a_trusted_memory_is_shared_and_this_version_notices_a_failover_by_hand, of_a473ba2: Version01);
+
+fn a_trusted_memory_is_shared_and_this_version_notices_a_failover_by_hand(release: Program) {
+    let Some(program) = release.built() else { return };
     let group = Sentinels::new(Version::Redis70);
     let launch = |identity| {
         Launch::new(identity, [("a", Sentinels::url_at(group.sentinels[0].port()))], TTL)
             .environment("QUORATE_ALLOW_SINGLE_VOTER", "true")
             .flag("--trust-servers", "data")
     };
-    let old = launch("old").by(&program).start();
+    let old = launch("old").by(program).start();
     eventually("the released program leads", || old.leads());
     let instance = field(&group.servers[0], ":instance");
     let new = launch("new").start();
     eventually("the replica knows its primary", || !field(&group.servers[1], ":primary").is_empty());
     old.end();
     eventually("the present program leads", || new.leads());
-    let old = launch("old").by(&program).start();
+    let old = launch("old").by(program).start();
     eventually("the released program follows", || old.sees("new"));
     assert_eq!(field(&group.servers[0], ":instance"), instance);
 
