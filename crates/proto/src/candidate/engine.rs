@@ -237,7 +237,9 @@ impl Engine {
         }
         self.releaser.on_observed(cx, poll.voter, &shown.seen);
         let matters_to_leader = self.state.leader_mut().is_some_and(|leader| leader.on_observed(cx, poll));
-        is_news || matters_to_leader || cx.voters.any_lacks_floor()
+        // An attempt may wait for a poll that was sent after a notification, whatever it shows.
+        let matters_to_attempt = self.state.role() == Role::Electing;
+        is_news || matters_to_leader || matters_to_attempt || cx.voters.any_lacks_floor()
     }
 
     /// Rule C2: a voter has done nothing, because it has a later version. That is not a loss: a leader keeps its term.

@@ -264,6 +264,12 @@ fn a_poll_that_crosses_the_notification_of_a_needed_voter_does_not_stall_the_att
     // The last voter's notification overtakes the other one, and does not come again.
     lab.send_event(1, notification);
     lab.lose_notifications_of(2);
+    lab.pass(4 * ONE_WAY);
+    // The next poll shows nothing new, and its response comes after all timers of the attempt but its deadline.
+    lab.cut(1, [2], Link::AnswersHeld);
     lab.pass(40 * ONE_WAY);
+    lab.cut(1, [2], Link::Up);
+    lab.deliver_held(1);
+    lab.pass(10 * ONE_WAY);
     assert_eq!(lab.leaders(), [1]);
 }
