@@ -31,7 +31,7 @@ OLDER ?=
 LAST_RELEASE = fff6d756
 OLDER_RELEASES = 1723ee8 8712a15 a473ba2
 # A test that runs one has its commit in its name.
-SKIP_OLDER = $(if $(OLDER),,$(addprefix --skip ,$(OLDER_RELEASES)))
+SKIP_OLDER = $(if $(OLDER),,$(foreach commit,$(OLDER_RELEASES),$(if $(findstring $(commit),$(TESTS)),,--skip $(commit))))
 # The profile of what `install`, `static` and `image` build. `dev` is not optimised, and is ready in seconds after the demo.
 PROFILE ?= quick
 BUILT = target/$(patsubst dev,debug,$(PROFILE))
