@@ -43,3 +43,10 @@ jobs:
       - run: |
           seed=$((16#$(git rev-parse 'HEAD^{tree}' | cut -c 1-7)))
           sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" make "$TARGET" PROFILE=dev OLDER=yes CHAOS_SEED="$seed"
+      - if: failure()
+        run: sudo chmod --recursive a+rX target/test-logs || true
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs-${{ matrix.target }}
+          path: target/test-logs
