@@ -30,6 +30,10 @@ static BOOTED_MS: AtomicU64 = AtomicU64::new(u64::MAX);
 /// leadership is valid then, and no wait of an observer begins.
 #[must_use]
 pub fn now() -> Now {
+    #[cfg(feature = "simulation")]
+    if let Some(process) = crate::simulated::current() {
+        return process.now();
+    }
     let now = read();
     let boot_ns = now.at.boot_ns();
     // Shifted, so that a wall clock of 1970 gives no negative number.
@@ -62,5 +66,5 @@ fn id_of_host() -> io::Result<u64> {
 
 /// An id that no other process has. Without random bits no election starts, so the fallback is never sent.
 fn id_of_process(boot_ns: u64) -> u64 {
-    getrandom::u64().unwrap_or(boot_ns)
+    crate::random::u64().unwrap_or(boot_ns)
 }

@@ -1,4 +1,5 @@
-//! What Quorate uses of the machine that it runs on: clocks, timers, files and the terminal.
+//! What Quorate uses of the machine that it runs on: clocks, timers, tasks, random bits, connections, files and the
+//! terminal.
 
 #[cfg(not(any(target_os = "linux", target_os = "macos")))]
 compile_error!("Quorate needs Linux, or macOS for its libraries: it knows the clocks of no other system");
@@ -14,6 +15,12 @@ pub mod alarm;
 pub mod clock;
 pub mod files;
 pub mod memory;
+pub mod net;
 pub mod output;
 pub mod pinned;
+pub mod process_local;
+pub mod random;
+#[cfg(feature = "simulation")]
+pub mod simulated;
 pub mod style;
+pub mod task;

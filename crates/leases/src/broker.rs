@@ -7,7 +7,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate_host::clock;
+use quorate_host::{clock, task};
 use quorate_library::hosting::{self, Host, LeadershipView};
 use quorate_library::{Error, Leadership};
 use quorate_proto::lease::{Lease, Promise, StopReason};
@@ -154,7 +154,7 @@ impl Leases {
         let Shared { host, ttl, polling_places, runtime, .. } = &*self.0;
         let _places = polling_places.acquire_many(named.slots.into()).await.map_err(Refusal::internal)?;
         let lock = host.lock(&named.name, *ttl).limit(named.slots.into());
-        let polling = AbortOnDropHandle::new(runtime.spawn(async move { lock.holders().await }));
+        let polling = AbortOnDropHandle::new(runtime.spawn(task::own(async move { lock.holders().await })));
         Ok(polling.await.map_err(Refusal::internal)??)
     }
 
@@ -202,10 +202,10 @@ impl Leases {
             {
                 return taken;
             }
-            shared.tasks.spawn(tokio::time::sleep(LEAVING_TIME));
+            shared.tasks.spawn(task::own(tokio::time::sleep(LEAVING_TIME)));
             Err(Refusal::failed(LeaseFailure::ShuttingDown, "this agent is ending: ask the next one"))
         };
-        AbortOnDropHandle::new(tasks.spawn_on(taking, runtime)).await.map_err(Refusal::internal)?
+        AbortOnDropHandle::new(tasks.spawn_on(task::own(taking), runtime)).await.map_err(Refusal::internal)?
     }
 }
 
@@ -282,7 +282,7 @@ impl Shared {
         let shared = Arc::clone(self);
         let held = Arc::clone(held);
         let begun = clock::now().at;
-        self.tasks.spawn(async move {
+        self.tasks.spawn(task::own(async move {
             let Won { leadership, slot: _, turn } = won;
             let lease = held.hold(&leadership, &shared.shutdown).await;
             shared.forget(&held);
@@ -291,7 +291,7 @@ impl Shared {
             shared.report(&held, &lease, kind);
             held.release(leadership).await;
             drop(turn);
-        });
+        }));
     }
 
     fn forget(&self, held: &Held) {

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
-use quorate_host::clock;
+use quorate_host::{clock, task};
 use quorate_library::hosting::Host;
 use quorate_library::{Election, Error, Leadership};
 use quorate_proto::Moment;
@@ -100,7 +100,7 @@ impl Drop for Candidate {
         directory.leave(&self.entry);
         self.campaigns.away_for(&self.entry);
         if let Some(election) = self.election.take() {
-            tasks.spawn_on(election.end(), runtime);
+            tasks.spawn_on(task::own(election.end()), runtime);
         }
     }
 }

@@ -6,7 +6,7 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use quorate_host::clock;
+use quorate_host::{clock, random};
 use quorate_library::Leadership;
 use quorate_library::hosting::{self, LeadershipView};
 use quorate_proto::lease::{Deadlines, Lease, Promise, StopReason};
@@ -39,9 +39,9 @@ pub(super) struct Held {
 }
 
 impl LeaseId {
-    pub(super) fn new() -> Result<Self, getrandom::Error> {
+    pub(super) fn new() -> Result<Self, random::Error> {
         let mut bits = [0; 16];
-        getrandom::fill(&mut bits)?;
+        random::fill(&mut bits)?;
         Ok(Self(u128::from_ne_bytes(bits)))
     }
 

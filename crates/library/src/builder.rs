@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
+use quorate_host::task;
 use quorate_proto::{LeasePolicy, ResetPolicy, Timing};
 use quorate_redis::{DEFAULT_KEY_PREFIX, check_display_text, check_election, check_key_prefix, slot_name};
 use quorate_runtime::{
@@ -182,7 +183,7 @@ impl ElectionBuilder {
         let (election, run) = Election::new(joined, voter_timeout);
         // Boxed, because an async block would have room for this future twice.
         let run = Box::pin(run);
-        tokio::spawn(async move {
+        task::spawn(async move {
             run.await;
             drop(in_metrics);
         });

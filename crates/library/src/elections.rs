@@ -8,6 +8,7 @@ mod worker;
 use std::collections::BTreeSet;
 use std::fmt;
 
+use quorate_host::task;
 use quorate_proto::{EndReason, Term, Timing};
 use quorate_runtime::{Directory, ElectionSet};
 use quorate_settings::WEIGHT;
@@ -207,7 +208,7 @@ impl ElectionsBuilder {
             each.start_set(voters, &name, names.clone(), (balance == Balance::Share).then_some(weight))?;
         let (sender, assignments) = mpsc::unbounded_channel();
         let (names, changes) = watch::channel(names);
-        let task = tokio::spawn(async move {
+        let task = task::spawn(async move {
             take_part(set, timing, changes, sender).await;
             drop(in_metrics);
         });
@@ -233,10 +234,10 @@ async fn take_part(
             },
             (joined, removed) = set.next() => {
                 let (election, run) = Election::new(joined, timing.voter_timeout);
-                workers.spawn(run);
+                workers.spawn(task::own(run));
                 let assignments = assignments.clone();
                 let pause = timing.ttl / PAUSE_PART_OF_TTL;
-                workers.spawn(ElectionWorker { election, removed, assignments, pause }.run());
+                workers.spawn(task::own(ElectionWorker { election, removed, assignments, pause }.run()));
             }
         }
     }

@@ -25,7 +25,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use quorate_host::clock;
+use quorate_host::{clock, task};
 use quorate_proto::{Moment, Operation};
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
@@ -117,7 +117,7 @@ impl VoterConnection {
         };
         if gathers {
             // Without the lock: a runtime that shuts down drops the task at once, which takes the lock again.
-            tokio::spawn(InFlightPermit::new(&queue, &[]).gather(Unsent(queue.clone())));
+            task::spawn(InFlightPermit::new(&queue, &[]).gather(Unsent(queue.clone())));
         }
         PendingReply::Waiting(reply)
     }
@@ -156,7 +156,7 @@ fn flush(queue: &QueueHandle, mut state: MutexGuard<'_, Queue>) {
         state.in_flight += 1;
         state.is_sending = true;
         drop(state);
-        runtime.spawn(InFlightPermit::new(queue, &batch).take(batch, Unsent(queue.clone())));
+        runtime.spawn(task::own(InFlightPermit::new(queue, &batch).take(batch, Unsent(queue.clone()))));
     }
 }
 

@@ -14,6 +14,7 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::future::{BoxFuture, join_all};
 use futures_util::stream::FuturesUnordered;
+use quorate_host::task;
 use quorate_proto::{Mutation, Witnesses};
 use tokio::sync::watch;
 
@@ -157,7 +158,7 @@ impl Members {
             next.take_if(|(verdict, _)| verdict.has_changed().is_err());
             let (verdict, longest) = next.get_or_insert_with(|| {
                 let (sender, verdict) = watch::channel(None);
-                tokio::spawn(Arc::clone(self).query_all(sender));
+                task::spawn(Arc::clone(self).query_all(sender));
                 (verdict, timeout)
             });
             *longest = timeout.max(*longest);

@@ -37,7 +37,7 @@ mod voter_lists;
 mod warnings;
 mod wire;
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -96,13 +96,13 @@ struct ConnectedVoter {
     /// Locked for a few instructions at a time, never across an `await`.
     state: Mutex<ConnectionState>,
     /// The listeners of each channel.
-    listeners: Arc<Mutex<HashMap<String, Vec<Listener>>>>,
+    listeners: Arc<Mutex<BTreeMap<String, Vec<Listener>>>>,
     /// Channels whose subscriptions have yet to follow their listeners. By runtime, because one may end or stand still.
     changed_channels: Mutex<HashMap<tokio::runtime::Id, ChangedChannels>>,
     /// How to call each ticket of a queue, by its text.
     tickets: Arc<Mutex<HashMap<String, Arc<queue::Calls>>>>,
     /// Channels to which the present connection could not subscribe, and why.
-    failed_subscriptions: Mutex<HashMap<String, VoterError>>,
+    failed_subscriptions: Mutex<BTreeMap<String, VoterError>>,
     /// Why the configured password could not be read for the last connection.
     unreadable: Mutex<Option<VoterError>>,
     /// The last password that could be read.

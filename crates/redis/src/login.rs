@@ -4,6 +4,8 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
+use quorate_host::task;
+
 use super::error::{VoterError, VoterErrorKind};
 use super::redis::{Login, VoterConnection};
 use super::secret::Secret;
@@ -66,7 +68,7 @@ impl ConnectedVoter {
                 last_read: Arc::clone(&self.password),
                 command_timeout,
             };
-            tokio::spawn(follower.follow(Arc::downgrade(connection), sent));
+            task::spawn(follower.follow(Arc::downgrade(connection), sent));
         }
     }
 }

@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::future;
-use quorate_host::clock;
+use quorate_host::{clock, task};
 use quorate_proto::{Instance, Moment, TrustServers};
 use redis::aio::MultiplexedConnection;
 use redis::{
@@ -103,7 +103,7 @@ impl VoterConnection {
         let (connection, driver) = MultiplexedConnection::new_with_config(&info(&login), stream, config)
             .await
             .map_err(|error| classify_error(&error))?;
-        let driver = tokio::spawn(driver).abort_handle();
+        let driver = task::spawn(driver).abort_handle();
         Ok(Self {
             connection,
             driver,
@@ -243,7 +243,7 @@ impl VoterConnection {
             // An error reply, such as `NOPERM`, is a sign of life, too.
             async move { connection.send_packed_command(&cmd("PING")).await.is_ok() }
         };
-        tokio::spawn(async move { liveness.probe(ping).await });
+        task::spawn(async move { liveness.probe(ping).await });
     }
 
     /// Whether no further request should be sent here.

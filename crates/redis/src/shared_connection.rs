@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use quorate_host::clock;
+use quorate_host::{clock, task};
 use quorate_proto::Moment;
 use tokio::sync::watch;
 
@@ -175,7 +175,7 @@ impl ConnectedVoter {
             state.lanes.iter().map(|lane| lane.limit).fold(MIN_COMMAND_TIMEOUT, Duration::max);
         let shared = Arc::clone(self);
         let mut opened = state.opened.subscribe();
-        tokio::spawn(async move {
+        task::spawn(async move {
             let outcome = tokio::select! {
                 outcome = tokio::time::timeout(limit, shared.connect(limit / CONNECT_TIMEOUT_FACTOR, command_timeout)) => outcome.ok(),
                 _ = opened.changed() => None,

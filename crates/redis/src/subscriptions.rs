@@ -9,6 +9,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures_util::future::{join, join_all};
+use quorate_host::task;
 use quorate_proto::ReleasedRecord;
 use tokio::runtime::{self, Handle};
 use tokio::sync::{mpsc, watch};
@@ -193,7 +194,7 @@ impl ConnectedVoter {
         let (running, task) = watch::channel(());
         changed.task = Some(task.clone());
         drop(of_runtimes);
-        runtime.spawn(Arc::clone(self).update_subscriptions(runtime.id(), running));
+        runtime.spawn(task::own(Arc::clone(self).update_subscriptions(runtime.id(), running)));
         Some(task)
     }
 

@@ -3,9 +3,8 @@
 use std::pin::Pin;
 use std::time::Duration;
 
-use quorate_host::clock;
+use quorate_host::{clock, task};
 use quorate_proto::Moment;
-use tokio::runtime::Handle;
 
 /// After so many timeouts the wait is not extended any more.
 const MAX_WAIT: u32 = 10;
@@ -48,7 +47,7 @@ pub(super) async fn within<F: Future>(
         let now = clock::now().at;
         let is_late = now.leader_elapsed(since) > wait + margin.max(MIN_LATENESS);
         let is_too_long = now.leader_elapsed(began) >= timeout * MAX_WAIT;
-        let has_long_queue = Handle::current().metrics().global_queue_depth() >= LONG_RUN_QUEUE;
+        let has_long_queue = task::run_queue_length() >= LONG_RUN_QUEUE;
         // After such a queue the response needs a moment to arrive.
         let is_busy = is_late || has_long_queue || was_queue_long;
         was_queue_long = has_long_queue;

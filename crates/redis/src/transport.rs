@@ -9,8 +9,9 @@ use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 
+use quorate_host::{net, task};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::{TcpStream, UnixStream, lookup_host};
+use tokio::net::UnixStream;
 use tokio::sync::Mutex;
 use tokio::task::{JoinHandle, JoinSet};
 
@@ -30,10 +31,7 @@ const HUNG_UP: &str =
 const NO_HANDSHAKE: &str =
     "no answer to the TLS handshake yet: the server is slow, or the url's scheme does not fit";
 
-pub(super) trait Bytes: AsyncRead + AsyncWrite + Unpin + Send {}
-impl<S: AsyncRead + AsyncWrite + Unpin + Send> Bytes for S {}
-
-pub(super) type Stream = Bounded<Box<dyn Bytes>>;
+pub(super) type Stream = Bounded<Box<dyn net::Stream>>;
 
 /// The result of a look-up.
 type Resolved = Result<Vec<SocketAddr>, VoterError>;
@@ -57,10 +55,9 @@ struct Lookup {
 
 impl Lookup {
     fn begin(host: &str, port: u16) -> Self {
-        let name = (host.to_owned(), port);
         Self {
-            name: name.clone(),
-            task: tokio::spawn(async move { Ok(lookup_host(name).await?.collect()) }),
+            name: (host.to_owned(), port),
+            task: task::spawn(net::resolve(host.to_owned(), port)),
             found: None,
         }
     }
@@ -149,7 +146,7 @@ impl Route {
         }
     }
 
-    async fn connect(&self, host: &str, port: u16) -> Result<TcpStream, VoterError> {
+    async fn connect(&self, host: &str, port: u16) -> Result<Box<dyn net::Stream>, VoterError> {
         let socket = connect(self.resolver.resolve(host, port).await?).await?;
         self.is_connected.store(true, Ordering::Relaxed);
         Ok(socket)
@@ -160,12 +157,12 @@ impl Route {
 pub(super) async fn dial(address: &Address, route: &Route) -> Result<Stream, VoterError> {
     route.is_connected.store(false, Ordering::Relaxed);
     route.is_tls.store(address.tls().is_some(), Ordering::Relaxed);
-    let stream: Box<dyn Bytes> = match address {
+    let stream: Box<dyn net::Stream> = match address {
         Address::Unix { path } => {
             Box::new(UnixStream::connect(path).await.map_err(|error| VoterError::from_io_error(&error))?)
         }
         Address::Group(_) => return Err(VoterError::new(VoterErrorKind::Cluster)),
-        Address::Tcp { host, port } => Box::new(route.connect(host, *port).await?),
+        Address::Tcp { host, port } => route.connect(host, *port).await?,
         Address::Tls { host, port, tls } => {
             let config = tls::client_config(tls).await?;
             let name = tls::server_name(tls, host)?;
@@ -179,17 +176,12 @@ pub(super) async fn dial(address: &Address, route: &Route) -> Result<Stream, Vot
 }
 
 /// Tries all addresses at once, so that an unreachable one does not use up the time; the first connection wins.
-async fn connect(addresses: Vec<SocketAddr>) -> Result<TcpStream, VoterError> {
-    let mut attempts: JoinSet<io::Result<TcpStream>> =
-        addresses.into_iter().map(TcpStream::connect).collect();
+async fn connect(addresses: Vec<SocketAddr>) -> Result<Box<dyn net::Stream>, VoterError> {
+    let mut attempts: JoinSet<_> = addresses.into_iter().map(net::connect).map(task::own).collect();
     let mut last = VoterError::new(VoterErrorKind::Unreachable);
     while let Some(attempt) = attempts.join_next().await {
         match attempt {
-            Ok(Ok(socket)) => {
-                // Requests are small and must not wait until there is more to send.
-                socket.set_nodelay(true).map_err(|error| VoterError::from_io_error(&error))?;
-                return Ok(socket);
-            }
+            Ok(Ok(socket)) => return Ok(socket),
             Ok(Err(error)) => last = VoterError::from_io_error(&error),
             Err(error) => last = VoterError::with(VoterErrorKind::Unreachable, error.to_string()),
         }

@@ -10,13 +10,14 @@ mod places;
 mod window;
 
 use std::collections::VecDeque;
-use std::hash::{BuildHasher, RandomState};
+use std::hash::BuildHasher;
 use std::pin::Pin;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 
 use quorate_host::clock;
+use quorate_host::random::KeyedHasher;
 use tokio::sync::oneshot;
 
 use self::fair_queue::FairQueue;
@@ -35,7 +36,7 @@ pub struct Admission(Arc<Shared>);
 
 struct Shared {
     state: Mutex<State>,
-    hasher: RandomState,
+    hasher: KeyedHasher,
     queued: AtomicUsize,
     refused: AtomicU64,
     places: Places,
@@ -100,7 +101,7 @@ impl Default for Admission {
     fn default() -> Self {
         Self(Arc::new(Shared {
             state: Mutex::default(),
-            hasher: RandomState::new(),
+            hasher: KeyedHasher::default(),
             queued: AtomicUsize::new(0),
             refused: AtomicU64::new(0),
             places: Places::new(MAX_REQUESTS, MAX_REQUESTS_OF_NAME),

@@ -29,7 +29,7 @@ mod wait_report;
 
 use std::sync::Arc;
 
-use quorate_host::clock;
+use quorate_host::{clock, random};
 use quorate_proto::{Candidate, Event, Moment, Now, Observation, Timing, VoterSet, VoterView, whole_ms};
 use tokio::sync::watch;
 
@@ -114,7 +114,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         voters: Vec<Arc<V>>,
         work: W,
         metrics_sink: Arc<dyn MetricsSink>,
-    ) -> Result<Self, getrandom::Error> {
+    ) -> Result<Self, random::Error> {
         let TaskInputs { handle, progress, member, lock_log, turns, admitted, rounds } = inputs;
         let ElectionSettings { candidate_info, timing, drain_timeout, .. } = settings;
         let voter_health = VoterHealth::new(candidate_info, voters.iter().map(|voter| voter.log()));

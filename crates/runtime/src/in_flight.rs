@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use quorate_host::random;
 use quorate_proto::{
     Ballot, ClockReading, Instance, KnownVoter, Moment, RequestId, VoterIndex, VoterRequest, VoterSet,
 };
@@ -48,7 +49,7 @@ pub(super) struct InFlight<V: ?Sized> {
 }
 
 impl<V: VoterPort + ?Sized> InFlight<V> {
-    pub(super) fn new(voters: Vec<Arc<V>>, timeout: Duration) -> Result<Self, getrandom::Error> {
+    pub(super) fn new(voters: Vec<Arc<V>>, timeout: Duration) -> Result<Self, random::Error> {
         Ok(Self { voters, timeout, randomness: SystemRandomness::new()?, open: Vec::new(), sent_count: 0 })
     }
 

@@ -68,7 +68,7 @@ pub use voter_change::{VoterChangeStage, VoterChangeStatus, voter_change};
 pub use waiting::{Wait, seconds};
 
 pub use quorate_host::alarm::Alarm;
-use quorate_host::clock;
+use quorate_host::{clock, random};
 use quorate_proto::{Candidate, LeasePolicy, ResetPolicy, Timing};
 use quorate_redis::Notification;
 pub use quorate_redis::VoterErrorKind;
@@ -121,7 +121,7 @@ pub enum ElectionError {
     Timer(#[source] io::Error),
     /// The operating system gives no random bits.
     #[error("the operating system gives no random bits for ballots")]
-    Randomness(#[from] getrandom::Error),
+    Randomness(#[from] random::Error),
     /// The task that follows pauses, switchovers and balance has ended.
     #[error("the task that follows pauses and switchovers has failed, which is a bug: please report it")]
     Steering,

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt, TryStreamExt};
-use quorate_host::clock;
+use quorate_host::{clock, random};
 use quorate_proto::{
     HighWater, HostReading, Observation, Operation, PollOptions, VoterRequest, VoterResponse,
 };
@@ -34,7 +34,7 @@ impl ScopedVoter {
             return Some(());
         }
         let options = PollOptions { unchanged: Some(Duration::ZERO), ..PollOptions::default() };
-        let proposal = u128::from(getrandom::u64().ok()?) << 64 | u128::from(getrandom::u64().ok()?);
+        let proposal = u128::from(random::u64().ok()?) << 64 | u128::from(random::u64().ok()?);
         let request = VoterRequest {
             operation: Operation::Observe { proposal: Some(proposal), options },
             high_water: Some(HighWater { instance: seen.instance, version: seen.version }),

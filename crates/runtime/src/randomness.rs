@@ -1,5 +1,6 @@
 //! Random bits of the operating system.
 
+use quorate_host::random;
 use quorate_proto::{Operation, Randomness, VoterRequest};
 
 /// Random bits of the operating system, and a seed in case it refuses later.
@@ -16,8 +17,8 @@ impl SystemRandomness {
     /// # Errors
     ///
     /// The operating system gives none.
-    pub fn new() -> Result<Self, getrandom::Error> {
-        Ok(Self { seed: getrandom::u64()?, refused: 0 })
+    pub fn new() -> Result<Self, random::Error> {
+        Ok(Self { seed: random::u64()?, refused: 0 })
     }
 
     /// Draws the proposal that [`CoreRandomness`] has left out.
@@ -30,7 +31,7 @@ impl SystemRandomness {
 
 impl Randomness for SystemRandomness {
     fn bits(&mut self) -> u64 {
-        getrandom::u64().unwrap_or_else(|_| {
+        random::u64().unwrap_or_else(|_| {
             // SplitMix64: every value of the counter gives another one, and the seed is this process's alone.
             self.refused = self.refused.wrapping_add(0x9e37_79b9_7f4a_7c15);
             let mut z = self.seed.wrapping_add(self.refused);
@@ -43,7 +44,7 @@ impl Randomness for SystemRandomness {
     /// With one system call, because each poll needs so many bits.
     fn bits_128(&mut self) -> u128 {
         let mut bytes = [0; 16];
-        match getrandom::fill(&mut bytes) {
+        match random::fill(&mut bytes) {
             Ok(()) => u128::from_ne_bytes(bytes),
             Err(_) => (u128::from(self.bits()) << 64) | u128::from(self.bits()),
         }

@@ -7,6 +7,8 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
+use quorate_host::process_local::ProcessLocal;
+use quorate_host::random;
 use quorate_proto::MAX_TTL;
 
 /// Their requests fill two commands.
@@ -14,7 +16,7 @@ const GROUP_SIZE: u32 = 200;
 /// Steps of this part of an interval spread any number of groups evenly.
 const GOLDEN_RATIO: f64 = 0.618_033_988_749_895;
 
-static RUNNING_ELECTIONS: AtomicU32 = AtomicU32::new(0);
+static RUNNING_ELECTIONS: ProcessLocal<AtomicU32> = ProcessLocal::new(AtomicU32::new(0));
 
 /// The group of one running election.
 pub(super) struct TickOffset {
@@ -23,7 +25,7 @@ pub(super) struct TickOffset {
 
 impl TickOffset {
     pub(super) fn new() -> Self {
-        Self { group: RUNNING_ELECTIONS.fetch_add(1, Ordering::Relaxed) / GROUP_SIZE }
+        Self { group: RUNNING_ELECTIONS.with(|running| running.fetch_add(1, Ordering::Relaxed)) / GROUP_SIZE }
     }
 
     /// The value for [`quorate_proto::Timing::phase`].
@@ -34,17 +36,15 @@ impl TickOffset {
 
 impl Drop for TickOffset {
     fn drop(&mut self) {
-        RUNNING_ELECTIONS.fetch_sub(1, Ordering::Relaxed);
+        RUNNING_ELECTIONS.with(|running| running.fetch_sub(1, Ordering::Relaxed));
     }
 }
 
 /// Drawn once, so that processes differ.
 fn phase_of_process() -> Duration {
-    static PHASE: OnceLock<Duration> = OnceLock::new();
-    // Without random bits it may coincide with other processes, which only costs a little time.
-    *PHASE.get_or_init(|| {
-        MAX_TTL.mul_f64(f64::from(getrandom::u32().unwrap_or_default()) / f64::from(u32::MAX))
-    })
+    static PHASE: ProcessLocal<OnceLock<Duration>> = ProcessLocal::new(OnceLock::new());
+    let draw = || Duration::from_nanos_u128(u128::from(random::u64_or_weaker()) % MAX_TTL.as_nanos());
+    PHASE.with(|phase| *phase.get_or_init(draw))
 }
 
 #[cfg(test)]

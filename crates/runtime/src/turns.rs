@@ -3,13 +3,14 @@
 //! A turn decides who asks, never who holds. So nothing here has to be right, and if no queue works, all have the turn:
 //! the waiters then race. A turn is never taken back.
 
-use std::hash::{BuildHasher, RandomState};
+use std::hash::BuildHasher;
 use std::pin::pin;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use quorate_host::clock;
+use quorate_host::random::KeyedHasher;
+use quorate_host::{clock, random, task};
 use quorate_proto::{Event, Moment, Term};
 use quorate_redis::{QueuePlace, QueueVisit, Ticket, VoterError};
 use tokio::sync::watch;
@@ -34,8 +35,7 @@ const MAX_RECENT_NAMES: usize = 256;
 
 /// What the locks of a node share.
 pub(crate) struct Queues {
-    /// Seeded by the operating system: also gives the number of this process.
-    hasher: RandomState,
+    hasher: KeyedHasher,
     process: u64,
     tickets: AtomicU32,
     /// Hashes of names that this process has held.
@@ -46,9 +46,8 @@ pub(crate) struct Queues {
 
 impl Queues {
     pub(crate) fn new(voters: usize) -> Self {
-        let hasher = RandomState::new();
-        // A child of a fork inherits the seeds of its parent's hashers.
-        let process = getrandom::u64().unwrap_or_else(|_| hasher.hash_one(std::process::id()));
+        let hasher = KeyedHasher::default();
+        let process = random::u64_or_weaker();
         let held = std::array::from_fn(|_| AtomicU64::new(0));
         let failed = Mutex::new(vec![None; voters]);
         Self { hasher, process, tickets: AtomicU32::new(0), held, failed }
@@ -186,7 +185,7 @@ impl Turns {
         let releases = self.releases.clone();
         (self.stop_waiting, self.idle) = (left.child_token(), None);
         let stop_waiting = self.stop_waiting.clone();
-        tokio::spawn(Waiter { queues, releases, update, stop_waiting, left: left.clone() }.run(visit));
+        task::spawn(Waiter { queues, releases, update, stop_waiting, left: left.clone() }.run(visit));
         (self.waiter, self.update) = (Some(left.drop_guard()), Some(receiver));
         Event::Queued
     }
@@ -216,7 +215,7 @@ impl Waiter {
             tracing::debug!(parent: &self.span(), voter = voter.name(), %error, "cannot use the queue of a voter");
             self.queues.record_failure(index);
             // A voter that was merely slow has the ticket. If this fails, too, the next waiter passes over it.
-            tokio::spawn(async move { ticket.visit(QueueVisit::Leave, timeout).await });
+            task::spawn(async move { ticket.visit(QueueVisit::Leave, timeout).await });
             if self.left.is_cancelled() {
                 return;
             }

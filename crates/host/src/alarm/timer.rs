@@ -20,6 +20,10 @@ pub(super) enum Timer {
 impl Timer {
     /// The most exact one.
     pub(super) fn new() -> io::Result<Self> {
+        #[cfg(feature = "simulation")]
+        if crate::simulated::current().is_some() {
+            return Ok(Self::polling());
+        }
         #[cfg(target_os = "linux")]
         return KernelTimer::new().map(Self::Kernel);
         #[cfg(not(target_os = "linux"))]

@@ -10,10 +10,13 @@ use tokio::runtime::{self, Handle};
 use tokio::task::AbortHandle;
 
 use super::timer::Timer;
-use crate::clock;
+use crate::process_local::ProcessLocal;
+use crate::{clock, task};
 
 /// When an alarm rings, in nanoseconds of the boot clock, and its unique number.
 pub(super) type TimerKey = (u64, u64);
+
+type ByRuntime = Vec<(runtime::Id, Weak<TimerQueue>)>;
 
 /// All alarms of a runtime. Dropped with the last of them.
 pub(super) struct TimerQueue {
@@ -45,9 +48,12 @@ impl TimerQueue {
     ///
     /// The kernel has no descriptor or no memory left.
     pub(super) fn present(new_timer: fn() -> io::Result<Timer>) -> io::Result<Arc<Self>> {
-        static ALL: Mutex<Vec<(runtime::Id, Weak<TimerQueue>)>> = Mutex::new(Vec::new());
+        static ALL: ProcessLocal<Mutex<ByRuntime>> = ProcessLocal::new(Mutex::new(Vec::new()));
+        ALL.with(|all| Self::find_or_start(&mut lock(all), new_timer))
+    }
+
+    fn find_or_start(all: &mut ByRuntime, new_timer: fn() -> io::Result<Timer>) -> io::Result<Arc<Self>> {
         let runtime = Handle::current();
-        let mut all = lock(&ALL);
         all.retain(|(_, timer_queue)| timer_queue.strong_count() > 0);
         let own = all.iter().find(|(id, _)| *id == runtime.id());
         if let Some(timer_queue) = own.and_then(|(_, timer_queue)| timer_queue.upgrade()) {
@@ -56,7 +62,7 @@ impl TimerQueue {
         let timer = new_timer()?;
         let shared =
             Arc::new(TimerState { timer, waiting: Mutex::default(), fired_until: AtomicU64::new(0) });
-        let wake_task = runtime.spawn(wake_when_due(Arc::clone(&shared))).abort_handle();
+        let wake_task = task::spawn(wake_when_due(Arc::clone(&shared))).abort_handle();
         let timer_queue = Arc::new(Self { shared, wake_task });
         all.push((runtime.id(), Arc::downgrade(&timer_queue)));
         Ok(timer_queue)

@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate_host::task;
 use quorate_proto::{LeasePolicy, Timing};
 use quorate_runtime::{ElectionSettings, Margins, MetricsSink};
 
@@ -66,7 +67,7 @@ impl super::ElectionBuilder {
             .join_listed(settings, self.preference(), sink)
             .map_err(|error| crate::Error::for_election(&error))?;
         let (election, run) = crate::Election::new(joined, voter_timeout);
-        tokio::spawn(run);
+        task::spawn(run);
         Ok((election, entry))
     }
 }

@@ -7,7 +7,7 @@
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
-use quorate_host::clock;
+use quorate_host::{clock, task};
 use quorate_proto::{EndReason, Moment};
 use quorate_runtime::Claim;
 use tokio_util::task::AbortOnDropHandle;
@@ -63,7 +63,7 @@ impl Leadership {
                     guard.inner.slot.let_go(None);
                 }
             };
-            let timer = AbortOnDropHandle::new(tokio::spawn(timer.with_current_subscriber()));
+            let timer = AbortOnDropHandle::new(task::spawn(timer.with_current_subscriber()));
             HoldLimit { soft, until, reason, _timer: timer }
         });
     }

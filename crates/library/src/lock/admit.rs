@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_host::clock;
+use quorate_host::{clock, task};
 use quorate_runtime::admission::{Caller, Full, Permit, Place};
 use quorate_runtime::{ElectionSettings, LockLog, MetricsSink, Node, REQUESTS_OF_ONE_TRY};
 use tokio_util::task::AbortOnDropHandle;
@@ -48,7 +48,7 @@ impl LockBuilder {
             return Ok(request.start(permit));
         }
         // A task of its own, because the caller may stop polling this future, and its permit would then be lost to all.
-        let starting = tokio::spawn(async move {
+        let starting = task::spawn(async move {
             let permit = request.permit(&caller, wait).await?;
             Ok(request.start(permit))
         });
@@ -100,7 +100,7 @@ impl LockRequest {
         let (election, run) = Election::new(joined, voter_timeout);
         // The permit is for the first attempt, which must not wait until the caller is polled.
         control.campaign();
-        tokio::spawn(run.with_subscriber(SILENCE.clone()));
+        task::spawn(run.with_subscriber(SILENCE.clone()));
         election
     }
 }

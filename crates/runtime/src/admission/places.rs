@@ -1,8 +1,10 @@
 //! A limit for open requests, of which one name may use only a part.
 
 use std::collections::HashMap;
-use std::hash::{BuildHasher, RandomState};
+use std::hash::BuildHasher;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use quorate_host::random::KeyedHasher;
 
 /// So many names have room without a new allocation.
 const KEPT_NAMES: usize = 256;
@@ -14,7 +16,7 @@ pub struct Places(Arc<Shared>);
 struct Shared {
     max: usize,
     max_per_name: usize,
-    hasher: RandomState,
+    hasher: KeyedHasher,
     counts: Mutex<Counts>,
 }
 
@@ -45,7 +47,7 @@ impl Places {
     /// `max` places, and `max_per_name` of them for one name.
     #[must_use]
     pub fn new(max: usize, max_per_name: usize) -> Self {
-        Self(Arc::new(Shared { max, max_per_name, hasher: RandomState::new(), counts: Mutex::default() }))
+        Self(Arc::new(Shared { max, max_per_name, hasher: KeyedHasher::default(), counts: Mutex::default() }))
     }
 
     /// Takes `count` places, or as many as one name may have.

@@ -9,7 +9,8 @@ use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
 
-use quorate_host::clock;
+use quorate_host::process_local::ProcessLocal;
+use quorate_host::{clock, task};
 use quorate_proto::Candidate;
 use quorate_redis::Notification;
 use tokio::sync::mpsc;
@@ -95,7 +96,7 @@ pub(crate) async fn run<V: VoterPort + ?Sized, W: Work>(
             event = driver.queueing.next(), if !is_held_back => WakeReason::Turn(event),
             notification = notifications.next(), if !is_held_back => WakeReason::Notified(notification),
             // A task that is awake needs no alarm: to set the kernel's timer takes as long as to send a request.
-            () = yield_to_others(), if awake.is_some() => if from.is_before(until) { continue } else { WakeReason::Alarm },
+            () = task::yield_to_others(), if awake.is_some() => if from.is_before(until) { continue } else { WakeReason::Alarm },
         };
         drop(awake);
         if matches!(woken, WakeReason::Desired(_) | WakeReason::Shutdown) {
@@ -137,22 +138,16 @@ fn handle_resignations<V: VoterPort + ?Sized, W: Work>(
 /// several would take it from the servers and from each other.
 struct SpinPermit;
 
-static IS_SPINNING: AtomicBool = AtomicBool::new(false);
+static IS_SPINNING: ProcessLocal<AtomicBool> = ProcessLocal::new(AtomicBool::new(false));
 
 impl SpinPermit {
     fn new() -> Option<Self> {
-        if IS_SPINNING.swap(true, Ordering::Relaxed) { None } else { Some(Self) }
+        if IS_SPINNING.with(|spins| spins.swap(true, Ordering::Relaxed)) { None } else { Some(Self) }
     }
 }
 
 impl Drop for SpinPermit {
     fn drop(&mut self) {
-        IS_SPINNING.store(false, Ordering::Relaxed);
+        IS_SPINNING.with(|spins| spins.store(false, Ordering::Relaxed));
     }
-}
-
-/// Lets other tasks and threads run first, and returns.
-async fn yield_to_others() {
-    tokio::task::yield_now().await;
-    std::thread::yield_now();
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use quorate_host::random;
 use quorate_proto::balance::MemberId;
 use tokio_util::sync::CancellationToken;
 
@@ -37,7 +38,7 @@ impl Candidacy {
         directory: Directory,
         names: &BTreeSet<String>,
     ) -> Result<Self, ElectionError> {
-        let member = getrandom::u64()?;
+        let member = random::u64()?;
         let settings = SteeringSettings { member, preference, directory: directory.clone() };
         let voters = || node.scoped("").collect();
         let port = node.shared.schedulers.add(voters, template.timing.voter_timeout, settings, names);

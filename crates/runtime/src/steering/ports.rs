@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
+use quorate_host::task;
 use quorate_redis::Lane;
 use tokio::runtime::{self, Handle};
 use tokio::sync::mpsc;
@@ -89,7 +90,7 @@ impl Schedulers {
         }
         let note_store = NoteStore::new(voters(), voter_timeout);
         let (commands, queue) = mpsc::unbounded_channel();
-        tokio::spawn(scheduler::run(note_store.clone(), queue));
+        task::spawn(scheduler::run(note_store.clone(), queue));
         let next_id = AtomicU64::new(0);
         let scheduler = Arc::new(SchedulerHandle { runtime, lane, note_store, commands, next_id });
         all.push(Arc::downgrade(&scheduler));

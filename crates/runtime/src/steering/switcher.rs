@@ -4,7 +4,7 @@
 
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
-use quorate_host::clock;
+use quorate_host::{clock, task};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot};
@@ -95,7 +95,9 @@ impl Switcher {
     fn start_task(&self) -> mpsc::Sender<Queued> {
         let (sender, receiver) = mpsc::channel(MAX_WAITING);
         if let Some(Candidacy { runtime, ended, .. }) = &self.0.candidacy {
-            runtime.spawn(ended.clone().run_until_cancelled_owned(follow(SwitchoverRequests(receiver))));
+            runtime.spawn(task::own(
+                ended.clone().run_until_cancelled_owned(follow(SwitchoverRequests(receiver))),
+            ));
         }
         sender
     }

@@ -1,0 +1,41 @@
+//! The tasks of this process.
+
+use tokio::runtime::Handle;
+use tokio::task::JoinHandle;
+
+/// As [`tokio::spawn`].
+#[track_caller]
+pub fn spawn<F>(future: F) -> JoinHandle<F::Output>
+where
+    F: Future<Output: Send> + Send + 'static,
+{
+    tokio::spawn(own(future))
+}
+
+/// Marks a future as a task of this process. Every future that is not started by [`spawn`] needs that.
+pub fn own<F: Future>(future: F) -> impl Future<Output = F::Output> {
+    #[cfg(feature = "simulation")]
+    return crate::simulated::InProcess::new(future);
+    #[cfg(not(feature = "simulation"))]
+    future
+}
+
+/// How many tasks wait in the shared queue of the current runtime.
+#[must_use]
+pub fn run_queue_length() -> usize {
+    #[cfg(feature = "simulation")]
+    if let Some(process) = crate::simulated::current() {
+        return process.run_queue_length();
+    }
+    Handle::current().metrics().global_queue_depth()
+}
+
+/// Lets other tasks and threads run first, and returns.
+pub async fn yield_to_others() {
+    tokio::task::yield_now().await;
+    #[cfg(feature = "simulation")]
+    if crate::simulated::current().is_some() {
+        return;
+    }
+    std::thread::yield_now();
+}
