@@ -1,0 +1,119 @@
+//! What can go wrong, within the limits of docs/safety.md.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use fastrand::Rng;
+use tokio::time::sleep;
+use tracing::info;
+
+use crate::network::{LinkFault, Links};
+use crate::time::{self, draw_ms};
+use crate::world::World;
+
+const SERVER_ERRORS: [&str; 3] = ["LOADING the data", "BUSY with a script", "MISCONF the disk is full"];
+
+/// One fault. A number is that of a voter, or that of a host.
+#[derive(Clone, Copy, Debug)]
+pub enum Fault {
+    /// Of the network.
+    Link(Links, LinkFault),
+    /// The voter is down, and comes back with this data.
+    VoterRestart(usize, Data),
+    /// The voter answers scripts with this error.
+    VoterError(usize, &'static str),
+    /// The voter's clock is ahead by so many microseconds.
+    VoterClockStep(usize, i64),
+    /// The voter loses its scripts.
+    ScriptFlush(usize),
+    /// The processes of the host do not run.
+    Stall(usize),
+    /// They are killed.
+    Kill(usize),
+    /// They are asked to end.
+    Shutdown(usize),
+}
+
+/// What a voter has after a restart.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Data {
+    /// All.
+    Kept,
+    /// What it has last saved.
+    Older,
+    /// Nothing.
+    Lost,
+}
+
+impl Fault {
+    /// One of each kind. Faults of the network hit `links`, and the others this host or voter.
+    pub(crate) fn draw_each(rng: &mut Rng, links: Links, host: usize, voter: usize) -> [Self; 13] {
+        [
+            Self::Link(links, LinkFault::Slow(draw_ms(rng, 20..1000))),
+            Self::Link(links, LinkFault::RequestsHeld),
+            Self::Link(links, LinkFault::ResponsesHeld),
+            Self::Link(links, LinkFault::Partition),
+            Self::Link(links, LinkFault::Reset),
+            Self::Link(links, LinkFault::Forgotten),
+            Self::VoterRestart(voter, rng.choice([Data::Kept, Data::Older, Data::Lost]).unwrap()),
+            Self::VoterError(voter, rng.choice(SERVER_ERRORS).unwrap()),
+            Self::VoterClockStep(voter, rng.i64(-2_000_000..2_000_000)),
+            Self::ScriptFlush(voter),
+            Self::Stall(host),
+            Self::Kill(host),
+            Self::Shutdown(host),
+        ]
+    }
+
+    /// Begins now. A fault that takes no time, such as a kill, ignores `lasts`.
+    pub fn inject(self, world: &Arc<World>, lasts: Duration) {
+        let is_instant = matches!(
+            self,
+            Self::Link(_, LinkFault::Forgotten) | Self::ScriptFlush(_) | Self::Kill(_) | Self::Shutdown(_)
+        );
+        let lasts = if is_instant { Duration::from_millis(1) } else { lasts };
+        let until = time::now() + lasts;
+        info!("fault for {lasts:?}: {self:?}");
+        world.history().faults.push((time::now()..until, self));
+        self.begin(world, until);
+        let world = Arc::clone(world);
+        tokio::spawn(async move {
+            sleep(lasts).await;
+            self.end(&world);
+        });
+    }
+
+    fn begin(self, world: &World, until: Duration) {
+        let server = |voter: usize| world.voters[voter].lock().unwrap();
+        match self {
+            Self::Link(links, fault) => world.network.begin_fault(links, fault),
+            Self::VoterRestart(voter, _) => world.network.begin_fault(links_of(voter), LinkFault::Reset),
+            Self::VoterError(voter, error) => server(voter).error = Some(error),
+            Self::VoterClockStep(voter, by) => server(voter).ahead_us = by,
+            Self::ScriptFlush(voter) => server(voter).flush_scripts(),
+            Self::Stall(host) => world.processes_on(host).iter().for_each(|one| one.stall_until(until)),
+            Self::Kill(host) => world.processes_on(host).iter().for_each(|one| world.end(one, true)),
+            Self::Shutdown(host) => world.processes_on(host).iter().for_each(|one| one.shutdown.cancel()),
+        }
+    }
+
+    fn end(self, world: &World) {
+        let server = |voter: usize| world.voters[voter].lock().unwrap();
+        match self {
+            Self::Link(links, fault) => world.network.end_fault(links, fault),
+            Self::VoterRestart(voter, data) => {
+                server(voter).restart(data, &mut world.rng());
+                world.network.end_fault(links_of(voter), LinkFault::Reset);
+            }
+            Self::VoterError(voter, _) => server(voter).error = None,
+            Self::VoterClockStep(voter, _) => server(voter).ahead_us = 0,
+            Self::ScriptFlush(_) | Self::Stall(_) | Self::Kill(_) | Self::Shutdown(_) => {}
+        }
+    }
+}
+
+/// Between this voter and all hosts.
+#[must_use]
+pub fn links_of(voter: usize) -> Links {
+    Links { host: None, voter: Some(voter) }
+}

@@ -1,0 +1,17 @@
+//! Runs the real libraries, the operators' commands and the voters' scripts on one thread, under virtual time.
+//!
+//! Promise: a seed determines the whole run. Workloads write into a [`history::History`] what users would see, and the
+//! [`oracles`] read nothing else. Races between threads, suspends, signals, TLS and replication are not simulated.
+
+#![expect(clippy::unwrap_used, clippy::panic, clippy::missing_panics_doc, reason = "a panic fails the run")]
+
+pub mod faults;
+pub mod history;
+pub mod network;
+pub mod oracles;
+pub mod process;
+pub mod scenario;
+pub mod time;
+mod voter;
+pub mod workloads;
+pub mod world;

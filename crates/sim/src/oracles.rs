@@ -1,0 +1,62 @@
+//! The rules that every run has to keep. Their limits are those of the manual: never widen one to make a run pass.
+
+mod health;
+mod progress;
+mod safety;
+
+use std::collections::BTreeMap;
+
+use crate::history::History;
+
+/// A rule.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Oracle {
+    /// No two holders overlap, terms grow, and promised time is respected.
+    OneHolder,
+    /// After `pause` has succeeded, no work runs until the pause ends.
+    Pause,
+    /// A holder that runs in time and reaches a healthy majority keeps its lease.
+    LeaseKept,
+    /// A name that somebody wants gets a holder.
+    Failover,
+    /// A clean handover does not wait for an expiry.
+    Handover,
+    /// Locks that have ended or were cancelled leave no task behind.
+    NoLeftovers,
+    /// A switchover goes to the chosen host.
+    Switchover,
+    /// Shares converge to a difference of one, and then handovers stop.
+    Shares,
+}
+
+/// What the oracles have found.
+#[derive(Debug, Default)]
+pub struct Verdict {
+    /// How often each has applied.
+    pub applied: BTreeMap<Oracle, u64>,
+    /// The first violation of each.
+    pub violations: BTreeMap<Oracle, String>,
+}
+
+impl Verdict {
+    /// Asks all oracles.
+    #[must_use]
+    pub fn of(history: &History) -> Self {
+        let mut verdict = Self::default();
+        safety::one_holder(history, &mut verdict);
+        safety::pauses(history, &mut verdict);
+        progress::leases_are_kept(history, &mut verdict);
+        progress::gaps_are_short(history, &mut verdict);
+        progress::no_leftovers(history, &mut verdict);
+        progress::switchovers(history, &mut verdict);
+        progress::shares(history, &mut verdict);
+        verdict
+    }
+
+    fn check(&mut self, oracle: Oracle, is_kept: bool, describe: impl FnOnce() -> String) {
+        *self.applied.entry(oracle).or_default() += 1;
+        if !is_kept {
+            self.violations.entry(oracle).or_insert_with(describe);
+        }
+    }
+}

@@ -1,0 +1,54 @@
+//! When the promise of progress applies.
+
+use std::time::Duration;
+
+use crate::faults::Fault;
+use crate::history::History;
+use crate::network::LinkFault;
+use crate::time::{Span, overlap};
+
+/// After a fault, to notice a dead connection and open a new one: a poll's interval, a voter timeout and an attempt.
+const RECONNECT: Duration = Duration::from_secs(2);
+/// The longest wait of a voter that has lost its data, by docs/safety.md.
+pub(super) const REJOIN: Duration = Duration::from_millis(20_200);
+
+/// Whether all processes ran in time throughout, and reached the same majority of voters that could vote.
+pub(super) fn is_healthy(history: &History, span: &Span) -> bool {
+    has_majority(history, span) && !felt_in(history, span).any(|fault| matches!(fault, Fault::Stall(_)))
+}
+
+pub(super) fn has_majority(history: &History, span: &Span) -> bool {
+    healthy_voters(history, span) > history.voters / 2
+}
+
+/// Whether a process has ended that may have left a ballot at a voter that is needed `later`.
+pub(super) fn has_unclean_exit(history: &History, span: &Span, later: Duration) -> bool {
+    let mut exits = history.exits.values().filter(|exit| span.contains(&exit.at));
+    exits.any(|exit| exit.is_killed || !has_majority(history, &(exit.at..later.max(exit.at) + RECONNECT)))
+}
+
+fn healthy_voters(history: &History, span: &Span) -> usize {
+    (0..history.voters).filter(|&voter| !felt_in(history, span).any(|fault| hits(fault, voter))).count()
+}
+
+/// The faults that had begun, and from which programs need not have recovered.
+fn felt_in(history: &History, span: &Span) -> impl Iterator<Item = Fault> {
+    let recovery = |fault: Fault| match fault {
+        Fault::VoterRestart(..) => RECONNECT + REJOIN,
+        Fault::Link(_, LinkFault::Slow(by)) => RECONNECT + by,
+        _ => RECONNECT,
+    };
+    let is_felt =
+        move |(own, fault): &&(Span, Fault)| overlap(&(own.start..own.end + recovery(*fault)), span);
+    history.faults.iter().filter(is_felt).map(|&(_, fault)| fault)
+}
+
+fn hits(fault: Fault, voter: usize) -> bool {
+    match fault {
+        Fault::Link(links, _) => links.voter.is_none_or(|hit| hit == voter),
+        Fault::VoterRestart(hit, _) | Fault::VoterError(hit, _) | Fault::VoterClockStep(hit, _) => {
+            hit == voter
+        }
+        Fault::ScriptFlush(_) | Fault::Stall(_) | Fault::Kill(_) | Fault::Shutdown(_) => false,
+    }
+}

@@ -1,0 +1,136 @@
+//! A server that speaks as much of Redis as Quorate needs. A real one cannot run under virtual time.
+
+mod keyspace;
+mod resp;
+mod scripts;
+mod server;
+
+use std::collections::BTreeSet;
+use std::io;
+use std::sync::{Arc, Mutex};
+
+use fastrand::Rng;
+use quorate_host::net::Stream;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::sync::mpsc;
+
+use self::keyspace::Keyspace;
+use self::resp::{Bytes, Reply};
+use self::scripts::Scripts;
+use self::server::{Client, Server, VERSION, lower_case};
+use crate::faults::Data;
+use crate::time::{self, UNIX_TIME_AT_START};
+
+pub(crate) struct Voter {
+    server: Arc<Mutex<Server>>,
+    scripts: Scripts,
+    /// What its disk has.
+    saved: Keyspace,
+    last_client: u64,
+    /// The error of its wall clock.
+    pub(crate) ahead_us: i64,
+    /// The reply to each script, such as `LOADING …`.
+    pub(crate) error: Option<&'static str>,
+}
+
+impl Voter {
+    pub(crate) fn new(rng: &mut Rng) -> Self {
+        let server = Arc::new(Mutex::new(Server::new(Keyspace::default(), rng)));
+        let scripts = Scripts::new(Arc::clone(&server));
+        Self { server, scripts, saved: Keyspace::default(), last_client: 0, ahead_us: 0, error: None }
+    }
+
+    /// The caller resets its connections.
+    pub(crate) fn restart(&mut self, data: Data, rng: &mut Rng) {
+        let mut server = self.server.lock().unwrap();
+        match data {
+            Data::Kept => self.saved = server.keyspace.clone(),
+            Data::Older => {}
+            Data::Lost => self.saved = Keyspace::default(),
+        }
+        *server = Server::new(self.saved.clone(), rng);
+        self.scripts.by_hash.clear();
+    }
+
+    pub(crate) fn save(&mut self) {
+        self.saved = self.server.lock().unwrap().keyspace.clone();
+    }
+
+    pub(crate) fn flush_scripts(&mut self) {
+        self.scripts.by_hash.clear();
+        self.server.lock().unwrap().count_call("script|flush".to_owned());
+    }
+
+    fn add_client(&mut self, output: mpsc::UnboundedSender<Reply>) -> u64 {
+        self.last_client += 1;
+        self.server
+            .lock()
+            .unwrap()
+            .clients
+            .insert(self.last_client, Client { output, channels: BTreeSet::new() });
+        self.last_client
+    }
+
+    fn run(&mut self, client: u64, words: &[Bytes]) -> Vec<Reply> {
+        let mut server = self.server.lock().unwrap();
+        server
+            .set_time(i64::try_from((UNIX_TIME_AT_START + time::now()).as_micros()).unwrap() + self.ahead_us);
+        server.cached_scripts = self.scripts.by_hash.len();
+        let outcome = match (lower_case(&words[0]).as_str(), &words[1..]) {
+            ("hello", _) => {
+                let facts = ["server", "redis", "version", VERSION, "mode", "standalone", "role", "master"];
+                Ok(Reply::Map(facts.map(Reply::bulk).into()))
+            }
+            ("script", [verb, text]) if verb.eq_ignore_ascii_case(b"load") => Ok(self.scripts.load(text)),
+            ("evalsha", [hash, key_count, rest @ ..]) => {
+                drop(server);
+                self.error.map_or_else(
+                    || self.scripts.evaluate(hash, key_count, rest),
+                    |error| Err(error.to_owned()),
+                )
+            }
+            (verb @ ("subscribe" | "unsubscribe"), channels) => {
+                let own = &mut server.clients.get_mut(&client).unwrap().channels;
+                let change = |channel: &Bytes| {
+                    if verb == "subscribe" {
+                        own.insert(channel.clone());
+                    } else {
+                        own.remove(channel);
+                    }
+                    Reply::Push(vec![Reply::bulk(verb), Reply::bulk(channel), Reply::count(own.len())])
+                };
+                return channels.iter().map(change).collect();
+            }
+            _ => server.run(words),
+        };
+        vec![outcome.unwrap_or_else(Reply::Error)]
+    }
+}
+
+/// Serves one connection until it ends.
+pub(crate) async fn serve(voter: Arc<Mutex<Voter>>, mut stream: impl Stream) {
+    let (output, mut replies) = mpsc::unbounded_channel();
+    let client = voter.lock().unwrap().add_client(output.clone());
+    let mut input = Vec::with_capacity(1 << 16);
+    let serving = async {
+        loop {
+            tokio::select! {
+                biased;
+                Some(reply) = replies.recv() => {
+                    let mut bytes = Vec::new();
+                    reply.encode(&mut bytes);
+                    stream.write_all(&bytes).await?;
+                }
+                read = stream.read_buf(&mut input) => if read? == 0 { return io::Result::Ok(()) },
+            }
+            while let Some(words) = resp::take_command(&mut input) {
+                for reply in voter.lock().unwrap().run(client, &words) {
+                    output.send(reply).unwrap();
+                }
+            }
+        }
+    };
+    // A reset ends it like a close.
+    let _ = serving.await;
+    voter.lock().unwrap().server.lock().unwrap().clients.remove(&client);
+}

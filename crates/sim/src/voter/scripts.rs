@@ -1,0 +1,131 @@
+//! Runs the scripts that clients load in Lua 5.1, with the conversions of Redis.
+
+#![expect(clippy::cast_possible_truncation, reason = "Redis and its library `bit` truncate, too")]
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+
+use mlua::{ExternalResult, Function, IntoLua, Lua, LuaString, Table, Value, Variadic};
+use serde_json::Value as Json;
+
+use super::resp::{Bytes, Outcome, Reply, number};
+use super::server::Server;
+
+pub(super) struct Scripts {
+    lua: Lua,
+    run: Function,
+    pub(super) by_hash: BTreeMap<Bytes, Function>,
+}
+
+impl Scripts {
+    pub(super) fn new(server: Arc<Mutex<Server>>) -> Self {
+        let lua = Lua::new();
+        let run =
+            lua.load(include_str!("environment.lua")).call(host_functions(&lua, server).unwrap()).unwrap();
+        Self { lua, run, by_hash: BTreeMap::new() }
+    }
+
+    pub(super) fn load(&mut self, text: &[u8]) -> Reply {
+        let hash = sha1(text);
+        self.by_hash.entry(hash.clone().into()).or_insert_with(|| {
+            let comment: &[u8] = if text.starts_with(b"#!") { b"--" } else { b"" };
+            self.lua.load([comment, text].concat()).set_name("script").into_function().unwrap()
+        });
+        Reply::bulk(hash)
+    }
+
+    pub(super) fn evaluate(&self, hash: &[u8], key_count: &[u8], words: &[Bytes]) -> Outcome {
+        let script = self.by_hash.get(hash).ok_or("NOSCRIPT No matching script. Please use EVAL.")?;
+        let list =
+            |words: &[Bytes]| self.lua.create_sequence_from(words.iter().map(LuaString::wrap)).unwrap();
+        let (keys, arguments) = words.split_at(number(key_count)?);
+        Ok(to_reply(&self.run.call((script, list(keys), list(arguments))).unwrap()))
+    }
+}
+
+fn host_functions(lua: &Lua, server: Arc<Mutex<Server>>) -> mlua::Result<Table> {
+    let pcall = move |_: &Lua, words: Variadic<Value>| {
+        let words: Vec<Bytes> = words.iter().map(to_word).collect();
+        Ok(server.lock().unwrap().run(&words).unwrap_or_else(Reply::Error))
+    };
+    let decode = |lua: &Lua, text: LuaString| {
+        from_json(lua, &serde_json::from_slice(&text.as_bytes()).into_lua_err()?)
+    };
+    let bxor = |_: &Lua, numbers: Variadic<i64>| Ok(numbers.iter().fold(0, |all, one| all ^ one) as i32);
+    let rshift = |_: &Lua, (bits, by): (i64, u32)| Ok(((bits & 0xffff_ffff) >> by) as i32);
+    let host = lua.create_table()?;
+    host.set("pcall", lua.create_function(pcall)?)?;
+    host.set("sha1hex", lua.create_function(|_, text: LuaString| Ok(sha1(&text.as_bytes())))?)?;
+    host.set("decode", lua.create_function(decode)?)?;
+    host.set("encode", lua.create_function(|_, value: Value| Ok(to_json(&value).to_string()))?)?;
+    host.set("null", Value::NULL)?;
+    host.set("bxor", lua.create_function(bxor)?)?;
+    host.set("rshift", lua.create_function(rshift)?)?;
+    Ok(host)
+}
+
+fn sha1(text: &[u8]) -> String {
+    sha1_smol::Sha1::from(text).digest().to_string()
+}
+
+fn to_word(value: &Value) -> Bytes {
+    match value {
+        Value::String(text) => text.as_bytes().to_vec(),
+        Value::Integer(number) => number.to_string().into(),
+        Value::Number(number) => number.to_string().into(),
+        _ => panic!("a script has put {value:?} into a command"),
+    }
+}
+
+impl IntoLua for Reply {
+    fn into_lua(self, lua: &Lua) -> mlua::Result<Value> {
+        match self {
+            Self::Nil => Ok(Value::Boolean(false)),
+            Self::Status(text) => lua.create_table_from([("ok", text)]).map(Value::Table),
+            Self::Error(text) => lua.create_table_from([("err", text)]).map(Value::Table),
+            Self::Integer(number) => Ok(Value::Integer(number)),
+            Self::Bulk(bytes) => lua.create_string(bytes).map(Value::String),
+            Self::Array(items) | Self::Map(items) | Self::Push(items) => items.into_lua(lua),
+        }
+    }
+}
+
+fn to_reply(value: &Value) -> Reply {
+    match value {
+        Value::Boolean(true) => Reply::Integer(1),
+        Value::Integer(number) => Reply::Integer(*number),
+        Value::Number(number) => Reply::Integer(*number as i64),
+        Value::String(text) => Reply::bulk(&*text.as_bytes()),
+        Value::Table(table) => {
+            let field = |name| table.raw_get::<Option<String>>(name).unwrap();
+            let items =
+                || Reply::Array(table.sequence_values().map(|item| to_reply(&item.unwrap())).collect());
+            field("err").map(Reply::Error).or_else(|| field("ok").map(Reply::Status)).unwrap_or_else(items)
+        }
+        _ => Reply::Nil,
+    }
+}
+
+fn from_json(lua: &Lua, json: &Json) -> mlua::Result<Value> {
+    let inner = |json| from_json(lua, json).unwrap();
+    match json {
+        Json::Null => Ok(Value::NULL),
+        Json::Bool(truth) => truth.into_lua(lua),
+        Json::Number(number) => number.as_f64().into_lua(lua),
+        Json::String(text) => text.as_str().into_lua(lua),
+        Json::Array(items) => lua.create_sequence_from(items.iter().map(inner)).map(Value::Table),
+        Json::Object(fields) => lua
+            .create_table_from(fields.iter().map(|(name, json)| (name.as_str(), inner(json))))
+            .map(Value::Table),
+    }
+}
+
+/// The scripts encode only lists.
+fn to_json(value: &Value) -> Json {
+    match value {
+        Value::Integer(number) => (*number).into(),
+        Value::String(text) => text.to_string_lossy().into(),
+        Value::Table(table) => table.sequence_values().map(|item| to_json(&item.unwrap())).collect(),
+        _ => panic!("the simulated voter cannot encode {value:?}"),
+    }
+}

@@ -1,0 +1,60 @@
+//! Services that lead for as long as they may.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+use quorate_library::{Assignment, Election, Elections, Leadership};
+use tokio::sync::watch;
+
+use super::{NAME, Waiting, connect, work};
+use crate::process::Process;
+use crate::time::NEVER;
+
+/// A candidate of one election.
+pub async fn candidate(process: Arc<Process>, priority: u16) {
+    let builder = Election::builder(NAME).identity(process.identity()).priority(priority);
+    let mut election = builder.start(&connect(&process)).unwrap();
+    let waiting = Waiting::new(&process, NAME);
+    while let Some(leadership) = process.shutdown.run_until_cancelled(election.campaign()).await {
+        lead(&process, leadership.unwrap()).await;
+    }
+    drop(waiting);
+    election.end().await;
+}
+
+/// A member of a set whose names change.
+pub async fn set_member(process: Arc<Process>, priority: u16, mut names: watch::Receiver<Vec<String>>) {
+    process.world.history().set_members.insert(process.number, priority);
+    let builder = Elections::builder(names.borrow().clone());
+    let builder = builder.each(|election| election.identity(process.identity()).priority(priority));
+    let mut elections = builder.start(&connect(&process)).unwrap();
+    let mut waiting = BTreeMap::new();
+    let mut working = FuturesUnordered::new();
+    names.mark_changed();
+    loop {
+        tokio::select! {
+            assignment = elections.next() => if let Assignment::Lead(leadership) = assignment.unwrap() {
+                working.push(lead(&process, leadership));
+            },
+            Ok(()) = names.changed() => {
+                let names = names.borrow_and_update().clone();
+                waiting.retain(|name, _| names.contains(name));
+                for name in &names {
+                    waiting.entry(name.clone()).or_insert_with(|| Waiting::new(&process, name));
+                }
+                elections.set_names(names).unwrap();
+            }
+            Some(()) = working.next() => {}
+            () = process.shutdown.cancelled() => break,
+        }
+    }
+    drop(waiting);
+    tokio::join!(elections.end(), working.collect::<()>());
+}
+
+async fn lead(process: &Process, leadership: Leadership) {
+    work(process, &leadership, NEVER).await;
+    leadership.resign().await;
+}

@@ -1,0 +1,65 @@
+//! The commands of operators, each as a process of its own.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_admin::pause::{self, PauseOptions};
+use quorate_admin::switchover::{self, SwitchoverOptions};
+use quorate_config::{Config, Environment, Flags};
+use tracing::info;
+
+use super::NAME;
+use crate::history::{Pause, Switchover};
+use crate::process::Process;
+use crate::time::{self, NEVER, TTL};
+
+const ONE_ELECTION: PauseOptions = PauseOptions { all: false, is_dry_run: false };
+/// The voters' clocks end a pause, and may be stepped by so much.
+const CLOCK_ERROR: Duration = Duration::from_secs(5);
+
+/// `quorate pause --for`.
+pub async fn pause(process: Arc<Process>, lasts: Duration) {
+    let world = &process.world;
+    let began = time::now();
+    let index = world.history().pauses.len();
+    world.history().pauses.push(Pause { name: NAME.to_owned(), possible: began..NEVER, guaranteed: None });
+    info!("pause for {lasts:?}");
+    let result = pause::pause(&config(&process), ONE_ELECTION, lasts, None, |_| Ok(())).await.map(drop);
+    info!("pause: {result:?}");
+    let recorded = &mut world.history().pauses[index];
+    recorded.possible.end = time::now() + lasts + CLOCK_ERROR;
+    recorded.guaranteed = result.is_ok().then(|| time::now()..began + lasts.saturating_sub(CLOCK_ERROR));
+}
+
+/// `quorate resume`.
+pub async fn resume(process: Arc<Process>) {
+    for span in process.world.history().pauses.iter_mut().filter_map(|pause| pause.guaranteed.as_mut()) {
+        span.end = span.end.min(time::now());
+    }
+    info!("resume");
+    let result = pause::resume(&config(&process), ONE_ELECTION, |_| Ok(())).await.map(|report| report.pause);
+    info!("resume: {result:?}");
+    if let (Ok(Some(_)), Some(last)) = (result, process.world.history().pauses.last_mut()) {
+        last.possible.end = last.possible.end.min(time::now());
+    }
+}
+
+/// `quorate switchover --to`.
+pub async fn switch_over(process: Arc<Process>, to_host: usize) {
+    let began = time::now();
+    let to = &format!("host-{to_host}");
+    info!("switchover to {to}");
+    let options = SwitchoverOptions { to, is_dry_run: false, ready_timeout: TTL };
+    let result = switchover::switch_over(&config(&process), options, |_| {}).await;
+    info!("switchover: {:?}", result.as_ref().map(|report| &report.message));
+    let from = result.ok().map(|report| report.from).filter(|from| from.identity.as_ref() != Some(to));
+    let ended_term = from.map(|from| from.term);
+    let switchover = Switchover { name: NAME.to_owned(), to_host, span: began..time::now(), ended_term };
+    process.world.history().switchovers.push(switchover);
+}
+
+fn config(process: &Process) -> Config {
+    let voters = process.world.urls().map(|(name, url)| format!("{name}={url}")).collect();
+    let environment = Environment::new([("QUORATE_ELECTION", NAME)], Some(&process.identity()));
+    quorate_config::load(&Flags { voters, ..Flags::default() }, &environment).unwrap().config
+}

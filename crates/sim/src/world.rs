@@ -1,0 +1,128 @@
+//! The voters, hosts and processes of one run.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::{Arc, Mutex, MutexGuard};
+
+use fastrand::Rng;
+use quorate_host::net::Stream;
+use quorate_host::{simulated, task};
+use tokio::runtime::{Builder, LocalOptions, RngSeed, UnhandledPanic};
+use tracing::info;
+
+use crate::history::{Exit, History};
+use crate::network::{Network, Route};
+use crate::process::{Host, Process};
+use crate::time;
+use crate::voter::{self, Voter};
+
+pub(crate) const VOTER_NAMES: [&str; 5] = ["a", "b", "c", "d", "e"];
+const MAX_HOSTS: usize = 8;
+
+/// What the tasks of a run share.
+pub struct World {
+    pub(crate) network: Network,
+    pub(crate) voters: Vec<Arc<Mutex<Voter>>>,
+    hosts: Vec<Host>,
+    /// Those that run, by their number.
+    processes: Mutex<BTreeMap<usize, Arc<Process>>>,
+    history: Mutex<History>,
+    rng: Mutex<Rng>,
+}
+
+impl World {
+    /// Runs a script with so many new voters, and returns what has happened. Panics if any task does.
+    pub fn run(seed: u64, voters: usize, script: impl AsyncFnOnce(&Arc<Self>)) -> History {
+        let runtime = Builder::new_current_thread()
+            .enable_time()
+            .start_paused(true)
+            .rng_seed(RngSeed::from_bytes(&seed.to_le_bytes()))
+            .unhandled_panic(UnhandledPanic::ShutdownRuntime)
+            .build_local(LocalOptions::default())
+            .unwrap();
+        runtime.block_on(async {
+            time::start();
+            let world = Arc::new(Self::new(Rng::with_seed(seed).fork(), voters));
+            script(&world).await;
+            // They refer to the world.
+            world.processes.lock().unwrap().clear();
+            History {
+                ended: time::now(),
+                traffic_hash: world.network.traffic_hash(),
+                ..world.history().clone()
+            }
+        })
+    }
+
+    fn new(mut rng: Rng, voters: usize) -> Self {
+        let one_way_ms = rng.choice([1..=1, 1..=3, 1..=10, 10..=15]).unwrap();
+        Self {
+            network: Network::new(rng.fork(), one_way_ms),
+            voters: (0..voters).map(|_| Arc::new(Mutex::new(Voter::new(&mut rng)))).collect(),
+            hosts: (0..MAX_HOSTS).map(|number| Host::draw(number, &mut rng)).collect(),
+            processes: Mutex::default(),
+            history: Mutex::new(History { voters, ..History::default() }),
+            rng: Mutex::new(rng),
+        }
+    }
+
+    /// A new generator, which follows from the seed.
+    pub fn rng(&self) -> Rng {
+        self.rng.lock().unwrap().fork()
+    }
+
+    /// What has happened so far.
+    pub fn history(&self) -> MutexGuard<'_, History> {
+        self.history.lock().unwrap()
+    }
+
+    /// The name and the URL of each voter.
+    pub fn urls(&self) -> impl Iterator<Item = (&str, String)> {
+        VOTER_NAMES[..self.voters.len()].iter().map(|&name| (name, format!("redis://{name}.invalid")))
+    }
+
+    /// Starts a process, which exits when its program returns.
+    pub fn start<F>(self: &Arc<Self>, host: usize, program: impl FnOnce(Arc<Process>) -> F) -> Arc<Process>
+    where
+        F: Future<Output = ()> + 'static,
+    {
+        let mut processes = self.processes.lock().unwrap();
+        let number = processes.len() + self.history().exits.len();
+        let process = Arc::new(Process::new(number, self.hosts[host], Arc::clone(self)));
+        processes.insert(number, Arc::clone(&process));
+        info!("process {number} starts on host {host}");
+        let own = Arc::clone(&process);
+        simulated::enter(process.clone(), || {
+            let running = program(Arc::clone(&own));
+            tokio::task::spawn_local(task::own(async move {
+                running.await;
+                own.world.end(&own, false);
+            }));
+        });
+        process
+    }
+
+    pub(crate) fn processes_on(&self, host: usize) -> Vec<Arc<Process>> {
+        self.processes
+            .lock()
+            .unwrap()
+            .values()
+            .filter(|process| process.host.number == host)
+            .cloned()
+            .collect()
+    }
+
+    pub(crate) fn end(&self, process: &Process, is_killed: bool) {
+        info!(is_killed, "process {} ends", process.number);
+        process.ended.cancel();
+        self.network.close_all_of(process.number);
+        self.processes.lock().unwrap().remove(&process.number);
+        self.history().exits.insert(process.number, Exit { at: time::now(), is_killed });
+    }
+
+    pub(crate) async fn connect(self: Arc<Self>, route: Route) -> io::Result<Box<dyn Stream>> {
+        let (client, server) = self.network.connect(route).await?;
+        tokio::spawn(voter::serve(Arc::clone(&self.voters[route.voter]), server));
+        Ok(Box::new(client))
+    }
+}
