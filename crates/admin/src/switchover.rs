@@ -14,6 +14,7 @@ use quorate_runtime::{Leader, Tenure};
 use serde::Serialize;
 
 use crate::client::{AdminClient, POLL_INTERVAL, QuorumError, REPORT_WAIT_AFTER, leader, may_be_led, myself};
+use crate::status::report::State;
 
 /// The longest `timing.drainTimeout` plus a ttl.
 const STOP_LIMIT: Duration = Duration::from_mins(70);
@@ -99,7 +100,7 @@ pub async fn switch_over(
     let SwitchoverOptions { to, is_dry_run, ready_timeout } = options;
     let client = AdminClient::new(config).await;
     let request = SwitchoverRequest { to: to.to_owned(), by: myself(), is_dry_run };
-    let before = leader(&client.verify_voters().await.map_err(SwitchoverFailure::NoQuorum)?);
+    let before = present_leader(&client).await.map_err(SwitchoverFailure::NoQuorum)?;
     refuse_slot_holder(&client, before.as_ref(), to).await?;
     let ttl = config.timing.core.ttl;
     let begun = begin_switchover(&client.note_store, &client.election, ttl, before.clone(), &request).await;
@@ -132,6 +133,18 @@ pub async fn switch_over(
         is_done: outcome.is_done,
         message: outcome.message,
     })
+}
+
+/// The first poll has to connect within its timeout, so its silence does not show that nobody leads.
+async fn present_leader(client: &AdminClient) -> Result<Option<Leader>, QuorumError> {
+    let mut report = client.verify_voters().await?;
+    if report.leader.is_none() && may_be_led(&report) {
+        report = client.verify_voters().await?;
+    }
+    if report.state == State::NoQuorum {
+        return Err(client.explain_no_quorum().await);
+    }
+    Ok(leader(&report))
 }
 
 /// A process of `exec --limit` that holds another slot would not take this one, and the leader would stop for nothing.
