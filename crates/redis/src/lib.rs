@@ -18,6 +18,7 @@ mod liveness;
 mod login;
 mod naming;
 mod notes;
+mod owed_releases;
 mod products;
 mod queue;
 mod redis;
@@ -108,6 +109,7 @@ struct ConnectedVoter {
     /// The last password that could be read.
     password: Arc<Mutex<Option<Secret>>>,
     known: Mutex<VoterCache>,
+    owed_releases: Mutex<owed_releases::OwedReleases>,
     log: Arc<SharedLog>,
 }
 
@@ -127,6 +129,7 @@ impl ConnectedVoter {
             unreadable: Mutex::default(),
             password: Arc::default(),
             known: Mutex::default(),
+            owed_releases: Mutex::default(),
             log: Arc::default(),
         }
     }

@@ -47,8 +47,14 @@ pub async fn poll_voters(
 async fn poll(index: VoterIndex, voter: &ScopedVoter, timing: Timing) -> CompletedRequest {
     // Only the core needs an id to match a response with its request.
     let id = RequestId(0);
-    let sent =
-        SentRequest { id, voter: index, operation: OperationKind::Observe, at: clock::now().at, over: None };
+    let sent = SentRequest {
+        id,
+        voter: index,
+        operation: OperationKind::Observe,
+        at: clock::now().at,
+        over: None,
+        releases: None,
+    };
     let reply =
         voter.send_request(Operation::observe(None).into(), Arc::default(), timing.voter_timeout).await;
     CompletedRequest { sent, reply }

@@ -10,7 +10,8 @@ use std::time::Duration;
 
 use quorate_host::random;
 use quorate_proto::{
-    Ballot, ClockReading, Instance, KnownVoter, Moment, RequestId, VoterIndex, VoterRequest, VoterSet,
+    Ballot, ClockReading, Instance, KnownVoter, Moment, RequestId, VoterIndex, VoterRequest, VoterResponse,
+    VoterSet,
 };
 use quorate_redis::{Reply, Warnings};
 
@@ -31,6 +32,8 @@ pub(super) struct SentRequest {
     pub(super) at: Moment,
     /// For a grant after a release: the ballot that was released.
     pub(super) over: Option<Ballot>,
+    /// For a release: its ballot.
+    pub(super) releases: Option<Ballot>,
 }
 
 #[derive(Debug)]
@@ -106,6 +109,19 @@ impl<V: VoterPort + ?Sized> InFlight<V> {
         }
         self.sent_count -= 1;
         Some(Box::new(CompletedRequest { sent, reply }))
+    }
+
+    /// Leaves a release that has not reached its voter to the process.
+    pub(super) fn repeat_if_missed(
+        &self,
+        CompletedRequest { sent, reply }: &CompletedRequest,
+        ttl: Duration,
+    ) {
+        if let (Some(ballot), VoterResponse::Silent | VoterResponse::Replica) =
+            (sent.releases, &reply.response)
+        {
+            self.voters[sent.voter].repeat_release(ballot, self.timeout, ttl);
+        }
     }
 
     /// What another election has read from a voter, if that can replace a poll.

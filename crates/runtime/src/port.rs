@@ -5,7 +5,9 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_proto::{ClockReading, EndReason, Instance, KnownVoter, Term, TrustServers, VoterRequest};
+use quorate_proto::{
+    Ballot, ClockReading, EndReason, Instance, KnownVoter, Term, TrustServers, VoterRequest,
+};
 use quorate_redis::{Reply, Scope, SharedLog, Voter, Warnings};
 
 /// A boxed future, which object-safe traits can return.
@@ -16,6 +18,9 @@ pub trait VoterPort: Send + Sync + 'static {
     /// Sends one request. `timeout` includes connecting. `who` is written to the record if the operation takes the
     /// voter. Dropping the future abandons the request.
     fn send_request(&self, request: VoterRequest, who: Arc<str>, timeout: Duration) -> BoxFuture<Reply>;
+
+    /// Goes on with a release that was not acknowledged, for at most `ttl`, also after the election has ended.
+    fn repeat_release(&self, _ballot: Ballot, _timeout: Duration, _ttl: Duration) {}
 
     /// What is assumed of its server.
     fn trust(&self) -> TrustServers {
@@ -93,6 +98,10 @@ impl VoterPort for ScopedVoter {
     fn send_request(&self, request: VoterRequest, who: Arc<str>, timeout: Duration) -> BoxFuture<Reply> {
         let Self { voter, scope } = self.clone();
         Box::pin(async move { voter.send_request(&scope, &request, &who, timeout).await })
+    }
+
+    fn repeat_release(&self, ballot: Ballot, timeout: Duration, ttl: Duration) {
+        self.voter.repeat_release(self.scope.clone(), ballot, timeout, ttl);
     }
 
     fn trust(&self) -> TrustServers {

@@ -107,11 +107,16 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             Operation::Grant { seen: RecordVersion { holder, released: true, .. }, .. } => holder,
             _ => None,
         };
+        let releases = match request.operation {
+            Operation::Release { ballot } => Some(ballot),
+            _ => None,
+        };
         let delay = self.releasing.as_mut().and_then(|releasing| {
             releasing.record_request(voter, request, self.attempts.granted(), &self.core, &self.in_flight)
         });
         let at = delay.map_or(now.at, |delay| now.at.plus(delay));
-        let sent = SentRequest { id, voter, operation: OperationKind::from(&request.operation), at, over };
+        let sent =
+            SentRequest { id, voter, operation: OperationKind::from(&request.operation), at, over, releases };
         self.debug_log.request(&sent, &self.reporter);
         self.in_flight.send(sent, *request, self.attempts.holder_info(), delay);
     }

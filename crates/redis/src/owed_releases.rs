@@ -1,0 +1,98 @@
+//! Releases that a voter has not acknowledged. They belong to the process, because their lock may have ended.
+//!
+//! A voter that has missed a release keeps the dead ballot for a ttl. A late or repeated release does no harm.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use quorate_host::{clock, task};
+use quorate_proto::{Ballot, Moment, Operation, VoterResponse};
+
+use super::{Scope, Voter, lock};
+
+/// For each voter. Past that the oldest is given up, whose lease is the nearest to its expiry.
+const CAPACITY: usize = 10_000;
+/// So many are sent together once the voter responds. Until then it gets one at a time.
+const MAX_ROUND: usize = 100;
+/// Between two tries at a voter that does not respond: a fifth of the shortest ttl.
+const PAUSE: Duration = Duration::from_millis(200);
+
+#[derive(Default)]
+pub(super) struct OwedReleases {
+    queue: VecDeque<OwedRelease>,
+    /// Alive while a task repeats them. That may end with its runtime.
+    task: Weak<()>,
+}
+
+struct OwedRelease {
+    /// In a cluster it chooses the connection.
+    key_prefix: Arc<str>,
+    scope: Scope,
+    ballot: Ballot,
+    timeout: Duration,
+    expires: Moment,
+}
+
+impl Voter {
+    /// Repeats a release in the background until it is acknowledged, for at most `ttl`.
+    ///
+    /// Must be called inside a tokio runtime.
+    pub fn repeat_release(&self, scope: Scope, ballot: Ballot, timeout: Duration, ttl: Duration) {
+        let key_prefix = Arc::clone(&self.key_prefix);
+        let mut owed = lock(&self.root.owed_releases);
+        owed.push(OwedRelease { key_prefix, scope, ballot, timeout, expires: clock::now().at.plus(ttl) });
+        if owed.task.strong_count() == 0 {
+            let running = Arc::new(());
+            owed.task = Arc::downgrade(&running);
+            task::spawn(repeat(self.clone(), running));
+        }
+    }
+}
+
+impl OwedReleases {
+    fn push(&mut self, release: OwedRelease) {
+        if self.queue.len() == CAPACITY {
+            self.queue.pop_front();
+        }
+        self.queue.push_back(release);
+    }
+
+    /// `None` ends the task.
+    fn take_round(&mut self, size: usize) -> Option<Vec<OwedRelease>> {
+        let now = clock::now().at;
+        self.queue.retain(|release| now.is_before(release.expires));
+        if self.queue.is_empty() {
+            *self = Self::default();
+            return None;
+        }
+        Some(self.queue.drain(..size.min(self.queue.len())).collect())
+    }
+}
+
+impl OwedRelease {
+    /// Returns whether it is acknowledged. If not, it is owed again.
+    async fn send(self, voter: &Voter) -> bool {
+        let request = Operation::Release { ballot: self.ballot }.into();
+        let reply =
+            voter.for_prefix(&self.key_prefix).send_request(&self.scope, &request, "", self.timeout).await;
+        let is_missed = matches!(reply.response, VoterResponse::Silent | VoterResponse::Replica);
+        if is_missed {
+            lock(&voter.root.owed_releases).push(self);
+        }
+        !is_missed
+    }
+}
+
+async fn repeat(voter: Voter, _running: Arc<()>) {
+    let mut responds = false;
+    loop {
+        if !responds {
+            tokio::time::sleep(PAUSE).await;
+        }
+        let size = if responds { MAX_ROUND } else { 1 };
+        let Some(round) = lock(&voter.root.owed_releases).take_round(size) else { return };
+        responds = join_all(round.into_iter().map(|release| release.send(&voter))).await.contains(&true);
+    }
+}
