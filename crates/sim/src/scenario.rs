@@ -9,7 +9,7 @@ use fastrand::Rng;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use tokio::sync::watch;
-use tokio::time::{sleep, sleep_until};
+use tokio::time::{sleep, sleep_until, timeout};
 use tracing::info;
 
 use crate::faults::{Fault, links_of};
@@ -129,6 +129,7 @@ impl Scenario {
     async fn operate(self, world: Arc<World>) {
         let mut rng = world.rng();
         while rest(&mut rng, 100..20_000).await {
+            world.turning_points.notify_waiters();
             if rng.u8(..3) > 0 {
                 let to_host = rng.usize(..self.hosts);
                 world
@@ -153,8 +154,13 @@ impl Scenario {
         let is_confined = self.reach == Reach::Minority;
         // Each run leaves out about half of the kinds, so that the others meet more often.
         let kinds = rng.u16(..);
+        let aims = rng.u8(..4) > 0;
         let max_rest_ms = rng.choice([3000, 10_000, 30_000]).unwrap();
         while rest(&mut rng, max_rest_ms / 30..max_rest_ms).await {
+            let waits = Duration::from_secs(10).min(UNREST.end.saturating_sub(time::now()));
+            if aims && timeout(waits, world.turning_points.notified()).await.is_ok() {
+                sleep(draw_ms(&mut rng, 1..200)).await;
+            }
             let voter = *rng.choice(if is_confined { minority } else { &voters }).unwrap();
             let host = rng.usize(..self.hosts);
             let links = Links {

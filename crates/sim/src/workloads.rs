@@ -88,6 +88,7 @@ async fn work(process: &Process, leadership: &Leadership, lasts: Duration) {
         () = process.shutdown.cancelled() => EndReason::Resigned,
     };
     world.history().tenures[index].loss = (reason != EndReason::Resigned).then_some((time::now(), reason));
+    world.turning_points.notify_waiters();
     sleep(draw_ms(&mut world.rng(), 1..200)).await;
     info!(name = leadership.election(), ?reason, "work ends in process {}", process.number);
     world.history().tenures[index].span.end = time::now();

@@ -8,6 +8,7 @@ use fastrand::Rng;
 use quorate_host::net::Stream;
 use quorate_host::{simulated, task};
 use tokio::runtime::{Builder, LocalOptions, RngSeed, UnhandledPanic};
+use tokio::sync::Notify;
 use tracing::info;
 
 use crate::history::{Exit, History};
@@ -23,6 +24,8 @@ const MAX_HOSTS: usize = 8;
 pub struct World {
     pub(crate) network: Network,
     pub(crate) voters: Vec<Arc<Mutex<Voter>>>,
+    /// Notified when work has to stop, or a command begins. Faults at random instants would seldom meet these.
+    pub(crate) turning_points: Notify,
     hosts: Vec<Host>,
     /// Those that run, by their number.
     processes: Mutex<BTreeMap<usize, Arc<Process>>>,
@@ -60,6 +63,7 @@ impl World {
             network: Network::new(rng.fork(), one_way_ms),
             voters: (0..voters).map(|_| Arc::new(Mutex::new(Voter::new(&mut rng)))).collect(),
             hosts: (0..MAX_HOSTS).map(|number| Host::draw(number, &mut rng)).collect(),
+            turning_points: Notify::new(),
             processes: Mutex::default(),
             history: Mutex::new(History { voters, ..History::default() }),
             rng: Mutex::new(rng),
