@@ -13,11 +13,11 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use quorate_proto::{LeasePolicy, Operation, ResetPolicy, Timing, VoterRequest, quorum_of};
-use quorate_redis::{Endpoint, Reply, Scope, Voter, VoterSettings};
+use quorate_proto::{LeasePolicy, ResetPolicy, Timing, quorum_of};
+use quorate_redis::{Endpoint, Scope, Voter, VoterSettings};
 use quorate_runtime::{
-    BoxFuture, CandidateInfo, Dependencies, ElectionSettings, ElectionTask, Margins, MetricEvent,
-    MetricsSink, NoWork, ScopedVoter, VoterPort,
+    CandidateInfo, Dependencies, ElectionSettings, ElectionTask, Margins, MetricEvent, MetricsSink, NoWork,
+    OperationKind, ScopedVoter,
 };
 use redis::aio::MultiplexedConnection;
 use redis::{Client, Script};
@@ -166,10 +166,10 @@ impl Bench {
     /// From the first grant sent to leading; then resigns and waits until that is done.
     async fn election(&self) -> Result<Duration> {
         let stamps = Arc::new(Stamps::default());
-        let voters = self.voters.iter().map(|(voter, scope)| {
-            let voter = ScopedVoter { voter: voter.clone(), scope: scope.clone() };
-            Arc::new(Stamped { voter, stamps: Arc::clone(&stamps) })
-        });
+        let voters = self
+            .voters
+            .iter()
+            .map(|(voter, scope)| ScopedVoter { voter: voter.clone(), scope: scope.clone() });
         let shutdown = CancellationToken::new();
         let (_notifications, notifications) = mpsc::channel(1);
         let surroundings = Dependencies {
@@ -232,29 +232,14 @@ impl Stamps {
 
 impl MetricsSink for Stamps {
     fn record(&self, fact: MetricEvent) {
+        if let MetricEvent::VoterResponse { operation: OperationKind::Grant, took, .. } = fact {
+            let mut granting = locked(&self.granting);
+            *granting = granting.iter().copied().chain(Instant::now().checked_sub(took)).min();
+        }
         if matches!(fact, MetricEvent::Elected(_)) {
             locked(&self.elected).get_or_insert_with(Instant::now);
             self.is_elected.notify_one();
         }
-    }
-}
-
-/// A voter that notes when it first gets a request for a grant.
-struct Stamped {
-    voter: ScopedVoter,
-    stamps: Arc<Stamps>,
-}
-
-impl VoterPort for Stamped {
-    fn shortest_round_trip(&self) -> Option<Duration> {
-        self.voter.shortest_round_trip()
-    }
-
-    fn send_request(&self, request: VoterRequest, who: Arc<str>, timeout: Duration) -> BoxFuture<Reply> {
-        if matches!(request.operation, Operation::Grant { .. }) {
-            locked(&self.stamps.granting).get_or_insert_with(Instant::now);
-        }
-        self.voter.send_request(request, who, timeout)
     }
 }
 

@@ -52,7 +52,7 @@ use super::control::{DesiredState, ElectionProgress};
 use super::handle::ElectionHandle;
 use super::in_flight::InFlight;
 use super::metrics_sink::{MetricEvent, MetricsSink};
-use super::port::{VoterPort, Work};
+use super::port::{ScopedVoter, Work};
 use super::predecessor::Predecessor;
 use super::turns::Turns;
 use super::verify::Rounds;
@@ -75,11 +75,11 @@ pub(crate) struct TaskInputs {
 }
 
 /// A process may have thousands, so parts keep what is seldom needed in a box.
-struct Driver<V: ?Sized, W> {
+struct Driver<W> {
     // The core, and what goes in and out of it.
     core: Candidate,
     follow_ups: FollowUps,
-    in_flight: InFlight<V>,
+    in_flight: InFlight,
     admitted: Admitted,
     last_turn: Moment,
 
@@ -106,18 +106,18 @@ struct Driver<V: ?Sized, W> {
     debug_log: DebugLog,
 }
 
-impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
+impl<W: Work> Driver<W> {
     fn new(
         core: Candidate,
         settings: &ElectionSettings,
         inputs: TaskInputs,
-        voters: Vec<Arc<V>>,
+        voters: Arc<[ScopedVoter]>,
         work: W,
         metrics_sink: Arc<dyn MetricsSink>,
     ) -> Result<Self, random::Error> {
         let TaskInputs { handle, progress, member, lock_log, turns, admitted, rounds } = inputs;
         let ElectionSettings { candidate_info, timing, drain_timeout, .. } = settings;
-        let voter_health = VoterHealth::new(candidate_info, voters.iter().map(|voter| voter.log()));
+        let voter_health = VoterHealth::new(candidate_info, voters.iter().map(|one| one.voter.log()));
         Ok(Self {
             core,
             follow_ups: FollowUps::default(),

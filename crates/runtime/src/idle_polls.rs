@@ -11,7 +11,7 @@ use quorate_proto::{Operation, RequestId, Timing, VoterIndex, VoterView};
 
 use crate::in_flight::{CompletedRequest, SentRequest};
 use crate::voter_health::VoterHealth;
-use crate::{ElectionHandle, MetricsSink, Node, OperationKind, ScopedVoter, VoterPort};
+use crate::{ElectionHandle, MetricsSink, Node, OperationKind, ScopedVoter};
 
 /// Polls each voter of `node` until it is retired. `handle` belongs to no running election, and shows the results.
 pub async fn poll_voters(
@@ -22,7 +22,7 @@ pub async fn poll_voters(
 ) {
     let info = handle.candidate_info();
     let voters: Vec<_> = node.scoped(&info.election).collect();
-    let health = Mutex::new(VoterHealth::new(info, voters.iter().map(VoterPort::log)));
+    let health = Mutex::new(VoterHealth::new(info, voters.iter().map(|one| one.voter.log())));
     let keep_polling = async |(index, voter): (VoterIndex, ScopedVoter)| {
         while node.lists().asks(index) {
             let completed = poll(index, &voter, timing).await;

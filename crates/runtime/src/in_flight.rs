@@ -16,7 +16,7 @@ use quorate_proto::{
 use quorate_redis::{Reply, Warnings};
 
 use super::metrics_sink::OperationKind;
-use super::port::{BoxFuture, VoterPort};
+use super::port::{BoxFuture, ScopedVoter};
 use super::randomness::SystemRandomness;
 
 /// How many requests may be on their way to one voter. Within one voter timeout a candidate sends one or two polls, a
@@ -42,8 +42,8 @@ pub(super) struct CompletedRequest {
     pub(super) reply: Reply,
 }
 
-pub(super) struct InFlight<V: ?Sized> {
-    voters: Vec<Arc<V>>,
+pub(super) struct InFlight {
+    voters: Arc<[ScopedVoter]>,
     timeout: Duration,
     randomness: SystemRandomness,
     open: Vec<(SentRequest, BoxFuture<Reply>)>,
@@ -51,8 +51,8 @@ pub(super) struct InFlight<V: ?Sized> {
     sent_count: usize,
 }
 
-impl<V: VoterPort + ?Sized> InFlight<V> {
-    pub(super) fn new(voters: Vec<Arc<V>>, timeout: Duration) -> Result<Self, random::Error> {
+impl InFlight {
+    pub(super) fn new(voters: Arc<[ScopedVoter]>, timeout: Duration) -> Result<Self, random::Error> {
         Ok(Self { voters, timeout, randomness: SystemRandomness::new()?, open: Vec::new(), sent_count: 0 })
     }
 
@@ -71,7 +71,7 @@ impl<V: VoterPort + ?Sized> InFlight<V> {
         let asking: BoxFuture<Reply> = match (voter, after) {
             (Some(voter), None) => voter.send_request(request, who, timeout),
             (Some(voter), Some(after)) => {
-                let voter = Arc::clone(voter);
+                let voter = voter.clone();
                 Box::pin(async move {
                     tokio::time::sleep(after).await;
                     voter.send_request(request, who, timeout).await
@@ -120,7 +120,8 @@ impl<V: VoterPort + ?Sized> InFlight<V> {
         if let (Some(ballot), VoterResponse::Silent | VoterResponse::Replica) =
             (sent.releases, &reply.response)
         {
-            self.voters[sent.voter].repeat_release(ballot, self.timeout, ttl);
+            let ScopedVoter { voter, scope } = &self.voters[sent.voter];
+            voter.repeat_release(scope.clone(), ballot, self.timeout, ttl);
         }
     }
 
@@ -131,13 +132,15 @@ impl<V: VoterPort + ?Sized> InFlight<V> {
         memory: Instance,
         interval: Duration,
     ) -> Option<ClockReading> {
-        self.voters.get(voter)?.share_poll(memory, interval)
+        let ScopedVoter { voter, scope } = self.voters.get(voter)?;
+        voter.share_poll(scope, memory, interval)
     }
 
     /// The voters whose shortest round trip is at most `limit`.
     pub(super) fn voters_within(&self, limit: Duration) -> VoterSet {
-        let is_within =
-            |&index: &VoterIndex| self.voters[index].shortest_round_trip().is_some_and(|took| took <= limit);
+        let is_within = |&index: &VoterIndex| {
+            self.voters[index].voter.shortest_round_trip().is_some_and(|took| took <= limit)
+        };
         (0..self.voters.len()).filter(is_within).collect()
     }
 
@@ -148,7 +151,7 @@ impl<V: VoterPort + ?Sized> InFlight<V> {
 
     /// The warnings about a voter that responds.
     pub(super) fn warnings(&self, voter: VoterIndex) -> Warnings {
-        self.voters.get(voter).map(|voter| voter.warnings()).unwrap_or_default()
+        self.voters.get(voter).map(ScopedVoter::warnings).unwrap_or_default()
     }
 
     /// The voters with a request that has not ended.

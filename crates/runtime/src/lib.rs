@@ -57,7 +57,7 @@ pub use metrics_sink::{
 };
 pub use node::{ElectionSet, JoinedElection, Node};
 pub use observed::VoterState;
-pub use port::{BoxFuture, NoWork, ScopedVoter, VoterPort, Work};
+pub use port::{BoxFuture, NoWork, ScopedVoter, Work};
 pub use randomness::SystemRandomness;
 pub use resigner::Resigner;
 pub use set_status::SetStatus;
@@ -154,9 +154,9 @@ pub struct ElectionTask {
 }
 
 /// What an election needs from its caller.
-pub struct Dependencies<V: ?Sized, W> {
+pub struct Dependencies<W> {
     /// In the order of [`CandidateInfo::voters`].
-    pub voters: Vec<Arc<V>>,
+    pub voters: Arc<[ScopedVoter]>,
     /// Release notifications of the voters.
     pub notifications: mpsc::Receiver<Box<Notification>>,
     /// Runs while this candidate leads, and must stop before the lease is released.
@@ -209,9 +209,9 @@ impl ElectionTask {
     /// # Errors
     ///
     /// If the operating system gives no timer or no random bits. A failing voter is not an error.
-    pub fn run<V: VoterPort + ?Sized, W: Work>(
+    pub fn run<W: Work>(
         self,
-        dependencies: Dependencies<V, W>,
+        dependencies: Dependencies<W>,
     ) -> impl Future<Output = Result<(), ElectionError>> + Send {
         // One box for everything: otherwise the future would store its arguments next to what it makes of them.
         let offset = tick_offset::TickOffset::new();
@@ -223,24 +223,24 @@ impl ElectionTask {
         }
     }
 
-    fn begin<V: VoterPort + ?Sized, W: Work>(
+    fn begin<W: Work>(
         self,
         phase: Duration,
-        dependencies: Dependencies<V, W>,
-    ) -> Result<Box<driver::Running<V, W>>, ElectionError> {
+        dependencies: Dependencies<W>,
+    ) -> Result<Box<driver::Running<W>>, ElectionError> {
         let mut candidate = Candidate::new(
             quorate_proto::CandidateSettings {
                 timing: Timing { phase, ..self.settings.timing },
                 voters: self.settings.candidate_info.voters.list(),
                 on_epoch_reset: self.settings.on_epoch_reset,
                 policy: self.settings.policy,
-                trust_servers: dependencies.voters.first().map(|voter| voter.trust()).unwrap_or_default(),
+                trust_servers: dependencies.voters.first().map(|one| one.voter.trust()).unwrap_or_default(),
                 planted: quorate_proto::Mutation::default(),
             },
             Box::new(randomness::CoreRandomness(SystemRandomness::new()?)),
         );
         if self.settings.policy.expects_free_name() {
-            let known: Vec<_> = dependencies.voters.iter().map(|voter| voter.known()).collect();
+            let known: Vec<_> = dependencies.voters.iter().map(ScopedVoter::known).collect();
             candidate.expect_free(clock::now().at, &known);
         }
         let control::ControlReceiver { inbox, progress } = self.control_receiver;

@@ -24,7 +24,7 @@ pub(super) async fn run(config: &Config, voters: Vec<ScopedVoter>) -> ChangeErro
     task.control.defer(Duration::MAX);
     let (_no_releases, notifications) = mpsc::channel(1);
     let dependencies = Dependencies {
-        voters: voters.into_iter().map(Arc::new).collect(),
+        voters: voters.into(),
         notifications,
         work: NoWork,
         metrics_sink: Arc::new(()),

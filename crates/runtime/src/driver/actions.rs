@@ -11,9 +11,9 @@ use super::{Driver, Releasing, inertness};
 use crate::in_flight::SentRequest;
 use crate::metrics_sink::{AttemptResult, MetricEvent, OperationKind};
 use crate::observed::CandidateActivity;
-use crate::port::{VoterPort, Work};
+use crate::port::Work;
 
-impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
+impl<W: Work> Driver<W> {
     /// Carries out an action. If that sends a confirm, adds its voter to `asked_to_confirm`.
     pub(super) fn act(&mut self, now: Now, action: &Action, asked_to_confirm: &mut VoterSet) {
         match *action {

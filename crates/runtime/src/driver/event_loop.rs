@@ -21,14 +21,14 @@ use super::schedule::NextWait;
 use super::{Driver, TaskInputs};
 use crate::inbox::InboxReader;
 use crate::metrics_sink::MetricEvent;
-use crate::port::{VoterPort, Work};
+use crate::port::Work;
 use crate::resigner::Resignation;
 use crate::wake_filter::{WakeFilter, filtered};
 use crate::{Alarm, Dependencies, ElectionError, ElectionSettings};
 
 /// The election's task, and its sources of events.
-pub(crate) struct Running<V: ?Sized, W> {
-    driver: Driver<V, W>,
+pub(crate) struct Running<W> {
+    driver: Driver<W>,
     alarm: Alarm,
     inbox: InboxReader,
     notifications: Notifications,
@@ -53,13 +53,13 @@ impl Notifications {
     }
 }
 
-impl<V: VoterPort + ?Sized, W: Work> Running<V, W> {
+impl<W: Work> Running<W> {
     pub(crate) fn new(
         core: Candidate,
         settings: &ElectionSettings,
         inputs: TaskInputs,
         inbox: InboxReader,
-        dependencies: Dependencies<V, W>,
+        dependencies: Dependencies<W>,
     ) -> Result<Box<Self>, ElectionError> {
         let Dependencies { voters, notifications, work, metrics_sink, shutdown } = dependencies;
         Ok(Box::new(Self {
@@ -72,9 +72,7 @@ impl<V: VoterPort + ?Sized, W: Work> Running<V, W> {
     }
 }
 
-pub(crate) async fn run<V: VoterPort + ?Sized, W: Work>(
-    mut running: Box<Running<V, W>>,
-) -> Result<(), ElectionError> {
+pub(crate) async fn run<W: Work>(mut running: Box<Running<W>>) -> Result<(), ElectionError> {
     let Running { driver, alarm, inbox, notifications, shutdown } = &mut *running;
     // Before the first turn, so that a candidate that should only watch never campaigns.
     driver.begin(inbox.take_desired());
@@ -113,11 +111,7 @@ pub(crate) async fn run<V: VoterPort + ?Sized, W: Work>(
 }
 
 /// Handles a request of the owner together with the resignations that wait.
-fn handle_owner<V: VoterPort + ?Sized, W: Work>(
-    driver: &mut Driver<V, W>,
-    woken: WakeReason,
-    queued: Vec<Resignation>,
-) {
+fn handle_owner<W: Work>(driver: &mut Driver<W>, woken: WakeReason, queued: Vec<Resignation>) {
     // Work that ran out of time may be why the owner gives up. That is a loss, and no handover.
     let (ran_out, asked) = queued.into_iter().partition(|one| matches!(one, Resignation::RanOut(_)));
     handle_resignations(driver, ran_out);
@@ -125,10 +119,7 @@ fn handle_owner<V: VoterPort + ?Sized, W: Work>(
     handle_resignations(driver, asked);
 }
 
-fn handle_resignations<V: VoterPort + ?Sized, W: Work>(
-    driver: &mut Driver<V, W>,
-    resignations: Vec<Resignation>,
-) {
+fn handle_resignations<W: Work>(driver: &mut Driver<W>, resignations: Vec<Resignation>) {
     for resignation in resignations {
         driver.handle_or_keep(clock::now(), WakeReason::Resign(resignation));
     }

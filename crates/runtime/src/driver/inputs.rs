@@ -10,7 +10,7 @@ use crate::control::DesiredState;
 use crate::in_flight::CompletedRequest;
 use crate::metrics_sink::MetricEvent;
 use crate::observed::CandidateActivity;
-use crate::port::{VoterPort, Work};
+use crate::port::Work;
 use crate::resigner::Resignation;
 
 /// What woke the task. Large values are boxed, because it is moved several times at each wakeup.
@@ -28,7 +28,7 @@ pub(super) enum WakeReason {
     Permitted,
 }
 
-impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
+impl<W: Work> Driver<W> {
     /// `now` was read after the task woke, and after the last turn.
     pub(super) fn handle_wake(&mut self, now: Now, woken: WakeReason) {
         match woken {

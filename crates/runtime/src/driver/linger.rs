@@ -7,7 +7,6 @@ use quorate_proto::{Candidate, Moment};
 use super::voter_views;
 use crate::in_flight::InFlight;
 use crate::metrics_sink::OperationKind;
-use crate::port::VoterPort;
 
 /// How long a lock that gives up waits for its last requests, besides two round trips. A busy machine needs that long,
 /// and a voter that has just fallen silent costs no more.
@@ -35,12 +34,7 @@ impl Linger {
         self.deadline
     }
 
-    pub(super) fn is_waiting<V: VoterPort + ?Sized>(
-        &self,
-        now: Moment,
-        core: &Candidate,
-        in_flight: &InFlight<V>,
-    ) -> bool {
+    pub(super) fn is_waiting(&self, now: Moment, core: &Candidate, in_flight: &InFlight) -> bool {
         self.deadline.is_some_and(|deadline| now.is_before(deadline))
             && (core.is_leaving_marks() || in_flight.open(OperationKind::Release) > 0)
     }

@@ -10,7 +10,6 @@ use quorate_proto::{
 use super::reporter::Reporter;
 use crate::in_flight::{CompletedRequest, InFlight};
 use crate::metrics_sink::OperationKind;
-use crate::port::VoterPort;
 
 /// A leader that hands over releases a quorum of voters first, and the rest this much later. On a local network the
 /// next leader is elected by then, and releases that it does not need take no CPU time from the election (ADR 0005).
@@ -40,7 +39,7 @@ impl Releasing {
         request: &VoterRequest,
         granted: VoterSet,
         core: &Candidate,
-        in_flight: &InFlight<impl VoterPort + ?Sized>,
+        in_flight: &InFlight,
     ) -> Option<Duration> {
         if !matches!(request.operation, Operation::Release { ballot } if ballot == self.ballot) {
             return None;

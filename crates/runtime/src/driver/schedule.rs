@@ -16,7 +16,7 @@ use super::wait_report::cannot_succeed;
 use crate::REQUESTS_OF_ONE_TRY;
 use crate::control::DesiredState;
 use crate::metrics_sink::OperationKind;
-use crate::port::{VoterPort, Work};
+use crate::port::Work;
 
 /// The loop turns at least this often within a ttl.
 const TURNS_PER_TTL: u32 = 4;
@@ -34,7 +34,7 @@ pub(super) struct NextWait {
     pub(super) is_urgent: bool,
 }
 
-impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
+impl<W: Work> Driver<W> {
     /// The first turn.
     pub(super) fn begin(&mut self, desired: DesiredState) {
         if !self.take_permit(clock::now().at) {

@@ -26,8 +26,8 @@ impl ReleaseListener {
         (Self { voters: voters.collect(), notification, is_subscribed: Arc::default() }, notifications)
     }
 
-    pub(super) fn voters(&self) -> Vec<Arc<ScopedVoter>> {
-        self.voters.iter().cloned().map(Arc::new).collect()
+    pub(super) fn voters(&self) -> Arc<[ScopedVoter]> {
+        Arc::clone(&self.voters)
     }
 
     pub(crate) fn scoped(&self) -> &[ScopedVoter] {
