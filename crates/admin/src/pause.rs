@@ -1,6 +1,7 @@
 //! Pauses and resumes elections: nobody leads for a while, and everybody can see why.
 
 mod awaited;
+mod vacancy;
 mod waiting;
 
 use std::io;
@@ -152,8 +153,8 @@ pub async fn pause(
     }
     let pause = Pause::new(myself(), reason, now.wall_us, lasts);
     let leaders: Vec<Leader> = before.iter().filter_map(leader).collect();
+    let note = requests.to_pause(now, election, &pause, lasts);
     if !is_dry_run {
-        let note = requests.to_pause(now, election, &pause, lasts);
         for missed in client.write_to_quorum(&note, Some(&OperatorRequests::to_undo(&note))).await? {
             progress(PauseEvent::VoterMissed(&missed))?;
         }
@@ -162,7 +163,7 @@ pub async fn pause(
     let mut took = None;
     if !is_dry_run {
         let timeout = config.timing.drain_timeout + config.timing.core.ttl + UNHEARD;
-        let mut waiting = pin!(waiting::nobody_leads(&client, all, now.at, lasts, timeout));
+        let mut waiting = pin!(waiting::nobody_leads(&client, all, &note, now.at, lasts, timeout));
         took = if let Ok(took) = tokio::time::timeout(REPORT_WAIT_AFTER, &mut waiting).await {
             took?
         } else {

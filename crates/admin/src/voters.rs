@@ -26,7 +26,7 @@ pub(crate) struct VoterClients {
     /// How long one request may take.
     pub(crate) timeout: Duration,
     /// The ttl of a candidate with this configuration.
-    ttl: Duration,
+    pub(crate) ttl: Duration,
     /// There was no request yet.
     is_fresh: Cell<bool>,
 }

@@ -110,6 +110,7 @@ struct ConnectedVoter {
     password: Arc<Mutex<Option<Secret>>>,
     known: Mutex<VoterCache>,
     owed_releases: Mutex<owed_releases::OwedReleases>,
+    memory_with_notes: tokio::sync::Mutex<Option<Instance>>,
     log: Arc<SharedLog>,
 }
 
@@ -130,6 +131,7 @@ impl ConnectedVoter {
             password: Arc::default(),
             known: Mutex::default(),
             owed_releases: Mutex::default(),
+            memory_with_notes: tokio::sync::Mutex::default(),
             log: Arc::default(),
         }
     }

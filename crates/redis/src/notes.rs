@@ -7,6 +7,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate_proto::Instance;
+
 use super::Voter;
 use super::error::{VoterError, VoterErrorKind};
 use super::scope::{Keys, Scope};
@@ -116,6 +118,12 @@ struct WriteRequest<'a> {
 }
 
 impl Voter {
+    /// The last memory to which this process has copied the notes of other voters. Locked during a copy.
+    #[must_use]
+    pub fn memory_with_notes(&self) -> &tokio::sync::Mutex<Option<Instance>> {
+        &self.root.memory_with_notes
+    }
+
     /// Writes notes of the first of these kinds if any are given, and returns all notes of each kind, newest first, in
     /// one request. Listeners of the scope `notify` are notified.
     ///

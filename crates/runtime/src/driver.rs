@@ -54,6 +54,7 @@ use super::in_flight::InFlight;
 use super::metrics_sink::{MetricEvent, MetricsSink};
 use super::port::{ScopedVoter, Work};
 use super::predecessor::Predecessor;
+use super::steering::PauseCheck;
 use super::turns::Turns;
 use super::verify::Rounds;
 use super::voter_health::VoterHealth;
@@ -70,6 +71,7 @@ pub(crate) struct TaskInputs {
     pub(crate) member: Option<u64>,
     pub(crate) lock_log: Option<LockLog>,
     pub(crate) turns: Option<Box<Turns>>,
+    pub(crate) pause_check: Option<Arc<PauseCheck>>,
     pub(crate) admitted: Admitted,
     pub(crate) rounds: Rounds,
 }
@@ -115,13 +117,13 @@ impl<W: Work> Driver<W> {
         work: W,
         metrics_sink: Arc<dyn MetricsSink>,
     ) -> Result<Self, random::Error> {
-        let TaskInputs { handle, progress, member, lock_log, turns, admitted, rounds } = inputs;
+        let TaskInputs { handle, progress, member, lock_log, turns, pause_check, admitted, rounds } = inputs;
         let ElectionSettings { candidate_info, timing, drain_timeout, .. } = settings;
         let voter_health = VoterHealth::new(candidate_info, voters.iter().map(|one| one.voter.log()));
         Ok(Self {
             core,
             follow_ups: FollowUps::default(),
-            in_flight: InFlight::new(voters, timing.voter_timeout)?,
+            in_flight: InFlight::new(voters, timing, pause_check)?,
             admitted,
             last_turn: clock::now().at,
             desired: DesiredState::INITIAL,

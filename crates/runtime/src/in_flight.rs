@@ -10,14 +10,15 @@ use std::time::Duration;
 
 use quorate_host::random;
 use quorate_proto::{
-    Ballot, ClockReading, Instance, KnownVoter, Moment, RequestId, VoterIndex, VoterRequest, VoterResponse,
-    VoterSet,
+    Ballot, ClockReading, Instance, KnownVoter, Moment, RequestId, Timing, VoterIndex, VoterRequest,
+    VoterResponse, VoterSet,
 };
 use quorate_redis::{Reply, Warnings};
 
 use super::metrics_sink::OperationKind;
 use super::port::{BoxFuture, ScopedVoter};
 use super::randomness::SystemRandomness;
+use super::steering::{NoteStore, PauseCheck, PauseCopy};
 
 /// How many requests may be on their way to one voter. Within one voter timeout a candidate sends one or two polls, a
 /// renewal, and, to a silent voter, a grant and a release per attempt; attempts leave silent voters out and pause
@@ -42,9 +43,22 @@ pub(super) struct CompletedRequest {
     pub(super) reply: Reply,
 }
 
+/// What a request needs besides being sent.
+#[derive(Clone, Copy)]
+pub(super) enum Handling {
+    Plain,
+    /// A release that waits for so long.
+    Delayed(Duration),
+    /// The confirm of an attempt, which must not be won in a pause.
+    Confirmation,
+    /// A join with a floor, after which the voter speaks for the pauses.
+    Floor(PauseCopy),
+}
+
 pub(super) struct InFlight {
     voters: Arc<[ScopedVoter]>,
     timeout: Duration,
+    pause_check: Option<Arc<PauseCheck>>,
     randomness: SystemRandomness,
     open: Vec<(SentRequest, BoxFuture<Reply>)>,
     /// How many of them, from the oldest on, have been sent.
@@ -52,32 +66,50 @@ pub(super) struct InFlight {
 }
 
 impl InFlight {
-    pub(super) fn new(voters: Arc<[ScopedVoter]>, timeout: Duration) -> Result<Self, random::Error> {
-        Ok(Self { voters, timeout, randomness: SystemRandomness::new()?, open: Vec::new(), sent_count: 0 })
+    pub(super) fn new(
+        voters: Arc<[ScopedVoter]>,
+        timing: &Timing,
+        pause_check: Option<Arc<PauseCheck>>,
+    ) -> Result<Self, random::Error> {
+        Ok(Self {
+            voters,
+            timeout: timing.voter_timeout,
+            pause_check,
+            randomness: SystemRandomness::new()?,
+            open: Vec::new(),
+            sent_count: 0,
+        })
     }
 
-    /// Adds a request. [`next`](Self::next) sends it, at once or `after` a while, and returns its response.
+    /// Adds a request. [`next`](Self::next) sends it, and returns its response.
     pub(super) fn send(
         &mut self,
         sent: SentRequest,
         mut request: VoterRequest,
         who: Arc<str>,
-        after: Option<Duration>,
+        handling: Handling,
     ) {
         self.randomness.complete(&mut request);
         let in_flight = self.open.iter().filter(|(open, _)| open.voter == sent.voter).count();
         let timeout = self.timeout;
-        let voter = self.voters.get(sent.voter).filter(|_| in_flight < IN_FLIGHT_PER_VOTER);
-        let asking: BoxFuture<Reply> = match (voter, after) {
-            (Some(voter), None) => voter.send_request(request, who, timeout),
-            (Some(voter), Some(after)) => {
-                let voter = voter.clone();
-                Box::pin(async move {
-                    tokio::time::sleep(after).await;
-                    voter.send_request(request, who, timeout).await
-                })
+        let Some(place) = self.voters.get(sent.voter).filter(|_| in_flight < IN_FLIGHT_PER_VOTER) else {
+            return self.open.push((sent, Box::pin(async { Reply::unsent() })));
+        };
+        let asking = place.send_request(request, who, timeout);
+        let asking: BoxFuture<Reply> = match (handling, &self.pause_check) {
+            (Handling::Delayed(by), _) => Box::pin(async move {
+                tokio::time::sleep(by).await;
+                asking.await
+            }),
+            (Handling::Confirmation, Some(check)) => {
+                Box::pin(Arc::clone(check).guard(sent.voter, place.scope.election().to_owned(), asking))
             }
-            (None, _) => Box::pin(async { Reply::unsent() }),
+            (Handling::Floor(copy), _) => Box::pin(copy.before(
+                asking,
+                place.voter.clone(),
+                NoteStore::new(self.voters.to_vec(), timeout),
+            )),
+            (Handling::Plain | Handling::Confirmation, _) => asking,
         };
         self.open.push((sent, asking));
     }

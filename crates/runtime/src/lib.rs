@@ -150,6 +150,8 @@ pub struct ElectionTask {
     member: Option<u64>,
     lock_log: Option<LockLog>,
     turns: Option<Box<turns::Turns>>,
+    /// `None` for a lock of a library or an agent, which no pause concerns.
+    pause_check: Option<Arc<steering::PauseCheck>>,
     admitted: driver::Admitted,
 }
 
@@ -186,6 +188,7 @@ impl ElectionTask {
             member: None,
             lock_log: None,
             turns: None,
+            pause_check: None,
             admitted: driver::Admitted::default(),
         }
     }
@@ -250,6 +253,7 @@ impl ElectionTask {
             member: self.member,
             lock_log: self.lock_log,
             turns: self.turns,
+            pause_check: self.pause_check,
             admitted: self.admitted,
             rounds: verify::Rounds::new(self.control.inbox()),
         };

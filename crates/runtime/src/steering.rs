@@ -2,8 +2,8 @@
 //! (`scheduler`) does this for any number of candidacies (`candidacy`), each of which is a single election or a set.
 //!
 //! All of it is in notes at the voters (protocol.md §8). They decide when this candidate asks for a lease, and whether
-//! it hands over; the voters decide who gets the lease. So no note can make two leaders, and a candidate that cannot
-//! read the notes takes part as if there were none.
+//! it hands over; the voters decide who gets the lease. So no note can make two leaders, and a candidate without the
+//! right to read the notes takes part as if there were none.
 
 mod candidacy;
 mod change_log;
@@ -18,6 +18,8 @@ mod note_store;
 mod notice;
 mod operator_requests;
 mod pacing;
+mod pause_check;
+mod pause_copy;
 mod placement;
 mod ports;
 mod rebalancer;
@@ -46,8 +48,10 @@ pub use self::history_query::{
     replicate as replicate_history,
 };
 pub use self::local_candidate::Preference;
-pub use self::note_store::{BulkReader, ListedSet, NoteStore};
+pub use self::note_store::{BulkReader, ListedSet, NoteStore, StoredPause};
 pub use self::operator_requests::{MAX_PAUSES, OperatorRequests, Pause, Switchover, SwitchoverCause};
+pub(super) use self::pause_check::PauseCheck;
+pub(super) use self::pause_copy::PauseCopy;
 pub(super) use self::ports::{EventPort, Schedulers, SteeringPort};
 pub use self::refusal::SwitchoverError;
 pub use self::rollout::{MAX_TRIALS, Revision, RevisionStanding, RevisionStatus, TrialTimeout, WorkPolicy};

@@ -3,18 +3,20 @@
 //! Promise: an election counts as free only if a quorum of voters has shown that.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
+use quorate_host::clock;
 use quorate_redis::{Survey, VoterErrorKind};
 
-use crate::client::{AdminClient, leader, may_be_led};
+use super::vacancy::Vacancy;
+use crate::client::{AdminClient, leader};
 use crate::format_1::LegacyRecords;
 use crate::status::report::{Report, State};
 use crate::voters::AT_ONCE;
 use crate::wording::{leader_with_term, some_of};
 
-/// How often the elections are listed. A candidate that does not know of the pause yet may win one that was free, so
-/// they are listed again when none is left. That is enough, because leaders hand over only when all others know of the
-/// pause. Locks go on, so further lists might never be empty.
+/// How often the elections are listed. A candidate of an earlier version may win one that was free, and so may any while
+/// a voter has lost the pause. So they are listed again when none is left. Locks go on, so further lists might never be empty.
 const LISTS: usize = 2;
 
 /// The slots of one name, or the elections of the key prefix that somebody holds.
@@ -22,6 +24,7 @@ pub(super) struct Awaited {
     is_all: bool,
     elections: BTreeMap<String, Seen>,
     lists_left: usize,
+    vacancy: Vacancy,
     /// No quorum has responded to the last request for a list.
     is_list_missing: bool,
 }
@@ -35,15 +38,21 @@ enum Seen {
     Free,
     /// By this leader.
     Led(String),
-    /// Its record has a holder. It was not polled, because others are still led.
+    /// Its record has a holder at some voter, but no leader is known.
     Held,
-    /// Too few voters have responded.
+    /// Too few voters have responded, or know enough.
     Unknown,
 }
 
 impl Awaited {
-    pub(super) fn new(is_all: bool) -> Self {
-        Self { is_all, elections: BTreeMap::new(), lists_left: LISTS, is_list_missing: false }
+    pub(super) fn new(is_all: bool, ttl: Duration) -> Self {
+        Self {
+            is_all,
+            elections: BTreeMap::new(),
+            lists_left: LISTS,
+            vacancy: Vacancy::new(ttl),
+            is_list_missing: false,
+        }
     }
 
     /// Whether nobody leads any more.
@@ -76,6 +85,7 @@ impl Awaited {
         };
         let names: Vec<&str> = names.iter().map(String::as_str).collect();
         let (first, rest) = names.split_at(names.len().min(AT_ONCE));
+        let sent = clock::now().at;
         let mut reports: Vec<Report> = client.voters.reports(first).await;
         if reports.iter().any(|report| report.leader.is_some()) {
             // Polls of thousands would delay the releases that they wait for.
@@ -83,15 +93,19 @@ impl Awaited {
         } else {
             reports.extend(client.voters.reports::<Report>(rest).await);
         }
+        let polled = sent..clock::now().at;
         for report in &reports {
-            self.record(&report.election, Seen::of(report));
+            let seen =
+                if self.vacancy.is_free(report, &polled) { Seen::Free } else { Seen::of_unfree(report) };
+            self.record(&report.election, seen);
         }
         Ok(())
     }
 
     /// Awaits the elections of a new list, and returns them.
     async fn list(&mut self, client: &AdminClient) -> Result<Vec<String>, Forbidden> {
-        let names = if self.is_all { held(client).await? } else { Some(client.slots().collect()) };
+        let names =
+            if self.is_all { held(client, &mut self.vacancy).await? } else { Some(client.slots().collect()) };
         self.is_list_missing = names.is_none();
         if let Some(names) = names {
             self.lists_left = self.lists_left.saturating_sub(1);
@@ -104,7 +118,7 @@ impl Awaited {
     async fn unreleased(&mut self, client: &AdminClient) -> Result<Vec<String>, Forbidden> {
         let mut names: Vec<String> = self.elections.keys().cloned().collect();
         if names.len() > AT_ONCE
-            && let Some(held) = held(client).await?
+            && let Some(held) = held(client, &mut self.vacancy).await?
         {
             for released in names.extract_if(.., |name| !held.contains(name)) {
                 self.record(&released, Seen::Free);
@@ -125,19 +139,18 @@ impl Awaited {
 }
 
 impl Seen {
-    fn of(report: &Report) -> Self {
-        if report.state == State::NoQuorum {
-            Self::Unknown
-        } else if may_be_led(report) {
-            Self::Led(leader(report).as_ref().map_or_else(|| "somebody".to_owned(), leader_with_term))
-        } else {
-            Self::Free
+    fn of_unfree(report: &Report) -> Self {
+        match leader(report) {
+            Some(leader) => Self::Led(leader_with_term(&leader)),
+            None if report.state == State::NoQuorum => Self::Unknown,
+            None if report.voter.iter().any(|voter| voter.held_record.is_some()) => Self::Held,
+            None => Self::Unknown,
         }
     }
 }
 
-/// The elections of the key prefix whose record has a holder at some voter; `None` if no quorum responds.
-async fn held(client: &AdminClient) -> Result<Option<BTreeSet<String>>, Forbidden> {
+/// The elections of the key prefix whose record has a holder at some voter; `None` if no quorum shows them all.
+async fn held(client: &AdminClient, vacancy: &mut Vacancy) -> Result<Option<BTreeSet<String>>, Forbidden> {
     let timeout = client.voters.timeout;
     // The memory lists the elections of legacy records, too.
     let none = LegacyRecords::default();
@@ -149,7 +162,11 @@ async fn held(client: &AdminClient) -> Result<Option<BTreeSet<String>>, Forbidde
         |names: Vec<&str>| client.voters.all().first().is_some_and(|one| one.scope.lists().is_quorum(names));
     let surveys = surveyed.iter().filter_map(|one| Some((one.name.as_str(), one.result.as_ref().ok()?)));
     let surveys: Vec<(&str, &Survey)> = surveys.filter(|(_, survey)| survey.is_complete).collect();
-    if is_quorum(surveys.iter().map(|(name, _)| *name).collect()) {
+    let sent = clock::now().at;
+    let report = client.poll().await;
+    let complete = vacancy.complete_voters(&report, &(sent..clock::now().at));
+    let is_complete = |name: &&str| complete.iter().any(|voter| report.voter[voter].name == *name);
+    if is_quorum(surveys.iter().map(|(name, _)| *name).filter(is_complete).collect()) {
         let records = surveys.iter().flat_map(|(_, survey)| survey.records());
         let held = records.filter(|(_, record)| !record.is_released);
         return Ok(Some(held.map(|(election, _)| election.to_owned()).collect()));

@@ -224,6 +224,7 @@ impl Report {
             voter.lease_remaining_ms = None;
             voter.record_version = None;
             voter.has_record = false;
+            voter.held_record = None;
             if let Some(memory) = &mut voter.memory {
                 memory.age_ms = memory.age_ms.min(memory.needed_age_ms) / memory.needed_age_ms.max(1);
             }

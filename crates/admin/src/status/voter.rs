@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_proto::{
-    Ballot, LeaseKey, Observation, RecordLocation, Standing, Term, TrustServers, VoterList, VoterResponse,
-    observer_wait, whole_ms,
+    Ballot, LeaseKey, Observation, RecordLocation, RecordVersion, Standing, Term, TrustServers, VoterList,
+    VoterResponse, observer_wait, whole_ms,
 };
 use quorate_redis::{Details, VoterLists};
 use quorate_runtime::{ForeignKey, printable};
@@ -133,6 +133,9 @@ pub struct VoterReport {
     /// Whether there is a record of this name. Without one, the version is that of the record that was removed last.
     #[serde(skip)]
     pub has_record: bool,
+    /// The record and its ttl, unless it is released.
+    #[serde(skip)]
+    pub(crate) held_record: Option<(RecordVersion, Duration)>,
     /// Whether it can grant a name that nobody holds.
     pub memory: Option<MemoryReport>,
     /// How long the poll took.
@@ -209,6 +212,9 @@ pub(super) fn voter(
         term: observation.map(|observation| observation.term),
         record_version: observation.map(|observation| observation.seen.version),
         has_record: observation.is_some_and(|observation| observation.location != RecordLocation::Nowhere),
+        held_record: observation
+            .filter(|shown| !shown.seen.released)
+            .map(|shown| (shown.seen, shown.ttl.unwrap_or_default())),
         memory: observation.map(|observation| MemoryReport {
             has_floor: observation.memory.has_floor,
             age_ms: whole_ms(observation.memory.age),

@@ -8,10 +8,11 @@ use quorate_proto::{
 use super::follow_ups::FollowUp;
 use super::leadership::Victory;
 use super::{Driver, Releasing, inertness};
-use crate::in_flight::SentRequest;
+use crate::in_flight::{Handling, SentRequest};
 use crate::metrics_sink::{AttemptResult, MetricEvent, OperationKind};
 use crate::observed::CandidateActivity;
 use crate::port::Work;
+use crate::steering::PauseCopy;
 
 impl<W: Work> Driver<W> {
     /// Carries out an action. If that sends a confirm, adds its voter to `asked_to_confirm`.
@@ -118,7 +119,14 @@ impl<W: Work> Driver<W> {
         let sent =
             SentRequest { id, voter, operation: OperationKind::from(&request.operation), at, over, releases };
         self.debug_log.request(&sent, &self.reporter);
-        self.in_flight.send(sent, *request, self.attempts.holder_info(), delay);
+        let handling = match request.operation {
+            Operation::Confirm { .. } if !self.leadership.is_leading() => Handling::Confirmation,
+            Operation::Join { instance, floor: Some(_), .. } => {
+                Handling::Floor(PauseCopy::plan(&self.core, voter, instance))
+            }
+            _ => delay.map_or(Handling::Plain, Handling::Delayed),
+        };
+        self.in_flight.send(sent, *request, self.attempts.holder_info(), handling);
     }
 
     fn verified(&mut self, now: Moment, request: u64, term: Option<Term>) {

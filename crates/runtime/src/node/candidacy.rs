@@ -51,8 +51,9 @@ impl Candidacy {
     pub(super) fn join(&self, settings: ElectionSettings) -> (JoinedElection, Arc<ElectionEntry>) {
         let CandidacyState { node, member, directory, port, entries } = &*self.shared;
         let takes_turns = settings.policy.takes_turns();
-        let task = ElectionTask::new(settings).as_member(directory.is_set().then_some(*member));
-        // Only the scheduler ends this wait, so nobody leads in a pause, however busy the scheduler is.
+        let mut task = ElectionTask::new(settings).as_member(directory.is_set().then_some(*member));
+        task.pause_check = Some(port.pause_check());
+        // Only the scheduler ends this wait, when it knows who goes first.
         task.control.defer(Duration::MAX);
         task.handle.report_events_to(port.events());
         let entry_id = EntryId {

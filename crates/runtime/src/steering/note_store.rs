@@ -12,7 +12,9 @@ use futures_util::future::join_all;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_host::clock;
 use quorate_proto::VoterList;
-use quorate_redis::{Note, NotesAbout, NotesKey, Notification, Retention, Scope, VoterError, VoterLists};
+use quorate_redis::{
+    Note, NotesAbout, NotesKey, Notification, Retention, Scope, VoterError, VoterErrorKind, VoterLists,
+};
 use ring::digest::{Context, SHA256};
 use tokio::sync::mpsc;
 
@@ -75,6 +77,17 @@ pub struct NoteStore {
     timeout: Duration,
 }
 
+/// Where a pause is stored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StoredPause {
+    /// Every attempt that begins from now on reads it.
+    AtQuorum,
+    /// Voters are silent, or have lost it.
+    AtFewer,
+    /// Its time is up, or an operator has ended it.
+    Ended,
+}
+
 /// One voter's notes, kind by kind.
 type Kinds = Result<Vec<Vec<Note>>, VoterError>;
 
@@ -124,7 +137,7 @@ impl NoteStore {
     }
 
     /// The voters, and which of them decide.
-    fn list(&self) -> VoterList {
+    pub(super) fn list(&self) -> VoterList {
         self.lists().list()
     }
 
@@ -191,6 +204,18 @@ impl NoteStore {
         self.is_quorum(&read)
     }
 
+    /// Writes operator requests to one voter, and returns all that it has. A user without the right to notes gets none.
+    pub(super) async fn exchange_requests(
+        &self,
+        voter: usize,
+        notes: &[Note],
+    ) -> Result<Vec<Note>, VoterError> {
+        match self.exchange_at(&self.places[voter], &[NoteKind::Requests], notes, false).await {
+            Err(error) if error.kind == VoterErrorKind::NoPerm => Ok(Vec::new()),
+            kinds => Ok(kinds?.pop().unwrap_or_default()),
+        }
+    }
+
     /// The candidates that have responded lately, the highest priority first.
     pub async fn candidates(&self) -> Vec<CandidateStatus> {
         let responses = self.exchange(&[NoteKind::Candidates], &[]).await;
@@ -214,13 +239,30 @@ impl NoteStore {
 
     /// Reads the operator requests, and writes them to the voters that lack them, as a running candidate would.
     pub async fn replicate_requests(&self) {
+        self.restore(&mut OperatorRequests::default()).await;
+    }
+
+    /// Writes the pause of `note` again where a voter lacks it, and returns how it was found. `requests` collects what is read.
+    pub async fn keep_pause(&self, note: &Note, requests: &mut OperatorRequests) -> StoredPause {
+        requests.learn(clock::now().at, slice::from_ref(note));
+        let mut responses = self.restore(requests).await;
+        let now = clock::now().at;
+        if !requests.is_in_force(&note.name, now) {
+            return StoredPause::Ended;
+        }
+        responses.retain(|(_, notes)| requests.is_latest_among(&note.name, notes));
+        if self.is_quorum(&responses) { StoredPause::AtQuorum } else { StoredPause::AtFewer }
+    }
+
+    /// Returns what each voter had before.
+    async fn restore(&self, requests: &mut OperatorRequests) -> Vec<(usize, Vec<Note>)> {
         let responses = first_kinds(self.exchange(&[NoteKind::Requests], &[]).await);
-        let mut requests = OperatorRequests::default();
         let now = clock::now().at;
         for (_, notes) in &responses {
             requests.learn(now, notes);
         }
-        self.replicate(&requests, &responses).await;
+        self.replicate(requests, &responses).await;
+        responses
     }
 
     /// The same for the history. `lacking` returns what is missing in the notes of a voter.

@@ -126,6 +126,29 @@ impl OperatorRequests {
         self.0.iter().filter(move |(_, known)| known.is_in_force(now)).map(|(name, _)| name.as_str())
     }
 
+    /// Whether the request of the note with this name has not ended.
+    pub(super) fn is_in_force(&self, name: &str, now: Moment) -> bool {
+        self.0.get(name).is_some_and(|known| known.is_in_force(now))
+    }
+
+    /// Whether a voter with these notes has the latest one of this name.
+    pub(super) fn is_latest_among(&self, name: &str, notes: &[Note]) -> bool {
+        self.0
+            .get(name)
+            .is_some_and(|known| notes.iter().any(|note| note.name == name && note.text == known.text))
+    }
+
+    /// Whether the election would be paused after these notes were added.
+    pub(super) fn is_paused_with(&self, notes: &[Note], election: &str, now: Moment) -> bool {
+        let names = [pause_of(None), pause_of(Some(election))];
+        let known = names.iter().filter_map(|name| Some((name.clone(), self.0.get(name)?.clone())));
+        let mut pauses = Self(known.collect());
+        for note in notes.iter().filter(|note| names.contains(&note.name)) {
+            pauses.learn(now, std::slice::from_ref(note));
+        }
+        pauses.pause(election, now).is_some()
+    }
+
     /// Whether the voters can keep a pause of this election. One that replaces another needs no room.
     #[must_use]
     pub fn has_room_for_pause(&self, election: &str, now: Moment) -> bool {

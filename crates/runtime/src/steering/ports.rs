@@ -17,7 +17,7 @@ use tokio_util::sync::CancellationToken;
 use super::candidacy::Steering;
 use super::note_store::NoteStore;
 use super::scheduler::{self, CandidacyId, Command};
-use super::{Change, SteeringSettings, Switcher};
+use super::{Change, PauseCheck, SteeringSettings, Switcher};
 use crate::events::ElectionEvent;
 use crate::handle::ElectionHandle;
 use crate::port::ScopedVoter;
@@ -46,6 +46,7 @@ struct SchedulerHandle {
     runtime: runtime::Id,
     lane: Lane,
     note_store: NoteStore,
+    pause_check: Arc<PauseCheck>,
     /// Unbounded: an election adds a few commands in its life, and one when its leader changes. The scheduler takes
     /// them at once, because it never waits for a voter.
     commands: mpsc::UnboundedSender<Command>,
@@ -90,9 +91,11 @@ impl Schedulers {
         }
         let note_store = NoteStore::new(voters(), voter_timeout);
         let (commands, queue) = mpsc::unbounded_channel();
-        task::spawn(scheduler::run(note_store.clone(), queue));
+        let pause_check = PauseCheck::new(note_store.clone());
+        task::spawn(scheduler::run(note_store.clone(), Arc::clone(&pause_check), queue));
         let next_id = AtomicU64::new(0);
-        let scheduler = Arc::new(SchedulerHandle { runtime, lane, note_store, commands, next_id });
+        let scheduler =
+            Arc::new(SchedulerHandle { runtime, lane, note_store, pause_check, commands, next_id });
         all.push(Arc::downgrade(&scheduler));
         scheduler
     }
@@ -101,6 +104,10 @@ impl Schedulers {
 impl SteeringPort {
     pub(crate) fn change(&self, change: Change) {
         self.scheduler.send(Command::Change(self.id, change));
+    }
+
+    pub(crate) fn pause_check(&self) -> Arc<PauseCheck> {
+        Arc::clone(&self.scheduler.pause_check)
     }
 
     pub(crate) fn events(&self) -> EventPort {

@@ -25,7 +25,7 @@ use super::history_recorder::Recorder;
 use super::note_store::{NoteStore, NotesRead, Reading};
 use super::pacing::{self, DEBOUNCE, TICK};
 use super::rebalancer::MembersRead;
-use super::{Change, LAST_NOTES_TIMEOUT};
+use super::{Change, LAST_NOTES_TIMEOUT, PauseCheck};
 
 /// How many candidacies share a request. The server is blocked while it answers, for a few milliseconds.
 const MAX_BATCH: usize = 100;
@@ -61,6 +61,7 @@ enum Done {
 
 struct Scheduler {
     note_store: NoteStore,
+    pause_check: Arc<PauseCheck>,
     candidacies: Candidacies,
     jobs: FuturesUnordered<BoxFuture<'static, Done>>,
     /// The jobs that write the last notes of candidacies. The task does not end before them.
@@ -78,12 +79,17 @@ struct Scheduler {
 }
 
 /// Runs until [`Command::Stop`], and until the last notes are written.
-pub(super) async fn run(note_store: NoteStore, commands: mpsc::UnboundedReceiver<Command>) {
+pub(super) async fn run(
+    note_store: NoteStore,
+    pause_check: Arc<PauseCheck>,
+    commands: mpsc::UnboundedReceiver<Command>,
+) {
     let (recorder, recording) = Recorder::new(note_store.clone());
     let (listener, notifications) = mpsc::channel(1);
     note_store.listen(&listener);
     let scheduler = Scheduler {
         note_store: note_store.clone(),
+        pause_check,
         candidacies: Candidacies::new(recorder),
         jobs: FuturesUnordered::new(),
         tombstones: FuturesUnordered::new(),
@@ -117,6 +123,7 @@ impl Scheduler {
             tokio::select! {
                 biased;
                 Some(_) = notifications.recv() => self.on_notification(),
+                () = self.pause_check.found() => self.read_requests_at(uptime(clock::now().at) + DEBOUNCE),
                 Some(done) = self.jobs.next() => self.on_done(done),
                 Some(()) = self.tombstones.next() => {}
                 first = commands.recv() => {
@@ -283,6 +290,9 @@ impl Scheduler {
     }
 
     fn learn(&mut self, read: &NotesRead, readers: &[CandidacyId]) {
+        for (_, notes) in &read.requests {
+            self.pause_check.learn(notes);
+        }
         // Only a roster that came in one response with the requests is as new as these.
         let readers = if read.is_split { &[] } else { readers };
         self.candidacies.learn(read.requests.iter().map(|(_, notes)| notes.as_slice()), readers);

@@ -10,7 +10,7 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, join, join_all};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_proto::{ListStage, VoterSet};
-use quorate_redis::{Note, NotesKey, Scope, Voter, VoterError, VoterLists};
+use quorate_redis::{Note, NotesKey, Scope, Voter, VoterError, VoterErrorKind, VoterLists};
 use tokio_util::sync::CancellationToken;
 
 use super::{NoteKind, NoteStore};
@@ -49,7 +49,7 @@ pub(in crate::steering) struct NotesRead {
     lists: Vec<ListRead>,
     /// By the number of the voter.
     pub(in crate::steering) requests: Vec<(usize, Vec<Note>)>,
-    /// The voters that have responded, if only to refuse.
+    /// The voters that have shown their operator requests, or deny this user the right to them.
     responded: Vec<usize>,
     /// They are a quorum.
     pub(in crate::steering) is_informed: bool,
@@ -153,7 +153,7 @@ impl NotesRead {
                 Err(_) => {}
             }
         }
-        if requests.as_ref().err().is_none_or(VoterError::is_refusal) {
+        if requests.as_ref().err().is_none_or(|error| error.kind == VoterErrorKind::NoPerm) {
             self.responded.push(voter);
         }
         self.requests.extend(requests.ok().map(|notes| (voter, notes)));

@@ -79,7 +79,11 @@ async fn the_retry_of_a_refused_batch_does_not_list_a_candidate_that_has_ended()
     let (commands, queue) = mpsc::unbounded_channel();
     commands.send(voter.start(1)).unwrap();
     commands.send(voter.start(2)).unwrap();
-    tokio::spawn(scheduler::run(voter.note_store.clone(), queue));
+    tokio::spawn(scheduler::run(
+        voter.note_store.clone(),
+        crate::steering::PauseCheck::new(voter.note_store.clone()),
+        queue,
+    ));
     eventually("the batch has come", || voter.calls() == 1).await;
     commands.send(Command::End(1)).unwrap();
     // After the batch and the tombstone, a call for each list and one for the operator requests.
@@ -99,7 +103,11 @@ async fn a_request_waits_behind_only_a_part_of_a_thousand_tombstones() {
         commands.send(Command::End(member)).unwrap();
     }
     // The scheduler sends all that it can without a response or a timer, for which the runtime would have to run.
-    let mut scheduler = pin!(unconstrained(scheduler::run(voter.note_store.clone(), queue)));
+    let mut scheduler = pin!(unconstrained(scheduler::run(
+        voter.note_store.clone(),
+        crate::steering::PauseCheck::new(voter.note_store.clone()),
+        queue
+    )));
     for _ in 0..20 {
         assert!(scheduler.as_mut().now_or_never().is_none());
     }

@@ -1,0 +1,62 @@
+//! Decides from polls whether a name can have a holder. Pure.
+//!
+//! Promise: a name counts as free only at a quorum of voters that a candidate could take. So a grant counts as held even
+//! without a confirmation or a lease key, and an emptied voter proves nothing until the leases that it forgot are over.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::time::Duration;
+
+use quorate_proto::{Moment, RecordVersion, VoterIndex, VoterSet, observer_wait};
+
+use crate::status::report::Report;
+use crate::status::voter::VoterReport;
+
+/// From before a poll was sent until after its responses had arrived.
+pub(super) type PollTime = Range<Moment>;
+
+/// What has stayed the same from poll to poll.
+pub(super) struct Vacancy {
+    ttl: Duration,
+    /// Since when each voter has responded without a memory that is old enough.
+    young: BTreeMap<VoterIndex, Moment>,
+    /// Since when each held record has had its version.
+    held: BTreeMap<(String, VoterIndex), (RecordVersion, Moment)>,
+}
+
+impl Vacancy {
+    pub(super) fn new(ttl: Duration) -> Self {
+        Self { ttl, young: BTreeMap::new(), held: BTreeMap::new() }
+    }
+
+    pub(super) fn is_free(&mut self, report: &Report, polled: &PollTime) -> bool {
+        let complete = self.complete_voters(report, polled);
+        let is_free = |&voter: &VoterIndex| {
+            let Some((version, ttl)) = report.voter[voter].held_record else {
+                return complete.contains(voter) || report.members.contains(voter);
+            };
+            let watched = self.held.entry((report.election.clone(), voter)).or_insert((version, polled.end));
+            if watched.0 != version {
+                *watched = (version, polled.end);
+            }
+            polled.start.observer_elapsed(watched.1)
+                >= observer_wait(if ttl.is_zero() { self.ttl } else { ttl })
+        };
+        report.list.is_quorum(report.answering.iter().filter(is_free).collect())
+    }
+
+    /// The voters that have a record of every lease that still relies on them.
+    pub(super) fn complete_voters(&mut self, report: &Report, polled: &PollTime) -> VoterSet {
+        let is_young =
+            |voter: VoterIndex| !report.voter[voter].memory.is_some_and(|memory| memory.is_old_enough());
+        self.young.retain(|&voter, _| report.answering.contains(voter) && is_young(voter));
+        let is_complete = |&voter: &VoterIndex| {
+            let VoterReport { memory, .. } = &report.voter[voter];
+            let needed =
+                memory.map_or(observer_wait(self.ttl), |memory| Duration::from_millis(memory.needed_age_ms));
+            !is_young(voter)
+                || polled.start.observer_elapsed(*self.young.entry(voter).or_insert(polled.end)) >= needed
+        };
+        report.answering.iter().filter(is_complete).collect()
+    }
+}
