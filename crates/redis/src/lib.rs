@@ -1,7 +1,7 @@
 //! One configured Redis server as a voter: one request, one response, within a time limit.
 //!
-//! [`Voter::send_request`] ends when the server has been silent for its timeout, and the server executes a request at most once.
-//! Without a well-formed response the result is *silent* or *replica*, with a
+//! [`Voter::send_request`] ends when the server has been silent for its timeout, and the server executes a request at most once,
+//! except for a release. Without a well-formed response the result is *silent* or *replica*, with a
 //! [`VoterError`] that says why. This module decides nothing. All elections of a process share a [`Voter`].
 
 mod admin;

@@ -9,6 +9,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use quorate_host::{clock, task};
 use quorate_proto::{Ballot, Moment, Operation, VoterResponse};
+use tokio::sync::oneshot;
 
 use super::{Scope, Voter, lock};
 
@@ -33,21 +34,39 @@ struct OwedRelease {
     ballot: Ballot,
     timeout: Duration,
     expires: Moment,
+    acknowledged: oneshot::Sender<()>,
 }
 
 impl Voter {
-    /// Repeats a release in the background until it is acknowledged, for at most `ttl`.
+    /// Repeats a release in the background until it is acknowledged, for at most `ttl`. The result tells of the
+    /// acknowledgement, and may be dropped.
     ///
     /// Must be called inside a tokio runtime.
-    pub fn repeat_release(&self, scope: Scope, ballot: Ballot, timeout: Duration, ttl: Duration) {
+    #[must_use]
+    pub fn repeat_release(
+        &self,
+        scope: Scope,
+        ballot: Ballot,
+        timeout: Duration,
+        ttl: Duration,
+    ) -> oneshot::Receiver<()> {
+        let (acknowledged, acknowledgement) = oneshot::channel();
         let key_prefix = Arc::clone(&self.key_prefix);
         let mut owed = lock(&self.root.owed_releases);
-        owed.push(OwedRelease { key_prefix, scope, ballot, timeout, expires: clock::now().at.plus(ttl) });
+        owed.push(OwedRelease {
+            key_prefix,
+            scope,
+            ballot,
+            timeout,
+            expires: clock::now().at.plus(ttl),
+            acknowledged,
+        });
         if owed.task.strong_count() == 0 {
             let running = Arc::new(());
             owed.task = Arc::downgrade(&running);
             task::spawn(repeat(self.clone(), running));
         }
+        acknowledgement
     }
 }
 
@@ -80,6 +99,9 @@ impl OwedRelease {
         let is_missed = matches!(reply.response, VoterResponse::Silent | VoterResponse::Replica);
         if is_missed {
             lock(&voter.root.owed_releases).push(self);
+        } else {
+            // Only a process that ends waits for it.
+            let _ = self.acknowledged.send(());
         }
         !is_missed
     }

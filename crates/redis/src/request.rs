@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::try_join;
-use quorate_host::clock;
+use quorate_host::{clock, task};
 use quorate_proto::{ListVersion, Moment, Operation, ServerUse, VoterRequest, VoterResponse};
 
 use super::batches::PendingReply;
@@ -106,11 +106,22 @@ impl Call<'_> {
 
     /// Connects, and does what has to come before the operation.
     async fn prepare(&mut self, voter: &Voter) -> Result<Arc<VoterConnection>, VoterError> {
+        self.release_on_suspect(&voter.shared());
         let connection = voter.connection(self.timeout).await?;
         self.connection = Some((Arc::clone(&connection), clock::now().at));
         let may_be_unused = !lock(&voter.shared().known).has_seen_floor;
         self.is_server_used = connection.prepare(&self.request.operation, may_be_unused).await?;
         Ok(connection)
+    }
+
+    /// A stalled server reads it later, when this process may have ended. A second release does no harm.
+    fn release_on_suspect(&self, shared: &ConnectedVoter) {
+        if matches!(self.request.operation, Operation::Release { .. })
+            && let Some(suspect) = shared.connected().filter(|open| open.liveness.suspect_for().is_some())
+        {
+            let pending = suspect.send_request(self.scoped_request(""), self.timeout);
+            task::spawn(tokio::time::timeout(self.timeout, pending));
+        }
     }
 
     fn scoped_request(&self, who: &str) -> ScopedRequest {

@@ -95,7 +95,7 @@ struct Driver<W> {
     queueing: Queueing,
     attempts: Attempts,
     leadership: Leadership<W>,
-    /// A release whose result has not been logged yet.
+    /// The last release, until its result is logged; for longer if a voter has missed it.
     releasing: Option<Box<Releasing>>,
     linger: Linger,
 

@@ -14,6 +14,7 @@ use quorate_proto::{
     VoterResponse, VoterSet,
 };
 use quorate_redis::{Reply, Warnings};
+use tokio::sync::oneshot;
 
 use super::metrics_sink::OperationKind;
 use super::port::{BoxFuture, ScopedVoter};
@@ -58,6 +59,7 @@ pub(super) enum Handling {
 pub(super) struct InFlight {
     voters: Arc<[ScopedVoter]>,
     timeout: Duration,
+    ttl: Duration,
     pause_check: Option<Arc<PauseCheck>>,
     randomness: SystemRandomness,
     open: Vec<(SentRequest, BoxFuture<Reply>)>,
@@ -74,6 +76,7 @@ impl InFlight {
         Ok(Self {
             voters,
             timeout: timing.voter_timeout,
+            ttl: timing.ttl,
             pause_check,
             randomness: SystemRandomness::new()?,
             open: Vec::new(),
@@ -143,18 +146,15 @@ impl InFlight {
         Some(Box::new(CompletedRequest { sent, reply }))
     }
 
-    /// Leaves a release that has not reached its voter to the process.
+    /// Leaves a release that has not reached its voter to the process. The result tells of its acknowledgement.
     pub(super) fn repeat_if_missed(
         &self,
         CompletedRequest { sent, reply }: &CompletedRequest,
-        ttl: Duration,
-    ) {
-        if let (Some(ballot), VoterResponse::Silent | VoterResponse::Replica) =
-            (sent.releases, &reply.response)
-        {
-            let ScopedVoter { voter, scope } = &self.voters[sent.voter];
-            voter.repeat_release(scope.clone(), ballot, self.timeout, ttl);
-        }
+    ) -> Option<oneshot::Receiver<()>> {
+        let is_missed = matches!(reply.response, VoterResponse::Silent | VoterResponse::Replica);
+        let ballot = sent.releases.filter(|_| is_missed)?;
+        let ScopedVoter { voter, scope } = &self.voters[sent.voter];
+        Some(voter.repeat_release(scope.clone(), ballot, self.timeout, self.ttl))
     }
 
     /// What another election has read from a voter, if that can replace a poll.

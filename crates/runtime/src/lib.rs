@@ -204,8 +204,8 @@ impl ElectionTask {
     }
 
     /// Campaigns, leads and campaigns again until the shutdown token is cancelled. Then stops the work, releases, and
-    /// returns when the voters have acknowledged that or the voter timeout has passed. A standby returns at once, a
-    /// lock once it has left its marks.
+    /// returns when the voters have acknowledged that or the voter timeout has passed; without a quorum, after 2 s. A
+    /// standby returns at once, a lock once it has left its marks.
     ///
     /// Must be called within the tokio runtime that runs it.
     ///

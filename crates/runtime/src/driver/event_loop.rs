@@ -107,6 +107,9 @@ pub(crate) async fn run<W: Work>(mut running: Box<Running<W>>) -> Result<(), Ele
         }
         driver.handle_or_keep(now, woken);
     }
+    if let Some(releasing) = driver.releasing.take() {
+        Box::pin(releasing.outlast_outage(&driver.core)).await;
+    }
     Ok(())
 }
 

@@ -52,7 +52,11 @@ impl<W: Work> Driver<W> {
     fn on_response(&mut self, now: Now, completed: &CompletedRequest) {
         let CompletedRequest { sent, reply: Reply { response, received, .. } } = completed;
         self.debug_log.response(completed, self.core.is_electing(), &self.reporter);
-        self.in_flight.repeat_if_missed(completed, self.timing().ttl);
+        if let (Some(repeated), Some(releasing)) =
+            (self.in_flight.repeat_if_missed(completed), &mut self.releasing)
+        {
+            releasing.record_missed(&completed.sent, repeated);
+        }
         let event = Event::Response { id: sent.id, received: *received, response: *response };
         let list = self.reporter.handle.candidate_info().voters.list();
         // After a later list the voter has done and shown nothing, and the core asks again.

@@ -1,15 +1,19 @@
 //! Follows a release, and logs its result once all voters have responded or timed out.
+//! A process that ends waits a little longer if no successor could be elected.
 
 use std::time::Duration;
 
+use futures_util::FutureExt;
+use futures_util::stream::{FuturesUnordered, StreamExt};
+use quorate_host::clock;
 use quorate_proto::{
-    Ballot, Candidate, LeaseKey, Observation, Operation, RecordVersion, Standing, Term, VoterIndex,
+    Ballot, Candidate, LeaseKey, Moment, Observation, Operation, RecordVersion, Standing, Term, VoterIndex,
     VoterRequest, VoterResponse, VoterSet, VoterView,
 };
+use tokio::sync::oneshot;
 
 use super::reporter::Reporter;
-use crate::in_flight::{CompletedRequest, InFlight};
-use crate::metrics_sink::OperationKind;
+use crate::in_flight::{CompletedRequest, InFlight, SentRequest};
 
 /// A leader that hands over releases a quorum of voters first, and the rest this much later. On a local network the
 /// next leader is elected by then, and releases that it does not need take no CPU time from the election (ADR 0005).
@@ -17,6 +21,8 @@ pub(super) const REMAINING_RELEASES_DELAY: Duration = Duration::from_millis(5);
 /// Only voters with at most this round trip let the rest wait. An election at others outlasts [`REMAINING_RELEASES_DELAY`], and the
 /// rest may be nearer.
 const MAX_NEAR_ROUND_TRIP: Duration = Duration::from_millis(2);
+/// For how long after its release a process that ends keeps trying. The chart and `inject` leave that much of a grace period.
+const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A leadership whose lease is being released.
 pub(super) struct Releasing {
@@ -24,11 +30,27 @@ pub(super) struct Releasing {
     ballot: Ballot,
     asked: VoterSet,
     heard: VoterSet,
+    is_logged: bool,
+    missed: Vec<MissedRelease>,
+}
+
+/// A release that the process repeats.
+struct MissedRelease {
+    voter: VoterIndex,
+    sent: Moment,
+    acknowledgement: oneshot::Receiver<()>,
 }
 
 impl Releasing {
     pub(super) fn new(term: Term, ballot: Ballot) -> Self {
-        Self { term, ballot, asked: VoterSet::EMPTY, heard: VoterSet::EMPTY }
+        Self {
+            term,
+            ballot,
+            asked: VoterSet::EMPTY,
+            heard: VoterSet::EMPTY,
+            is_logged: false,
+            missed: Vec::new(),
+        }
     }
 
     /// Records a request that is about to be sent. Returns a delay for a release if enough others are under way to elect the
@@ -74,7 +96,7 @@ impl Releasing {
     ) {
         // A voter that lost its data holds nothing any more. A voter may be asked twice.
         let is_heard = matches!(reply.response, VoterResponse::Released | VoterResponse::Amnesia);
-        if is_heard && sent.operation == OperationKind::Release && self.asked.contains(sent.voter) {
+        if is_heard && sent.releases == Some(self.ballot) && self.asked.contains(sent.voter) {
             self.heard.insert(sent.voter);
         }
         if core.list().for_leases().is_quorum(self.heard.among(granted)) {
@@ -82,9 +104,45 @@ impl Releasing {
         }
     }
 
-    /// Logs the result of the release, once no more acknowledgements are expected.
-    pub(super) fn log_result(&self, reporter: &Reporter) {
-        let Self { term, ballot: _, asked, heard } = *self;
+    pub(super) fn record_missed(&mut self, request: &SentRequest, acknowledgement: oneshot::Receiver<()>) {
+        let SentRequest { voter, at: sent, releases, .. } = *request;
+        if releases == Some(self.ballot) && self.missed.iter().all(|missed| missed.voter != voter) {
+            self.missed.push(MissedRelease { voter, sent, acknowledgement });
+        }
+    }
+
+    pub(super) fn is_repeated(&self) -> bool {
+        !self.missed.is_empty()
+    }
+
+    /// Waits until a quorum of voters is free of the ballot, within [`EXIT_TIMEOUT`].
+    pub(super) fn outlast_outage(self, core: &Candidate) -> impl Future<Output = ()> + use<> {
+        let list = core.list().for_leases();
+        let never_held = list.asked().without(self.asked);
+        let mut free =
+            self.heard.with(never_held.iter().filter(|&voter| core.voter(voter).reachable).collect());
+        let waited =
+            self.missed.first().map_or(EXIT_TIMEOUT, |first| clock::now().at.leader_elapsed(first.sent));
+        let acknowledged = |MissedRelease { voter, acknowledgement, .. }| {
+            acknowledgement.map(move |result| result.ok().map(|()| voter))
+        };
+        let mut pending: FuturesUnordered<_> = self.missed.into_iter().map(acknowledged).collect();
+        let freeing = async move {
+            while !list.is_quorum(free)
+                && let Some(voter) = pending.next().await
+            {
+                free = free.with(voter.into_iter().collect());
+            }
+        };
+        tokio::time::timeout(EXIT_TIMEOUT.saturating_sub(waited), freeing).map(drop)
+    }
+
+    /// Logs the result of the first try, once.
+    pub(super) fn log_result(&mut self, reporter: &Reporter) {
+        if std::mem::replace(&mut self.is_logged, true) {
+            return;
+        }
+        let Self { term, asked, heard, .. } = *self;
         let election = reporter.election();
         let silent = asked.without(heard);
         if heard.is_empty() {

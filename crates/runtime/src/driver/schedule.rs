@@ -137,9 +137,10 @@ impl<W: Work> Driver<W> {
     }
 
     fn log_release(&mut self) {
-        if let Some(releasing) = self.releasing.take() {
+        if let Some(releasing) = &mut self.releasing {
             releasing.log_result(&self.reporter);
         }
+        self.releasing.take_if(|releasing| !releasing.is_repeated());
     }
 
     fn keep_place_in_queue(&mut self) {
