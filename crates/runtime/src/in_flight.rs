@@ -13,7 +13,7 @@ use quorate_proto::{
     Ballot, ClockReading, Instance, KnownVoter, Moment, RequestId, Timing, VoterIndex, VoterRequest,
     VoterResponse, VoterSet,
 };
-use quorate_redis::{Reply, Warnings};
+use quorate_redis::{Reply, VoterErrorKind, Warnings};
 use tokio::sync::oneshot;
 
 use super::metrics_sink::OperationKind;
@@ -25,6 +25,8 @@ use super::steering::{NoteStore, PauseCheck, PauseCopy};
 /// renewal, and, to a silent voter, a grant and a release per attempt; attempts leave silent voters out and pause
 /// longer and longer. A request beyond the limit ends as silent at once: the core repeats what matters.
 const IN_FLIGHT_PER_VOTER: usize = 16;
+/// The part of the ttl for which a renewal waits for a slow voter. After that the work has had to stop.
+const SLOW_RENEWAL_OF_TTL: u32 = 2;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct SentRequest {
@@ -52,6 +54,8 @@ pub(super) enum Handling {
     Delayed(Duration),
     /// The confirm of an attempt, which must not be won in a pause.
     Confirmation,
+    /// The confirm of a leader.
+    Renewal,
     /// A join with a floor, after which the voter speaks for the pauses.
     Floor(PauseCopy),
 }
@@ -60,6 +64,8 @@ pub(super) struct InFlight {
     voters: Arc<[ScopedVoter]>,
     timeout: Duration,
     ttl: Duration,
+    /// The voters at which a request has timed out since the last confirm that was answered in time.
+    slow: VoterSet,
     pause_check: Option<Arc<PauseCheck>>,
     randomness: SystemRandomness,
     open: Vec<(SentRequest, BoxFuture<Reply>)>,
@@ -77,6 +83,7 @@ impl InFlight {
             voters,
             timeout: timing.voter_timeout,
             ttl: timing.ttl,
+            slow: VoterSet::EMPTY,
             pause_check,
             randomness: SystemRandomness::new()?,
             open: Vec::new(),
@@ -94,7 +101,12 @@ impl InFlight {
     ) {
         self.randomness.complete(&mut request);
         let in_flight = self.open.iter().filter(|(open, _)| open.voter == sent.voter).count();
-        let timeout = self.timeout;
+        // A late acknowledgement still proves a renewal from when it was sent (rule 6). Half of the places are left to others.
+        let waits_longer = matches!(handling, Handling::Renewal)
+            && self.slow.contains(sent.voter)
+            && in_flight < IN_FLIGHT_PER_VOTER / 2;
+        let timeout =
+            if waits_longer { self.timeout.max(self.ttl / SLOW_RENEWAL_OF_TTL) } else { self.timeout };
         let Some(place) = self.voters.get(sent.voter).filter(|_| in_flight < IN_FLIGHT_PER_VOTER) else {
             return self.open.push((sent, Box::pin(async { Reply::unsent() })));
         };
@@ -112,7 +124,7 @@ impl InFlight {
                 place.voter.clone(),
                 NoteStore::new(self.voters.to_vec(), timeout),
             )),
-            (Handling::Plain | Handling::Confirmation, _) => asking,
+            (Handling::Plain | Handling::Renewal | Handling::Confirmation, _) => asking,
         };
         self.open.push((sent, asking));
     }
@@ -143,7 +155,22 @@ impl InFlight {
             self.open = Vec::new();
         }
         self.sent_count -= 1;
+        self.record_speed(&sent, &reply);
         Some(Box::new(CompletedRequest { sent, reply }))
+    }
+
+    fn record_speed(&mut self, sent: &SentRequest, reply: &Reply) {
+        if reply
+            .error
+            .as_ref()
+            .is_some_and(|error| matches!(error.kind, VoterErrorKind::Timeout | VoterErrorKind::Witnesses))
+        {
+            self.slow.insert(sent.voter);
+        } else if matches!(reply.response, VoterResponse::Confirmed { .. })
+            && reply.received.leader_elapsed(sent.at) < self.timeout
+        {
+            self.slow.remove(sent.voter);
+        }
     }
 
     /// Leaves a release that has not reached its voter to the process. The result tells of its acknowledgement.

@@ -120,7 +120,8 @@ impl<W: Work> Driver<W> {
             SentRequest { id, voter, operation: OperationKind::from(&request.operation), at, over, releases };
         self.debug_log.request(&sent, &self.reporter);
         let handling = match request.operation {
-            Operation::Confirm { .. } if !self.leadership.is_leading() => Handling::Confirmation,
+            Operation::Confirm { .. } if self.leadership.is_leading() => Handling::Renewal,
+            Operation::Confirm { .. } => Handling::Confirmation,
             Operation::Join { instance, floor: Some(_), .. } => {
                 Handling::Floor(PauseCopy::plan(&self.core, voter, instance))
             }
