@@ -286,9 +286,8 @@ impl Decision<'_> {
             }
         };
         entry.chosen.take_if(|_| is_choice_over);
-        // A switchover is over with the leadership that it is to end.
-        let switchover =
-            switchover.filter(|wanted| handle.leader(now).is_none_or(|led| led.term <= wanted.term));
+        // Another leader ends the request itself. What looks like one may be an attempt that is about to fail.
+        let switchover = switchover.filter(|wanted| leads.is_none_or(|term| term <= wanted.term));
         let placement = place(&View {
             ttl,
             is_paused: pause.is_some(),
