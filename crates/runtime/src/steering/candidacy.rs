@@ -24,6 +24,7 @@ use super::pacing::{DEBOUNCE, NextRead, TICK};
 use super::placement::{DecisionInputs, PendingActions, SteeringEntries};
 use super::rebalancer::{MembersRead, Rebalancer};
 use super::rollout::{Move, RevisionNote, Rollout};
+use super::rule::Contenders;
 use super::work_steering::{Notes, WorkSteering};
 use super::{
     Change, NOTE_TTL_INTERVALS, SteeringSettings, Switcher, all_have_read_after, first_read_limit, interval,
@@ -164,6 +165,10 @@ impl Steering {
         if self.local.candidate.heartbeat > 0 {
             self.left_store.get_or_insert_with(|| Box::new(former));
         }
+        let now = clock::now().at;
+        let has_preferred =
+            Contenders::new(&self.local.candidate, self.view.roster.present(now)).has_preferred();
+        self.entries.reserve_new_names(has_preferred, now);
         self.entries.keep_only(names);
         if let Some(rebalancer) = &mut self.rebalancer {
             rebalancer.set_elections(names.len());

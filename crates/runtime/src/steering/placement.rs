@@ -21,6 +21,11 @@ use crate::control::CandidateControl;
 use crate::events::{ElectionEvent, ElectionEventKind};
 use crate::handle::ElectionHandle;
 
+/// For how long a new name is meant for a higher priority that has yet to read it. A ConfigMap takes minutes to reach all nodes.
+const NEW_NAME_RESERVED: Duration = Duration::from_mins(10);
+/// The part of the ttl for which nobody else begins its work. After that a lower priority stands in.
+const NEW_NAME_WAITS_OF_TTL: u32 = 2;
+
 /// What a candidacy knows at one instant.
 #[derive(Clone, Copy)]
 #[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
@@ -69,6 +74,9 @@ pub(super) struct SteeringEntries {
     all: BTreeMap<EntryId, Box<SteeringEntry>>,
     /// The candidates as they were when this leader first wanted to fail back, or when they joined later.
     failback_requested: Option<Roster>,
+    /// When the names changed while a higher priority was able to lead. Its notes are listed under the names that it has
+    /// read, so it may be missing now.
+    reserved_since: Option<Moment>,
 }
 
 pub(super) struct SteeringEntry {
@@ -88,6 +96,8 @@ pub(super) struct SteeringEntry {
     /// Why that switchover was requested, if not by an operator.
     chosen_for: Option<SwitchoverCause>,
     failbacks: Retries,
+    /// Set for a new name that a higher priority should get, until that has had its chance.
+    reserved_since: Option<Moment>,
     /// The last placement, and what its handover waits for. Only a change is logged.
     logged: Option<(Placement, Option<HandoverDelay>)>,
 }
@@ -140,6 +150,7 @@ impl SteeringEntries {
             chosen: None,
             chosen_for: None,
             failbacks,
+            reserved_since: self.reserved_since,
             logged: None,
         };
         self.all.insert(id, Box::new(entry));
@@ -151,6 +162,13 @@ impl SteeringEntries {
 
     pub(super) fn keep_only(&mut self, names: &BTreeSet<String>) {
         self.all.retain(|id, _| names.contains(&id.election));
+    }
+
+    /// The names change. `has_preferred`: a higher priority could lead the former ones.
+    pub(super) fn reserve_new_names(&mut self, has_preferred: bool, now: Moment) {
+        if has_preferred {
+            self.reserved_since = Some(now);
+        }
     }
 
     /// Whether one of these requests is about one of the elections.
@@ -242,6 +260,38 @@ impl SteeringEntry {
         self.chosen.is_some() && self.chosen == self.handle.term(now)
     }
 
+    /// Ends the reservation of a new name when its time is up, or a higher priority leads it.
+    fn update_reservation(&mut self, contenders: &Contenders<'_>, now: Moment) {
+        self.reserved_since.take_if(|since| {
+            now.observer_elapsed(*since) >= NEW_NAME_RESERVED
+                || self.handle.leading_member(now).is_some_and(|leader| contenders.is_preferred(leader))
+        });
+    }
+
+    /// Notes whether a switchover has chosen this candidate for its present term, and whether that still counts.
+    fn update_choice(
+        &mut self,
+        switchover: Option<&Switchover>,
+        contenders: &Contenders<'_>,
+        inputs: &DecisionInputs<'_>,
+    ) {
+        let leads = self.handle.term(inputs.now);
+        if let Some(wanted) =
+            switchover.filter(|wanted| wanted.to == inputs.me.id && Some(wanted.term) < leads)
+        {
+            self.chosen = leads;
+            self.chosen_for = wanted.cause;
+        }
+        // Only an operator's choice outranks a priority for good. The balance must not send work back to where it was
+        // not ready.
+        let is_choice_over = match self.chosen_for {
+            None => false,
+            Some(SwitchoverCause::Trial) => !inputs.keeps_trial,
+            Some(SwitchoverCause::Unready) => self.order == Order::Campaign && contenders.has_preferred(),
+        };
+        self.chosen.take_if(|_| is_choice_over);
+    }
+
     fn has_handed_over(&self, term: Term) -> bool {
         self.last_handover.is_some_and(|handover| handover.term == term)
     }
@@ -265,27 +315,15 @@ impl Decision<'_> {
         pause: Option<&(Pause, Moment)>,
         switchover: Option<Switchover>,
     ) {
-        let DecisionInputs { now, me, is_informed, min_defer, holds_back, keeps_trial, .. } = *self.inputs;
+        let DecisionInputs { now, is_informed, min_defer, holds_back, .. } = *self.inputs;
         if pause.is_none() && !is_informed {
             return;
         }
+        entry.update_choice(switchover.as_ref(), &self.contenders, self.inputs);
+        entry.update_reservation(&self.contenders, now);
         let handle = &entry.handle;
         let ttl = entry.handle.candidate_info().ttl;
         let leads = handle.term(now);
-        if switchover.as_ref().is_some_and(|wanted| wanted.to == me.id && Some(wanted.term) < leads) {
-            entry.chosen = leads;
-            entry.chosen_for = switchover.as_ref().and_then(|wanted| wanted.cause);
-        }
-        // Only an operator's choice outranks a priority for good. The balance must not send work back to where it was
-        // not ready.
-        let is_choice_over = match entry.chosen_for {
-            None => false,
-            Some(SwitchoverCause::Trial) => !keeps_trial,
-            Some(SwitchoverCause::Unready) => {
-                entry.order == Order::Campaign && self.contenders.has_preferred()
-            }
-        };
-        entry.chosen.take_if(|_| is_choice_over);
         // Another leader ends the request itself. What looks like one may be an attempt that is about to fail.
         let switchover = switchover.filter(|wanted| leads.is_none_or(|term| term <= wanted.term));
         let placement = place(&View {
@@ -298,9 +336,13 @@ impl Decision<'_> {
             is_chosen: entry.is_chosen(now),
             may_fail_back: entry.failbacks.may_begin(now),
             holds_back,
+            stands_in: entry.reserved_since.is_some(),
         });
         let Placement { defer, hand_over, .. } = placement;
-        entry.control.defer(defer.max(min_defer));
+        let for_new_name = ttl / NEW_NAME_WAITS_OF_TTL;
+        let is_new = entry.reserved_since.is_some_and(|since| now.observer_elapsed(since) < for_new_name);
+        self.pending_actions.may_change |= is_new;
+        entry.control.defer(defer.max(min_defer).max(if is_new { for_new_name } else { Duration::ZERO }));
         entry.defers = !defer.is_zero() && defer != Duration::MAX;
         self.pending_actions.awaits_others |= entry.defers && handle.leader(now).is_none();
         let shown = pause.map(|(pause, _)| pause);
@@ -341,7 +383,8 @@ impl Decision<'_> {
         let inputs = self.inputs;
         if reason == HandoverReason::Failback {
             entry.notice = None;
-            return (!self.is_back()).then_some(HandoverDelay::Failback);
+            // The list of candidates for new names has no old note of one that has crashed.
+            return (entry.reserved_since.is_none() && !self.is_back()).then_some(HandoverDelay::Failback);
         }
         if reason == HandoverReason::Balance {
             entry.notice = None;

@@ -3,12 +3,13 @@
 //! A candidate whose revision is not proven waits longer than the others (`rollout`).
 
 use quorate_proto::Term;
-use quorate_proto::balance::Order;
+use quorate_proto::balance::{MemberId, Order};
 
 use quorate_proto::words;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::local_candidate;
 use super::operator_requests::{Switchover, SwitchoverCause};
 use super::roster::CandidateStatus;
 
@@ -107,6 +108,8 @@ pub(super) struct View<'a> {
     pub(super) may_fail_back: bool,
     /// Whether its revision is not proven, and a candidate of a proven one could lead.
     pub(super) holds_back: bool,
+    /// Whether it has only read a new name before a higher priority did.
+    pub(super) stands_in: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -130,6 +133,10 @@ impl<'a> Contenders<'a> {
         !self.preferred.is_empty()
     }
 
+    pub(super) fn is_preferred(&self, member: MemberId) -> bool {
+        self.preferred.iter().any(|one| local_candidate::member(&one.id) == Some(member))
+    }
+
     /// Those with a higher priority that want the lease back.
     pub(super) fn wanting_back(&self) -> impl Iterator<Item = &'a CandidateStatus> {
         self.preferred.iter().copied().filter(|one| one.wants_back)
@@ -137,8 +144,18 @@ impl<'a> Contenders<'a> {
 }
 
 pub(super) fn place(view: &View<'_>) -> Placement {
-    let View { ttl, is_paused, switchover, contenders, order, leads, is_chosen, may_fail_back, holds_back } =
-        *view;
+    let View {
+        ttl,
+        is_paused,
+        switchover,
+        contenders,
+        order,
+        leads,
+        is_chosen,
+        may_fail_back,
+        holds_back,
+        stands_in,
+    } = *view;
     if is_paused {
         let hand_over = leads.map(|_| HandoverReason::Pause);
         return Placement { defer: Duration::MAX, hand_over, reason: PlacementReason::Paused };
@@ -162,7 +179,9 @@ pub(super) fn place(view: &View<'_>) -> Placement {
     }
     let hand_over = if leads.is_none() || is_chosen {
         None
-    } else if may_fail_back && contenders.wanting_back().next().is_some() {
+    } else if may_fail_back
+        && (contenders.wanting_back().next().is_some() || stands_in && contenders.has_preferred())
+    {
         Some(HandoverReason::Failback)
     } else {
         (order == Order::HandOver).then_some(HandoverReason::Balance)
@@ -200,6 +219,7 @@ mod tests {
         let may_fail_back = true;
         let order = Order::Campaign;
         let view = View {
+            stands_in: false,
             ttl: TTL,
             is_paused,
             switchover,

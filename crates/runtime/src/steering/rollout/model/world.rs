@@ -424,6 +424,7 @@ impl World {
         let now = self.now;
         let leads = self.voters.lease.as_ref().filter(|lease| lease.id == me.id).map(|lease| lease.term);
         let Placement { defer, hand_over, .. } = place(&View {
+            stands_in: false,
             ttl: TTL,
             is_paused: false,
             switchover: self.voters.request.as_ref(),
