@@ -19,6 +19,8 @@ const EXPIRED: &str = "expired";
 const SETTLES_AFTER_US: u64 = 2_000_000;
 /// How many characters are left of an identity that does not fit into a note.
 const SHORTENED: usize = 60;
+/// How far a measured gap may differ from the leaders' times, in ms: by a release on its way, and by their clocks.
+const GAP_TOLERANCE_MS: f64 = 50.0;
 
 /// One leadership.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -170,6 +172,24 @@ pub(super) fn has_end(note: &Note) -> bool {
     Tenure::read(note).is_some_and(|tenure| tenure.to.is_some())
 }
 
+/// Takes each gap from the times of the two leaderships if the measured one contradicts them. A successor that was cut off
+/// or stopped has not seen when the last leader ended. `all` has the oldest first.
+pub(super) fn reconcile_gaps(all: &mut [Tenure]) {
+    let mut ends: BTreeMap<String, Option<Timestamp>> = BTreeMap::new();
+    for tenure in all {
+        let to = tenure.to.as_ref().and_then(|to| to.parse().ok());
+        let before = ends.insert(tenure.election.clone(), to).flatten();
+        if let (Some(before), Ok(from), Some(measured)) =
+            (before, tenure.from.parse::<Timestamp>(), &mut tenure.nobody_led_ms)
+        {
+            let between = from.duration_since(before).as_millis_f64().max(0.0);
+            if (between - *measured).abs() > GAP_TOLERANCE_MS {
+                *measured = between;
+            }
+        }
+    }
+}
+
 /// For how long nobody led, for people.
 #[must_use]
 pub fn gap_text(ms: f64) -> String {
@@ -205,6 +225,22 @@ mod tests {
             ended: to.map(|_| "resigned".to_owned()),
             ..Tenure::default()
         }
+    }
+
+    #[test]
+    fn a_gap_agrees_with_the_times_around_it() {
+        let at = |second| format!("2026-01-01T00:00:{second:02}.000Z");
+        let led = |election: &str, from, to, gap| Tenure {
+            election: election.to_owned(),
+            from: at(from),
+            to: Some(at(to)),
+            nobody_led_ms: Some(gap),
+            ..Tenure::default()
+        };
+        let mut all =
+            [led("a", 0, 10, 7.0), led("b", 1, 2, 8.0), led("a", 14, 20, 10_200.0), led("a", 20, 30, 0.4)];
+        reconcile_gaps(&mut all);
+        assert_eq!(all.map(|tenure| tenure.nobody_led_ms), [7.0, 8.0, 4000.0, 0.4].map(Some));
     }
 
     #[test]

@@ -9,7 +9,7 @@ use futures_util::stream::{self, StreamExt};
 use quorate_host::clock;
 use quorate_redis::{MAX_SLOTS, Note, slot_name};
 
-use super::history::{Tenure, election_of, gathered, merged};
+use super::history::{Tenure, election_of, gathered, merged, reconcile_gaps};
 use super::history_recorder::{MAX_CONCURRENT_BUCKETS, READ_DELAY};
 use super::note_store::{Bucket, NoteStore};
 use super::retention::in_order;
@@ -62,7 +62,9 @@ async fn read_slots(note_store: &NoteStore, name: Option<&str>) -> Option<Vec<Te
     if let Some(slots) = &slots {
         notes.retain(|note| election_of(note).is_some_and(|election| slots.contains(election)));
     }
-    Some(merged(&[notes]))
+    let mut history = merged(&[notes]);
+    reconcile_gaps(&mut history);
+    Some(history)
 }
 
 /// Gives each voter the leaderships that only others have. Candidates do that only for the elections that they lead.
