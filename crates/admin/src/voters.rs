@@ -9,8 +9,8 @@ use quorate_config::Config;
 use quorate_host::clock;
 use quorate_proto::{Moment, Now, Observation, Operation, RecordLocation, VoterRequest, VoterResponse};
 use quorate_redis::{GroupSurvey, Reply, Scope, Voter, VoterError, VoterLists};
-use quorate_runtime::ScopedVoter;
 use quorate_runtime::steering::NoteStore;
+use quorate_runtime::{ScopedVoter, ask_all};
 
 use crate::status::report::Report;
 use crate::status::voter::PollResult;
@@ -137,7 +137,9 @@ impl VoterClients {
         if is_fresh {
             self.look_up().await;
         }
-        join_all(self.all.iter().map(async |one| self.poll_one(one, is_fresh).await)).await
+        let polling = self.all.iter().map(|one| (one, self.poll_one(one, is_fresh))).collect();
+        let results = ask_all(polling, is_answer).await.into_iter().zip(&self.all);
+        results.map(|(result, one)| result.unwrap_or_else(|failure| unanswered(one, failure))).collect()
     }
 
     /// Polls all voters about each of these elections, and reports in the same order. A `T` that is smaller than a report
@@ -147,8 +149,13 @@ impl VoterClients {
         let mut reports = Vec::with_capacity(elections.len());
         for batch in elections.chunks(AT_ONCE) {
             let voters = self.all.iter().zip(&mut silences);
-            let polling = voters.map(|(one, silence)| self.poll_batch(one, batch, silence));
-            let mut by_voter: Vec<_> = join_all(polling).await.into_iter().map(Vec::into_iter).collect();
+            let polling = voters.map(|(one, silence)| (one, self.poll_batch(one, batch, silence))).collect();
+            let results =
+                ask_all(polling, |results| results.iter().all(is_answer)).await.into_iter().zip(&self.all);
+            let filled = results.map(|(results, one)| {
+                results.unwrap_or_else(|failure| vec![unanswered(one, failure); batch.len()])
+            });
+            let mut by_voter: Vec<_> = filled.map(Vec::into_iter).collect();
             for election in batch {
                 let polls: Vec<_> = by_voter.iter_mut().filter_map(Iterator::next).collect();
                 reports.push(Report::new(election, &polls).into());
@@ -180,6 +187,14 @@ impl VoterClients {
         let result = poll(voter, scope, self.timeout, is_fresh).await;
         PollResult { response: as_a_candidate_sees(result.response, self.ttl), ..result }
     }
+}
+
+fn is_answer(poll: &PollResult) -> bool {
+    matches!(poll.response, VoterResponse::Observed(_))
+}
+
+fn unanswered(ScopedVoter { voter, scope }: &ScopedVoter, failure: VoterError) -> PollResult {
+    poll_result(voter, scope, clock::now(), Reply { error: Some(failure), ..Reply::unsent() })
 }
 
 /// The response as a candidate with this ttl sees it: longer ttls than twice its own belong to other elections.

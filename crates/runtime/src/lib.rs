@@ -6,6 +6,7 @@
 //! A process may run many elections over the same voters, each with a task of its own.
 
 pub mod admission;
+mod ask_all;
 mod candidate_info;
 mod control;
 mod directory;
@@ -45,6 +46,7 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
+pub use ask_all::ask_all;
 pub use candidate_info::CandidateInfo;
 pub use control::{CandidateControl, DesiredState, ElectionProgress, ForeignRecord};
 pub use directory::{Directory, ElectionEntries, ElectionEntry, Mode};

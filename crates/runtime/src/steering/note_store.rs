@@ -23,6 +23,7 @@ pub(super) use self::quorum_read::{Announcement, NotesRead, Reading};
 use super::local_candidate;
 use super::operator_requests::OperatorRequests;
 use super::roster::{CandidateStatus, ranked};
+use crate::ask_all;
 use crate::events::Leader;
 use crate::port::ScopedVoter;
 
@@ -295,12 +296,9 @@ impl NoteStore {
 
     /// Writes an operator request to all voters, and notifies the candidates. Returns the voters that failed, and why.
     pub async fn publish(&self, note: &Note) -> Vec<(String, VoterError)> {
-        let notes = slice::from_ref(note);
-        let writing =
-            self.asked().map(|(_, place)| self.exchange_at(place, &[NoteKind::Requests], notes, true));
+        let written = self.exchange_with_all(&[NoteKind::Requests], slice::from_ref(note), true).await;
         let names = self.places.iter().map(|place| place.voter.name().to_owned());
-        let written = names.zip(join_all(writing).await);
-        written.filter_map(|(name, written)| Some((name, written.err()?))).collect()
+        names.zip(written).filter_map(|(name, written)| Some((name, written.err()?))).collect()
     }
 
     /// Names this set in the list of sets, where commands look for the candidates of one of its elections.
@@ -367,7 +365,13 @@ impl NoteStore {
     /// Writes notes of the first kind, and returns all notes of each kind, voter by voter. Retired voters come
     /// last, so to leave them out changes no number.
     async fn exchange(&self, kinds: &[NoteKind], notes: &[Note]) -> Vec<Kinds> {
-        join_all(self.asked().map(|(_, place)| self.exchange_at(place, kinds, notes, false))).await
+        self.exchange_with_all(kinds, notes, false).await
+    }
+
+    async fn exchange_with_all(&self, kinds: &[NoteKind], notes: &[Note], calls: bool) -> Vec<Kinds> {
+        let requests =
+            self.asked().map(|(_, place)| (place, self.exchange_at(place, kinds, notes, calls))).collect();
+        ask_all(requests, Result::is_ok).await.into_iter().map(Result::flatten).collect()
     }
 
     /// The same at one voter. If it `calls`, all candidates of the key prefix are notified.

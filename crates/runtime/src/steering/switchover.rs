@@ -22,6 +22,8 @@ const _: () = assert!(
 );
 /// Interval of checks for the response of a candidate.
 const POLL_INTERVAL: Duration = Duration::from_millis(30);
+/// How long the first read waits for the voters beyond a quorum.
+const LATE_VOTER_GRACE: Duration = Duration::from_millis(200);
 
 /// The request for a switchover.
 #[derive(Clone, Debug)]
@@ -139,7 +141,10 @@ pub(super) async fn prepare(
     let mut requests = OperatorRequests::default();
     let mut roster = Roster::default();
     let mut reading = note_store.read_all(false);
-    let read = reading.all().await;
+    reading.quorum().await;
+    // A voter of that quorum may have lost its notes, but a silent one must not cost its timeout.
+    let _ = tokio::time::timeout(LATE_VOTER_GRACE, reading.all()).await;
+    let read = reading.notes();
     if !note_store.is_quorum(&read.requests) {
         return Err(SwitchoverError::NoQuorum);
     }
