@@ -335,5 +335,5 @@ fn newest<'a>(answers: impl IntoIterator<Item = &'a Answer>) -> Option<&'a Membe
     answers
         .into_iter()
         .filter_map(|response| response.result.as_ref().ok())
-        .max_by_key(|response| response.witness_report.primary.epoch)
+        .max_by_key(|response| (response.witness_report.primary.epoch, !response.names_itself()))
 }

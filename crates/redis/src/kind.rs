@@ -104,6 +104,12 @@ impl ConnectedVoter {
         let epoch = if members.group.has_witnesses() { primary.epoch } else { 0 };
         let run_id = Arc::new(Mutex::new(named.run_id.clone()));
         let naming = Naming { primary: Some(primary), epoch, run_id, key_prefix: members.key_prefix.clone() };
+        // It may list itself at an address that it has left. If another node responds here, its id shows that.
+        if let Some(address) = named.asked_at.as_ref().filter(|address| **address != named.address)
+            && let Ok(connection) = self.open(address, naming.clone(), command_timeout).await
+        {
+            return Ok(connection);
+        }
         let opened = match (self.open(&named.address, naming.clone(), command_timeout).await, &named.by_ip) {
             (Err(error), Some(address)) if error.kind == VoterErrorKind::Dns => {
                 self.open(address, naming, command_timeout).await

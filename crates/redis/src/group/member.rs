@@ -35,6 +35,15 @@ pub struct MemberInfo {
     pub(super) ids: Vec<String>,
     /// Where the primary is if its host name does not resolve.
     pub(crate) by_ip: Option<Address>,
+    /// Where it was asked, if it is the primary itself.
+    pub(crate) asked_at: Option<Address>,
+}
+
+impl MemberInfo {
+    /// A node that restarts at another address goes on listing itself at the old one. The others learn the new one.
+    pub(super) fn names_itself(&self) -> bool {
+        self.witness_report.witness == self.witness_report.primary.server
+    }
 }
 
 /// The id of the node that has written this `CLUSTER NODES`.
@@ -94,6 +103,7 @@ async fn query_sentinel(
         nodes: Vec::new(),
         ids: Vec::new(),
         by_ip: None,
+        asked_at: None,
     })
 }
 
@@ -141,6 +151,7 @@ fn from_cluster_nodes(
         run_id: None,
         ids: nodes.iter().filter(|node| *node != itself).map(|node| node.id.to_owned()).collect(),
         by_ip: server(group, owner.ip, owner.port).ok().filter(|_| owner.ip != owner.host),
+        asked_at: (owner == itself).then(|| asked.clone()),
         nodes: others.filter_map(|node| server(group, node.host, node.port).ok()).collect(),
     })
 }

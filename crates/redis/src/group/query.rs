@@ -46,11 +46,11 @@ impl<'a> WitnessQuery<'a> {
         true
     }
 
-    /// A response that names the primary; if there is a choice, one with its `run_id`.
+    /// A response that names the primary; if there is a choice, that of another server, with the `run_id`.
     pub(super) fn named(&self) -> Option<&MemberInfo> {
         let naming =
             self.given().filter(|response| Some(&response.witness_report.primary) == self.primary.as_ref());
-        naming.min_by_key(|response| response.run_id.is_none())
+        naming.min_by_key(|response| (response.names_itself(), response.run_id.is_none()))
     }
 
     /// The responses in the order of the URL, then by address. A Sentinel that was also asked at its own address is there once.
