@@ -5,13 +5,14 @@ mod countdown;
 mod text;
 
 use std::io::IsTerminal;
+use std::time::Duration;
 
 use clap::Args;
 use quorate_admin::reset::{Leftover, Reset, ResetError, ResetEvent, ResetRefusal};
 use quorate_config::{Config, Loaded};
 
 use self::countdown::Countdown;
-use super::flags::{ConfigFlags, of_asking};
+use super::flags::{ConfigFlags, of_asking, positive};
 use super::{Exit, block_on, output, warned};
 
 /// Remove what the voters store for all elections of a key prefix, when nobody leads
@@ -24,6 +25,9 @@ pub(super) struct ResetArguments {
     /// A voter of the old list that is gone for good, so that nobody can lead with it; repeat it for each
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     gone: Vec<String>,
+    /// The longest ttl of any election or lock of the key prefix; replaces the 10m that a voter assumes after losing its data
+    #[arg(long, value_name = "DURATION", value_parser = positive)]
+    max_ttl: Option<Duration>,
     #[command(flatten)]
     pub(super) config: ConfigFlags,
 }
@@ -64,12 +68,12 @@ pub(super) fn execute(loaded: Loaded, arguments: &ResetArguments) -> anyhow::Res
         );
         return Ok(Exit::Usage);
     }
-    Ok(block_on(reset(&config, &arguments.gone, is_asked))?
+    Ok(block_on(reset(&config, arguments, is_asked))?
         .unwrap_or_else(|error| output::fail(&error, exit(&error))))
 }
 
-async fn reset(config: &Config, gone: &[String], is_asked: bool) -> Result<Exit, ResetError> {
-    let reset = Reset::prepare(config, gone).await?;
+async fn reset(config: &Config, arguments: &ResetArguments, is_asked: bool) -> Result<Exit, ResetError> {
+    let reset = Reset::prepare(config, &arguments.gone, arguments.max_ttl).await?;
     if reset.plan().removable.is_empty() {
         output::print(&text::nothing_there(&config.key_prefix))?;
         return Ok(print_leftovers(reset.unread().as_slice()));

@@ -47,15 +47,20 @@ pub enum ResetEvent<'a> {
 
 impl Reset {
     /// Reads the voters, and plans the removal. `gone` names the voters of stored lists that are off for good.
+    /// `max_ttl` is the longest ttl in use, and replaces the one that voters assume after a loss of data.
     ///
     /// # Errors
     ///
     /// If too few voters can be read, a candidate runs or may lead, or this version does not understand the data.
-    pub async fn prepare(config: &Config, gone: &[String]) -> Result<Self, ResetError> {
+    pub async fn prepare(
+        config: &Config,
+        gone: &[String],
+        max_ttl: Option<Duration>,
+    ) -> Result<Self, ResetError> {
         let client = ResetClient::new(config).await;
         let surveys = client.survey().await;
         let lists = VoterLists::from_settings(&config.voters);
-        let plan = plan::validate(&lists, gone, config.timing.core.ttl, &surveys)?;
+        let plan = plan::validate(&lists, gone, config.timing.core.ttl, max_ttl, &surveys)?;
         let listeners = if plan.removable.is_empty() { Vec::new() } else { client.listeners(&surveys).await };
         // Everyone who listens for release notifications is a candidate.
         for Response { name, result, .. } in &listeners {

@@ -24,6 +24,8 @@ pub struct Plan {
     pub unread: Vec<VoterFailure>,
     /// How long all data must stay unchanged: O of the longest known ttl.
     pub wait: Duration,
+    /// Whether that is the ttl which voters assume after a loss of data, and which an operator can replace.
+    pub is_ttl_assumed: bool,
     /// The lists of voters in memories and records, and the voters that have them.
     pub remembered: BTreeMap<Vec<String>, StoredList>,
     /// The largest term stored anywhere.
@@ -33,6 +35,7 @@ pub struct Plan {
 }
 
 /// Makes the plan, which removes nothing if nothing is stored. `own_ttl` counts if the voters know no longer one.
+/// `max_ttl` replaces the one that they assume.
 ///
 /// # Errors
 ///
@@ -41,6 +44,7 @@ pub(super) fn validate(
     lists: &VoterLists,
     gone: &[String],
     own_ttl: Duration,
+    max_ttl: Option<Duration>,
     surveys: &[Surveyed],
 ) -> Result<Plan, ResetRefusal> {
     let read: Vec<(&str, &Survey)> = surveys
@@ -68,14 +72,17 @@ pub(super) fn validate(
     let largest_term = read.iter().map(|(_, survey)| largest_term(survey)).max().unwrap_or(0);
     refuse_terms_ahead_of_clocks(largest_term, &read)?;
     let in_memories = read.iter().filter_map(|(_, survey)| survey.longest_ttl);
-    let longest_ttl =
-        records().filter_map(|(_, record)| record.ttl).chain(in_memories).fold(own_ttl, Duration::max);
-    let wait = observer_wait(longest_ttl.min(MAX_TTL));
+    let (assumed, used): (Vec<_>, Vec<_>) = in_memories.partition(|&ttl| ttl >= MAX_TTL);
+    let longest_used =
+        records().filter_map(|(_, record)| record.ttl).chain(used).fold(own_ttl, Duration::max);
+    let unseen = assumed.first().map(|&ttl| max_ttl.unwrap_or(ttl)).unwrap_or_default();
+    let wait = observer_wait(longest_used.max(unseen).min(MAX_TTL));
+    let is_ttl_assumed = max_ttl.is_none() && unseen > longest_used;
     let held = records().filter(|(_, record)| !record.is_released).map(|(election, _)| printable(election));
     let removable: Vec<String> =
         read.iter().filter(|(_, survey)| !survey.is_clean()).map(|(name, _)| (*name).to_owned()).collect();
     let held = held.collect();
-    Ok(Plan { removable, unread, wait, remembered, largest_term, held })
+    Ok(Plan { removable, unread, wait, is_ttl_assumed, remembered, largest_term, held })
 }
 
 fn largest_term(survey: &Survey) -> Term {
