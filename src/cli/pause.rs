@@ -85,6 +85,9 @@ With --all, elections that were also paused one by one stay paused, and are name
 Ends with 0, also if there was no pause, with 1 if the election stays paused because all of the key prefix are, and with 69 if \
 fewer than a quorum of voters answer or they store another list of voters.";
 
+pub(super) const NO_TRIAL: &str =
+    "a release during the pause gets no trial: a broken one can replace the good pods";
+
 /// For less there is `resign`; for more, stop the candidates.
 const RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(720));
 const MAX_REASON_LENGTH: usize = 200;
@@ -128,9 +131,7 @@ pub(super) fn execute(loaded: Loaded, arguments: &PauseArguments) -> anyhow::Res
         (OutputFormat::Text, None) => {}
     }
     if report.suspends_trials {
-        output::print_error(
-            "a release during the pause gets no trial: a broken one can replace the good pods",
-        );
+        output::print_error(NO_TRIAL);
     }
     Ok(Exit::Success)
 }
@@ -182,6 +183,14 @@ fn print_event(event: PauseEvent<'_>, arguments: &CommonArguments, config: &Conf
         PauseEvent::NobodyLeads => output::print_error(
             "nobody leads this election now; `quorate history --all` shows the names of others",
         ),
+        PauseEvent::UnknownName { likely } => {
+            let remedy =
+                likely.map_or_else(|| "check the name".to_owned(), |name| format!("did you mean {name}?"));
+            output::print_error(&format!(
+                "warning: {} has neither candidates nor history, so this pause stops no work; {remedy}",
+                config.election
+            ));
+        }
         PauseEvent::EmptyVoters => output::print_error(
             "these voters store nothing for this key prefix; do the candidates have the same voters and keyPrefix?",
         ),

@@ -1,6 +1,7 @@
 //! Pauses and resumes elections: nobody leads for a while, and everybody can see why.
 
 mod awaited;
+mod known_name;
 mod vacancy;
 mod waiting;
 
@@ -36,6 +37,11 @@ pub struct PauseOptions {
 pub enum PauseEvent<'a> {
     /// Nobody leads the election that is to be paused, so its name may be wrong.
     NobodyLeads,
+    /// It has neither candidates nor history, either.
+    UnknownName {
+        /// A similar name that has been led.
+        likely: Option<&'a str>,
+    },
     /// No candidate has used these voters, so they may be the wrong ones.
     EmptyVoters,
     /// A voter has not stored the request. A quorum has, and candidates copy it from there.
@@ -150,6 +156,9 @@ pub async fn pause(
     }
     if !all && !before.iter().any(may_be_led) && requests.pause(&client.election, now.at).is_none() {
         progress(PauseEvent::NobodyLeads)?;
+        if let Some(unknown) = known_name::find_unknown(&client).await {
+            progress(PauseEvent::UnknownName { likely: unknown.likely.as_deref() })?;
+        }
     }
     let pause = Pause::new(myself(), reason, now.wall_us, lasts);
     let leaders: Vec<Leader> = before.iter().filter_map(leader).collect();
@@ -186,7 +195,8 @@ pub async fn pause(
     })
 }
 
-/// Ends a pause. For one election it waits until somebody leads, for a limited time. It is not an error if there is no pause.
+/// Ends a pause. For one election with candidates it waits until somebody leads, for a limited time.
+/// It is not an error if there is no pause.
 ///
 /// # Errors
 ///
@@ -221,7 +231,8 @@ pub async fn resume(
             progress(PauseEvent::StillPaused(&still_paused))?;
         }
     }
-    let next = if ends && !all { waiting::next_leader(&client, now).await } else { None };
+    let expects_leader = ends && !all && known_name::may_have_candidates(&client).await;
+    let next = if expects_leader { waiting::next_leader(&client, now).await } else { None };
     let (leader, took_ms) = next.map(|(leader, took)| (leader, whole_ms(took))).unzip();
     let election = election.map(str::to_owned);
     Ok(PauseReport { election, is_dry_run, pause, leader, took_ms, suspends_trials: false })

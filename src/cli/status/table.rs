@@ -31,6 +31,9 @@ pub(super) fn table(report: &Report, wall_us: u64, paint: Paint) -> String {
     }
     if let Some(pause) = &report.pause {
         fact("paused", &pause.details(), Mark::Warn);
+        if report.candidates.iter().any(|candidate| candidate.revision.is_some()) {
+            fact("rollout", crate::cli::pause::NO_TRIAL, Mark::Warn);
+        }
     }
     if let Some(leader) = &report.leader {
         fact("term", &leader.leader.term.to_string(), Mark::None);

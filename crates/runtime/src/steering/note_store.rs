@@ -128,6 +128,11 @@ impl NoteStore {
         join_all(holding).await.into_iter().flatten().next().unwrap_or_else(|| self.clone())
     }
 
+    /// Whether any set of the key prefix has candidates.
+    pub async fn has_sets(&self) -> bool {
+        first_kinds(self.exchange(&[NoteKind::Sets], &[]).await).iter().any(|(_, sets)| !sets.is_empty())
+    }
+
     /// The limit for each request.
     pub(super) fn timeout(&self) -> Duration {
         self.timeout

@@ -1,0 +1,68 @@
+//! Whether anybody uses the name that an operator has given, and which other one may be meant.
+
+use quorate_redis::without_slot;
+use quorate_runtime::ask_all;
+use quorate_runtime::steering::read_settled_history;
+
+use crate::client::AdminClient;
+
+/// Of two names, between 0 and 1.
+const MIN_LIKENESS: f64 = 0.6;
+
+/// A name without candidates and without history.
+pub(super) struct UnknownName {
+    /// The most similar one that has been led.
+    pub(super) likely: Option<String>,
+}
+
+pub(super) async fn find_unknown(client: &AdminClient) -> Option<UnknownName> {
+    if may_have_candidates(client).await {
+        return None;
+    }
+    let history = read_settled_history(&client.note_store, None).await?;
+    let likely = most_similar(&client.election, history.iter().map(|tenure| without_slot(&tenure.election)));
+    (likely != Some(&client.election)).then(|| UnknownName { likely: likely.map(str::to_owned) })
+}
+
+/// The list of a set does not show its names, but its members listen for the releases of each.
+pub(super) async fn may_have_candidates(client: &AdminClient) -> bool {
+    let (listed, has_sets) = tokio::join!(client.note_store.candidates(), client.note_store.has_sets());
+    if !listed.is_empty() {
+        return true;
+    }
+    let places = client.voters.all().iter();
+    let counting = places
+        .map(|one| (one, one.voter.listeners(&one.scope, [client.election.as_str()], client.voters.timeout)));
+    let counts: Vec<_> =
+        ask_all(counting.collect(), Result::is_ok).await.into_iter().flatten().flatten().collect();
+    counts.iter().any(|listeners| listeners.own > 0 || !listeners.maybe_of.is_empty())
+        || counts.is_empty() && has_sets
+}
+
+/// `inject` names an election by namespace, kind and workload, and people type the last of these.
+fn most_similar<'a>(given: &str, names: impl Iterator<Item = &'a str>) -> Option<&'a str> {
+    let last_part = |name: &str| name.rsplit('/').next().unwrap_or(name).to_lowercase();
+    let rate = |name: &'a str| {
+        let whole = strsim::normalized_damerau_levenshtein(given, name);
+        let last = strsim::normalized_damerau_levenshtein(&last_part(given), &last_part(name));
+        (last >= MIN_LIKENESS).then_some((last + whole / 10.0, name))
+    };
+    names.filter_map(rate).max_by(|one, other| one.0.total_cmp(&other.0)).map(|(_, name)| name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_workload_or_a_typo_leads_to_its_election() {
+        let names = ["shop/deployment/billing", "orders", "shop/deployment/orders", "Orders"];
+        let found = |given| most_similar(given, names.into_iter());
+        assert_eq!(found("billing"), Some("shop/deployment/billing"));
+        assert_eq!(found("ordres"), Some("orders"));
+        assert_eq!(found("mail"), None);
+        for name in names {
+            assert_eq!(found(name), Some(name));
+        }
+    }
+}
