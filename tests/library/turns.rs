@@ -1,4 +1,4 @@
-//! Those who wait for a lock take turns: programs, tasks of one program, and `exec`.
+//! Those who wait for a lock take turns: programs, tasks of one program, and `exec`. crates/sim tests the order of programs.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -7,8 +7,7 @@ use futures_util::FutureExt;
 use nix::sys::signal::{Signal, kill};
 use quorate::{Error, Lock, LockBuilder, Voters};
 use quorate_local::LocalServer;
-use quorate_testkit::candidate::{Agent, LETTERS, Launch, Voters as Servers, children};
-use quorate_testkit::forwarder::Forwarder;
+use quorate_testkit::candidate::{Agent, Launch, Voters as Servers, children};
 use tokio::task::JoinHandle;
 
 use crate::{WAIT_TIMEOUT, block_on, connect, soon};
@@ -47,98 +46,6 @@ fn waiter(lock: LockBuilder) -> JoinHandle<u64> {
 
 async fn terms(waiters: Vec<JoinHandle<u64>>) -> Vec<u64> {
     futures_util::future::try_join_all(waiters).await.unwrap()
-}
-
-/// A busy machine may keep a waiter from running for so long that the next one passes it. So the order has to be right
-/// in one of a few rounds.
-async fn in_one_of_some_rounds(round: impl AsyncFn() -> bool) {
-    for _ in 0..4 {
-        if round().await {
-            return;
-        }
-    }
-    panic!("the order was wrong in every round");
-}
-
-async fn programs_take_turns(servers: &Servers, live: &[LocalServer]) {
-    in_one_of_some_rounds(async || {
-        let holder = connect(servers);
-        let others = [(); 7].map(|()| connect(servers));
-        let held = lock(&holder).take().await.unwrap();
-        let mut waiters = Vec::new();
-        for other in &others {
-            waiters.push(waiter(lock(other)));
-            until(|| queued(live) >= waiters.len()).await;
-        }
-        held.release().await;
-        // The holder wants it again at once, and is the last.
-        waiters.push(waiter(lock(&holder)));
-        let terms = terms(waiters).await;
-        until(|| queued(live) == 0).await;
-        terms.is_sorted()
-    })
-    .await;
-}
-
-#[test]
-fn programs_get_a_lock_in_the_order_in_which_they_began_to_wait() {
-    let servers = Servers::experienced(3, TTL);
-    block_on(programs_take_turns(&servers, &servers.servers));
-}
-
-#[test]
-fn without_the_first_voter_the_next_one_keeps_the_queue() {
-    let mut servers = Servers::experienced(3, TTL);
-    servers.servers[0].kill();
-    block_on(programs_take_turns(&servers, &servers.servers[1..]));
-}
-
-#[test]
-fn the_first_two_waiters_listen_for_releases_and_no_other() {
-    let servers = Servers::experienced(3, TTL);
-    let listeners = || {
-        let counted = servers.servers[0].command(&["PUBSUB", "NUMSUB", "quorate:{orders}:hint"]).unwrap();
-        counted.split_whitespace().last().unwrap().parse::<usize>().unwrap()
-    };
-    block_on(in_one_of_some_rounds(async || {
-        let held = lock(&connect(&servers)).take().await.unwrap();
-        let mut waiters = Vec::new();
-        for _ in 0..5 {
-            waiters.push(waiter(lock(&connect(&servers))));
-            until(|| queued(&servers.servers) >= waiters.len()).await;
-        }
-        until(|| listeners() >= 2).await;
-        let are_two = listeners() == 2;
-        held.release().await;
-        terms(waiters).await;
-        until(|| listeners() == 0).await;
-        are_two
-    }));
-}
-
-#[test]
-fn a_program_that_takes_a_lock_again_does_not_pass_a_waiter_that_is_further_away() {
-    let servers = Servers::experienced(3, TTL);
-    let far = |server: &LocalServer| Forwarder::slow(server.port(), Duration::from_millis(15));
-    let links: Vec<_> = servers.servers.iter().map(far).collect();
-    let round = async |limit| {
-        let holder = connect(&servers);
-        let other = Voters::new(LETTERS.into_iter().zip(links.iter().map(Forwarder::url))).unwrap();
-        let mut slots = Vec::new();
-        for _ in 0..limit {
-            slots.push(lock(&holder).limit(limit).take().await.unwrap());
-        }
-        let first = waiter(lock(&other));
-        until(|| queued(&servers.servers) >= 1).await;
-        slots.remove(0).release().await;
-        let terms = terms(vec![first, waiter(lock(&holder).limit(limit))]).await;
-        futures_util::future::join_all(slots.into_iter().map(Lock::release)).await;
-        until(|| queued(&servers.servers) == 0).await;
-        terms.is_sorted()
-    };
-    for limit in [1, 2] {
-        block_on(in_one_of_some_rounds(async || round(limit).await));
-    }
 }
 
 #[test]

@@ -46,10 +46,12 @@ pub enum Data {
 }
 
 impl Fault {
+    pub(crate) const KINDS: usize = 13;
+
     /// One of each kind. Faults of the network hit `links`, and the others this host or voter.
-    pub(crate) fn draw_each(rng: &mut Rng, links: Links, host: usize, voter: usize) -> [Self; 13] {
+    pub(crate) fn draw_each(rng: &mut Rng, links: Links, host: usize, voter: usize) -> [Self; Self::KINDS] {
         [
-            Self::Link(links, LinkFault::Slow(draw_ms(rng, 20..1000))),
+            Self::Link(links, LinkFault::Slow(draw_ms(rng, 64..1000))),
             Self::Link(links, LinkFault::RequestsHeld),
             Self::Link(links, LinkFault::ResponsesHeld),
             Self::Link(links, LinkFault::Partition),

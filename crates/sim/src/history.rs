@@ -1,6 +1,7 @@
 //! What users would have seen of a run, and which faults it had. All times are true ones.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::Duration;
 
 use quorate_proto::EndReason;
@@ -17,17 +18,29 @@ pub struct History {
     pub traffic_hash: u64,
     /// The leases that programs have got.
     pub tenures: Vec<Tenure>,
-    pub(crate) voters: usize,
+    pub(crate) present_voters: Range<usize>,
+    /// Empty without a change of voters.
+    pub(crate) former_voters: Range<usize>,
+    /// Each run of `change-voters`, and whether it has succeeded.
+    pub(crate) voter_changes: Vec<(Span, bool)>,
     pub(crate) faults: Vec<(Span, Fault)>,
     /// By the number of the process.
     pub(crate) exits: BTreeMap<usize, Exit>,
     pub(crate) waits: Vec<Wait>,
-    pub(crate) pauses: Vec<Pause>,
+    /// What `pause` has reported.
+    pub pauses: Vec<Pause>,
     pub(crate) switchovers: Vec<Switchover>,
     /// For each process that has long dropped all that it had of Quorate, how many tasks were left.
     pub(crate) leftover_tasks: BTreeMap<usize, usize>,
-    /// The priority of each process that takes part in the set.
-    pub(crate) set_members: BTreeMap<usize, u16>,
+    /// Of each process that campaigns.
+    pub(crate) priorities: BTreeMap<usize, u16>,
+    pub(crate) is_set: bool,
+    /// When a member has read new names.
+    pub(crate) name_changes: Vec<Duration>,
+    /// Whether each waiter is a process of its own, and waits for the same lock.
+    pub(crate) has_one_queue: bool,
+    /// When a candidate has shown a voter in its status, and the error that it gave.
+    pub(crate) voter_reports: Vec<(Duration, usize, Option<String>)>,
 }
 
 /// One lease, as its holder has seen it.
@@ -64,13 +77,14 @@ pub(crate) struct Wait {
     pub(crate) span: Span,
 }
 
+/// One run of `quorate pause`.
 #[derive(Clone, Debug)]
-pub(crate) struct Pause {
+pub struct Pause {
     pub(crate) name: String,
     /// While it may be in force.
     pub(crate) possible: Span,
     /// From the command's success until its time is up, or `resume` begins.
-    pub(crate) guaranteed: Option<Span>,
+    pub guaranteed: Option<Span>,
 }
 
 #[derive(Clone, Debug)]

@@ -3,6 +3,10 @@
 //! Promise: a seed determines the whole run. Workloads write into a [`history::History`] what users would see, and the
 //! [`oracles`] read nothing else. Races between threads, suspends, signals, TLS and replication are not simulated.
 
+#![expect(
+    clippy::disallowed_methods,
+    reason = "the clock of tokio is the true time, and tasks of the world belong to no process"
+)]
 #![expect(clippy::unwrap_used, clippy::panic, clippy::missing_panics_doc, reason = "a panic fails the run")]
 
 pub mod faults;

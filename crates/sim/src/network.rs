@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use fastrand::Rng;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::sync::oneshot;
 use tokio::time::{Sleep, sleep};
 
 use crate::time;
@@ -44,15 +45,19 @@ pub enum LinkFault {
     Forgotten,
 }
 
+/// The ends of a connection.
 #[derive(Clone, Copy)]
-pub(crate) struct Route {
+pub struct Route {
     pub(crate) process: usize,
-    pub(crate) host: usize,
-    pub(crate) voter: usize,
+    /// The number of the client's host.
+    pub host: usize,
+    /// The index of the voter.
+    pub voter: usize,
 }
 
+/// All connections of a run.
 #[derive(Clone)]
-pub(crate) struct Network(Arc<Mutex<State>>);
+pub struct Network(Arc<Mutex<State>>);
 
 struct State {
     rng: Rng,
@@ -60,6 +65,8 @@ struct State {
     faults: Vec<(Links, LinkFault)>,
     connections: BTreeMap<u64, Connection>,
     last_connection: u64,
+    /// Those who wait for a request on these links that has these bytes.
+    taps: Vec<(Links, Vec<u8>, oneshot::Sender<Route>)>,
     /// Of all bytes that were written, and their times.
     traffic: DefaultHasher,
 }
@@ -95,6 +102,9 @@ pub(crate) struct Socket {
 }
 
 impl Links {
+    /// Between all hosts and all voters.
+    pub const ALL: Self = Self { host: None, voter: None };
+
     fn contain(self, route: Route) -> bool {
         self.host.is_none_or(|host| host == route.host) && self.voter.is_none_or(|voter| voter == route.voter)
     }
@@ -108,8 +118,21 @@ impl Network {
             faults: Vec::new(),
             connections: BTreeMap::new(),
             last_connection: 0,
+            taps: Vec::new(),
             traffic: DefaultHasher::new(),
         })))
+    }
+
+    /// Sets the usual delay of each direction.
+    pub fn set_one_way_ms(&self, ms: u64) {
+        self.0.lock().unwrap().one_way_ms = ms..=ms;
+    }
+
+    /// Returns when this operation is next sent on these links. A fault that begins then holds that very request.
+    pub fn next_request(&self, links: Links, operation: &str) -> impl Future<Output = Route> + use<> {
+        let (sender, route) = oneshot::channel();
+        self.0.lock().unwrap().taps.push((links, format!("\r\n{operation}\r\n").into(), sender));
+        async { route.await.unwrap() }
     }
 
     pub(crate) fn traffic_hash(&self) -> u64 {
@@ -188,6 +211,16 @@ impl State {
         self.connections.get_mut(&number).ok_or(io::ErrorKind::ConnectionReset.into())
     }
 
+    fn tap(&mut self, route: Route, bytes: &[u8]) {
+        let has = |wanted: &[u8]| bytes.windows(wanted.len()).any(|window| window == wanted);
+        for (.., sender) in self.taps.extract_if(.., |(links, wanted, sender)| {
+            sender.is_closed() || links.contain(route) && has(wanted)
+        }) {
+            // It may have given up.
+            let _ = sender.send(route);
+        }
+    }
+
     fn wake_readers(&mut self) {
         self.connections
             .values_mut()
@@ -248,6 +281,9 @@ impl AsyncWrite for Socket {
         let mut state = self.network.0.lock().unwrap();
         let route = state.connection(self.connection)?.route;
         let arrives = time::now() + state.draw_delay(route);
+        if matches!(self.writes, Direction::Requests) {
+            state.tap(route, bytes);
+        }
         (self.connection, arrives, bytes).hash(&mut state.traffic);
         let pipe = &mut state.connection(self.connection)?.pipes[self.writes as usize];
         pipe.chunks.push_back((arrives, bytes.to_vec()));

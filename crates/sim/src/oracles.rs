@@ -1,6 +1,7 @@
 //! The rules that every run has to keep. Their limits are those of the manual: never widen one to make a run pass.
 
 mod health;
+mod placement;
 mod progress;
 mod safety;
 
@@ -27,6 +28,14 @@ pub enum Oracle {
     Switchover,
     /// Shares converge to a difference of one, and then handovers stop.
     Shares,
+    /// A higher priority gets a name first.
+    Priority,
+    /// Waiters are served in their order.
+    Order,
+    /// No error is shown for a healthy voter.
+    NoBlame,
+    /// A change of voters ends.
+    VoterChange,
 }
 
 /// What the oracles have found.
@@ -48,8 +57,12 @@ impl Verdict {
         progress::leases_are_kept(history, &mut verdict);
         progress::gaps_are_short(history, &mut verdict);
         progress::no_leftovers(history, &mut verdict);
-        progress::switchovers(history, &mut verdict);
-        progress::shares(history, &mut verdict);
+        progress::no_blame(history, &mut verdict);
+        progress::voter_changes(history, &mut verdict);
+        placement::order(history, &mut verdict);
+        placement::priorities(history, &mut verdict);
+        placement::switchovers(history, &mut verdict);
+        placement::shares(history, &mut verdict);
         verdict
     }
 

@@ -61,6 +61,7 @@ struct State {
     busy_until: Duration,
     stalled_until: Duration,
     tasks: usize,
+    turns: u64,
 }
 
 struct Task {
@@ -90,6 +91,7 @@ impl Process {
             busy_until: now,
             stalled_until: now,
             tasks: 0,
+            turns: 0,
         });
         let [shutdown, ended] = Default::default();
         Self { number, host, world, shutdown, ended, locals: Locals::default(), state }
@@ -105,6 +107,18 @@ impl Process {
     #[must_use]
     pub fn tasks(&self) -> usize {
         self.state.lock().unwrap().tasks
+    }
+
+    /// How often its tasks have been polled.
+    #[must_use]
+    pub fn turns(&self) -> u64 {
+        self.state.lock().unwrap().turns
+    }
+
+    /// Lets time pass within the present poll, as a call that blocks does.
+    pub fn block_for(&self, lasts: Duration) {
+        self.state.lock().unwrap().read_at += lasts;
+        self.stall_until(time::now() + lasts);
     }
 
     pub(crate) fn stall_until(&self, until: Duration) {
@@ -177,6 +191,7 @@ impl simulated::Task for Task {
             let mut state = self.process.state.lock().unwrap();
             if self.awaited.is_none() && turn >= state.stalled_until {
                 state.read_at = state.read_at.max(turn);
+                state.turns += 1;
                 RUNNING.set(self.process.number);
                 return Poll::Ready(());
             }

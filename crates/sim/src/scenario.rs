@@ -2,6 +2,8 @@
 //!
 //! After the faults, all hosts and a majority of the voters are healthy. The other voters may stay broken.
 
+mod unrest;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,15 +11,14 @@ use fastrand::Rng;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use tokio::sync::watch;
-use tokio::time::{sleep, sleep_until, timeout};
+use tokio::time::{sleep, sleep_until};
 use tracing::info;
 
-use crate::faults::{Fault, links_of};
+use self::unrest::Reach;
 use crate::history::History;
-use crate::network::{LinkFault, Links};
 use crate::process::Process;
-use crate::time::{self, NEVER, Span, draw_ms};
-use crate::workloads::{NAME, elections, locks, operator};
+use crate::time::{self, Span, draw_ms};
+use crate::workloads::{NAME, agent, elections, locks, operator};
 use crate::world::World;
 
 /// When faults and commands begin. New voters can vote by then.
@@ -25,6 +26,8 @@ const UNREST: Span = Duration::from_secs(15)..Duration::from_secs(100);
 const END: Duration = Duration::from_secs(150);
 /// Shares need longer to settle.
 const END_OF_SET: Duration = Duration::from_secs(220);
+/// In one run of so many, the voters compare the fast path of their script with its rules.
+const COMPARED_SEEDS: u64 = 4;
 const MAX_NAMES: usize = 7;
 
 /// What a seed has drawn.
@@ -38,7 +41,21 @@ pub struct Scenario {
     hosts: usize,
     /// So many of them have a higher priority.
     preferred: usize,
-    has_operator: bool,
+    commands: Commands,
+}
+
+/// What the operator does.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Commands {
+    None,
+    /// So many of four commands are pauses, and the others switchovers.
+    Steering {
+        pauses: u8,
+    },
+    /// From the first three voters to those from this one on.
+    VoterChange {
+        first: usize,
+    },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -51,16 +68,9 @@ enum Workload {
     },
     /// One host waits for the lock, and the others run jobs.
     Jobs,
-}
-
-/// Which voters the faults hit.
-#[derive(Clone, Copy, Debug, PartialEq)]
-enum Reach {
-    /// Always the same minority.
-    Minority,
-    /// Any, but one fault ends before the next begins.
-    InTurn,
-    Anything,
+    Agent {
+        takes_locks: bool,
+    },
 }
 
 type Names = watch::Receiver<Vec<String>>;
@@ -70,18 +80,31 @@ impl Scenario {
     #[must_use]
     pub fn draw(seed: u64) -> Self {
         let mut rng = Rng::with_seed(seed);
-        let lock = Workload::Lock { tasks: rng.usize(1..=3), limit: rng.choice([1, 1, 2]).unwrap() };
-        let workload = rng
-            .choice([Workload::Election, Workload::Election, Workload::Set, lock, lock, Workload::Jobs])
-            .unwrap();
+        let lock = Workload::Lock {
+            tasks: rng.choice([1, 1, 2, 3]).unwrap(),
+            limit: rng.choice([1, 1, 2]).unwrap(),
+        };
+        let agent = Workload::Agent { takes_locks: rng.bool() };
+        let others = [Workload::Set, lock, lock, Workload::Jobs, agent];
+        let workload = others.get(rng.usize(..9)).copied().unwrap_or(Workload::Election);
+        let commands = match (workload, rng.u8(..12)) {
+            (_, 0) => Commands::VoterChange { first: rng.choice([0, 2]).unwrap() },
+            (Workload::Election, 3..) | (Workload::Set, 8..) => {
+                Commands::Steering { pauses: rng.choice([0, 1, 4]).unwrap() }
+            }
+            _ => Commands::None,
+        };
+        // A majority that loses its data after a change is beyond the limits.
+        let is_changing = matches!(commands, Commands::VoterChange { .. });
+        let reach = rng.choice([Reach::Minority, Reach::InTurn, Reach::Anything]).unwrap();
         Self {
             seed,
             workload,
-            reach: rng.choice([Reach::Minority, Reach::InTurn, Reach::Anything]).unwrap(),
-            voters: rng.choice([3, 3, 3, 5]).unwrap(),
+            reach: if is_changing { Reach::Minority } else { reach },
+            voters: if is_changing || rng.u8(..6) == 0 { 5 } else { 3 },
             hosts: rng.usize(2..=4),
             preferred: rng.choice([0, 0, 1, 2]).unwrap(),
-            has_operator: matches!(workload, Workload::Election | Workload::Set) && rng.bool(),
+            commands,
         }
     }
 
@@ -89,18 +112,30 @@ impl Scenario {
     #[must_use]
     pub fn run(self) -> History {
         World::run(self.seed, self.voters, async |world| {
+            if self.seed.is_multiple_of(COMPARED_SEEDS) {
+                world.compare_fast_path();
+            }
+            if let Commands::VoterChange { first } = self.commands {
+                world.set_lists(0..3, first..self.voters);
+            }
             let (changes, names) = watch::channel(draw_names(&mut world.rng()));
             for host in 0..self.hosts {
-                tokio::spawn(self.keep_running(Arc::clone(world), host, names.clone()));
+                tokio::spawn(self.keep_running(
+                    Arc::clone(world),
+                    host,
+                    read_late(world.rng(), names.clone()),
+                ));
             }
             sleep(UNREST.start).await;
-            if self.has_operator {
-                tokio::spawn(self.operate(Arc::clone(world)));
+            match self.commands {
+                Commands::None => {}
+                Commands::Steering { pauses } => drop(tokio::spawn(self.steer(Arc::clone(world), pauses))),
+                Commands::VoterChange { .. } => drop(tokio::spawn(self.change_voters(Arc::clone(world)))),
             }
             if self.workload == Workload::Set {
                 tokio::spawn(change_names(world.rng(), changes));
             }
-            self.disturb(world).await;
+            unrest::disturb(world, self.reach, self.hosts).await;
             sleep_until(time::instant(if self.workload == Workload::Set { END_OF_SET } else { END })).await;
         })
     }
@@ -121,16 +156,17 @@ impl Scenario {
             Workload::Election => elections::candidate(process, priority).boxed(),
             Workload::Set => elections::set_member(process, priority, names).boxed(),
             Workload::Lock { tasks, limit } => locks::worker(process, tasks, limit).boxed(),
+            Workload::Agent { takes_locks } => agent::agent(process, takes_locks).boxed(),
             Workload::Jobs if host == 0 => locks::worker(process, 1, 1).boxed(),
             Workload::Jobs => locks::job(process).boxed(),
         }
     }
 
-    async fn operate(self, world: Arc<World>) {
+    async fn steer(self, world: Arc<World>, pauses: u8) {
         let mut rng = world.rng();
         while rest(&mut rng, 100..20_000).await {
             world.turning_points.notify_waiters();
-            if rng.u8(..3) > 0 {
+            if rng.u8(..4) >= pauses {
                 let to_host = rng.usize(..self.hosts);
                 world
                     .start(self.hosts, |process| operator::switch_over(process, to_host))
@@ -146,45 +182,24 @@ impl Scenario {
         }
     }
 
-    async fn disturb(self, world: &Arc<World>) {
-        let mut rng = world.rng();
-        let mut voters: Vec<usize> = (0..self.voters).collect();
-        rng.shuffle(&mut voters);
-        let minority = &voters[..self.voters / 2];
-        let is_confined = self.reach == Reach::Minority;
-        // Each run leaves out about half of the kinds, so that the others meet more often.
-        let kinds = rng.u16(..);
-        let aims = rng.u8(..4) > 0;
-        let max_rest_ms = rng.choice([3000, 10_000, 30_000]).unwrap();
-        while rest(&mut rng, max_rest_ms / 30..max_rest_ms).await {
-            let waits = Duration::from_secs(10).min(UNREST.end.saturating_sub(time::now()));
-            if aims && timeout(waits, world.turning_points.notified()).await.is_ok() {
-                sleep(draw_ms(&mut rng, 1..200)).await;
-            }
-            let voter = *rng.choice(if is_confined { minority } else { &voters }).unwrap();
-            let host = rng.usize(..self.hosts);
-            let links = Links {
-                host: rng.bool().then(|| rng.usize(..=self.hosts)),
-                voter: (is_confined || rng.u8(..3) > 0).then_some(voter),
-            };
-            let each = Fault::draw_each(&mut rng, links, host, voter).into_iter().enumerate();
-            let allowed: Vec<_> = each.filter(|(kind, _)| kinds >> kind & 1 == 1).collect();
-            let Some((_, fault)) = rng.choice(allowed) else { break };
-            let lasts = draw_ms(&mut rng, 100..30_000).min(UNREST.end.saturating_sub(time::now()));
-            fault.inject(world, lasts);
-            world.voters[rng.usize(..self.voters)].lock().unwrap().save();
-            if self.reach == Reach::InTurn {
-                sleep(lasts).await;
-            }
-        }
-        for &voter in minority {
-            if let Some(fault) =
-                rng.choice([None, Some(LinkFault::Reset), Some(LinkFault::Partition)]).unwrap()
-            {
-                Fault::Link(links_of(voter), fault).inject(world, NEVER);
-            }
+    async fn change_voters(self, world: Arc<World>) {
+        while !world.history().voter_changes.iter().any(|(_, has_succeeded)| *has_succeeded) {
+            sleep(draw_ms(&mut world.rng(), 1000..30_000)).await;
+            world.start(self.hosts, operator::change_voters).ended.cancelled().await;
         }
     }
+}
+
+/// Each host learns of new names at another time.
+fn read_late(mut rng: Rng, mut names: Names) -> Names {
+    let (copy, read) = watch::channel(names.borrow().clone());
+    tokio::spawn(async move {
+        while names.changed().await.is_ok() {
+            sleep(draw_ms(&mut rng, 100..10_000)).await;
+            copy.send_replace(names.borrow_and_update().clone());
+        }
+    });
+    read
 }
 
 async fn change_names(mut rng: Rng, changes: watch::Sender<Vec<String>>) {

@@ -1,7 +1,5 @@
 //! True time, as a duration since the start of the run on this thread. It moves in whole milliseconds.
 
-#![expect(clippy::disallowed_methods, reason = "tokio's paused clock is the virtual time")]
-
 use std::cell::Cell;
 use std::ops::Range;
 use std::time::Duration;

@@ -23,7 +23,7 @@ use crate::time::{self, UNIX_TIME_AT_START};
 
 pub(crate) struct Voter {
     server: Arc<Mutex<Server>>,
-    scripts: Scripts,
+    pub(crate) scripts: Scripts,
     /// What its disk has.
     saved: Keyspace,
     last_client: u64,
@@ -59,6 +59,13 @@ impl Voter {
     pub(crate) fn flush_scripts(&mut self) {
         self.scripts.by_hash.clear();
         self.server.lock().unwrap().count_call("script|flush".to_owned());
+    }
+
+    pub(crate) fn command(&mut self, words: &[&str]) -> String {
+        let words: Vec<Bytes> = words.iter().map(|word| word.as_bytes().to_vec()).collect();
+        let mut bytes = Vec::new();
+        self.run(0, &words)[0].encode(&mut bytes);
+        String::from_utf8(bytes).unwrap()
     }
 
     fn add_client(&mut self, output: mpsc::UnboundedSender<Reply>) -> u64 {

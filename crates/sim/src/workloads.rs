@@ -1,5 +1,6 @@
 //! Programs as people write them, on the public API. They record what they see.
 
+pub mod agent;
 pub mod elections;
 pub mod locks;
 pub mod operator;
@@ -7,6 +8,7 @@ pub mod operator;
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate_config::{Config, Environment, Flags};
 use quorate_library::{Leadership, Voters};
 use quorate_proto::EndReason;
 use tokio::time::sleep;
@@ -41,42 +43,84 @@ impl Drop for Waiting {
     }
 }
 
-fn connect(process: &Process) -> Voters {
-    Voters::new(process.world.urls()).unwrap()
+/// Records a lease as its holder sees it.
+struct Holding<'a> {
+    process: &'a Process,
+    index: usize,
+}
+
+impl<'a> Holding<'a> {
+    fn begin(process: &'a Process, name: &str, term: u64) -> Self {
+        info!(name, term, "work begins");
+        let tenures = &mut process.world.history().tenures;
+        tenures.push(Tenure {
+            name: name.to_owned(),
+            term,
+            host: process.host.number,
+            span: time::now()..NEVER,
+            loss: None,
+            process: process.number,
+            promised_until: time::now(),
+            last_act: None,
+        });
+        Self { process, index: tenures.len() - 1 }
+    }
+
+    fn act(&self, remaining: Duration, may_work: bool) {
+        let tenure = &mut self.process.world.history().tenures[self.index];
+        if !remaining.is_zero() {
+            tenure.promised_until = tenure.promised_until.max(time::now() + remaining);
+        }
+        if may_work {
+            tenure.last_act = Some(time::now());
+        }
+    }
+
+    /// Work takes a moment to stop.
+    async fn stop(self, reason: EndReason) {
+        let world = &self.process.world;
+        world.history().tenures[self.index].loss =
+            (reason != EndReason::Resigned).then_some((time::now(), reason));
+        world.turning_points.notify_waiters();
+        sleep(draw_ms(&mut world.rng(), 1..200)).await;
+        let tenure = &mut world.history().tenures[self.index];
+        info!(name = tenure.name, ?reason, "work ends");
+        tenure.span.end = time::now();
+    }
+}
+
+/// The voters of the world, for the library.
+#[must_use]
+pub fn connect(process: &Process) -> Voters {
+    let builder =
+        process.world.urls().fold(Voters::builder(), |builder, (name, url)| builder.voter(name, url));
+    process
+        .world
+        .former_urls()
+        .fold(builder, |builder, (name, url)| builder.former_voter(name, url))
+        .build()
+        .unwrap()
+}
+
+/// The same for the program.
+#[must_use]
+pub fn config(process: &Process) -> Config {
+    let flag = |(name, url)| format!("{name}={url}");
+    let flags = Flags {
+        voters: process.world.urls().map(flag).collect(),
+        former_voters: process.world.former_urls().map(flag).collect(),
+        ..Flags::default()
+    };
+    let environment = Environment::new([("QUORATE_ELECTION", NAME)], Some(&process.identity()));
+    quorate_config::load(&flags, &environment).unwrap().config
 }
 
 /// Works for so long, or until the lease or the process has to end. The caller releases the lease.
-async fn work(process: &Process, leadership: &Leadership, lasts: Duration) {
-    let world = &process.world;
-    let index = world.history().tenures.len();
-    info!(
-        name = leadership.election(),
-        term = leadership.term(),
-        "work begins in process {}",
-        process.number
-    );
-    world.history().tenures.push(Tenure {
-        name: leadership.election().to_owned(),
-        term: leadership.term(),
-        host: process.host.number,
-        span: time::now()..NEVER,
-        loss: None,
-        process: process.number,
-        promised_until: time::now(),
-        last_act: None,
-    });
-    let act = || {
-        let tenure = &mut world.history().tenures[index];
-        if let Some(left) = Some(leadership.remaining()).filter(|left| !left.is_zero()) {
-            tenure.promised_until = tenure.promised_until.max(time::now() + left);
-        }
-        if leadership.may_work() {
-            tenure.last_act = Some(time::now());
-        }
-    };
+pub async fn work(process: &Process, leadership: &Leadership, lasts: Duration) {
+    let holding = Holding::begin(process, leadership.election(), leadership.term());
     let acting = async {
         loop {
-            act();
+            holding.act(leadership.remaining(), leadership.may_work());
             sleep(ACT_INTERVAL).await;
         }
     };
@@ -87,9 +131,5 @@ async fn work(process: &Process, leadership: &Leadership, lasts: Duration) {
         () = sleep(lasts) => EndReason::Resigned,
         () = process.shutdown.cancelled() => EndReason::Resigned,
     };
-    world.history().tenures[index].loss = (reason != EndReason::Resigned).then_some((time::now(), reason));
-    world.turning_points.notify_waiters();
-    sleep(draw_ms(&mut world.rng(), 1..200)).await;
-    info!(name = leadership.election(), ?reason, "work ends in process {}", process.number);
-    world.history().tenures[index].span.end = time::now();
+    holding.stop(reason).await;
 }

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use fastrand::Rng;
 use quorate_host::net::Stream;
 use quorate_host::{simulated, task};
-use tokio::runtime::{Builder, LocalOptions, RngSeed, UnhandledPanic};
+use tokio::runtime::{Builder, LocalOptions};
 use tokio::sync::Notify;
 use tracing::info;
 
@@ -22,7 +23,8 @@ const MAX_HOSTS: usize = 8;
 
 /// What the tasks of a run share.
 pub struct World {
-    pub(crate) network: Network,
+    /// Between the hosts and the voters.
+    pub network: Network,
     pub(crate) voters: Vec<Arc<Mutex<Voter>>>,
     /// Notified when work has to stop, or a command begins. Faults at random instants would seldom meet these.
     pub(crate) turning_points: Notify,
@@ -36,13 +38,9 @@ pub struct World {
 impl World {
     /// Runs a script with so many new voters, and returns what has happened. Panics if any task does.
     pub fn run(seed: u64, voters: usize, script: impl AsyncFnOnce(&Arc<Self>)) -> History {
-        let runtime = Builder::new_current_thread()
-            .enable_time()
-            .start_paused(true)
-            .rng_seed(RngSeed::from_bytes(&seed.to_le_bytes()))
-            .unhandled_panic(UnhandledPanic::ShutdownRuntime)
-            .build_local(LocalOptions::default())
-            .unwrap();
+        let mut builder = Builder::new_current_thread();
+        make_repeatable(&mut builder, seed);
+        let runtime = builder.enable_time().start_paused(true).build_local(LocalOptions::default()).unwrap();
         runtime.block_on(async {
             time::start();
             let world = Arc::new(Self::new(Rng::with_seed(seed).fork(), voters));
@@ -65,7 +63,7 @@ impl World {
             hosts: (0..MAX_HOSTS).map(|number| Host::draw(number, &mut rng)).collect(),
             turning_points: Notify::new(),
             processes: Mutex::default(),
-            history: Mutex::new(History { voters, ..History::default() }),
+            history: Mutex::new(History { present_voters: 0..voters, ..History::default() }),
             rng: Mutex::new(rng),
         }
     }
@@ -82,7 +80,37 @@ impl World {
 
     /// The name and the URL of each voter.
     pub fn urls(&self) -> impl Iterator<Item = (&str, String)> {
-        VOTER_NAMES[..self.voters.len()].iter().map(|&name| (name, format!("redis://{name}.invalid")))
+        urls_of(self.history().present_voters.clone())
+    }
+
+    pub(crate) fn former_urls(&self) -> impl Iterator<Item = (&str, String)> {
+        urls_of(self.history().former_voters.clone())
+    }
+
+    /// Configures all processes for a change of voters.
+    pub fn set_lists(&self, former: Range<usize>, present: Range<usize>) {
+        let mut history = self.history();
+        history.former_voters = former;
+        history.present_voters = present;
+    }
+
+    /// Replaces a text in the scripts that the voters load from now on. They skip the fast path then.
+    pub fn plant_bug(&self, text: &'static str, replacement: &'static str) {
+        for voter in &self.voters {
+            voter.lock().unwrap().scripts.planted = Some((text, replacement));
+        }
+    }
+
+    /// Lets the voters run each request with and without the fast path, and panic if the responses or the data differ.
+    pub fn compare_fast_path(&self) {
+        for voter in &self.voters {
+            voter.lock().unwrap().scripts.compares = true;
+        }
+    }
+
+    /// Runs a command at a voter, as `redis-cli` would, and returns the reply in RESP.
+    pub fn redis(&self, voter: usize, words: &[&str]) -> String {
+        self.voters[voter].lock().unwrap().command(words)
     }
 
     /// Starts a process, which exits when its program returns.
@@ -129,4 +157,21 @@ impl World {
         tokio::spawn(voter::serve(Arc::clone(&self.voters[route.voter]), server));
         Ok(Box::new(client))
     }
+}
+
+fn urls_of<'a>(voters: Range<usize>) -> impl Iterator<Item = (&'a str, String)> {
+    VOTER_NAMES[voters].iter().map(|&name| (name, format!("redis://{name}.invalid")))
+}
+
+#[cfg(tokio_unstable)]
+fn make_repeatable(builder: &mut Builder, seed: u64) {
+    use tokio::runtime::{RngSeed, UnhandledPanic};
+    builder
+        .rng_seed(RngSeed::from_bytes(&seed.to_le_bytes()))
+        .unhandled_panic(UnhandledPanic::ShutdownRuntime);
+}
+
+#[cfg(not(tokio_unstable))]
+fn make_repeatable(_: &mut Builder, _: u64) {
+    panic!("the simulation cannot seed tokio: add --cfg=tokio_unstable to RUSTFLAGS");
 }

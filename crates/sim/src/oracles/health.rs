@@ -18,17 +18,40 @@ pub(super) fn is_healthy(history: &History, span: &Span) -> bool {
 }
 
 pub(super) fn has_majority(history: &History, span: &Span) -> bool {
-    healthy_voters(history, span) > history.voters / 2
+    [&history.present_voters, &history.former_voters].into_iter().filter(|list| !list.is_empty()).all(
+        |list| {
+            list.clone().filter(|&voter| !felt_in(history, span).any(|fault| hits(fault, voter))).count()
+                > list.len() / 2
+        },
+    )
+}
+
+/// Whether round trips took at most 2 s, and nothing else was wrong.
+pub(super) fn is_only_slow(history: &History, span: &Span) -> bool {
+    felt_in(history, span)
+        .all(|fault| matches!(fault, Fault::Link(_, LinkFault::Slow(by)) if by <= Duration::from_secs(1)))
+}
+
+/// Whether nothing at all was wrong.
+pub(super) fn is_calm(history: &History, span: &Span) -> bool {
+    felt_in(history, span).next().is_none()
+}
+
+/// Whether nothing was wrong with this voter, and all processes ran in time.
+pub(super) fn is_blameless(history: &History, voter: usize, span: &Span) -> bool {
+    !felt_in(history, span).any(|fault| hits(fault, voter) || matches!(fault, Fault::Stall(_)))
+}
+
+/// Whether a process was killed or asked to end on one of these hosts.
+pub(super) fn ends_a_process(history: &History, span: &Span, is_meant: impl Fn(usize) -> bool) -> bool {
+    felt_in(history, span)
+        .any(|fault| matches!(fault, Fault::Kill(host) | Fault::Shutdown(host) if is_meant(host)))
 }
 
 /// Whether a process has ended that may have left a ballot at a voter that is needed `later`.
 pub(super) fn has_unclean_exit(history: &History, span: &Span, later: Duration) -> bool {
     let mut exits = history.exits.values().filter(|exit| span.contains(&exit.at));
     exits.any(|exit| exit.is_killed || !has_majority(history, &(exit.at..later.max(exit.at) + RECONNECT)))
-}
-
-fn healthy_voters(history: &History, span: &Span) -> usize {
-    (0..history.voters).filter(|&voter| !felt_in(history, span).any(|fault| hits(fault, voter))).count()
 }
 
 /// The faults that had begun, and from which programs need not have recovered.

@@ -1,12 +1,11 @@
 //! The rules that hold while processes run in time and reach a healthy majority.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::iter::successors;
 use std::time::Duration;
 
 use super::health::{self, has_unclean_exit, is_healthy};
 use super::{Oracle, Verdict};
-use crate::faults::Fault;
 use crate::history::History;
 use crate::time::{NEVER, Span, TTL, overlap};
 
@@ -20,8 +19,12 @@ const RENEWAL_WINDOW: Duration = Duration::from_millis(6400);
 const UNHEARD: Duration = Duration::from_secs(15);
 /// For so long only the chosen candidate may take the lease.
 const RESERVED: Duration = Duration::from_secs(5);
-/// At the end of a run, for so long no name of a set moves.
-const SETTLED: Duration = Duration::from_secs(20);
+/// The members of a set have agreed on their shares so long after a change of names, and the wait for a higher priority is over.
+const NAMES_AGREED: Duration = Duration::from_secs(10);
+/// A voter's error is shown for so long after other requests have succeeded.
+const ERROR_SHOWN: Duration = Duration::from_secs(10);
+/// New voters join, and then the leases of the former list end.
+const VOTER_CHANGE: Duration = Duration::from_secs(35);
 const STEP: Duration = Duration::from_millis(100);
 
 pub(super) fn leases_are_kept(history: &History, verdict: &mut Verdict) {
@@ -30,7 +33,9 @@ pub(super) fn leases_are_kept(history: &History, verdict: &mut Verdict) {
         let ended = tenure.loss.map_or(ended, |(at, _)| at);
         let window = ended.saturating_sub(RENEWAL_WINDOW)..ended;
         let earlier = window.start.saturating_sub(TTL)..ended;
-        if is_healthy(history, &window) && !has_unclean_exit(history, &earlier, ended) {
+        if is_healthy(history, &window) && !has_unclean_exit(history, &earlier, ended)
+            || health::is_only_slow(history, &earlier)
+        {
             verdict.check(Oracle::LeaseKept, tenure.loss.is_none(), || format!("{tenure:?}"));
         }
     }
@@ -56,7 +61,10 @@ fn check_gap(history: &History, name: &str, gap: &Span, verdict: &mut Verdict) {
             // After a crash, a host waits for a ttl from its own first try, however late that is.
             let earlier = gap.start.saturating_sub(TTL)..window.end;
             let exits = if oracle == Oracle::Handover { &earlier } else { &window };
+            let has_new_names =
+                history.name_changes.iter().any(|&at| overlap(&(at..at + NAMES_AGREED), &window));
             is_wanted(history, name, &window)
+                && !(has_new_names && oracle == Oracle::Handover)
                 && is_healthy(history, &window)
                 && !has_unclean_exit(history, exits, window.end)
         };
@@ -93,39 +101,25 @@ pub(super) fn no_leftovers(history: &History, verdict: &mut Verdict) {
     }
 }
 
-pub(super) fn switchovers(history: &History, verdict: &mut Verdict) {
-    for switchover in &history.switchovers {
-        let Some(term) = switchover.ended_term else { continue };
-        let Some(next) = history.tenures_of(&switchover.name).find(|tenure| tenure.term > term) else {
-            continue;
-        };
-        let around = switchover.span.start.saturating_sub(2 * TTL)..switchover.span.end;
-        let ends_a_process = |(span, fault): &(Span, Fault)| {
-            matches!(fault, Fault::Kill(_) | Fault::Shutdown(_)) && overlap(span, &around)
-        };
-        if is_healthy(history, &switchover.span) && !history.faults.iter().any(ends_a_process) {
-            verdict.check(Oracle::Switchover, next.host == switchover.to_host, || {
-                format!("{switchover:?} led to {next:?}")
-            });
+pub(super) fn no_blame(history: &History, verdict: &mut Verdict) {
+    for (at, voter, error) in &history.voter_reports {
+        if history.present_voters.contains(voter)
+            && health::is_blameless(history, *voter, &(at.saturating_sub(ERROR_SHOWN)..*at))
+        {
+            verdict.check(Oracle::NoBlame, error.is_none(), || format!("voter {voter} at {at:?}: {error:?}"));
         }
     }
 }
 
-/// Operators and priorities override the balance.
-pub(super) fn shares(history: &History, verdict: &mut Verdict) {
-    let priorities: BTreeSet<_> = history.set_members.values().collect();
-    if priorities.len() != 1 || !history.switchovers.is_empty() || !history.pauses.is_empty() {
-        return;
+/// A change needs all voters.
+pub(super) fn voter_changes(history: &History, verdict: &mut Verdict) {
+    for (span, has_succeeded) in &history.voter_changes {
+        let limit = span.start + VOTER_CHANGE;
+        let around = span.start.saturating_sub(TTL)..span.end.min(limit);
+        if around.end <= history.ended && health::is_calm(history, &around) {
+            verdict.check(Oracle::VoterChange, *has_succeeded && span.end <= limit, || {
+                format!("the change of {span:?}")
+            });
+        }
     }
-    let members = history.set_members.keys().filter(|process| !history.exits.contains_key(process));
-    let share = |process| {
-        history.tenures.iter().filter(|one| one.process == process && one.span.end == NEVER).count()
-    };
-    let shares: BTreeMap<_, _> = members.map(|&process| (process, share(process))).collect();
-    let is_even = shares.values().all(|one| shares.values().all(|other| one.abs_diff(*other) <= 1));
-    let moved = history.tenures.last().map(|tenure| tenure.span.start).unwrap_or_default();
-    let is_settled = moved + SETTLED <= history.ended;
-    verdict.check(Oracle::Shares, is_even && is_settled, || {
-        format!("the shares are {shares:?} since {moved:?}")
-    });
 }

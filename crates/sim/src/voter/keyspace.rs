@@ -1,6 +1,7 @@
 //! Strings and hashes that expire, and the commands on them that Quorate uses.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use regex::bytes::Regex;
@@ -11,20 +12,20 @@ const WRONG_TYPE: &str = "WRONGTYPE Operation against a key holding the wrong ki
 
 type Hash = BTreeMap<Bytes, Bytes>;
 
-#[derive(Clone, Default)]
+#[derive(Clone, PartialEq, Default)]
 pub(super) struct Keyspace {
     entries: BTreeMap<Bytes, Entry>,
     /// By the server's wall clock.
     now_ms: i64,
 }
 
-#[derive(Clone)]
+#[derive(Clone, PartialEq)]
 struct Entry {
     value: Value,
     expires_ms: Option<i64>,
 }
 
-#[derive(Clone)]
+#[derive(Clone, PartialEq)]
 enum Value {
     Text(Bytes),
     Hash(Hash),
@@ -115,6 +116,23 @@ impl Keyspace {
             self.entries.remove(key);
         }
         Ok(result)
+    }
+}
+
+impl fmt::Display for Keyspace {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (key, Entry { value, expires_ms }) in &self.entries {
+            writeln!(f, "{}, until {expires_ms:?}", key.escape_ascii())?;
+            match value {
+                Value::Text(text) => writeln!(f, "    {}", text.escape_ascii())?,
+                Value::Hash(hash) => {
+                    for (field, text) in hash {
+                        writeln!(f, "    {} {}", field.escape_ascii(), text.escape_ascii())?;
+                    }
+                }
+            }
+        }
+        Ok(())
     }
 }
 

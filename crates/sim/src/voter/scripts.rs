@@ -11,25 +11,49 @@ use serde_json::Value as Json;
 use super::resp::{Bytes, Outcome, Reply, number};
 use super::server::Server;
 
-pub(super) struct Scripts {
+/// In dispatch.lua, and what makes it skip the fast path.
+const WITHOUT_FAST_PATH: (&str, &str) = ("pcall(answer_fast, number)", "false");
+
+pub(crate) struct Scripts {
     lua: Lua,
     run: Function,
-    pub(super) by_hash: BTreeMap<Bytes, Function>,
+    server: Arc<Mutex<Server>>,
+    pub(super) by_hash: BTreeMap<Bytes, Script>,
+    /// A text of the scripts, and what replaces it.
+    pub(crate) planted: Option<(&'static str, &'static str)>,
+    /// Whether the fast path is compared with the rules.
+    pub(crate) compares: bool,
+}
+
+pub(super) struct Script {
+    function: Function,
+    by_rules: Option<Function>,
 }
 
 impl Scripts {
     pub(super) fn new(server: Arc<Mutex<Server>>) -> Self {
         let lua = Lua::new();
-        let run =
-            lua.load(include_str!("environment.lua")).call(host_functions(&lua, server).unwrap()).unwrap();
-        Self { lua, run, by_hash: BTreeMap::new() }
+        let run = lua
+            .load(include_str!("environment.lua"))
+            .call(host_functions(&lua, Arc::clone(&server)).unwrap())
+            .unwrap();
+        Self { lua, run, server, by_hash: BTreeMap::new(), planted: None, compares: false }
     }
 
     pub(super) fn load(&mut self, text: &[u8]) -> Reply {
         let hash = sha1(text);
         self.by_hash.entry(hash.clone().into()).or_insert_with(|| {
-            let comment: &[u8] = if text.starts_with(b"#!") { b"--" } else { b"" };
-            self.lua.load([comment, text].concat()).set_name("script").into_function().unwrap()
+            let compile = |text: &str| self.lua.load(text).set_name("script").into_function().unwrap();
+            let text = str::from_utf8(text).unwrap().replacen("#!", "--", 1);
+            let by_rules = text.replace(WITHOUT_FAST_PATH.0, WITHOUT_FAST_PATH.1);
+            assert_eq!(by_rules != text, text.contains("fast_path/"), "dispatch.lua has changed");
+            match self.planted {
+                Some((from, to)) => Script { function: compile(&by_rules.replace(from, to)), by_rules: None },
+                None => Script {
+                    function: compile(&text),
+                    by_rules: (self.compares && by_rules != text).then(|| compile(&by_rules)),
+                },
+            }
         });
         Reply::bulk(hash)
     }
@@ -39,8 +63,29 @@ impl Scripts {
         let list =
             |words: &[Bytes]| self.lua.create_sequence_from(words.iter().map(LuaString::wrap)).unwrap();
         let (keys, arguments) = words.split_at(number(key_count)?);
-        Ok(to_reply(&self.run.call((script, list(keys), list(arguments))).unwrap()))
+        let call = |function| to_reply(&self.run.call((function, list(keys), list(arguments))).unwrap());
+        let Some(by_rules) = &script.by_rules else { return Ok(call(&script.function)) };
+        let server = || self.server.lock().unwrap();
+        let twin = server().without_clients();
+        let real = std::mem::replace(&mut *server(), twin);
+        let expected = call(by_rules);
+        let twin = std::mem::replace(&mut *server(), real);
+        let reply = call(&script.function);
+        assert!(
+            reply == expected && server().keyspace == twin.keyspace,
+            "the fast path differs for {}:\n{}\nThe rules:\n{}",
+            words.join(&b' ').escape_ascii(),
+            describe(&reply, &server()),
+            describe(&expected, &twin)
+        );
+        Ok(reply)
     }
+}
+
+fn describe(reply: &Reply, server: &Server) -> String {
+    let mut bytes = Vec::new();
+    reply.encode(&mut bytes);
+    format!("{}\n{}", bytes.escape_ascii(), server.keyspace)
 }
 
 fn host_functions(lua: &Lua, server: Arc<Mutex<Server>>) -> mlua::Result<Table> {

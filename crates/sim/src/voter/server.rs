@@ -14,6 +14,7 @@ use crate::time;
 pub(super) const VERSION: &str = "7.0.15";
 const WRITES: [&str; 7] = ["set", "del", "unlink", "hset", "hdel", "persist", "pexpire"];
 
+#[derive(Clone)]
 pub(super) struct Server {
     pub(super) keyspace: Keyspace,
     pub(super) clients: BTreeMap<u64, Client>,
@@ -25,6 +26,7 @@ pub(super) struct Server {
     calls: BTreeMap<String, u64>,
 }
 
+#[derive(Clone)]
 pub(super) struct Client {
     pub(super) output: UnboundedSender<Reply>,
     pub(super) channels: BTreeSet<Bytes>,
@@ -43,6 +45,11 @@ impl Server {
             started: time::now(),
             calls: BTreeMap::new(),
         }
+    }
+
+    /// A copy, whose messages nobody gets.
+    pub(super) fn without_clients(&self) -> Self {
+        Self { clients: BTreeMap::new(), ..self.clone() }
     }
 
     pub(super) fn set_time(&mut self, wall_us: i64) {
@@ -100,6 +107,7 @@ impl Server {
             "memory" => format!(
                 "maxmemory:0\r\nmaxmemory_policy:noeviction\r\nnumber_of_cached_scripts:{cached_scripts}\r\n"
             ),
+            "keyspace" => String::new(),
             "stats" => "evicted_keys:0\r\n".to_owned(),
             "persistence" => {
                 let changes: u64 = WRITES.iter().filter_map(|&name| self.calls.get(name)).sum();

@@ -10,15 +10,18 @@ use tokio::sync::watch;
 
 use super::{NAME, Waiting, connect, work};
 use crate::process::Process;
-use crate::time::NEVER;
+use crate::time::{self, NEVER};
+use crate::world::VOTER_NAMES;
 
 /// A candidate of one election.
 pub async fn candidate(process: Arc<Process>, priority: u16) {
+    process.world.history().priorities.insert(process.number, priority);
     let builder = Election::builder(NAME).identity(process.identity()).priority(priority);
     let mut election = builder.start(&connect(&process)).unwrap();
     let waiting = Waiting::new(&process, NAME);
     while let Some(leadership) = process.shutdown.run_until_cancelled(election.campaign()).await {
         lead(&process, leadership.unwrap()).await;
+        report_voters(&process, &election);
     }
     drop(waiting);
     election.end().await;
@@ -26,7 +29,8 @@ pub async fn candidate(process: Arc<Process>, priority: u16) {
 
 /// A member of a set whose names change.
 pub async fn set_member(process: Arc<Process>, priority: u16, mut names: watch::Receiver<Vec<String>>) {
-    process.world.history().set_members.insert(process.number, priority);
+    process.world.history().priorities.insert(process.number, priority);
+    process.world.history().is_set = true;
     let builder = Elections::builder(names.borrow().clone());
     let builder = builder.each(|election| election.identity(process.identity()).priority(priority));
     let mut elections = builder.start(&connect(&process)).unwrap();
@@ -40,6 +44,7 @@ pub async fn set_member(process: Arc<Process>, priority: u16, mut names: watch::
             },
             Ok(()) = names.changed() => {
                 let names = names.borrow_and_update().clone();
+                process.world.history().name_changes.push(time::now());
                 waiting.retain(|name, _| names.contains(name));
                 for name in &names {
                     waiting.entry(name.clone()).or_insert_with(|| Waiting::new(&process, name));
@@ -52,6 +57,13 @@ pub async fn set_member(process: Arc<Process>, priority: u16, mut names: watch::
     }
     drop(waiting);
     tokio::join!(elections.end(), working.collect::<()>());
+}
+
+fn report_voters(process: &Process, election: &Election) {
+    for voter in election.status().voter {
+        let index = VOTER_NAMES.iter().position(|&name| name == voter.name).unwrap();
+        process.world.history().voter_reports.push((time::now(), index, voter.error));
+    }
 }
 
 async fn lead(process: &Process, leadership: Leadership) {

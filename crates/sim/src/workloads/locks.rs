@@ -12,9 +12,15 @@ use crate::time::{NEVER, TTL, draw_ms};
 
 /// So many tasks take a lock with this limit again and again. After its shutdown the process stays, to count its tasks.
 pub async fn worker(process: Arc<Process>, tasks: usize, limit: usize) {
+    process.world.history().has_one_queue = tasks == 1 && limit == 1;
     let voters = connect(&process);
     join_all((0..tasks).map(|_| take_turns(&process, &voters, limit))).await;
     drop(voters);
+    count_leftovers(&process).await;
+}
+
+/// For a process that has dropped all that it had of Quorate.
+pub async fn count_leftovers(process: &Process) {
     sleep(2 * TTL).await;
     process.world.history().leftover_tasks.insert(process.number, process.tasks() - 1);
 }

@@ -1,14 +1,15 @@
 //! The commands of operators, each as a process of its own.
 
+use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate_admin::change_voters::{Change, ChangeEvent, ChangeMode, Operator};
 use quorate_admin::pause::{self, PauseOptions};
 use quorate_admin::switchover::{self, SwitchoverOptions};
-use quorate_config::{Config, Environment, Flags};
 use tracing::info;
 
-use super::NAME;
+use super::{NAME, config};
 use crate::history::{Pause, Switchover};
 use crate::process::Process;
 use crate::time::{self, NEVER, TTL};
@@ -58,8 +59,27 @@ pub async fn switch_over(process: Arc<Process>, to_host: usize) {
     process.world.history().switchovers.push(switchover);
 }
 
-fn config(process: &Process) -> Config {
-    let voters = process.world.urls().map(|(name, url)| format!("{name}={url}")).collect();
-    let environment = Environment::new([("QUORATE_ELECTION", NAME)], Some(&process.identity()));
-    quorate_config::load(&Flags { voters, ..Flags::default() }, &environment).unwrap().config
+/// `quorate change-voters --yes`.
+pub async fn change_voters(process: Arc<Process>) {
+    let index = process.world.history().voter_changes.len();
+    process.world.history().voter_changes.push((time::now()..NEVER, false));
+    let config = config(&process);
+    let change = Change::new(&config, &[], Some(TTL)).unwrap();
+    let result = change.run(ChangeMode::Confirmed, 3 * TTL, &mut Agreeing).await;
+    info!("change-voters: {result:?}");
+    let (span, has_succeeded) = &mut process.world.history().voter_changes[index];
+    span.end = time::now();
+    *has_succeeded = result.is_ok();
+}
+
+struct Agreeing;
+
+impl Operator for Agreeing {
+    fn notify(&mut self, _: ChangeEvent<'_>) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn confirm(&mut self) -> io::Result<bool> {
+        Ok(true)
+    }
 }

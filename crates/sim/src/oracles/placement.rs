@@ -1,0 +1,114 @@
+//! The rules for who gets a name, while processes run in time and reach a healthy majority.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::health::{self, is_healthy};
+use super::{Oracle, Verdict};
+use crate::history::{History, Wait};
+use crate::time::{NEVER, Span, TTL, overlap};
+
+/// At the end of a run, for so long no name of a set moves.
+const SETTLED: Duration = Duration::from_secs(20);
+/// A waiter has connected and entered the queue after this time.
+const QUEUED: Duration = Duration::from_millis(500);
+/// All others know of a candidate after this time, and have handed over the names for which they stood in.
+const KNOWN: Duration = Duration::from_secs(15);
+
+pub(super) fn order(history: &History, verdict: &mut Verdict) {
+    // Before that, waiters are passed over because new voters grant nothing.
+    let Some(first) = history.tenures.first().filter(|_| history.has_one_queue) else { return };
+    for tenure in &history.tenures {
+        let served = tenure.span.start;
+        let Some(own) =
+            history.waits.iter().find(|wait| wait.process == tenure.process && wait.span.end == served)
+        else {
+            continue;
+        };
+        let earlier = history.waits.iter().filter(|wait| {
+            let span = history.while_alive(wait.process, &wait.span);
+            first.span.start < span.start && span.start + QUEUED < own.span.start && own.span.start < span.end
+        });
+        for wait in earlier
+            .filter(|wait| health::is_calm(history, &(wait.span.start.saturating_sub(2 * TTL)..served)))
+        {
+            verdict.check(Oracle::Order, wait.span.end <= served, || format!("{own:?} has passed {wait:?}"));
+        }
+    }
+}
+
+/// A lower priority neither takes a name that a higher one wants, nor keeps one that it has only read first.
+pub(super) fn priorities(history: &History, verdict: &mut Verdict) {
+    let Some(highest) = history.priorities.values().max().filter(|&&priority| priority > 0) else { return };
+    let is_preferred = |process| history.priorities.get(&process) == Some(highest);
+    for tenure in &history.tenures {
+        let began = tenure.span.start;
+        let was_known = |wait: &Wait| {
+            history
+                .waits
+                .iter()
+                .any(|first| first.process == wait.process && first.span.start + KNOWN < began)
+        };
+        let rivals = history
+            .waits
+            .iter()
+            .filter(|wait| wait.name == tenure.name && is_preferred(wait.process) && was_known(wait));
+        for wait in rivals {
+            let due =
+                began.max(wait.span.start + KNOWN) + if history.is_set { KNOWN } else { Duration::ZERO };
+            let around = began.saturating_sub(2 * KNOWN)..due;
+            if due < history.while_alive(wait.process, &wait.span).end.min(history.ended)
+                && is_undisturbed(history, &around)
+            {
+                let ended = history.while_alive(tenure.process, &tenure.span).end;
+                verdict.check(Oracle::Priority, is_preferred(tenure.process) || ended < due, || {
+                    format!("{tenure:?}, although {wait:?}")
+                });
+            }
+        }
+    }
+}
+
+fn is_undisturbed(history: &History, span: &Span) -> bool {
+    is_healthy(history, span)
+        && !health::ends_a_process(history, span, |_| history.is_set)
+        && !history.switchovers.iter().any(|switchover| overlap(&switchover.span, span))
+}
+
+pub(super) fn switchovers(history: &History, verdict: &mut Verdict) {
+    for switchover in &history.switchovers {
+        let Some(term) = switchover.ended_term else { continue };
+        let Some(next) = history.tenures_of(&switchover.name).find(|tenure| tenure.term > term) else {
+            continue;
+        };
+        let around = switchover.span.start.saturating_sub(2 * TTL)..switchover.span.end;
+        if is_healthy(history, &switchover.span) && !health::ends_a_process(history, &around, |_| true) {
+            verdict.check(Oracle::Switchover, next.host == switchover.to_host, || {
+                format!("{switchover:?} led to {next:?}")
+            });
+        }
+    }
+}
+
+/// Operators and priorities override the balance.
+pub(super) fn shares(history: &History, verdict: &mut Verdict) {
+    let priorities: BTreeSet<_> = history.priorities.values().collect();
+    if !history.is_set
+        || priorities.len() != 1
+        || !history.switchovers.is_empty()
+        || !history.pauses.is_empty()
+    {
+        return;
+    }
+    let members = history.priorities.keys().filter(|process| !history.exits.contains_key(process));
+    let share = |process| {
+        history.tenures.iter().filter(|one| one.process == process && one.span.end == NEVER).count()
+    };
+    let shares: BTreeMap<_, _> = members.map(|&process| (process, share(process))).collect();
+    let is_even = shares.values().all(|one| shares.values().all(|other| one.abs_diff(*other) <= 1));
+    let moved = history.tenures.last().map(|tenure| tenure.span.start).unwrap_or_default();
+    let is_settled = moved + SETTLED <= history.ended;
+    verdict.check(Oracle::Shares, is_even && is_settled, || {
+        format!("the shares are {shares:?} since {moved:?}")
+    });
+}

@@ -1,0 +1,80 @@
+//! The faults of a random run: their kinds, their rate, and the moments at which they aim.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use fastrand::Rng;
+use tokio::time::{sleep, timeout};
+
+use super::{UNREST, rest};
+use crate::faults::{Fault, links_of};
+use crate::network::{LinkFault, Links, Route};
+use crate::time::{self, NEVER, draw_ms};
+use crate::world::World;
+
+/// Which voters the faults hit.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Reach {
+    /// Always the same minority.
+    Minority,
+    /// Any, but one fault ends before the next begins.
+    InTurn,
+    Anything,
+}
+
+/// Injects faults until the unrest is over. The host after these `hosts` is the operator's.
+pub(super) async fn disturb(world: &Arc<World>, reach: Reach, hosts: usize) {
+    let mut rng = world.rng();
+    let mut voters: Vec<usize> = (0..world.voters.len()).collect();
+    rng.shuffle(&mut voters);
+    let is_changing = !world.history().former_voters.is_empty();
+    let minority = &voters[..if is_changing { 1 } else { voters.len() / 2 }];
+    let is_confined = reach == Reach::Minority;
+    let exposed = if is_confined { minority } else { &voters };
+    // Each run has only a few kinds, so that these meet often.
+    let kinds: Vec<usize> = (0..rng.usize(1..=8)).map(|_| rng.usize(..Fault::KINDS)).collect();
+    let max_rest_ms = rng.choice([1000, 3000, 10_000, 30_000]).unwrap();
+    let max_lasts_ms = rng.choice([2000, 30_000]).unwrap();
+    while rest(&mut rng, max_rest_ms / 30..max_rest_ms).await {
+        let voter = *rng.choice(exposed).unwrap();
+        let waits = Duration::from_secs(10).min(UNREST.end.saturating_sub(time::now()));
+        let aimed = timeout(waits, aim(world, voter, &mut rng)).await.ok().flatten();
+        let sender = aimed.map_or_else(|| rng.usize(..=hosts), |route| route.host);
+        let links = Links {
+            host: (rng.u8(..3) > 0).then_some(sender),
+            voter: (is_confined || rng.bool()).then_some(voter),
+        };
+        let fault = Fault::draw_each(&mut rng, links, sender % hosts, voter)[*rng.choice(&kinds).unwrap()];
+        let lasts =
+            draw_ms(&mut rng, max_lasts_ms / 20..max_lasts_ms).min(UNREST.end.saturating_sub(time::now()));
+        fault.inject(world, lasts);
+        rng.choice(&world.voters).unwrap().lock().unwrap().save();
+        if reach == Reach::InTurn {
+            sleep(lasts).await;
+        }
+    }
+    for &voter in minority.iter().filter(|_| !is_changing) {
+        if let Some(fault) = rng.choice([None, Some(LinkFault::Reset), Some(LinkFault::Partition)]).unwrap() {
+            Fault::Link(links_of(voter), fault).inject(world, NEVER);
+        }
+    }
+}
+
+/// Waits for a moment that random instants would seldom meet. Returns the request to the voter that is then on its way.
+async fn aim(world: &World, voter: usize, rng: &mut Rng) -> Option<Route> {
+    let next = |operation| world.network.next_request(links_of(voter), operation);
+    match rng.u8(..6) {
+        0 => None,
+        1 | 2 => {
+            world.turning_points.notified().await;
+            sleep(draw_ms(rng, 1..200)).await;
+            None
+        }
+        3 => Some(next("release").await),
+        4 => Some(next("grant").await),
+        _ => {
+            next("grant").await;
+            Some(next("confirm").await)
+        }
+    }
+}

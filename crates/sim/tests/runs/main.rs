@@ -1,0 +1,91 @@
+//! Directed runs, with default timings. A seed changes its meaning with the code, so each finding gets a script here.
+
+#![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
+
+mod blocked_log;
+mod driver;
+mod pauses;
+mod placement;
+mod planted;
+mod random;
+mod releases;
+mod renewals;
+mod turns;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_sim::faults::{Data, Fault};
+use quorate_sim::history::History;
+use quorate_sim::network::{LinkFault, Links};
+use quorate_sim::process::Process;
+use quorate_sim::time::{self, NEVER, TTL};
+use quorate_sim::workloads::{NAME, connect, elections, locks, operator};
+use quorate_sim::world::World;
+use tokio::time::{sleep, timeout};
+
+const MS: Duration = Duration::from_millis(1);
+const SECOND: Duration = Duration::from_secs(1);
+/// New voters can vote after this time.
+const JOINED: Duration = Duration::from_secs(12);
+const OPERATOR: usize = 7;
+
+/// With three voters, each 1 ms away.
+fn run(script: impl AsyncFnOnce(&Arc<World>)) -> History {
+    World::run(0, 3, async |world| {
+        world.network.set_one_way_ms(1);
+        timeout(20 * TTL, script(world)).await.unwrap();
+    })
+}
+
+/// The same for a script that is a program itself.
+fn run_program<F: Future<Output = ()> + 'static>(program: impl FnOnce(Arc<Process>) -> F) {
+    run(async |world| world.start(0, program).ended.cancelled().await);
+}
+
+fn links(host: impl Into<Option<usize>>, voter: impl Into<Option<usize>>) -> Links {
+    Links { host: host.into(), voter: voter.into() }
+}
+
+fn break_links(world: &Arc<World>, links: Links, fault: LinkFault, lasts: Duration) {
+    Fault::Link(links, fault).inject(world, lasts);
+}
+
+fn restart_empty(world: &Arc<World>, voter: usize) {
+    Fault::VoterRestart(voter, Data::Lost).inject(world, 10 * MS);
+}
+
+fn candidate(world: &Arc<World>, host: usize) -> Arc<Process> {
+    world.start(host, |process| elections::candidate(process, 0))
+}
+
+/// Starts a leader on host 0, and so many standbys on the next hosts.
+async fn leader_and_standbys(world: &Arc<World>, standbys: usize) -> Arc<Process> {
+    let leader = candidate(world, 0);
+    sleep(JOINED).await;
+    for host in 1..=standbys {
+        candidate(world, host);
+    }
+    sleep(SECOND).await;
+    assert_eq!(holders(world), [0]);
+    leader
+}
+
+/// Runs a program on the operator's host, and returns how long it took.
+async fn command<F: Future<Output = ()> + 'static>(
+    world: &Arc<World>,
+    program: impl FnOnce(Arc<Process>) -> F,
+) -> Duration {
+    let began = time::now();
+    world.start(OPERATOR, program).ended.cancelled().await;
+    time::now().saturating_sub(began)
+}
+
+/// The host of each lease so far.
+fn holders(world: &World) -> Vec<usize> {
+    world.history().tenures.iter().map(|tenure| tenure.host).collect()
+}
+
+fn assert_no_loss(history: &History) {
+    assert!(history.tenures.iter().all(|tenure| tenure.loss.is_none()), "{:?}", history.tenures);
+}

@@ -1,0 +1,161 @@
+//! After `pause` has succeeded, no work runs.
+
+use quorate_admin::pause::{self, PauseOptions};
+use quorate_sim::workloads::config;
+
+use super::*;
+
+const HOUR: Duration = Duration::from_hours(1);
+const REQUESTS: &str = "quorate:memory:notes:wishes";
+
+/// Returns how long it took to succeed.
+async fn pause(world: &Arc<World>) -> Duration {
+    let took = command(world, |process| operator::pause(process, HOUR)).await;
+    assert!(world.history().pauses.last().unwrap().guaranteed.is_some());
+    took
+}
+
+#[test]
+fn hosts_that_were_cut_off_during_the_command_start_no_work() {
+    run(async |world| {
+        leader_and_standbys(world, 5).await;
+        for host in 1..=5_u8 {
+            break_links(
+                world,
+                links(usize::from(host), None),
+                LinkFault::Reset,
+                15 * SECOND + 1130 * MS * u32::from(host),
+            );
+        }
+        pause(world).await;
+        sleep(JOINED).await;
+        assert_eq!(holders(world), [0]);
+    });
+}
+
+#[test]
+fn an_attempt_that_has_begun_is_not_won() {
+    run(async |world| {
+        leader_and_standbys(world, 1).await.shutdown.cancel();
+        world.network.next_request(links(1, None), "grant").await;
+        break_links(world, links(1, None), LinkFault::RequestsHeld, 450 * MS);
+        assert!(pause(world).await < 450 * MS);
+        sleep(2 * SECOND).await;
+        assert_eq!(holders(world), [0]);
+    });
+}
+
+#[test]
+fn errors_of_the_voters_do_not_pass_for_no_pause() {
+    run(async |world| {
+        leader_and_standbys(world, 0).await;
+        pause(world).await;
+        for voter in 0..3 {
+            Fault::VoterError(voter, "BUSY with a script").inject(world, 3 * SECOND);
+        }
+        candidate(world, 1);
+        sleep(TTL).await;
+        assert_eq!(holders(world), [0]);
+    });
+}
+
+#[test]
+fn a_service_that_only_takes_locks_keeps_a_pause_while_the_voters_restart_in_turn() {
+    run(async |world| {
+        leader_and_standbys(world, 0).await.shutdown.cancel();
+        pause(world).await;
+        world.start(1, async |process| {
+            let voters = connect(&process);
+            loop {
+                let lock = voters.lock("invoice").identity(process.identity()).take().await.unwrap();
+                sleep(SECOND).await;
+                lock.release().await;
+            }
+        });
+        for voter in 0..3 {
+            restart_empty(world, voter);
+            sleep(JOINED + SECOND).await;
+        }
+        candidate(world, 2);
+        sleep(3 * SECOND).await;
+        assert_eq!(holders(world), [0]);
+        command(world, operator::resume).await;
+        sleep(SECOND).await;
+        assert_eq!(holders(world), [0, 2]);
+    });
+}
+
+#[test]
+fn emptied_voters_do_not_show_that_the_work_has_stopped() {
+    for all in [false, true] {
+        run(async |world| {
+            leader_and_standbys(world, 0).await;
+            break_links(world, links(0, None), LinkFault::Partition, NEVER);
+            (0..3).for_each(|voter| restart_empty(world, voter));
+            sleep(100 * MS).await;
+            let options = PauseOptions { all, is_dry_run: false };
+            command(world, async move |process| {
+                pause::pause(&config(&process), options, HOUR, None, |_| Ok(())).await.unwrap();
+            })
+            .await;
+            assert_ne!(world.history().tenures[0].span.end, NEVER);
+        });
+    }
+}
+
+#[test]
+fn a_missing_lease_key_does_not_show_that_the_work_has_stopped() {
+    run(async |world| {
+        leader_and_standbys(world, 0).await;
+        break_links(world, links(0, None), LinkFault::Partition, NEVER);
+        for voter in 0..3 {
+            assert_eq!(world.redis(voter, &["DEL", "quorate:{orders}:lease"]), ":1\r\n");
+        }
+        pause(world).await;
+        assert_ne!(world.history().tenures[0].span.end, NEVER);
+    });
+}
+
+#[test]
+fn the_command_writes_its_pause_again_if_voters_lose_it_while_it_waits() {
+    run(async |world| {
+        let losing = async {
+            sleep(SECOND).await;
+            (0..3).for_each(|voter| restart_empty(world, voter));
+        };
+        tokio::join!(pause(world), losing);
+        assert!(world.redis(0, &["GET", REQUESTS]).contains("pause orders"));
+    });
+}
+
+#[test]
+fn a_voter_that_has_missed_the_resume_does_not_keep_the_work_from_starting() {
+    run(async |world| {
+        leader_and_standbys(world, 0).await;
+        pause(world).await;
+        break_links(world, links(OPERATOR, 0), LinkFault::Reset, NEVER);
+        assert!(command(world, operator::resume).await < SECOND / 5);
+        sleep(10 * MS).await;
+        assert_eq!(holders(world), [0, 0]);
+    });
+}
+
+#[test]
+fn resume_does_not_wait_for_an_election_without_candidates() {
+    run(async |world| {
+        pause(world).await;
+        assert!(command(world, operator::resume).await < SECOND);
+    });
+}
+
+#[test]
+fn a_silent_voter_costs_a_command_its_timeout_only_once() {
+    run(async |world| {
+        leader_and_standbys(world, 1).await;
+        break_links(world, links(None, 2), LinkFault::RequestsHeld, NEVER);
+        sleep(2 * SECOND).await;
+        let took = [command(world, |process| operator::switch_over(process, 1)).await, pause(world).await];
+        assert_eq!(holders(world), [0, 1]);
+        assert!(took.iter().all(|&one| one < 3500 * MS), "{took:?}");
+    });
+}

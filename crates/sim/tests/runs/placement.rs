@@ -1,0 +1,47 @@
+//! The work goes where it was sent.
+
+use tokio::sync::watch;
+
+use super::*;
+
+#[test]
+fn a_switchover_whose_first_poll_times_out_does_not_conclude_that_nobody_leads() {
+    run(async |world| {
+        leader_and_standbys(world, 1).await;
+        break_links(world, links(OPERATOR, None), LinkFault::ResponsesHeld, SECOND * 3 / 2);
+        command(world, |process| operator::switch_over(process, 1)).await;
+        assert_eq!(holders(world), [0, 1]);
+    });
+}
+
+#[test]
+fn a_switchover_survives_a_failed_first_attempt() {
+    run(async |world| {
+        leader_and_standbys(world, 4).await;
+        world.start(OPERATOR, |process| operator::switch_over(process, 1));
+        let route = world.network.next_request(links(1, None), "confirm").await;
+        break_links(world, links(1, route.voter), LinkFault::ResponsesHeld, SECOND);
+        sleep(3 * SECOND).await;
+        assert_eq!(holders(world), [0, 1]);
+    });
+}
+
+#[test]
+fn a_new_name_goes_to_the_highest_priority_whichever_site_reads_it_first() {
+    // Only after a long delay the other site stands in.
+    for (delay, expected) in [(3 * SECOND, vec![0, 0]), (2 * TTL, vec![0, 1, 0])] {
+        run(async |world| {
+            let files = [(); 2].map(|()| watch::Sender::new(vec![NAME.to_owned()]));
+            for (host, priority) in [(0, 100), (1, 0)] {
+                world
+                    .start(host, |process| elections::set_member(process, priority, files[host].subscribe()));
+                sleep(JOINED).await;
+            }
+            for file in files.iter().rev() {
+                file.send_modify(|names| names.push("new".to_owned()));
+                sleep(delay).await;
+            }
+            assert_eq!(holders(world), expected);
+        });
+    }
+}

@@ -1,0 +1,158 @@
+//! Each oracle catches a planted bug, and is silent in the same run without it.
+
+use quorate_sim::oracles::{Oracle, Verdict};
+use tokio::sync::watch;
+
+use super::*;
+
+/// A text in the voters' scripts, and what replaces it.
+type Bug = (&'static str, &'static str);
+
+const HOST_1_IS_REFUSED: Bug = ("elseif key == 'foreign' then", "elseif string.find(who, 'host%-1') then");
+
+fn assert_caught(oracle: Oracle, (text, replacement): Bug, script: impl AsyncFn(&Arc<World>)) {
+    assert_told_apart(oracle, |has_bug| {
+        run(async |world| {
+            if has_bug {
+                world.plant_bug(text, replacement);
+            }
+            script(world).await;
+        })
+    });
+}
+
+fn assert_told_apart(oracle: Oracle, history: impl Fn(bool) -> History) {
+    let sound = Verdict::of(&history(false));
+    assert!(sound.violations.is_empty() && sound.applied.contains_key(&oracle), "{sound:?}");
+    let broken = Verdict::of(&history(true));
+    assert!(broken.violations.contains_key(&oracle), "{broken:?}");
+}
+
+/// The leader's process ends in this way, once the promise of progress applies.
+async fn succession(world: &Arc<World>, end: Fault) {
+    leader_and_standbys(world, 1).await;
+    sleep(TTL + SECOND).await;
+    end.inject(world, MS);
+    sleep(16 * SECOND).await;
+}
+
+#[test]
+fn an_acknowledgement_that_renews_nothing() {
+    let bug = ("renew(request, record, key, ballot, ttl)\n  return 'confirmed", "return 'confirmed");
+    assert_caught(Oracle::OneHolder, bug, async |world| succession(world, Fault::Kill(0)).await);
+}
+
+#[test]
+fn a_pause_that_expires_early() {
+    assert_caught(Oracle::Pause, ("now + lasts", "now + math.min(lasts, 3000)"), async |world| {
+        leader_and_standbys(world, 0).await;
+        command(world, |process| operator::pause(process, 6 * TTL)).await;
+        sleep(TTL).await;
+    });
+}
+
+#[test]
+fn a_renewal_that_is_refused() {
+    let bug = ("if record.holder ~= ballot or record.released then", "if record.version > 5 then");
+    assert_caught(Oracle::LeaseKept, bug, async |world| {
+        leader_and_standbys(world, 0).await;
+        sleep(2 * TTL).await;
+    });
+}
+
+#[test]
+fn a_release_that_does_nothing() {
+    let bug = ("local is_held = record.holder == ballot and not record.released", "local is_held = false");
+    assert_caught(Oracle::Handover, bug, async |world| succession(world, Fault::Shutdown(0)).await);
+}
+
+#[test]
+fn a_standby_that_cannot_take_over() {
+    assert_caught(Oracle::Failover, HOST_1_IS_REFUSED, async |world| succession(world, Fault::Kill(0)).await);
+}
+
+#[test]
+fn an_error_without_a_cause() {
+    let bug = ("local is_held = record.holder == ballot and not record.released", "error('planted', 0)");
+    assert_caught(Oracle::NoBlame, bug, async |world| {
+        leader_and_standbys(world, 0).await.shutdown.cancel();
+        sleep(SECOND).await;
+    });
+}
+
+#[test]
+fn a_chosen_candidate_that_is_passed_over() {
+    assert_caught(Oracle::Switchover, HOST_1_IS_REFUSED, async |world| {
+        leader_and_standbys(world, 1).await;
+        command(world, |process| operator::switch_over(process, 1)).await;
+    });
+}
+
+#[test]
+fn a_preferred_candidate_that_is_passed_over() {
+    assert_caught(Oracle::Priority, HOST_1_IS_REFUSED, async |world| {
+        let leader = leader_and_standbys(world, 0).await;
+        world.start(1, |process| elections::candidate(process, 100));
+        candidate(world, 2);
+        sleep(16 * SECOND).await;
+        leader.shutdown.cancel();
+        sleep(5 * SECOND).await;
+    });
+}
+
+#[test]
+fn a_member_that_gets_no_share() {
+    assert_caught(Oracle::Shares, HOST_1_IS_REFUSED, async |world| {
+        let names = watch::Sender::new(vec![NAME.to_owned(), "other".to_owned()]);
+        for host in 0..2 {
+            world.start(host, |process| elections::set_member(process, 0, names.subscribe()));
+        }
+        sleep(45 * SECOND).await;
+    });
+}
+
+#[test]
+fn a_queue_that_serves_the_last_first() {
+    assert_caught(
+        Oracle::Order,
+        ("tickets = tickets .. TICKET", "tickets = TICKET .. tickets"),
+        async |world| {
+            for host in 0..4 {
+                world.start(host, |process| locks::worker(process, 1, 1));
+            }
+            sleep(5 * TTL).await;
+        },
+    );
+}
+
+#[test]
+fn a_lock_that_is_leaked() {
+    assert_told_apart(Oracle::NoLeftovers, |has_bug| {
+        run(async |world| {
+            command(world, async move |process| {
+                let lock = connect(&process).lock(NAME).identity(process.identity()).take().await.unwrap();
+                let _leaked = has_bug.then_some(lock);
+                locks::count_leftovers(&process).await;
+            })
+            .await;
+        })
+    });
+}
+
+#[test]
+fn a_floor_that_cannot_be_raised() {
+    assert_told_apart(Oracle::VoterChange, |has_bug| {
+        World::run(0, 5, async |world| {
+            world.set_lists(0..3, 2..5);
+            if has_bug {
+                world.plant_bug(
+                    "or not memory[':floor'] then\n    return 'refused",
+                    "or true then\n    return 'refused",
+                );
+            }
+            leader_and_standbys(world, 0).await;
+            world.start(OPERATOR, operator::change_voters);
+            sleep(4 * TTL).await;
+        })
+    });
+}

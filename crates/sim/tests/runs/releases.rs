@@ -1,0 +1,93 @@
+//! A release reaches every voter.
+
+use super::*;
+
+#[test]
+fn the_release_of_a_lock_that_meets_a_short_reset_is_repeated() {
+    run(async |world| {
+        let holder = world.start(0, async |process| {
+            let lock = connect(&process).lock(NAME).identity(process.identity()).take().await.unwrap();
+            process.shutdown.cancelled().await;
+            lock.release().await;
+            sleep(NEVER).await;
+        });
+        sleep(JOINED).await;
+        candidate(world, 1);
+        sleep(SECOND).await;
+        assert!(holders(world).is_empty());
+        break_links(world, links(0, None), LinkFault::Reset, SECOND / 2);
+        holder.shutdown.cancel();
+        sleep(2 * SECOND).await;
+        assert_eq!(holders(world), [1]);
+    });
+}
+
+#[test]
+fn a_voter_that_was_stalled_during_a_handover_can_stand_in_for_another_right_after() {
+    let history = run(async |world| {
+        let leader = leader_and_standbys(world, 1).await;
+        break_links(world, links(None, 2), LinkFault::RequestsHeld, 4 * SECOND);
+        sleep(1500 * MS).await;
+        leader.shutdown.cancel();
+        sleep(5 * SECOND).await;
+        break_links(world, links(None, 0), LinkFault::Reset, NEVER);
+        sleep(TTL).await;
+        assert_eq!(holders(world), [0, 1]);
+    });
+    assert_no_loss(&history);
+}
+
+#[test]
+fn a_process_that_ends_keeps_trying_while_no_quorum_has_its_release() {
+    run(async |world| {
+        let leader = leader_and_standbys(world, 1).await;
+        break_links(world, links(0, None), LinkFault::Reset, 1500 * MS);
+        leader.shutdown.cancel();
+        sleep(2 * SECOND).await;
+        assert_eq!(holders(world), [0, 1]);
+    });
+}
+
+#[test]
+fn it_waits_for_no_dead_minority_and_only_briefly_for_a_dead_majority() {
+    for (dead, limit) in [(Some(0), SECOND / 2), (None, 2500 * MS)] {
+        run(async |world| {
+            let leader = leader_and_standbys(world, 0).await;
+            break_links(world, links(None, dead), LinkFault::Reset, NEVER);
+            leader.shutdown.cancel();
+            timeout(limit, leader.ended.cancelled()).await.unwrap();
+        });
+    }
+}
+
+/// How long after the second voter a leader that ends releases the third.
+async fn delay_of_last_release(world: &World, leader: &Process) -> Duration {
+    let released = async |voter| {
+        world.network.next_request(links(0, voter), "release").await;
+        time::now()
+    };
+    leader.shutdown.cancel();
+    let (second, third) = tokio::join!(released(1), released(2));
+    third.saturating_sub(second)
+}
+
+#[test]
+fn a_near_quorum_is_released_first_also_if_it_responds_late_for_a_while() {
+    run(async |world| {
+        world.network.set_one_way_ms(0);
+        let leader = leader_and_standbys(world, 0).await;
+        break_links(world, Links::ALL, LinkFault::Slow(10 * MS), NEVER);
+        sleep(3 * SECOND).await;
+        assert!(delay_of_last_release(world, &leader).await >= 4 * MS);
+    });
+}
+
+#[test]
+fn the_release_at_a_near_voter_does_not_wait_behind_a_distant_one() {
+    run(async |world| {
+        world.network.set_one_way_ms(0);
+        break_links(world, links(None, 0), LinkFault::Slow(10 * MS), NEVER);
+        let leader = leader_and_standbys(world, 0).await;
+        assert!(delay_of_last_release(world, &leader).await <= MS);
+    });
+}

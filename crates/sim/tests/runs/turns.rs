@@ -1,0 +1,82 @@
+//! Programs that wait for a lock take turns.
+
+use quorate_library::{LockBuilder, Voters};
+use quorate_sim::workloads::work;
+
+use super::*;
+
+fn lock(process: &Process, voters: &Voters) -> LockBuilder {
+    voters.lock(NAME).identity(process.identity())
+}
+
+async fn take_once(process: &Process, lock: LockBuilder) {
+    let lock = lock.take().await.unwrap();
+    work(process, &lock.leadership(), MS).await;
+    lock.release().await;
+}
+
+/// Host 0 holds all slots, and so many others wait. At its shutdown it releases the first slot, and wants one again at once.
+async fn holder_and_waiters(world: &Arc<World>, limit: usize, waiters: usize) -> Arc<Process> {
+    let holder = world.start(0, async move |process| {
+        let voters = connect(&process);
+        let mut slots = Vec::new();
+        for _ in 0..limit {
+            slots.push(lock(&process, &voters).limit(limit).take().await.unwrap());
+        }
+        process.shutdown.cancelled().await;
+        slots.remove(0).release().await;
+        take_once(&process, lock(&process, &voters).limit(limit)).await;
+    });
+    sleep(JOINED).await;
+    for host in 1..=waiters {
+        world.start(host, async |process| {
+            let voters = connect(&process);
+            take_once(&process, lock(&process, &voters)).await;
+            sleep(NEVER).await;
+        });
+        sleep(SECOND / 2).await;
+    }
+    holder
+}
+
+#[test]
+fn programs_get_a_lock_in_the_order_in_which_they_began_to_wait_also_without_the_first_voter() {
+    for keeper in 0..2 {
+        run(async |world| {
+            if keeper == 1 {
+                break_links(world, links(None, 0), LinkFault::Reset, NEVER);
+            }
+            holder_and_waiters(world, 1, 7).await.shutdown.cancel();
+            sleep(2 * SECOND).await;
+            assert_eq!(holders(world), [1, 2, 3, 4, 5, 6, 7, 0]);
+            for pair in world.history().tenures.windows(2) {
+                assert!(pair[1].span.start < pair[0].span.end + 50 * MS, "a turn was lost: {pair:?}");
+            }
+            assert_eq!(world.redis(keeper, &["PTTL", "quorate:{orders}:queue"]), ":-2\r\n");
+        });
+    }
+}
+
+#[test]
+fn the_first_two_waiters_listen_for_releases_and_no_other() {
+    run(async |world| {
+        let listeners = || world.redis(0, &["PUBSUB", "NUMSUB", "quorate:{orders}:hint"]);
+        let holder = holder_and_waiters(world, 1, 5).await;
+        assert!(listeners().ends_with(":2\r\n"), "{}", listeners());
+        holder.shutdown.cancel();
+        sleep(2 * SECOND).await;
+        assert!(listeners().ends_with(":0\r\n"), "{}", listeners());
+    });
+}
+
+#[test]
+fn a_program_that_takes_a_lock_again_does_not_pass_a_waiter_that_is_further_away() {
+    for limit in [1, 2] {
+        run(async |world| {
+            break_links(world, links(1, None), LinkFault::Slow(15 * MS), NEVER);
+            holder_and_waiters(world, limit, 1).await.shutdown.cancel();
+            sleep(2 * SECOND).await;
+            assert_eq!(holders(world), [1, 0]);
+        });
+    }
+}
