@@ -35,6 +35,9 @@ SKIP_OLDER = $(if $(OLDER),,$(foreach commit,$(OLDER_RELEASES),$(if $(findstring
 # The profile of what `install`, `static` and `image` build. `dev` is not optimised, and is ready in seconds after the demo.
 PROFILE ?= quick
 BUILT = target/$(patsubst dev,debug,$(PROFILE))
+# The flags of .cargo/config.toml, without the one for the simulation.
+SHIPPED_FLAGS = $(if $(filter Linux,$(shell uname)),--cfg=getrandom_backend="linux_getrandom")
+AS_SHIPPED = $(if $(filter dev,$(PROFILE)),,RUSTFLAGS='$(SHIPPED_FLAGS) $(RUSTFLAGS)')
 SAY_IF_UNOPTIMISED = [ '$(PROFILE)' != dev ] || \
     printf 'This program is not optimised: it is for trying Quorate. For production, run make without PROFILE=dev.\n'
 
@@ -163,7 +166,7 @@ wheel: ## the Python package, for CPython 3.9 and later, not free-threaded: targ
 	@# The test that installs a repository builds there, too, and cargo would take that library for this one.
 	rm -f $(WHEELS)/quorate-*.whl target/*/deps/lib_native.so
 	trap 'rm -f python/LICENSE-THIRD-PARTY' EXIT; scripts/notices.py quorate-python >python/LICENSE-THIRD-PARTY; \
-	    .tools/maturin/bin/maturin build --locked --profile '$(PROFILE)' --manifest-path python/Cargo.toml --out $(WHEELS)
+	    $(AS_SHIPPED) .tools/maturin/bin/maturin build --locked --profile '$(PROFILE)' --manifest-path python/Cargo.toml --out $(WHEELS)
 
 .PHONY: test-python
 test-python: PROFILE = dev
@@ -221,6 +224,13 @@ simulate: ## simulated faults of every kind (SEEDS=5000 of each size), or one ru
 simulate-long: ## … from a fresh seed until told to stop (Ctrl-C), with progress and sums
 	@scripts/tools.sh rust
 	$(PROOF) simulate --forever
+
+.PHONY: simulate-runtime
+simulate-runtime: SEEDS = 200
+simulate-runtime: ## the real runtime and scripts under faults, from fresh seeds (SEEDS=200), or one run with its debug log (SEED=7)
+	@scripts/tools.sh rust
+	cargo run --locked --profile simulation --quiet --package quorate-sim -- \
+	    $(if $(SEED),replay '$(SEED)',run "$$(date +%s)0000" '$(SEEDS)')
 
 .PHONY: limits
 limits: ## simulated runs beyond the protocol's limits: what breaks there, and what holds
@@ -315,7 +325,7 @@ lint: ## formatting, clippy, both feature sets, documentation, scripts, words, a
 .PHONY: bench
 bench: ## measure Quorate and its alternatives side by side, on this machine
 	@scripts/tools.sh rust server etcd golang wrappers apiserver
-	bench/run.sh
+	$(AS_SHIPPED) bench/run.sh
 
 .PHONY: bench-plot
 bench-plot: ## draw the rate of locks over the number of tasks from the last results: docs/locks-over-tasks.svg
@@ -336,7 +346,7 @@ static: ## a binary that needs no C library, for any image: target/static/quorat
 	@scripts/tools.sh rust static
 	mkdir -p target
 	cc -c -O2 -o target/built-in-names.o scripts/built-in-names.c
-	cargo rustc --locked --profile '$(PROFILE)' --bin quorate -- -C target-feature=+crt-static -C strip=symbols \
+	$(AS_SHIPPED) cargo rustc --locked --profile '$(PROFILE)' --bin quorate -- -C target-feature=+crt-static -C strip=symbols \
 	    -C link-arg=$(CURDIR)/target/built-in-names.o
 	install -D $(BUILT)/quorate target/static/quorate
 	target/static/quorate version
@@ -421,7 +431,7 @@ install: ## the program, its manual, completions and pages, below PREFIX (/usr/l
 	    { printf 'install: cannot write to %s. Give PREFIX=$$HOME/.local, or put this before the command: %s\n' \
 	        '$(DESTDIR)$(PREFIX)/bin' 'sudo --preserve-env env "PATH=$$PATH"' >&2; exit 1; }
 	@scripts/tools.sh rust
-	cargo build --locked --profile '$(PROFILE)'
+	$(AS_SHIPPED) cargo build --locked --profile '$(PROFILE)'
 	scripts/install.sh $(BUILT)/quorate '$(DESTDIR)$(PREFIX)'
 	@$(SAY_IF_UNOPTIMISED)
 

@@ -87,7 +87,7 @@ mod tests {
                 context.waker().wake_by_ref();
                 Poll::<()>::Pending
             });
-            tokio::spawn(blocking).abort_handle()
+            task::spawn(blocking).abort_handle()
         });
         for _ in 0..1000 {
             runtime.spawn(async {});

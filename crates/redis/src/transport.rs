@@ -236,7 +236,7 @@ mod tests {
     async fn a_name_service_that_has_not_answered_is_named_and_its_answer_is_not_lost() {
         let (response, responded) = tokio::sync::oneshot::channel::<()>();
         let address = SocketAddr::from(([127, 0, 0, 1], 6379));
-        let task = tokio::spawn(async move {
+        let task = quorate_host::task::spawn(async move {
             let _ = responded.await;
             Ok(vec![address])
         });
