@@ -220,7 +220,10 @@ fn execute(command: Command, supervision: Supervision) -> anyhow::Result<Exit> {
         Command::Agent(arguments) => configured_with(&arguments.config, ElectionName::Ignored, |loaded| {
             agent::execute(loaded, &arguments, supervision)
         }),
-        Command::Wait(arguments) => configured(&arguments.config, |loaded| wait::execute(loaded, &arguments)),
+        Command::Wait(arguments) => {
+            let name = if arguments.voters_back { ElectionName::Optional } else { ElectionName::Required };
+            configured_with(&arguments.config, name, |loaded| wait::execute(loaded, &arguments))
+        }
         Command::Status(arguments) => {
             let name = if arguments.all { ElectionName::Optional } else { ElectionName::Required };
             configured_with(&arguments.config, name, |loaded| status::execute(loaded, &arguments))

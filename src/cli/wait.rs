@@ -1,4 +1,4 @@
-//! `quorate wait`: block until somebody leads.
+//! `quorate wait`: block until somebody leads, or all voters are back.
 
 use std::time::Duration;
 
@@ -24,6 +24,9 @@ pub(super) struct WaitArguments {
     /// Wait until the candidate of this configuration leads, by its identity
     #[arg(long = "self")]
     myself: bool,
+    /// Wait instead until all voters can vote for every name, so that one of them may be restarted
+    #[arg(long, conflicts_with_all = ["leader", "myself"])]
+    pub(super) voters_back: bool,
     /// Give up with 75 after this time; 0: after one poll [default: never]
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = time)]
     timeout: Option<Duration>,
@@ -39,6 +42,9 @@ Examples:
   # after a deployment: until this machine's candidate leads
   quorate wait --config quorate.yaml --self && echo leading
 
+  # between the restarts of two voters
+  quorate wait --config quorate.yaml --voters-back --timeout 5m
+
 Prints the leader's identity and term. Of several elections each must have a leader, and their number is printed. While it waits for a certain leader, says on standard error for which, and who \
 leads instead. Needs no running agent, and proposes nothing.
 
@@ -46,7 +52,7 @@ The answer is true for one instant: the leader may have changed before the next 
 what must never run twice by `quorate exec`, or let it ask /leaderz before each write, and send the term with \
 what it writes.
 
-Ends with 0 once the leader is seen, 75 if not in time, and 69 if no quorum of voters answered either.";
+Ends with 0 once the leader is seen or the voters are back, 75 if not in time, and 69 if no quorum of voters answered either.";
 
 pub(super) fn execute(loaded: Loaded, arguments: &WaitArguments) -> anyhow::Result<Exit> {
     let config = warned(loaded);
@@ -57,10 +63,11 @@ pub(super) fn execute(loaded: Loaded, arguments: &WaitArguments) -> anyhow::Resu
         return Ok(Exit::Configuration);
     }
     let wanted = if arguments.myself { Some(config.identity.clone()) } else { arguments.leader.clone() };
-    block_on(wait(&config, wanted.as_deref(), arguments.timeout))?
+    block_on(wait(&config, wanted.as_deref(), arguments))?
 }
 
-async fn wait(config: &Config, wanted: Option<&str>, timeout: Option<Duration>) -> anyhow::Result<Exit> {
+async fn wait(config: &Config, wanted: Option<&str>, arguments: &WaitArguments) -> anyhow::Result<Exit> {
+    let WaitArguments { timeout, voters_back, .. } = *arguments;
     let mut interrupt = signal(SignalKind::interrupt()).context("cannot listen for SIGINT")?;
     let mut terminate = signal(SignalKind::terminate()).context("cannot listen for SIGTERM")?;
     let elections = ElectionPoller::new(config);
@@ -72,17 +79,14 @@ async fn wait(config: &Config, wanted: Option<&str>, timeout: Option<Duration>) 
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             ticks.tick().await;
-            let seen = elections.poll().await;
-            has_quorum = seen.has_quorum();
-            let (situation, is_over) = match &seen {
-                StatusReport::One(report) => (situation(report), arrived(report, wanted)),
-                StatusReport::Several(set) => {
-                    let all = format!("{} elections have a leader\n", set.elections.len());
-                    (situation_of_set(set), set.without_leader.is_empty().then_some(all))
-                }
+            let seen = if voters_back {
+                look_at_voters(&elections).await
+            } else {
+                look_for_leader(&elections, wanted).await
             };
-            let before = std::mem::replace(&mut present, situation);
-            if let Some(leader) = is_over {
+            has_quorum = seen.has_quorum;
+            let before = std::mem::replace(&mut present, seen.situation);
+            if let Some(leader) = seen.success {
                 return leader;
             }
             if let Some(name) = wanted.filter(|_| before != present && timeout != Some(Duration::ZERO)) {
@@ -112,10 +116,40 @@ async fn wait(config: &Config, wanted: Option<&str>, timeout: Option<Duration>) 
     }
     output::print_error(&match wanted {
         Some(name) => format!("{name} does not lead: {present}"),
-        None if has_quorum => present,
+        None if has_quorum || voters_back => present,
         None => format!("nobody leads: {present}"),
     });
     Ok(if has_quorum { Exit::NotElected } else { Exit::NoQuorum })
+}
+
+/// What one poll has shown.
+struct Seen {
+    has_quorum: bool,
+    situation: String,
+    /// The output, if the wait is over.
+    success: Option<String>,
+}
+
+async fn look_for_leader(elections: &ElectionPoller<'_>, wanted: Option<&str>) -> Seen {
+    let seen = elections.poll().await;
+    let (situation, success) = match &seen {
+        StatusReport::One(report) => (situation(report), arrived(report, wanted)),
+        StatusReport::Several(set) => {
+            let all = format!("{} elections have a leader\n", set.elections.len());
+            (situation_of_set(set), set.without_leader.is_empty().then_some(all))
+        }
+    };
+    Seen { has_quorum: seen.has_quorum(), situation, success }
+}
+
+async fn look_at_voters(elections: &ElectionPoller<'_>) -> Seen {
+    let report = elections.poll_voters().await;
+    let awaited = report.awaited_voters();
+    Seen {
+        has_quorum: report.has_quorum(),
+        situation: format!("not back: {}; `quorate status` says why", awaited.join(", ")),
+        success: awaited.is_empty().then(|| "all voters are back\n".to_owned()),
+    }
 }
 
 /// Who leads, or why no leader is seen.

@@ -31,6 +31,13 @@ pub(super) fn check(
     let is_awaited = report.part == Part::New && voter.poll.lists.list().version().stage == ListStage::Former;
     match report.state {
         _ if super::trust::check(voter, report.state, findings) => {}
+        Condition::Member if !report.is_back => findings.add(
+            if is_first { Severity::Note } else { Severity::Warning },
+            Topic::Standing,
+            "is not back yet: it is new, lost its data, or has missed a release".to_owned(),
+            "it could not stand in for another voter",
+            "run `quorate wait --voters-back` before you restart another voter",
+        ),
         // Replicas, duplicates and errors of the connection have findings of their own.
         Condition::Member | Condition::Duplicate | Condition::Replica | Condition::Retired => {}
         Condition::Amnesia | Condition::Joining if is_awaited => findings.note(

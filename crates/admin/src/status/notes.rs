@@ -1,9 +1,9 @@
 //! Messages about voters that need attention, and what to do.
 
-use quorate_proto::{LeaseKey, ListStage, TrustServers, whole_ms};
+use quorate_proto::{Ballot, LeaseKey, ListStage, TrustServers, whole_ms};
 
 use super::change::{Part, remedy_for_other_list};
-use super::voter::{Condition, PollResult, same_server};
+use super::voter::{Condition, PollResult, same_server, why_not_back};
 
 /// Each message begins with the voter's name.
 pub(super) fn notes(polls: &[PollResult], conditions: &[Condition]) -> Vec<String> {
@@ -31,6 +31,20 @@ pub(super) fn for_people(
     let first_start = "This is normal at the first start. Otherwise check keyPrefix: if it is right, all voters have lost their data.";
     let first_start = are_voters_new.then(|| first_start.to_owned());
     first_start.into_iter().chain(notes_with(polls, conditions, standing)).collect()
+}
+
+/// A message for each member that could not stand in for another voter.
+pub(super) fn not_back(
+    polls: &[PollResult],
+    conditions: &[Condition],
+    leader: Option<Ballot>,
+) -> Vec<String> {
+    let members = polls.iter().zip(conditions).filter(|(_, condition)| **condition == Condition::Member);
+    let note = |poll: &PollResult| {
+        let why = why_not_back(poll.observation()?, leader)?;
+        Some(format!("{}: is not back yet: {why}; restart no other voter for about one ttl", poll.name))
+    };
+    members.filter_map(|(poll, _)| note(poll)).collect()
 }
 
 /// `standing` gives the message about the condition of a voter, by its index.

@@ -85,6 +85,11 @@ impl<'a> ElectionPoller<'a> {
         self.voters.groups().await.iter().map(|(voter, survey)| GroupReport::new(voter, survey)).collect()
     }
 
+    /// Polls the first of them, for what that shows of the voters.
+    pub async fn poll_voters(&self) -> Report {
+        Report::new(&self.config.election, &self.voters.poll().await)
+    }
+
     /// Polls all of them.
     pub async fn poll(&self) -> StatusReport {
         self.read(false).await
@@ -98,7 +103,7 @@ impl<'a> ElectionPoller<'a> {
     async fn read(&self, with_failure: bool) -> StatusReport {
         let Self { config, voters } = self;
         // The first poll connects to the voters. It also shows whether they respond if a set has no names.
-        let mut first = Report::new(&config.election, &voters.poll().await);
+        let mut first = self.poll_voters().await;
         let notes = voters.note_store();
         let mut requests = OperatorRequests::default();
         let Some(set) = &config.election_set else {

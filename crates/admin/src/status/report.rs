@@ -58,7 +58,7 @@ impl LeaderReport {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Margin {
-    /// Members that may fail before the others are not a quorum; null if they already are not one.
+    /// Voters that may fail before those that are back are not a quorum; null if the members already are not one.
     pub may_fail: Option<usize>,
     /// Voters that hold the leader beyond the quorum; null without a leader.
     pub spare: Option<usize>,
@@ -160,8 +160,9 @@ impl Report {
         let leader = strongest.clone().filter(|_| is_leading);
         let ballot = holding.as_ref().map(|holding| holding.ballot).filter(|_| is_leading);
         let classified = polls.iter().zip(&conditions).enumerate();
-        let voter =
+        let voter: Vec<_> =
             classified.map(|(index, (poll, &one))| voter(poll, Part::of(index, list), one, ballot)).collect();
+        let not_back = notes::not_back(polls, &conditions, ballot);
         let is_new = |voter: usize| match conditions.get(voter) {
             Some(Condition::Amnesia) => true,
             // Without a floor it waits for candidates that may be halted.
@@ -188,12 +189,15 @@ impl Report {
             trust_servers: polls.first().map(|poll| poll.trust).unwrap_or_default(),
             voters_answering: answering.len(),
             voters_held: held.len(),
-            margin: Margin { may_fail: list.spare(members), spare: list.spare(held).filter(|_| is_leading) },
+            margin: Margin {
+                may_fail: may_fail(list, members, &voter),
+                spare: list.spare(held).filter(|_| is_leading),
+            },
             last_holder: strongest.filter(|_| !is_leading && state != State::Vacant),
             leader,
             voter,
-            notes: notes::notes(polls, &conditions),
-            notes_for_people: notes::for_people(polls, &conditions, are_voters_new),
+            notes: [notes::notes(polls, &conditions), not_back.clone()].concat(),
+            notes_for_people: [notes::for_people(polls, &conditions, are_voters_new), not_back].concat(),
             are_voters_new,
             work: None,
             last_failure: None,
@@ -209,6 +213,13 @@ impl Report {
     #[must_use]
     pub fn unready_work(&self) -> Option<&'static str> {
         self.work.filter(|state| *state != WorkState::Ready).map(WorkState::word)
+    }
+
+    /// The voters that decide, and are not back.
+    #[must_use]
+    pub fn awaited_voters(&self) -> Vec<&str> {
+        let deciding = self.list.deciding().iter().map(|voter| &self.voter[voter]);
+        deciding.filter(|voter| !voter.is_back).map(|voter| voter.name.as_str()).collect()
     }
 
     /// Whether a quorum of voters responded.
@@ -239,4 +250,9 @@ impl Report {
         rest.are_voters_new = false;
         rest
     }
+}
+
+fn may_fail(list: VoterList, members: VoterSet, voters: &[VoterReport]) -> Option<usize> {
+    let back = members.iter().filter(|&voter| voters[voter].is_back).collect();
+    list.is_quorum(members).then(|| list.spare(back).unwrap_or(0))
 }

@@ -110,6 +110,7 @@ impl MemoryReport {
 /// One voter in a report. A value that it has not shown is null.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
+#[expect(clippy::struct_excessive_bools, reason = "they are fields of the JSON")]
 pub struct VoterReport {
     /// Its configured name.
     pub name: String,
@@ -122,6 +123,8 @@ pub struct VoterReport {
     pub standing: Option<&'static str>,
     /// Whether it can vote now.
     pub state: Condition,
+    /// Whether it can vote for every name, so that another voter may go. A member may have only the leader's record.
+    pub is_back: bool,
     /// Whether it has the leader's lease key.
     pub holds_leader: bool,
     /// The remaining time of its lease key.
@@ -181,6 +184,16 @@ pub(super) fn same_server<'a>(poll: &PollResult, polls: &'a [PollResult]) -> Vec
     )
 }
 
+/// Why a member could not stand in for another voter.
+pub(super) fn why_not_back(shown: &Observation, leader: Option<Ballot>) -> Option<&'static str> {
+    let has_other_holder = leader.is_some() && !shown.seen.released && shown.seen.holder != leader;
+    if shown.memory.standing(RecordLocation::Nowhere) == Standing::Joining {
+        Some("it is new or lost its data, and cannot vote for other names")
+    } else {
+        has_other_holder.then_some("it has missed a release, and cannot vote for the leader")
+    }
+}
+
 pub(super) fn voter(
     poll: &PollResult,
     part: Part,
@@ -204,6 +217,8 @@ pub(super) fn voter(
             Standing::Joining => "joining",
         }),
         state: condition,
+        is_back: condition == Condition::Member
+            && observation.is_some_and(|seen| why_not_back(seen, leader).is_none()),
         holds_leader,
         lease_remaining_ms: match key {
             Some(LeaseKey::Holders { left }) => Some(whole_ms(left)),
