@@ -214,10 +214,10 @@ impl Predecessor {
             return (ElectionReason::Vacant, None);
         };
         let since = |ended: Moment| Some(now.leader_elapsed(ended));
-        // A refused grant also leaves a record without a holder. No voter clears up that of a leader that has just lived.
-        let has_lived = was_seen_alive || matches!(end, End::Open { released: Some(_), .. });
+        // A refused grant also leaves a record without a holder. So any sign of a release counts more.
+        let has_released = notified.is_some() || matches!(end, End::Open { released: Some(_), .. });
         let is_soon =
-            now.leader_elapsed(last_seen_alive) < ttl / SOON_OF_TTL && (has_lived || !is_cleared_up);
+            now.leader_elapsed(last_seen_alive) < ttl / SOON_OF_TTL && (has_released || !is_cleared_up);
         match end {
             End::Released(at) => (ElectionReason::Released, since(at)),
             End::Open { released, .. } if is_soon => {
