@@ -12,6 +12,8 @@ use super::awaited::Awaited;
 use super::{PauseError, UNHEARD};
 use crate::client::{AdminClient, POLL_INTERVAL, leader};
 
+const MAX_POLL_INTERVAL: Duration = Duration::from_millis(500);
+
 /// Returns how long it took until nobody led the configured name, or `all` elections, in the pause of `note`, which
 /// `lasts` so long from `begun`. `None` if the user may not list the elections.
 ///
@@ -51,13 +53,15 @@ pub(super) async fn nobody_leads(
                 (false, false) => PauseError::StillLed { led },
             });
         }
-        rest_after(polled).await;
+        rest_after(polled, took).await;
     }
 }
 
-/// Leaves the voters alone for as long as the poll took that began then.
-async fn rest_after(polled: Moment) {
-    tokio::time::sleep(POLL_INTERVAL.max(clock::now().at.observer_elapsed(polled))).await;
+/// Leaves the voters alone for as long as the poll took that began then. The longer the command has `waited`, the less
+/// often it polls.
+async fn rest_after(polled: Moment, waited: Duration) {
+    let interval = (waited / 10).clamp(POLL_INTERVAL, MAX_POLL_INTERVAL);
+    tokio::time::sleep(interval.max(clock::now().at.observer_elapsed(polled))).await;
 }
 
 /// The leader of the lowest slot that has one after a pause, and how long that took; `None` if it takes too long.
@@ -69,7 +73,7 @@ pub(super) async fn next_leader(client: &AdminClient, begun: Moment) -> Option<(
         match leader {
             Some(leader) => return Some((leader, took)),
             None if took >= UNHEARD => return None,
-            None => rest_after(polled).await,
+            None => rest_after(polled, took).await,
         }
     }
 }
