@@ -335,3 +335,14 @@ fn candidates_of_another_database_do_not_keep_this_one_from_being_reset() {
     says(&reset(&voters.urls(), &["--yes"]).1, &["nothing was removed", "for releases of an election"]);
     drop(other);
 }
+
+#[test]
+fn max_ttl_replaces_the_ttl_that_voters_assume_and_no_other() {
+    for (told, watched) in [(MAX_TTL, "for 2.1 s,"), (3 * TTL, "for 3.1 s,")] {
+        let voters = Voters::experienced(3, TTL);
+        voters.servers[0].command(&["HSET", MEMORY, ":told", &told.as_millis().to_string()]).unwrap();
+        let (code, said) = reset(&voters.urls(), &["--yes", "--max-ttl=2s"]);
+        says(&said, &[watched]);
+        assert_eq!(code, Some(0), "{said}");
+    }
+}

@@ -311,3 +311,33 @@ async fn a_line_end_after_a_password_in_a_variable_is_left_out() {
     says(&String::from_utf8_lossy(&output.stdout), &["orders-1", "3 of 3 can vote"]);
     assert_eq!(output.status.code(), Some(0));
 }
+
+#[tokio::test]
+async fn a_member_that_could_not_stand_in_for_another_voter_is_not_back() {
+    let trio = Trio::led().await;
+    let run = |line: &[&str]| {
+        let mut command = quorate(line, VOTERS.iter().zip(&trio.urls));
+        command.arg("--election=orders").env("QUORATE_TIMING_VOTER_TIMEOUT", "2s").output().unwrap()
+    };
+    let wait = || run(&["wait", "--voters-back", "--timeout=0s"]).status.code();
+    let assert_not_back = |why| {
+        let (report, _) = trio.json();
+        assert_eq!(
+            (&report["voter"][2]["state"], &report["voter"][2]["isBack"]),
+            (&json!("member"), &json!(false))
+        );
+        says(&trio.reported().0, &["no more may fail", "c: is not back yet", why]);
+        says(&String::from_utf8(run(&["check"]).stdout).unwrap(), &["is not back yet"]);
+        assert_eq!(wait(), Some(75));
+    };
+    let set_age = |ms| trio.servers[2].command(&["HSET", "quorate:memory", ":waited", ms]).unwrap();
+    set_age("0");
+    assert_not_back("cannot vote for other names");
+    set_age("700000");
+    assert_eq!(wait(), Some(0));
+
+    trio.send_request(2, Operation::Release { ballot: Ballot(1) }).await;
+    let seen = trio.propose(2).await.seen;
+    trio.send_request(2, quorate_testkit::grant(2, GrantTerm::Proposed(102), seen)).await;
+    assert_not_back("has missed a release");
+}

@@ -1,9 +1,10 @@
 //! The voters, hosts and processes of one run.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
-use std::io;
 use std::ops::Range;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError};
+use std::{io, panic};
 
 use fastrand::Rng;
 use quorate_host::net::Stream;
@@ -20,6 +21,10 @@ use crate::voter::{self, Voter};
 
 pub(crate) const VOTER_NAMES: [&str; 5] = ["a", "b", "c", "d", "e"];
 const MAX_HOSTS: usize = 8;
+
+thread_local! {
+    static HAS_PANICKED: Cell<bool> = const { Cell::new(false) };
+}
 
 /// What the tasks of a run share.
 pub struct World {
@@ -43,8 +48,10 @@ impl World {
         let runtime = builder.enable_time().start_paused(true).build_local(LocalOptions::default()).unwrap();
         runtime.block_on(async {
             time::start();
+            watch_for_panics();
             let world = Arc::new(Self::new(Rng::with_seed(seed).fork(), voters));
             script(&world).await;
+            assert!(!HAS_PANICKED.get(), "a task has panicked");
             // They refer to the world.
             world.processes.lock().unwrap().clear();
             History {
@@ -75,7 +82,8 @@ impl World {
 
     /// What has happened so far.
     pub fn history(&self) -> MutexGuard<'_, History> {
-        self.history.lock().unwrap()
+        // Destructors write here, also after a panic.
+        self.history.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The name and the URL of each voter.
@@ -163,12 +171,22 @@ fn urls_of<'a>(voters: Range<usize>) -> impl Iterator<Item = (&'a str, String)> 
     VOTER_NAMES[voters].iter().map(|&name| (name, format!("redis://{name}.invalid")))
 }
 
+/// tokio swallows the panic of a task. Its own remedy aborts the program if a destructor then wakes another task.
+fn watch_for_panics() {
+    static HOOKED: Once = Once::new();
+    HOOKED.call_once(|| {
+        let usual = panic::take_hook();
+        panic::set_hook(Box::new(move |info| {
+            HAS_PANICKED.set(true);
+            usual(info);
+        }));
+    });
+    HAS_PANICKED.set(false);
+}
+
 #[cfg(tokio_unstable)]
 fn make_repeatable(builder: &mut Builder, seed: u64) {
-    use tokio::runtime::{RngSeed, UnhandledPanic};
-    builder
-        .rng_seed(RngSeed::from_bytes(&seed.to_le_bytes()))
-        .unhandled_panic(UnhandledPanic::ShutdownRuntime);
+    builder.rng_seed(tokio::runtime::RngSeed::from_bytes(&seed.to_le_bytes()));
 }
 
 #[cfg(not(tokio_unstable))]

@@ -259,10 +259,16 @@ fn what_cannot_be_done_changes_nothing_and_is_reported() {
     let rehearsed = quorate("pause", &voters, &["--for=1h", "--dry-run"]);
     let reported = format!("; agent, term {} would have to stop\n", term.unwrap());
     assert!(rehearsed.code == Some(0) && rehearsed.out.ends_with(&reported), "{rehearsed:?}");
+    eventually("it has written its history", || quorate("history", &voters, &[]).out.contains("agent"));
     let mut mistyped =
         process::quorate(&["pause", "--election=ordes", "--for=1h", "--dry-run"], voters.urls());
     let reported = String::from_utf8(mistyped.output().unwrap().stderr).unwrap();
     assert!(reported.contains("nobody leads this election now; `quorate history --all`"), "{reported}");
+    assert!(
+        reported.contains("ordes has neither candidates nor history")
+            && reported.contains("did you mean orders?"),
+        "{reported}"
+    );
     assert!(!voters.servers.iter().any(has_wishes));
 
     for (more, reported) in [

@@ -122,3 +122,22 @@ async fn a_failover_is_a_loss_of_trusted_data_also_without_witnesses() {
     cluster.fail_over();
     assert_ne!(instance(&voter).await, before);
 }
+
+/// As after a restart at another address. Here the others keep the right one because they do not hear of the wrong one.
+#[tokio::test]
+#[ignore = "needs other versions of the server"]
+async fn a_node_that_lists_itself_at_an_address_that_it_has_left_is_found() {
+    let cluster = Cluster::new(quorate_testkit::Version::Valkey81);
+    let left = quorate_local::ReservedPort::new().unwrap();
+    cluster.cut();
+    cluster.nodes[0]
+        .command(&["CONFIG", "SET", "cluster-announce-port", &left.number().to_string()])
+        .unwrap();
+    assert!(
+        cluster.nodes[0].command(&["CLUSTER", "NODES"]).unwrap().contains(&format!(":{}@", left.number()))
+    );
+    for url in [cluster.url(), cluster.nodes[0].url()] {
+        let reply = look(&Voter::new(settings(&url)), TEST_TIMEOUT).await;
+        assert!(answered(&reply), "{url}: {:?}", reply.error);
+    }
+}

@@ -122,6 +122,7 @@ fn the_command_writes_its_pause_again_if_voters_lose_it_while_it_waits() {
         let losing = async {
             sleep(SECOND).await;
             (0..3).for_each(|voter| restart_empty(world, voter));
+            sleep(SECOND).await;
         };
         tokio::join!(pause(world), losing);
         assert!(world.redis(0, &["GET", REQUESTS]).contains("pause orders"));

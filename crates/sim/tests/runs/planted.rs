@@ -156,3 +156,12 @@ fn a_floor_that_cannot_be_raised() {
         })
     });
 }
+
+#[test]
+#[should_panic = "a task has panicked"]
+fn a_panic_in_any_task() {
+    run(async |world| {
+        world.start(0, async |_| unreachable!());
+        sleep(SECOND).await;
+    });
+}

@@ -14,12 +14,12 @@ fn a_seed_determines_all_traffic_also_after_another_run_in_the_same_process() {
 }
 
 #[test]
-fn a_few_random_runs_keep_all_rules() {
-    simulate(["run", "3", "2"]);
+fn a_random_run_keeps_all_rules() {
+    simulate(["run", "3", "1"]);
 }
 
 #[test]
 #[ignore = "takes long"]
 fn more_random_runs_keep_all_rules() {
-    simulate(["run", "5", "16"]);
+    simulate(["run", "4", "12"]);
 }

@@ -26,6 +26,7 @@ fn the_release_of_a_lock_that_meets_a_short_reset_is_repeated() {
 fn a_voter_that_was_stalled_during_a_handover_can_stand_in_for_another_right_after() {
     let history = run(async |world| {
         let leader = leader_and_standbys(world, 1).await;
+        world.network.next_request(links(0, 2), "confirm").await;
         break_links(world, links(None, 2), LinkFault::RequestsHeld, 4 * SECOND);
         sleep(1500 * MS).await;
         leader.shutdown.cancel();
