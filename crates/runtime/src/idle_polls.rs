@@ -54,6 +54,7 @@ async fn poll(index: VoterIndex, voter: &ScopedVoter, timing: Timing) -> Complet
         at: clock::now().at,
         over: None,
         releases: None,
+        gives_floor: false,
     };
     let reply =
         voter.send_request(Operation::observe(None).into(), Arc::default(), timing.voter_timeout).await;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use quorate_host::random;
+use quorate_host::{random, task};
 use quorate_proto::{
     Ballot, ClockReading, Instance, KnownVoter, Moment, RequestId, Timing, VoterIndex, VoterRequest,
     VoterResponse, VoterSet,
@@ -38,6 +38,8 @@ pub(super) struct SentRequest {
     pub(super) over: Option<Ballot>,
     /// For a release: its ballot.
     pub(super) releases: Option<Ballot>,
+    /// It is a join with a floor.
+    pub(super) gives_floor: bool,
 }
 
 #[derive(Debug)]
@@ -116,14 +118,18 @@ impl InFlight {
                 tokio::time::sleep(by).await;
                 asking.await
             }),
-            (Handling::Confirmation, Some(check)) => {
-                Box::pin(Arc::clone(check).guard(sent.voter, place.scope.election().to_owned(), asking))
-            }
-            (Handling::Floor(copy), _) => Box::pin(copy.before(
+            (Handling::Confirmation, Some(check)) => Box::pin(Arc::clone(check).guard(
+                sent.voter,
+                place.scope.election().to_owned(),
+                timeout,
                 asking,
-                place.voter.clone(),
-                NoteStore::new(self.voters.to_vec(), timeout),
             )),
+            (Handling::Floor(copy), _) => {
+                // A task, because the copy may take longer than a short lock lives.
+                let store = NoteStore::new(self.voters.to_vec(), timeout);
+                let joining = task::spawn(copy.before(asking, place.voter.clone(), store));
+                Box::pin(async { joining.await.unwrap_or_else(|_| Reply::unsent()) })
+            }
             (Handling::Plain | Handling::Renewal | Handling::Confirmation, _) => asking,
         };
         self.open.push((sent, asking));
@@ -216,6 +222,10 @@ impl InFlight {
     /// The voters with a request that has not ended.
     pub(super) fn asked(&self) -> VoterSet {
         self.open.iter().map(|(sent, _)| sent.voter).collect()
+    }
+
+    pub(super) fn is_giving_floor(&self) -> bool {
+        self.open.iter().any(|(sent, _)| sent.gives_floor)
     }
 
     /// How many requests of one operation have not ended.

@@ -116,8 +116,15 @@ impl<W: Work> Driver<W> {
             releasing.record_request(voter, request, self.attempts.granted(), &self.core, &self.in_flight)
         });
         let at = delay.map_or(now.at, |delay| now.at.plus(delay));
-        let sent =
-            SentRequest { id, voter, operation: OperationKind::from(&request.operation), at, over, releases };
+        let sent = SentRequest {
+            id,
+            voter,
+            operation: OperationKind::from(&request.operation),
+            at,
+            over,
+            releases,
+            gives_floor: matches!(request.operation, Operation::Join { floor: Some(_), .. }),
+        };
         self.debug_log.request(&sent, &self.reporter);
         let handling = match request.operation {
             Operation::Confirm { .. } if self.leadership.is_leading() => Handling::Renewal,

@@ -140,7 +140,7 @@ impl<W: Work> Driver<W> {
             self.turn(Event::Campaign);
         }
         if !campaign && before.campaign {
-            self.linger.begin(clock::now().at, &self.core);
+            self.linger.begin(clock::now().at, &self.core, &self.in_flight);
         }
         let is_over = self.leadership.term().is_some_and(|term| term <= over);
         if !campaign {
@@ -176,7 +176,7 @@ impl<W: Work> Driver<W> {
         let shutdown = Shutdown::begin(now.at, drain_timeout, self.timing(), self.leadership.is_leading());
         self.shutdown = Some(Box::new(shutdown));
         if self.desired.campaign {
-            self.linger.begin(now.at, &self.core);
+            self.linger.begin(now.at, &self.core, &self.in_flight);
         }
         self.reporter.handle.drain();
         self.resign(Cooldown::ForGood);

@@ -58,10 +58,11 @@ impl PauseCheck {
         self: Arc<Self>,
         voter: VoterIndex,
         election: String,
+        timeout: Duration,
         confirm: BoxFuture<Reply>,
     ) -> Reply {
         let shared = Arc::clone(&lock(&self.voters[voter].next));
-        let (read, reply) = tokio::join!(shared.get_or_init(|| self.read(voter)), confirm);
+        let (read, reply) = tokio::join!(shared.get_or_init(|| self.read(voter, timeout)), confirm);
         match read {
             _ if !matches!(reply.response, VoterResponse::Confirmed { .. }) => reply,
             Ok(notes)
@@ -76,11 +77,11 @@ impl PauseCheck {
         }
     }
 
-    async fn read(&self, voter: VoterIndex) -> Result<Vec<Note>, VoterError> {
+    async fn read(&self, voter: VoterIndex, timeout: Duration) -> Result<Vec<Note>, VoterError> {
         let VoterReads { next, turn } = &self.voters[voter];
         let _turn = tokio::time::timeout(MAX_QUEUE_TIME, turn.lock()).await;
         *lock(next) = Arc::default();
-        self.note_store.exchange_requests(voter, &[]).await
+        self.note_store.clone().with_timeout(timeout).exchange_requests(voter, &[]).await
     }
 }
 

@@ -33,9 +33,10 @@ impl PauseCopy {
         let informed: VoterSet =
             others.clone().filter(|&voter| shown(voter).is_some_and(|one| one.has_floor)).collect();
         let sources = others.filter(|&voter| core.voter(voter).reachable).collect();
-        // A young memory cannot grant anyway. Later, a voter that has died must not delay elections.
+        // A young memory cannot grant anyway. Later, a voter that has died since its last poll must not delay elections.
         let is_young = shown(target).is_none_or(|one| one.age < core.settings().timing.ttl);
-        Self { target, memory, list, sources, informed, needs_quorum: is_young && list.is_quorum(informed) }
+        let needs_quorum = list.is_quorum(if is_young { informed } else { informed.among(sources) });
+        Self { target, memory, list, sources, informed, needs_quorum }
     }
 
     /// Sends `join` once `target` has the pauses. One election of a process copies them for all.
@@ -77,6 +78,7 @@ impl PauseCopy {
         let Ok(stored) = store.exchange_requests(self.target, &[]).await else { return false };
         let now = clock::now().at;
         requests.learn(now, &stored);
-        store.exchange_requests(self.target, &requests.lacking(now, &stored)).await.is_ok()
+        let lacking = requests.lacking(now, &stored);
+        lacking.is_empty() || store.exchange_requests(self.target, &lacking).await.is_ok()
     }
 }

@@ -64,17 +64,19 @@ fn a_service_that_only_takes_locks_keeps_a_pause_while_the_voters_restart_in_tur
     run(async |world| {
         leader_and_standbys(world, 0).await.shutdown.cancel();
         pause(world).await;
+        world.network.set_one_way_ms(15);
         world.start(1, async |process| {
             let voters = connect(&process);
             loop {
                 let lock = voters.lock("invoice").identity(process.identity()).take().await.unwrap();
-                sleep(SECOND).await;
                 lock.release().await;
+                sleep(SECOND).await;
             }
         });
         for voter in 0..3 {
             restart_empty(world, voter);
             sleep(JOINED + SECOND).await;
+            assert_ne!(world.redis(voter, &["HMGET", "quorate:memory", ":floor"]), "*1\r\n_\r\n");
         }
         candidate(world, 2);
         sleep(3 * SECOND).await;
