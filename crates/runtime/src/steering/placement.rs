@@ -108,12 +108,22 @@ struct Decision<'a> {
     contenders: Contenders<'a>,
     /// The notice for requests that are new.
     notice: Option<Arc<Notice>>,
-    /// Whether a preferred candidate is known to be back; `None` while no leader has asked.
-    is_back: Option<bool>,
+    /// `None` while no leader has asked.
+    responsive: Option<Responsive>,
     failback_requested: &'a mut Option<Roster>,
     handovers_under_way: usize,
     pending_actions: PendingActions,
     log: &'a mut ChangeLog,
+}
+
+/// What the candidates are that have written a new note since this leader first wanted to hand over. An old note may be
+/// that of a crashed candidate.
+#[derive(Clone, Copy)]
+struct Responsive {
+    /// One has a higher priority.
+    is_preferred: bool,
+    /// Such a one wants the lease back.
+    wants_back: bool,
 }
 
 impl SteeringEntries {
@@ -188,7 +198,7 @@ impl SteeringEntries {
             inputs,
             contenders,
             notice: None,
-            is_back: None,
+            responsive: None,
             failback_requested: &mut self.failback_requested,
             handovers_under_way,
             pending_actions: PendingActions { may_change, ..PendingActions::default() },
@@ -205,8 +215,8 @@ impl SteeringEntries {
                 decision.apply(election, entry, pause_of_all, None);
             }
         }
-        let Decision { is_back, mut pending_actions, .. } = decision;
-        self.failback_requested.take_if(|_| is_back.is_none());
+        let Decision { responsive, mut pending_actions, .. } = decision;
+        self.failback_requested.take_if(|_| responsive.is_none());
         pending_actions.awaits_others |= self.failback_requested.is_some();
         pending_actions
     }
@@ -383,8 +393,9 @@ impl Decision<'_> {
         let inputs = self.inputs;
         if reason == HandoverReason::Failback {
             entry.notice = None;
-            // The list of candidates for new names has no old note of one that has crashed.
-            return (entry.reserved_since.is_none() && !self.is_back()).then_some(HandoverDelay::Failback);
+            let Responsive { wants_back, is_preferred } = self.responsive();
+            let is_back = wants_back || is_preferred && entry.reserved_since.is_some();
+            return (!is_back).then_some(HandoverDelay::Failback);
         }
         if reason == HandoverReason::Balance {
             entry.notice = None;
@@ -415,14 +426,17 @@ impl Decision<'_> {
         is_too_short.then_some(HandoverDelay::ShortPause)
     }
 
-    /// Whether a candidate with a higher priority that wants the lease back has written a new note since this leader
-    /// first wanted to hand over. The old note may be that of a crashed candidate.
-    fn is_back(&mut self) -> bool {
-        *self.is_back.get_or_insert_with(|| {
+    fn responsive(&mut self) -> Responsive {
+        *self.responsive.get_or_insert_with(|| {
             let before = self.failback_requested.get_or_insert_default();
             before.add_newcomers(self.inputs.roster);
-            let mut wanting = self.contenders.wanting_back();
-            wanting.any(|one| before.heartbeat(one).is_some_and(|before| one.has_responded_since(before)))
+            let has_responded = |one: &CandidateStatus| {
+                before.heartbeat(one).is_some_and(|before| one.has_responded_since(before))
+            };
+            Responsive {
+                is_preferred: self.contenders.preferred().any(has_responded),
+                wants_back: self.contenders.wanting_back().any(has_responded),
+            }
         })
     }
 }

@@ -133,13 +133,17 @@ impl<'a> Contenders<'a> {
         !self.preferred.is_empty()
     }
 
+    pub(super) fn preferred(&self) -> impl Iterator<Item = &'a CandidateStatus> {
+        self.preferred.iter().copied()
+    }
+
     pub(super) fn is_preferred(&self, member: MemberId) -> bool {
         self.preferred.iter().any(|one| local_candidate::member(&one.id) == Some(member))
     }
 
     /// Those with a higher priority that want the lease back.
     pub(super) fn wanting_back(&self) -> impl Iterator<Item = &'a CandidateStatus> {
-        self.preferred.iter().copied().filter(|one| one.wants_back)
+        self.preferred().filter(|one| one.wants_back)
     }
 }
 
