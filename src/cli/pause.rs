@@ -212,9 +212,10 @@ fn print_event(event: PauseEvent<'_>, arguments: &CommonArguments, config: &Conf
 fn exit(error: &PauseError) -> Exit {
     match error {
         PauseError::NoQuorum(_) | PauseError::Unseen => Exit::NoQuorum,
-        PauseError::TimeUp { .. } | PauseError::Resumed { .. } | PauseError::StillLed { .. } => {
-            Exit::NotElected
-        }
+        PauseError::Unproven
+        | PauseError::TimeUp { .. }
+        | PauseError::Resumed { .. }
+        | PauseError::StillLed { .. } => Exit::NotElected,
         PauseError::TooMany | PauseError::AllPaused(_) | PauseError::Progress(_) => Exit::Failed,
     }
 }

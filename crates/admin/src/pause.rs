@@ -124,6 +124,12 @@ pub enum PauseError {
         "the pause has begun, but fewer than a quorum of voters show who leads, so work may still run: `quorate status` says why"
     )]
     Unseen,
+    /// The pause has ended while voters were too young to show who leads.
+    #[error(
+        "the pause was over before it was certain that no work runs: voters that are new or have lost their data prove that \
+         only after a ttl. Let `--for` be longer"
+    )]
+    Unproven,
     /// The caller could not handle an event.
     #[error(transparent)]
     Progress(#[from] io::Error),
@@ -171,7 +177,8 @@ pub async fn pause(
     progress(PauseEvent::Paused { pause: &pause, leaders: &leaders })?;
     let mut took = None;
     if !is_dry_run {
-        let timeout = config.timing.drain_timeout + config.timing.core.ttl + UNHEARD;
+        let ttl = config.timing.core.ttl;
+        let timeout = config.timing.drain_timeout.max(ttl) + ttl + UNHEARD;
         let mut waiting = pin!(waiting::nobody_leads(&client, all, &note, now.at, lasts, timeout));
         took = if let Ok(took) = tokio::time::timeout(REPORT_WAIT_AFTER, &mut waiting).await {
             took?

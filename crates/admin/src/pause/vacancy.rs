@@ -39,8 +39,11 @@ impl Vacancy {
             if watched.0 != version {
                 *watched = (version, polled.end);
             }
-            polled.start.observer_elapsed(watched.1)
-                >= observer_wait(if ttl.is_zero() { self.ttl } else { ttl })
+            // Else the record of a long lock that crashed yesterday would defeat every pause of all.
+            let has_key = report.voter[voter].lease_remaining_ms.is_some();
+            let ttl = if ttl.is_zero() { self.ttl } else { ttl };
+            let ttl = if has_key { ttl } else { ttl.min(2 * self.ttl) };
+            polled.start.observer_elapsed(watched.1) >= observer_wait(ttl)
         };
         report.list.is_quorum(report.answering.iter().filter(is_free).collect())
     }

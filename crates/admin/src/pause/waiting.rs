@@ -46,7 +46,10 @@ pub(super) async fn nobody_leads(
             return Err(PauseError::Unseen);
         }
         if (took >= timeout.min(lasts) || has_ended) && awaited.may_be_led() {
-            let led = awaited.led().ok_or(PauseError::Unseen)?;
+            let Some(led) = awaited.led() else {
+                let is_too_short = took >= lasts && client.poll().await.has_quorum();
+                return Err(if is_too_short { PauseError::Unproven } else { PauseError::Unseen });
+            };
             return Err(match (took >= lasts, has_ended) {
                 (true, _) => PauseError::TimeUp { led },
                 (false, true) => PauseError::Resumed { led },
