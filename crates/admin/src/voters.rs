@@ -248,6 +248,11 @@ fn poll_result(voter: &Voter, scope: &Scope, sent: Now, reply: Reply) -> PollRes
         name: voter.name().to_owned(),
         lists: Arc::clone(scope.lists()),
         response,
+        lost_ttl: if let VoterResponse::Observed(shown) = &response {
+            shown.memory.lost_ttl
+        } else {
+            Duration::ZERO
+        },
         details,
         advice: failure.as_ref().map(VoterError::advice),
         error: failure.map(|failure| failure.to_string()),

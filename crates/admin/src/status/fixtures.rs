@@ -62,6 +62,7 @@ fn poll(name: &str, response: VoterResponse) -> PollResult {
     };
     let is_silent = response == VoterResponse::Silent;
     PollResult {
+        lost_ttl: Duration::ZERO,
         trust: quorate_proto::TrustServers::None,
         name: name.to_owned(),
         lists: VoterLists::for_names([name]),

@@ -41,8 +41,8 @@ pub(super) fn not_back(
 ) -> Vec<String> {
     let members = polls.iter().zip(conditions).filter(|(_, condition)| **condition == Condition::Member);
     let note = |poll: &PollResult| {
-        let why = why_not_back(poll.observation()?, leader)?;
-        Some(format!("{}: is not back yet: {why}; restart no other voter for about one ttl", poll.name))
+        let why = why_not_back(poll, leader)?;
+        Some(format!("{}: is not back yet: {why}; restart no other voter until it is", poll.name))
     };
     members.filter_map(|(poll, _)| note(poll)).collect()
 }

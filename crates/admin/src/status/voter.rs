@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_proto::{
-    Ballot, LeaseKey, Observation, RecordLocation, RecordVersion, Standing, Term, TrustServers, VoterList,
-    VoterResponse, observer_wait, whole_ms,
+    Ballot, LeaseKey, MAX_TTL, Observation, RecordLocation, RecordVersion, Standing, Term, TrustServers,
+    VoterList, VoterResponse, observer_wait, whole_ms,
 };
 use quorate_redis::{Details, VoterLists};
 use quorate_runtime::{ForeignKey, printable};
@@ -23,6 +23,8 @@ pub(crate) struct PollResult {
     /// The mode in which it was asked.
     pub(crate) trust: TrustServers,
     pub(crate) response: VoterResponse,
+    /// The longest ttl of any name whose record it may have lost. The response has only what counts for this election.
+    pub(crate) lost_ttl: Duration,
     pub(crate) details: Option<Details>,
     /// Why it did not respond as a voter, as a message.
     pub(crate) error: Option<String>,
@@ -185,9 +187,12 @@ pub(super) fn same_server<'a>(poll: &PollResult, polls: &'a [PollResult]) -> Vec
 }
 
 /// Why a member could not stand in for another voter.
-pub(super) fn why_not_back(shown: &Observation, leader: Option<Ballot>) -> Option<&'static str> {
+pub(super) fn why_not_back(poll: &PollResult, leader: Option<Ballot>) -> Option<&'static str> {
+    let shown = poll.observation()?;
+    // The longest ttl is only assumed, after a double fault.
+    let is_young = poll.lost_ttl < MAX_TTL && shown.memory.age < observer_wait(poll.lost_ttl);
     let has_other_holder = leader.is_some() && !shown.seen.released && shown.seen.holder != leader;
-    if shown.memory.standing(RecordLocation::Nowhere) == Standing::Joining {
+    if is_young || shown.memory.standing(RecordLocation::Nowhere) == Standing::Joining {
         Some("it is new or lost its data, and cannot vote for other names")
     } else {
         has_other_holder.then_some("it has missed a release, and cannot vote for the leader")
@@ -217,8 +222,7 @@ pub(super) fn voter(
             Standing::Joining => "joining",
         }),
         state: condition,
-        is_back: condition == Condition::Member
-            && observation.is_some_and(|seen| why_not_back(seen, leader).is_none()),
+        is_back: condition == Condition::Member && why_not_back(poll, leader).is_none(),
         holds_leader,
         lease_remaining_ms: match key {
             Some(LeaseKey::Holders { left }) => Some(whole_ms(left)),

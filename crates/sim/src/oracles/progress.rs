@@ -9,8 +9,10 @@ use super::{Oracle, Verdict};
 use crate::history::History;
 use crate::time::{NEVER, Span, TTL, overlap};
 
-/// A poll's interval, an attempt that times out, the longest backoff, and the 2 s that a lower priority waits.
-const HANDOVER: Duration = Duration::from_millis(500 + 500 + 1250 + 2000);
+/// A poll's interval, an attempt that times out, and the longest backoff.
+const HANDOVER: Duration = Duration::from_millis(500 + 500 + 1250);
+/// How much longer a lower priority waits.
+const LOWER_PRIORITY: Duration = Duration::from_secs(2);
 /// The same, after a dead holder's record has stayed unchanged for 10.1 s.
 const FAILOVER: Duration = HANDOVER.saturating_add(Duration::from_millis(10_100));
 /// Work has to stop so long after its last renewal was sent.
@@ -55,7 +57,9 @@ pub(super) fn gaps_are_short(history: &History, verdict: &mut Verdict) {
 
 /// The time runs from the first instant after which somebody wants the name, and all is healthy for as long as the limit.
 fn check_gap(history: &History, name: &str, gap: &Span, verdict: &mut Verdict) {
-    for (oracle, limit) in [(Oracle::Handover, HANDOVER), (Oracle::Failover, FAILOVER)] {
+    let deferral = LOWER_PRIORITY * u32::from(history.priorities.values().any(|&priority| priority > 0));
+    for (oracle, limit) in [(Oracle::Handover, HANDOVER + deferral), (Oracle::Failover, FAILOVER + deferral)]
+    {
         let applies = |&start: &Duration| {
             let window = start..gap.end.min(start + limit);
             // After a crash, a host waits for a ttl from its own first try, however late that is.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{Oracle, Verdict, health};
 use crate::faults::{Data, Fault};
 use crate::history::{History, Tenure};
-use crate::time::overlap;
+use crate::time::{TTL, overlap};
 
 pub(super) fn one_holder(history: &History, verdict: &mut Verdict) {
     let mut last: BTreeMap<&str, &Tenure> = BTreeMap::new();
@@ -25,7 +25,7 @@ pub(super) fn pauses(history: &History, verdict: &mut Verdict) {
         // The limit: a pause that only dead or emptied voters had.
         for (span, fault) in history.faults.iter().filter(|(span, _)| overlap(span, &pause.possible)) {
             let loses_data = matches!(fault, Fault::VoterRestart(_, Data::Older | Data::Lost));
-            if loses_data && !health::has_majority(history, &(span.start..span.end + health::REJOIN)) {
+            if loses_data && !health::has_majority(history, &(span.start..span.end + TTL)) {
                 guaranteed.end = guaranteed.end.min(span.end);
             }
         }
