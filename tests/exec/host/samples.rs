@@ -184,7 +184,7 @@ fn every_sample_file_starts_every_kind_of_process_without_a_warning() {
         let all_keys = with_secrets(&machine, &blocks("configuration.md", "yaml")[0]);
         for yaml in [common, &preferred] {
             machine.configure(yaml);
-            for command in ["check", "status", "history", "pause --for 1s", "resume", "resign --all"] {
+            for command in ["check", "status", "history", "pause --for 1m", "resume", "resign --all"] {
                 said(&mut machine.shell(&format!("quorate {command}")));
             }
         }
