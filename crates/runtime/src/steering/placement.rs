@@ -21,7 +21,7 @@ use crate::control::CandidateControl;
 use crate::events::{ElectionEvent, ElectionEventKind};
 use crate::handle::ElectionHandle;
 
-/// For how long a new name is meant for a higher priority that has yet to read it. A ConfigMap takes minutes to reach all nodes.
+/// For how long a new name is meant for a higher priority that has yet to read it. A mounted file takes minutes to reach all nodes.
 const NEW_NAME_RESERVED: Duration = Duration::from_mins(10);
 /// The part of the ttl for which nobody else begins its work. After that a lower priority stands in.
 const NEW_NAME_WAITS_OF_TTL: u32 = 2;

@@ -9,7 +9,7 @@ use tokio::time::{sleep, timeout};
 use super::{UNREST, rest};
 use crate::faults::{Fault, links_of};
 use crate::network::{LinkFault, Links, Route};
-use crate::time::{self, NEVER, draw_ms};
+use crate::time::{self, NEVER, TTL, draw_ms};
 use crate::world::World;
 
 /// Which voters the faults hit.
@@ -35,6 +35,9 @@ pub(super) async fn disturb(world: &Arc<World>, reach: Reach, hosts: usize) {
     let kinds: Vec<usize> = (0..rng.usize(1..=8)).map(|_| rng.usize(..Fault::KINDS)).collect();
     let max_rest_ms = rng.choice([1000, 3000, 10_000, 30_000]).unwrap();
     let max_lasts_ms = rng.choice([2000, 30_000]).unwrap();
+    if reach == Reach::Anything && rng.bool() {
+        tokio::spawn(cut_off_sites(Arc::clone(world), hosts));
+    }
     while rest(&mut rng, max_rest_ms / 30..max_rest_ms).await {
         let voter = *rng.choice(exposed).unwrap();
         let waits = Duration::from_secs(10).min(UNREST.end.saturating_sub(time::now()));
@@ -57,6 +60,23 @@ pub(super) async fn disturb(world: &Arc<World>, reach: Reach, hosts: usize) {
         if let Some(fault) = rng.choice([None, Some(LinkFault::Reset), Some(LinkFault::Partition)]).unwrap() {
             Fault::Link(links_of(voter), fault).inject(world, NEVER);
         }
+    }
+}
+
+/// Several hosts lose all voters at once, for longer than a ttl, and come back one by one.
+async fn cut_off_sites(world: Arc<World>, hosts: usize) {
+    let mut rng = world.rng();
+    loop {
+        world.turning_points.notified().await;
+        if time::now() + 2 * TTL > UNREST.end {
+            return;
+        }
+        let fault = rng.choice([LinkFault::Reset, LinkFault::Partition]).unwrap();
+        for host in rng.usize(..hosts)..hosts {
+            Fault::Link(Links { host: Some(host), voter: None }, fault)
+                .inject(&world, draw_ms(&mut rng, 10_000..20_000));
+        }
+        sleep(3 * TTL).await;
     }
 }
 

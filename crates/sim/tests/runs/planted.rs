@@ -10,7 +10,7 @@ type Bug = (&'static str, &'static str);
 
 const HOST_1_IS_REFUSED: Bug = ("elseif key == 'foreign' then", "elseif string.find(who, 'host%-1') then");
 
-fn assert_caught(oracle: Oracle, (text, replacement): Bug, script: impl AsyncFn(&Arc<World>)) {
+fn assert_caught(oracle: Oracle, (text, replacement): Bug, script: impl AsyncFn(&Arc<World>) + Copy) {
     assert_told_apart(oracle, |has_bug| {
         run(async |world| {
             if has_bug {
