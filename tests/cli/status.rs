@@ -149,7 +149,7 @@ async fn the_json_has_the_shape_of_slash_status() {
         voter["version"] = json!("");
     }
     let voter = |name: &str| {
-        json!({"name": name, "reachable": true, "standing": "member", "state": "member", "holdsLeader": true,
+        json!({"name": name, "reachable": true, "standing": "member", "state": "member", "isBack": true, "holdsLeader": true,
             "leaseRemainingMs": 0, "term": 101, "recordVersion": 1,
             "memory": {"hasFloor": true, "ageMs": 1_200_000, "neededAgeMs": 10_102}, "roundTripMs": 0, "clockOffsetMs": 0,
             "version": "", "evictionPolicy": "noeviction", "foreignKey": null, "error": null})
