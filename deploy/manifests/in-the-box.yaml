@@ -324,6 +324,7 @@ data:
     # Ends with 0 when this voter may vote. A voter that has lost its data is not Ready until it has rejoined, so that neither a
     # rolling restart nor a drain takes a second one away meanwhile.
     # PROGRAM, SECRETS, KEY_PREFIX, PORT as in start.sh; FORGOTTEN_AFTER: in so many seconds the lease of any former leader has ended.
+    # VOTERS: host:port of each voter, in the order of their names; SELF: of this one.
     # VOTER_HOST: of another voter, to ask that one. With the argument `unused` it ends with 0 when no candidate is connected.
     set -eu
     # shellcheck source=charts/quorate/files/voter-start.sh
@@ -345,6 +346,7 @@ data:
         case $name in
         uptime_in_seconds) uptime=$value ;;
         server_time_usec) now=$value ;;
+        run_id) run=$value ;;
         pubsub_channels) listened_to=$value ;;
         esac
     done <<END
@@ -356,12 +358,75 @@ data:
     fi
     # How many seconds ago the memory of an instance began, by the server's clock.
     age() { began=${1#* }; began=${began%% *}; echo $(((now - ${began:-$now}) / 1000000)); }
-    is_up_for_long=
-    if [ "$uptime" -ge "$FORGOTTEN_AFTER" ]; then
-        # Candidates listen for releases. Nobody does: no candidate runs that could let the voter rejoin, and none would miss it.
-        [ "$listened_to" = 0 ] && exit 0
-        is_up_for_long=yes
-    fi
+    
+    # Writes into /tmp/may-vote-NUMBER-KEY what each voter shows within a second. A request to a node that is gone may hang.
+    ask_all() {
+        printf 'hmget %s:memory :voter :voters\ninfo stats\n' "$KEY_PREFIX" >/tmp/may-vote-commands
+        requests=
+        for key in password previousPassword; do
+            read_password "$key" || password=
+            number=0
+            for voter in $VOTERS; do
+                number=$((number + 1))
+                [ "$voter" != "$SELF" ] || own_number=$number
+                : >"/tmp/may-vote-$number-$key"
+                [ -n "$password" ] || continue
+                REDISCLI_AUTH=$password "$PROGRAM-cli" -h "${voter%:*}" -p "${voter##*:}" --user probe \
+                    </tmp/may-vote-commands >"/tmp/may-vote-$number-$key" 2>/dev/null &
+                requests="$requests $!"
+            done
+        done
+        # shellcheck disable=SC2086 # One word for each request.
+        {
+            (sleep 1 && kill $requests) &
+            wait $requests
+            kill $!
+        } >/dev/null 2>&1 || :
+    }
+    
+    # Whether the voter that has shown this is in its own list of voters, and that list is long enough to have this one.
+    lists_this_one() { # file
+        { read -r name && read -r _ names; } <"$1"
+        case ",$names," in *[,\>]"$name"[,\>]*) ;; *) return 1 ;; esac
+        commas=$(echo "${names%%>*}" | tr -dc ,)
+        [ "$own_number" -le $((${#commas} + 1)) ]
+    }
+    
+    # Whether candidates may need this voter although none has reached it, as while the DNS has its former address. Says why.
+    is_missed() {
+        # The stop hook asks only while it has candidates itself.
+        [ -z "${VOTER_HOST-}" ] || return 0
+        # A voter that a change adds is in no list yet.
+        case " ${VOTERS-} " in *" ${SELF-none} "*) ;; *) return 1 ;; esac
+        [ ! -e "/tmp/unused-$run" ] || return 1
+        ask_all
+        has_answer=
+        for shown in /tmp/may-vote-[0-9]*; do
+            channels=$(sed -n 's/^pubsub_channels:\([0-9]*\).*/\1/p' "$shown")
+            has_answer=$has_answer$channels
+            if [ "${channels:-0}" != 0 ] && lists_this_one "$shown"; then
+                echo "candidates use $name, and have not reached this voter; the DNS may still have its former address"
+                return 0
+            fi
+        done
+        if [ -z "$has_answer" ]; then
+            echo "no voter responds under its name, not even this one; check the cluster's DNS"
+            return 0
+        fi
+        # Candidates that start later reach all voters together.
+        : >"/tmp/unused-$run"
+        return 1
+    }
+    
+    # Ends the probe for a voter that cannot vote. Candidates listen for releases: if there are none, nobody could let it rejoin.
+    cannot_vote() { # reason
+        if [ "$uptime" -ge "$FORGOTTEN_AFTER" ] && [ "$listened_to" = 0 ]; then
+            is_missed || exit 0
+        else
+            echo "$1"
+        fi
+        exit 1
+    }
     
     # A line each, empty if there is none.
     { read -r instance; read -r waited; read -r marked; read -r told; read -r lost; read -r floor; } <<END || :
@@ -372,8 +437,7 @@ data:
             # A quorum of running voters gives it a floor within a ttl. So there is none, nobody can lead, and a voter that is not Ready
             # would only keep the StatefulSet from replacing the ones that cannot start.
             [ "$(age "$instance")" -ge $((3 * FORGOTTEN_AFTER)) ] && exit 0
-            echo "joining: the memory has no floor yet"
-            exit 1
+            cannot_vote "joining: the memory has no floor yet"
         fi
         # Its age is what candidates have counted, or what marks prove. The time of an unused server counts for locks only.
         [ "${marked:-0}" -le "$waited" ] || waited=$marked
@@ -388,13 +452,10 @@ data:
         [ $((waited * 100)) -ge $((longest * 101 + 200)) ] && exit 0
         # Candidates stop counting at twice their own ttl: if nobody uses the longest one any more, the server's clock decides.
         [ $(($(age "$instance") * 500)) -ge "$longest" ] && exit 0
-        echo "joining: the memory is $waited ms old, and the longest ttl is $longest ms"
-        exit 1
+        cannot_vote "joining: the memory is $waited ms old, and the longest ttl is $longest ms"
     fi
     
-    [ -n "$is_up_for_long" ] && exit 0
-    echo "no data yet, and up for $uptime s of $FORGOTTEN_AFTER s"
-    exit 1
+    cannot_vote "no data yet, and up for $uptime s of $FORGOTTEN_AFTER s"
     
   before-stop.sh: |
     #!/bin/sh
@@ -649,7 +710,7 @@ spec:
         app.kubernetes.io/instance: "quorate"
         app.kubernetes.io/component: voter
       annotations:
-        quorate.dev/configuration: 817f9b7f01584ca0707151811af7084f14c97c9761a8d6733f0e2d06158d18e3
+        quorate.dev/configuration: 8abc194ebefce18e71ca4fb46e6638e396a5bdc5eb7a2905a0c8fb9b9078f89c
         # A server reads its passwords when it starts.
         quorate.dev/password-rotation: "0"
     spec:

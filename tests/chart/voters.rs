@@ -350,6 +350,41 @@ fn listener(voter: &Boxed) -> Running {
 }
 
 #[test]
+fn a_voter_that_no_candidate_has_reached_is_not_ready_while_candidates_use_the_others() {
+    let [used, hanging] = [(); 2].map(|()| Boxed::start(Version::Redis70));
+    let pid = nix::unistd::Pid::from_raw(hanging.server.id().try_into().unwrap());
+    nix::sys::signal::kill(pid, nix::sys::signal::Signal::SIGSTOP).unwrap();
+    let store =
+        |list| used.cli("quorate", "sesame", &["hset", "quorate:memory", ":voter", "a", ":voters", list]);
+    let probe = |new: &Boxed, ports: &[u16]| {
+        let addresses: Vec<_> = ports.iter().map(|port| format!("127.0.0.1:{port}")).collect();
+        let mut probe = script(&new.folder, new.port, new.program, "voter-may-vote.sh");
+        probe
+            .env("FORGOTTEN_AFTER", "0")
+            .env("VOTERS", addresses.join(" "))
+            .env("SELF", addresses.last().unwrap());
+        let output = probe.output().unwrap();
+        (output.status.success(), String::from_utf8(output.stdout).unwrap())
+    };
+    let as_third = |new: &Boxed| probe(new, &[used.port, hanging.port, new.port]);
+    let candidate = listener(&used);
+    let new = Boxed::start(Version::Valkey81);
+    store("1 a,b,c");
+    let (is_ready, said) = as_third(&new);
+    assert!(!is_ready && said.contains("candidates use a"), "{said}");
+    let (is_ready, said) = probe(&new, &[hanging.port]);
+    assert!(!is_ready && said.contains("check the cluster's DNS"), "{said}");
+    for retired in ["3 a", "3 x,y,z"] {
+        store(retired);
+        let other = Boxed::start(Version::Redis62);
+        eventually("a retired voter is ready", || as_third(&other).0);
+    }
+    store("1 a,b,c");
+    drop(candidate);
+    eventually("nobody misses it", || as_third(&new).0);
+}
+
+#[test]
 fn a_voter_stops_when_the_others_can_do_without_it() {
     let voters = [Version::Redis70, Version::Redis62, Version::Valkey81].map(Boxed::start);
     let write = |voter: &Boxed, fields: &[&str]| {
