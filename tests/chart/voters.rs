@@ -372,7 +372,7 @@ fn a_voter_that_no_candidate_has_reached_is_not_ready_while_candidates_use_the_o
     store("1 a,b,c");
     let (is_ready, said) = as_third(&new);
     assert!(!is_ready && said.contains("candidates use a"), "{said}");
-    let (is_ready, said) = probe(&new, &[hanging.port]);
+    let (is_ready, said) = probe(&Boxed::start(Version::Redis70), &[hanging.port]);
     assert!(!is_ready && said.contains("check the cluster's DNS"), "{said}");
     for retired in ["3 a", "3 x,y,z"] {
         store(retired);

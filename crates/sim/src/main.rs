@@ -41,7 +41,7 @@ fn dispatch(arguments: &mut lexopt::Parser) -> Result<bool, lexopt::Error> {
             seeds.for_each(|seed| println!("{seed} {:016x}", Scenario::draw(seed).run().traffic_hash));
             return Ok(true);
         }
-        _ => return Err(format!("{verb} is no command").into()),
+        _ => return Err(format!("{verb} is not a command").into()),
     }
     Ok(check(seeds))
 }

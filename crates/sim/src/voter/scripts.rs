@@ -66,17 +66,17 @@ impl Scripts {
         let call = |function| to_reply(&self.run.call((function, list(keys), list(arguments))).unwrap());
         let Some(by_rules) = &script.by_rules else { return Ok(call(&script.function)) };
         let server = || self.server.lock().unwrap();
-        let twin = server().without_clients();
-        let real = std::mem::replace(&mut *server(), twin);
+        let copy = server().without_clients();
+        let real = std::mem::replace(&mut *server(), copy);
         let expected = call(by_rules);
-        let twin = std::mem::replace(&mut *server(), real);
+        let copy = std::mem::replace(&mut *server(), real);
         let reply = call(&script.function);
         assert!(
-            reply == expected && server().keyspace == twin.keyspace,
+            reply == expected && server().keyspace == copy.keyspace,
             "the fast path differs for {}:\n{}\nThe rules:\n{}",
             words.join(&b' ').escape_ascii(),
             describe(&reply, &server()),
-            describe(&expected, &twin)
+            describe(&expected, &copy)
         );
         Ok(reply)
     }
