@@ -340,6 +340,11 @@ bench-python: wheel ## Redis locks for Python side by side: alone, after a pause
 	$(PYTHON) bench/python.py
 	$(PYTHON) bench/python_turns.py
 
+# An unoptimised program has many equal functions. With them it outgrows the 64 MiB that the charts give its copy. lld, which can
+# fold them, is Rust's linker on x86-64 only.
+FOLD_FUNCTIONS = $(if $(filter dev-x86_64,$(PROFILE)-$(shell uname -m)),-C link-arg=-Wl$(COMMA)--icf=all)
+COMMA = ,
+
 # Only the last step differs from the dynamic program, which finds names that need a library of the host's.
 .PHONY: static
 static: ## a binary that needs no C library, for any image: target/static/quorate
@@ -347,7 +352,7 @@ static: ## a binary that needs no C library, for any image: target/static/quorat
 	mkdir -p target
 	cc -c -O2 -o target/built-in-names.o scripts/built-in-names.c
 	$(AS_SHIPPED) cargo rustc --locked --profile '$(PROFILE)' --bin quorate -- -C target-feature=+crt-static -C strip=symbols \
-	    -C link-arg=$(CURDIR)/target/built-in-names.o
+	    -C link-arg=$(CURDIR)/target/built-in-names.o $(FOLD_FUNCTIONS)
 	install -D $(BUILT)/quorate target/static/quorate
 	target/static/quorate version
 	@printf 'target/static/quorate\n'

@@ -14,6 +14,13 @@ image() { # archive, name, more
     python3 scripts/image.py --out "$folder/$1.tar" --name "$2" "${@:3}"
 }
 
+# The nodes keep volumes in memory, so the copy of the program counts towards the 64Mi of the container that installs it.
+MAX_PROGRAM_MIB=58
+if [ "$(stat --format=%s target/static/quorate)" -gt $((MAX_PROGRAM_MIB << 20)) ]; then
+    printf 'images: the program has over %d MiB, and pods that copy it would be OOMKilled; try PROFILE=quick\n' "$MAX_PROGRAM_MIB" >&2
+    exit 1
+fi
+
 mkdir -p "$folder"
 image pause quorate.test/pause:1 --entry /pause .tools/cluster/bin/pause=/pause
 image redis quorate.test/redis:7.0 --program redis-server --program redis-cli --program curl --program setpriv "${tools[@]}"
