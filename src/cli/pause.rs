@@ -68,7 +68,7 @@ election, why and until when; the metric quorate_paused is 1, and the alert for 
 first one.
 
 It waits for every slot of `exec --limit`. With --all it waits for every election of the key prefix that somebody leads. Locks go on: one that is held for longer counts as an \
-election that is still led. It does not wait, and says so, if the voters' user may not list the elections (HSCAN).
+election that is still led. If the voters' user may not list the elections (HSCAN), it cannot wait, and ends with 75.
 
 Ends with 0 when nobody leads, 69 if fewer than a quorum of voters answer or they store another list of voters, and 75 if somebody still leads although the time to \
 stop the work (timing.drainTimeout) or the pause itself is over: candidates of earlier versions know no pause.";
@@ -196,11 +196,6 @@ fn print_event(event: PauseEvent<'_>, arguments: &CommonArguments, config: &Conf
         ),
         PauseEvent::VoterMissed(failure) => output::print_error(&failure.to_string()),
         PauseEvent::Waiting => output::print_error("waiting until the others know, and the work has stopped"),
-        PauseEvent::CannotWait => {
-            output::print_error(
-                "the voters do not list the elections (HSCAN), so work may still be stopping",
-            );
-        }
         PauseEvent::StillPaused(elections) => {
             let names = some_of(&elections.iter().map(String::as_str).collect::<Vec<_>>());
             output::print_error(&format!("still paused on their own: {names}; resume each without --all"));
@@ -213,6 +208,7 @@ fn exit(error: &PauseError) -> Exit {
     match error {
         PauseError::NoQuorum(_) | PauseError::Unseen => Exit::NoQuorum,
         PauseError::Unproven
+        | PauseError::Unlisted
         | PauseError::TimeUp { .. }
         | PauseError::Resumed { .. }
         | PauseError::StillLed { .. } => Exit::NotElected,

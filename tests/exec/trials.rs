@@ -205,6 +205,7 @@ fn a_pause_warns_that_releases_get_no_trial() {
         tolerant_quorate(&["pause", "--election=orders", "--for=1h"], &stage.voters).output().unwrap();
     let warning = String::from_utf8(output.stderr).unwrap();
     assert!(output.status.success() && warning.contains("gets no trial"), "{warning}");
+    eventually("status warns, too", || status(&stage, "table").contains("gets no trial"));
 }
 
 #[test]

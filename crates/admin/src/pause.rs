@@ -55,8 +55,6 @@ pub enum PauseEvent<'a> {
     },
     /// Somebody still leads after some seconds.
     Waiting,
-    /// The voters do not list the elections, so it stays unknown when nobody leads any more.
-    CannotWait,
     /// These elections stay paused after the pause of all has ended, because each has a pause of its own.
     StillPaused(&'a [String]),
 }
@@ -130,6 +128,12 @@ pub enum PauseError {
          only after a ttl. Let `--for` be longer"
     )]
     Unproven,
+    /// The pause is stored, but the user may not list the elections.
+    #[error(
+        "the pause has begun, but work may still be stopping: the voters do not list the elections. Give the user +hscan, \
+         and repeat the command"
+    )]
+    Unlisted,
     /// The caller could not handle an event.
     #[error(transparent)]
     Progress(#[from] io::Error),
@@ -180,15 +184,12 @@ pub async fn pause(
         let ttl = config.timing.core.ttl;
         let timeout = config.timing.drain_timeout.max(ttl) + ttl + UNHEARD;
         let mut waiting = pin!(waiting::nobody_leads(&client, all, &note, now.at, lasts, timeout));
-        took = if let Ok(took) = tokio::time::timeout(REPORT_WAIT_AFTER, &mut waiting).await {
+        took = Some(if let Ok(took) = tokio::time::timeout(REPORT_WAIT_AFTER, &mut waiting).await {
             took?
         } else {
             progress(PauseEvent::Waiting)?;
             waiting.await?
-        };
-        if took.is_none() {
-            progress(PauseEvent::CannotWait)?;
-        }
+        });
     }
     let leader = leaders.into_iter().next();
     let candidates = client.note_store.for_leader(leader.as_ref()).await.candidates().await;

@@ -208,7 +208,7 @@ fn what_too_few_voters_take_is_reported() {
     let refused = quorate_without((2, "set"), "resume", &voters, &[]);
     assert!(refused.code == Some(69) && refused.err.contains("may not hear of it; try again"), "{refused:?}");
     let unsure = quorate_without((2, "hscan"), "pause", &voters, &["--for=1h", "--all"]);
-    assert!(unsure.code == Some(0) && unsure.err.contains("work may still be stopping"), "{unsure:?}");
+    assert!(unsure.code == Some(75) && unsure.err.contains("work may still be stopping"), "{unsure:?}");
 }
 
 /// By then the voters have nothing of the first one any more, and the candidates remember it.

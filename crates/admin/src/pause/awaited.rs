@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_redis::{Survey, VoterErrorKind};
+use quorate_runtime::ask_all;
 
 use super::vacancy::Vacancy;
 use crate::client::{AdminClient, leader};
@@ -154,13 +155,13 @@ async fn held(client: &AdminClient, vacancy: &mut Vacancy) -> Result<Option<BTre
     let timeout = client.voters.timeout;
     // The memory lists the elections of legacy records, too.
     let none = LegacyRecords::default();
-    let surveying = client
-        .voters
-        .send_request(async |voter, scope| Some(voter.survey(scope, Some(none.elections()), timeout).await));
-    let surveyed = surveying.await;
-    let is_quorum =
-        |names: Vec<&str>| client.voters.all().first().is_some_and(|one| one.scope.lists().is_quorum(names));
-    let surveys = surveyed.iter().filter_map(|one| Some((one.name.as_str(), one.result.as_ref().ok()?)));
+    let voters = client.voters.all();
+    let surveying =
+        voters.iter().map(|one| (one, one.voter.survey(&one.scope, Some(none.elections()), timeout)));
+    let results = ask_all(surveying.collect(), Result::is_ok).await.into_iter().map(Result::flatten);
+    let surveyed: Vec<_> = voters.iter().map(|one| one.voter.name()).zip(results).collect();
+    let is_quorum = |names: Vec<&str>| voters.first().is_some_and(|one| one.scope.lists().is_quorum(names));
+    let surveys = surveyed.iter().filter_map(|(name, result)| Some((*name, result.as_ref().ok()?)));
     let surveys: Vec<(&str, &Survey)> = surveys.filter(|(_, survey)| survey.is_complete).collect();
     let sent = clock::now().at;
     let report = client.poll().await;
@@ -171,9 +172,9 @@ async fn held(client: &AdminClient, vacancy: &mut Vacancy) -> Result<Option<BTre
         let held = records.filter(|(_, record)| !record.is_released);
         return Ok(Some(held.map(|(election, _)| election.to_owned()).collect()));
     }
-    let may_list = surveyed.iter().filter(|one| match &one.result {
+    let may_list = surveyed.iter().filter(|(_, result)| match result {
         Ok(survey) => survey.is_complete,
         Err(error) => error.kind != VoterErrorKind::NoPerm,
     });
-    if is_quorum(may_list.map(|one| one.name.as_str()).collect()) { Ok(None) } else { Err(Forbidden) }
+    if is_quorum(may_list.map(|(name, _)| *name).collect()) { Ok(None) } else { Err(Forbidden) }
 }

@@ -7,10 +7,9 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
-use quorate_proto::{Moment, RecordVersion, VoterIndex, VoterSet, observer_wait};
+use quorate_proto::{Moment, RecordVersion, VoterIndex, VoterSet, observer_wait, whole_ms};
 
 use crate::status::report::Report;
-use crate::status::voter::VoterReport;
 
 /// From before a poll was sent until after its responses had arrived.
 pub(super) type PollTime = Range<Moment>;
@@ -33,7 +32,9 @@ impl Vacancy {
         let complete = self.complete_voters(report, polled);
         let is_free = |&voter: &VoterIndex| {
             let Some((version, ttl)) = report.voter[voter].held_record else {
-                return complete.contains(voter) || report.members.contains(voter);
+                // A member without a record has outlasted only the ttls that this command's election may have.
+                let knows_name = report.voter[voter].has_record || lost_ttl(report, voter) <= 2 * self.ttl;
+                return complete.contains(voter) || report.members.contains(voter) && knows_name;
             };
             let watched = self.held.entry((report.election.clone(), voter)).or_insert((version, polled.end));
             if watched.0 != version {
@@ -50,16 +51,26 @@ impl Vacancy {
 
     /// The voters that have a record of every lease that still relies on them.
     pub(super) fn complete_voters(&mut self, report: &Report, polled: &PollTime) -> VoterSet {
-        let is_young =
-            |voter: VoterIndex| !report.voter[voter].memory.is_some_and(|memory| memory.is_old_enough());
+        let own_wait = observer_wait(self.ttl);
+        let needed_age = |voter: VoterIndex| {
+            let memory = report.voter[voter].memory;
+            let for_own_ttl = memory.map_or(own_wait, |memory| Duration::from_millis(memory.needed_age_ms));
+            for_own_ttl.max(observer_wait(lost_ttl(report, voter)))
+        };
+        let is_young = |voter: VoterIndex| {
+            report.voter[voter].memory.is_none_or(|memory| memory.age_ms < whole_ms(needed_age(voter)))
+        };
         self.young.retain(|&voter, _| report.answering.contains(voter) && is_young(voter));
         let is_complete = |&voter: &VoterIndex| {
-            let VoterReport { memory, .. } = &report.voter[voter];
-            let needed =
-                memory.map_or(observer_wait(self.ttl), |memory| Duration::from_millis(memory.needed_age_ms));
             !is_young(voter)
-                || polled.start.observer_elapsed(*self.young.entry(voter).or_insert(polled.end)) >= needed
+                || polled.start.observer_elapsed(*self.young.entry(voter).or_insert(polled.end))
+                    >= needed_age(voter)
         };
         report.answering.iter().filter(is_complete).collect()
     }
+}
+
+/// The longest ttl of a lease that the voter may have forgotten. The paused elections need not have this command's ttl.
+fn lost_ttl(report: &Report, voter: VoterIndex) -> Duration {
+    report.voter[voter].lost_ttl.unwrap_or(report.longest_ttl)
 }

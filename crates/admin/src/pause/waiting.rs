@@ -15,11 +15,11 @@ use crate::client::{AdminClient, POLL_INTERVAL, leader};
 const MAX_POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Returns how long it took until nobody led the configured name, or `all` elections, in the pause of `note`, which
-/// `lasts` so long from `begun`. `None` if the user may not list the elections.
+/// `lasts` so long from `begun`.
 ///
 /// # Errors
 ///
-/// If somebody may still lead after `timeout`, or when the pause ends.
+/// If somebody may still lead after `timeout`, or when the pause ends, or if the user may not list the elections.
 pub(super) async fn nobody_leads(
     client: &AdminClient,
     all: bool,
@@ -27,7 +27,7 @@ pub(super) async fn nobody_leads(
     begun: Moment,
     lasts: Duration,
     timeout: Duration,
-) -> Result<Option<Duration>, PauseError> {
+) -> Result<Duration, PauseError> {
     let mut awaited = Awaited::new(all, client.voters.ttl);
     let mut requests = OperatorRequests::default();
     loop {
@@ -35,11 +35,11 @@ pub(super) async fn nobody_leads(
         // The pause first: a candidate whose grants the poll misses has to read it.
         let stored = client.note_store.keep_pause(note, &mut requests).await;
         if stored != StoredPause::AtFewer && awaited.poll(client).await.is_err() {
-            return Ok(None);
+            return Err(PauseError::Unlisted);
         }
         let took = clock::now().at.observer_elapsed(begun);
         if awaited.is_done() {
-            return Ok(Some(took));
+            return Ok(took);
         }
         let has_ended = stored == StoredPause::Ended;
         if stored == StoredPause::AtFewer && took >= timeout.min(lasts) {
@@ -56,7 +56,8 @@ pub(super) async fn nobody_leads(
                 (false, false) => PauseError::StillLed { led },
             });
         }
-        rest_after(polled, took).await;
+        // All names include locks, and a busy one is free only for moments.
+        rest_after(polled, if all { Duration::ZERO } else { took }).await;
     }
 }
 

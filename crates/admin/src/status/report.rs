@@ -3,6 +3,8 @@
 //! The document is that of an agent's `GET /status`. Only voters are polled, so what belongs to one agent (identity,
 //! role, phase, transitions) is null, and what only the voters know is added.
 
+use std::time::Duration;
+
 use quorate_proto::{Term, TrustServers, VoterList, VoterSet, whole_ms};
 use quorate_runtime::steering::RevisionStatus;
 use quorate_runtime::{Leader, Pause, Tenure, VoterChangeStatus, WorkState, voter_change};
@@ -12,7 +14,7 @@ use super::candidate::CandidateReport;
 use super::change::Part;
 use super::lease_holders::{LeaseHolder, holdings, state};
 use super::notes;
-use super::voter::{Condition, PollResult, VoterReport, condition, voter};
+use super::voter::{Condition, PollResult, VoterReport, condition, unless_assumed, voter};
 use crate::wording::holder_name;
 
 /// What the voters' records say together.
@@ -83,6 +85,9 @@ pub struct Report {
     pub validity_remaining_ms: u64,
     /// The ttl of the present or last holder.
     pub ttl_ms: Option<u64>,
+    /// The longest ttl of any name that a voter knows of.
+    #[serde(skip)]
+    pub(crate) longest_ttl: Duration,
     /// How many voters a leader needs.
     pub quorum: usize,
     /// Those that decide. No count includes others.
@@ -162,13 +167,10 @@ impl Report {
         let classified = polls.iter().zip(&conditions).enumerate();
         let voter: Vec<_> =
             classified.map(|(index, (poll, &one))| voter(poll, Part::of(index, list), one, ballot)).collect();
-        let not_back = notes::not_back(polls, &conditions, ballot);
-        let is_new = |voter: usize| match conditions.get(voter) {
-            Some(Condition::Amnesia) => true,
-            // Without a floor it waits for candidates that may be halted.
-            Some(Condition::Joining) => polls[voter].observation().is_some_and(|seen| seen.memory.has_floor),
-            _ => false,
-        };
+        let shared_node = SharedNode::among(list, &voter);
+        let mut risks = notes::not_back(polls, &conditions, ballot);
+        risks.extend(shared_node.as_ref().map(SharedNode::note));
+        let is_new = |voter: usize| conditions.get(voter).is_some_and(|&one| is_new(one, &polls[voter]));
         let are_voters_new = state == State::Vacant && list.deciding().iter().all(is_new);
         Self {
             election: election.to_owned(),
@@ -180,6 +182,7 @@ impl Report {
             since: leader.as_ref().and_then(|leader| leader.since.clone()),
             validity_remaining_ms: holding.as_ref().and_then(|one| one.validity(list)).map_or(0, whole_ms),
             ttl_ms: holding.as_ref().and_then(|holding| holding.ttl).map(whole_ms),
+            longest_ttl: longest_ttl(polls),
             quorum: list.quorum_size(),
             voters: list.deciding().len(),
             voter_change: polls.first().and_then(|poll| voter_change(&poll.lists)),
@@ -230,12 +233,13 @@ impl Report {
 
     /// The report without values that change all the time, to see whether anything else has changed.
     pub(crate) fn at_rest(&self) -> Self {
-        let mut rest = Self { validity_remaining_ms: 0, ..self.clone() };
+        let mut rest = Self { validity_remaining_ms: 0, longest_ttl: Duration::ZERO, ..self.clone() };
         for voter in &mut rest.voter {
             voter.lease_remaining_ms = None;
             voter.record_version = None;
             voter.has_record = false;
             voter.held_record = None;
+            voter.lost_ttl = None;
             if let Some(memory) = &mut voter.memory {
                 memory.age_ms = memory.age_ms.min(memory.needed_age_ms) / memory.needed_age_ms.max(1);
             }
@@ -250,6 +254,20 @@ impl Report {
         rest.are_voters_new = false;
         rest
     }
+}
+
+fn is_new(condition: Condition, poll: &PollResult) -> bool {
+    match condition {
+        Condition::Amnesia => true,
+        // Without a floor it waits for candidates that may be halted.
+        Condition::Joining => poll.observation().is_some_and(|seen| seen.memory.has_floor),
+        _ => false,
+    }
+}
+
+fn longest_ttl(polls: &[PollResult]) -> Duration {
+    let known = polls.iter().filter_map(|poll| unless_assumed(poll.observation()?.memory.longest_ttl));
+    known.max().unwrap_or_default()
 }
 
 fn may_fail(list: VoterList, members: VoterSet, voters: &[VoterReport]) -> Option<usize> {

@@ -141,6 +141,9 @@ pub struct VoterReport {
     /// The record and its ttl, unless it is released.
     #[serde(skip)]
     pub(crate) held_record: Option<(RecordVersion, Duration)>,
+    /// The longest ttl of any name whose record it may have lost, if it knows that.
+    #[serde(skip)]
+    pub(crate) lost_ttl: Option<Duration>,
     /// Whether it can grant a name that nobody holds.
     pub memory: Option<MemoryReport>,
     /// How long the poll took.
@@ -186,11 +189,15 @@ pub(super) fn same_server<'a>(poll: &PollResult, polls: &'a [PollResult]) -> Vec
     )
 }
 
+/// After a double fault, voters assume the longest ttl there is.
+pub(super) fn unless_assumed(ttl: Duration) -> Option<Duration> {
+    (ttl < MAX_TTL).then_some(ttl)
+}
+
 /// Why a member could not stand in for another voter.
 pub(super) fn why_not_back(poll: &PollResult, leader: Option<Ballot>) -> Option<&'static str> {
     let shown = poll.observation()?;
-    // The longest ttl is only assumed, after a double fault.
-    let is_young = poll.lost_ttl < MAX_TTL && shown.memory.age < observer_wait(poll.lost_ttl);
+    let is_young = unless_assumed(poll.lost_ttl).is_some_and(|ttl| shown.memory.age < observer_wait(ttl));
     let has_other_holder = leader.is_some() && !shown.seen.released && shown.seen.holder != leader;
     if is_young || shown.memory.standing(RecordLocation::Nowhere) == Standing::Joining {
         Some("it is new or lost its data, and cannot vote for other names")
@@ -234,6 +241,9 @@ pub(super) fn voter(
         held_record: observation
             .filter(|shown| !shown.seen.released)
             .map(|shown| (shown.seen, shown.ttl.unwrap_or_default())),
+        lost_ttl: observation
+            .filter(|shown| shown.memory.has_floor)
+            .and_then(|_| unless_assumed(poll.lost_ttl)),
         memory: observation.map(|observation| MemoryReport {
             has_floor: observation.memory.has_floor,
             age_ms: whole_ms(observation.memory.age),
