@@ -3,7 +3,7 @@
 //! Every candidate does that, also a lock: the paused election may have no candidate that runs.
 
 use futures_util::stream::{FuturesUnordered, StreamExt};
-use quorate_host::clock;
+use quorate_host::{clock, task};
 use quorate_proto::{Candidate, Instance, VoterIndex, VoterList, VoterSet};
 use quorate_redis::{Reply, Voter};
 use tokio::time::{sleep, timeout};
@@ -11,6 +11,9 @@ use tokio::time::{sleep, timeout};
 use super::note_store::NoteStore;
 use super::operator_requests::OperatorRequests;
 use crate::port::BoxFuture;
+
+/// So many tries, a voter timeout apart, cover at least half of a default ttl.
+const LATE_COPIES: u32 = 10;
 
 /// From where one memory gets the pauses.
 #[derive(Clone, Copy)]
@@ -44,18 +47,23 @@ impl PauseCopy {
         let Ok(mut restored) = timeout(store.timeout(), target.memory_with_notes().lock()).await else {
             return Reply::unsent();
         };
-        if *restored != Some(self.memory) && !self.copy(&store).await {
-            // The core asks again at once.
-            sleep(store.timeout()).await;
-            return Reply::unsent();
+        if *restored != Some(self.memory) {
+            let Some(responded) = self.copy(&store).await else {
+                // The core asks again at once.
+                sleep(store.timeout()).await;
+                return Reply::unsent();
+            };
+            if !self.list.is_quorum(responded.among(self.informed)) {
+                task::spawn(self.copy_from_the_rest(responded, store));
+            }
         }
         *restored = Some(self.memory);
         drop(restored);
         join.await
     }
 
-    /// Returns whether it has succeeded.
-    async fn copy(&self, store: &NoteStore) -> bool {
+    /// Returns the voters from which it has copied; `None` if it has failed.
+    async fn copy(&self, store: &NoteStore) -> Option<VoterSet> {
         let read = |voter| async move { (voter, store.exchange_requests(voter, &[]).await) };
         let mut reads: FuturesUnordered<_> = self.sources.iter().map(read).collect();
         let mut requests = OperatorRequests::default();
@@ -67,10 +75,30 @@ impl PauseCopy {
                     responded.insert(voter);
                 }
                 Some((_, Err(_))) => {}
-                None if self.needs_quorum => return false,
+                None if self.needs_quorum => return None,
                 None => break,
             }
         }
+        self.write(requests, store).await.then_some(responded)
+    }
+
+    /// A voter that was slow or failed may be the only one with a pause. The floor does not wait for it, and need not: a
+    /// new memory lets nobody lead an election for a ttl.
+    async fn copy_from_the_rest(self, responded: VoterSet, store: NoteStore) {
+        let mut sources =
+            self.list.asked().without(responded).iter().filter(|&voter| voter != self.target).collect();
+        for _ in 0..LATE_COPIES {
+            let copied = Self { sources, needs_quorum: false, ..self }.copy(&store).await;
+            sources = sources.without(copied.unwrap_or(VoterSet::EMPTY));
+            if sources.is_empty() {
+                return;
+            }
+            sleep(store.timeout()).await;
+        }
+    }
+
+    /// Returns whether `target` has these requests now.
+    async fn write(&self, mut requests: OperatorRequests, store: &NoteStore) -> bool {
         if requests.lacking(clock::now().at, &[]).is_empty() {
             return true;
         }

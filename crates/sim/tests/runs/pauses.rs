@@ -1,7 +1,8 @@
 //! After `pause` has succeeded, no work runs.
 
 use quorate_admin::pause::{self, PauseOptions};
-use quorate_sim::workloads::config;
+use quorate_library::Election;
+use quorate_sim::workloads::{config, work};
 
 use super::*;
 
@@ -160,5 +161,76 @@ fn a_silent_voter_costs_a_command_its_timeout_only_once() {
         let took = [command(world, |process| operator::switch_over(process, 1)).await, pause(world).await];
         assert_eq!(holders(world), [0, 1]);
         assert!(took.iter().all(|&one| one < 3500 * MS), "{took:?}");
+    });
+}
+
+/// Returns how long it took to succeed.
+async fn pause_all(world: &Arc<World>) -> Duration {
+    command(world, async move |process| {
+        let options = PauseOptions { all: true, is_dry_run: false };
+        pause::pause(&config(&process), options, HOUR, None, |_| Ok(())).await.unwrap();
+    })
+    .await
+}
+
+#[test]
+fn a_silent_voter_costs_a_pause_of_all_its_timeout_only_once() {
+    run(async |world| {
+        leader_and_standbys(world, 0).await;
+        break_links(world, links(None, 2), LinkFault::RequestsHeld, NEVER);
+        let took = pause_all(world).await;
+        assert!(took < 2500 * MS, "{took:?}");
+    });
+}
+
+#[test]
+fn an_emptied_voter_proves_nothing_within_the_longer_ttl_of_another_election() {
+    for rejoins in [false, true] {
+        run(async |world| {
+            break_links(world, links(0, 2), LinkFault::Reset, NEVER);
+            let other = world.start(1, async |process| {
+                let mut election = Election::builder("other").start(&connect(&process)).unwrap();
+                while let Some(leadership) = process.shutdown.run_until_cancelled(election.campaign()).await {
+                    process.shutdown.run_until_cancelled(leadership.unwrap().wait()).await;
+                }
+                election.end().await;
+            });
+            sleep(JOINED).await;
+            if !rejoins {
+                other.shutdown.cancel();
+            }
+            world.start(0, async |process| {
+                let builder = Election::builder("slow").ttl(5 * TTL);
+                let mut election = builder.start(&connect(&process)).unwrap();
+                work(&process, &election.campaign().await.unwrap(), NEVER).await;
+            });
+            while holders(world).is_empty() {
+                sleep(100 * MS).await;
+            }
+            break_links(world, links(0, None), LinkFault::Partition, NEVER);
+            restart_empty(world, 1);
+            sleep(SECOND).await;
+            pause_all(world).await;
+            assert_ne!(world.history().tenures[0].span.end, NEVER);
+        });
+    }
+}
+
+#[test]
+fn an_epoch_reset_keeps_a_pause_that_only_a_slow_voter_has() {
+    run(async |world| {
+        leader_and_standbys(world, 0).await.shutdown.cancel();
+        pause(world).await;
+        (0..2).for_each(|voter| restart_empty(world, voter));
+        break_links(world, links(1, 2), LinkFault::RequestsHeld, 2 * SECOND);
+        sleep(100 * MS).await;
+        world.start(1, async |process| {
+            let _lock = connect(&process).lock("invoice").take().await.unwrap();
+            sleep(NEVER).await;
+        });
+        sleep(JOINED).await;
+        for voter in 0..2 {
+            assert!(world.redis(voter, &["GET", REQUESTS]).contains("pause orders"));
+        }
     });
 }
