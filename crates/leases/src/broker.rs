@@ -291,6 +291,10 @@ impl Shared {
             shared.report(&held, &lease, kind);
             held.release(leadership).await;
             drop(turn);
+            // An agent that ends has to outlast a short outage, or the name stays blocked for a ttl.
+            if kind == LeaseKind::Lock {
+                held.ended().await;
+            }
         }));
     }
 

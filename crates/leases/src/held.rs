@@ -158,6 +158,11 @@ impl Held {
         self.view.settled().await;
     }
 
+    /// Returns when the candidate has ended, as that of a lock does after its release.
+    pub(super) async fn ended(&self) {
+        self.view.ended().await;
+    }
+
     /// Brings the lease up to date, and calls `act` with it, the time and the claim.
     fn decide<T>(&self, act: impl FnOnce(&mut Lease, Moment, Option<Deadlines>) -> T) -> T {
         let mut lease = self.lease.lock().unwrap_or_else(PoisonError::into_inner);

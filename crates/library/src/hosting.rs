@@ -118,4 +118,10 @@ impl LeadershipView {
         // An error means that the election's task is gone.
         let _ = self.inner.control.progress().wait_for(|progress| progress.settled >= self.term).await;
     }
+
+    /// Returns when the candidate's task has ended. That repeats a release for a while, if no quorum has it.
+    pub async fn ended(&self) {
+        // The error says that it has.
+        let _ = self.inner.control.progress().wait_for(|_| false).await;
+    }
 }

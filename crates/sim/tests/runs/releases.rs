@@ -1,5 +1,7 @@
 //! A release reaches every voter.
 
+use quorate_sim::workloads::agent;
+
 use super::*;
 
 #[test]
@@ -90,5 +92,21 @@ fn the_release_at_a_near_voter_does_not_wait_behind_a_distant_one() {
         break_links(world, links(None, 0), LinkFault::Slow(10 * MS), NEVER);
         let leader = leader_and_standbys(world, 0).await;
         assert!(delay_of_last_release(world, &leader).await <= MS);
+    });
+}
+
+#[test]
+fn an_agent_that_ends_keeps_trying_to_release_its_locks() {
+    run(async |world| {
+        let agent = world.start(0, |process| agent::agent(process, true));
+        sleep(JOINED).await;
+        while world.history().tenures.last().is_none_or(|tenure| tenure.span.end != NEVER) {
+            sleep(10 * MS).await;
+        }
+        candidate(world, 1);
+        break_links(world, links(0, None), LinkFault::Reset, SECOND);
+        agent.shutdown.cancel();
+        sleep(2 * SECOND).await;
+        assert_eq!(holders(world).last(), Some(&1));
     });
 }
