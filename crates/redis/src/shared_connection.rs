@@ -113,18 +113,22 @@ impl Voter {
 impl ConnectedVoter {
     /// The open connection, or the result of an attempt to open one.
     pub(super) async fn connection(self: &Arc<Self>, timeout: Duration) -> Opened {
-        let (suspect, attempt) = {
+        let (suspect, attempt, mut openings) = {
             let mut state = lock(&self.state);
             match state.connected() {
                 Some(connection) if connection.liveness.suspect_for().is_none() => return Ok(connection),
                 suspect => {
                     state.connection.clone_from(&suspect);
-                    (suspect, self.attempt(&mut state, timeout))
+                    (suspect, self.attempt(&mut state, timeout), state.opened.subscribe())
                 }
             }
         };
         // In a `Box`, because this is rare and thousands of requests wait at a time.
-        Box::pin(next_connection(suspect, attempt, timeout)).await
+        let opened = async move {
+            openings.changed().await.ok()?;
+            self.connected()
+        };
+        Box::pin(next_connection(suspect, attempt, opened, timeout)).await
     }
 
     /// Records that a request with this timeout, which was sent at `sent`, has failed.
@@ -234,10 +238,11 @@ impl ConnectedVoter {
     }
 }
 
-/// The outcome of an attempt, or the suspect connection if that responds first.
+/// The outcome of an attempt, or the suspect connection if that responds first, or one that is `opened` for another request.
 async fn next_connection(
     suspect: Option<Arc<VoterConnection>>,
     mut attempt: Attempt,
+    opened: impl Future<Output = Option<Arc<VoterConnection>>>,
     timeout: Duration,
 ) -> Opened {
     let attempted = async {
@@ -251,7 +256,9 @@ async fn next_connection(
             && let Some(silence) = suspect.liveness.suspect_for()
         {
             // Only a silence as long as its own timeout makes this request give up the connection.
-            tokio::time::sleep(timeout.saturating_sub(silence)).await;
+            if let Ok(Some(new)) = tokio::time::timeout(timeout.saturating_sub(silence), opened).await {
+                return Ok(new);
+            }
         }
         outcome
     };

@@ -12,3 +12,18 @@ fn responses_that_come_after_the_voter_timeout_still_renew() {
         }));
     }
 }
+
+#[test]
+fn a_renewal_that_waits_on_a_dead_connection_moves_to_a_new_one() {
+    assert_no_loss(&run(async |world| {
+        leader_and_standbys(world, 0).await;
+        world.network.next_request(links(0, 0), "confirm").await;
+        sleep(100 * MS).await;
+        break_links(world, Links::ALL, LinkFault::Forgotten, MS);
+        break_links(world, Links::ALL, LinkFault::Reset, 4200 * MS);
+        sleep(4200 * MS).await;
+        let renewal = world.network.next_request(links(0, None), "confirm");
+        assert!(timeout(1500 * MS, renewal).await.is_ok(), "the next regular one comes later");
+        sleep(TTL).await;
+    }));
+}
