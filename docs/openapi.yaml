@@ -622,6 +622,7 @@ components:
         roundTripMs: { type: [number, "null"] }
         clockOffsetMs: { type: [number, "null"], description: Its wall clock minus that of this host. }
         version: { type: [string, "null"], description: Of the server. }
+        node: { type: string, description: "The node on which it was last seen, if it is a bundled voter." }
         foreignKey:
           description: Another client's lock in the place of the lease key (docs/redlock.md).
           type: [object, "null"]

@@ -250,6 +250,8 @@ bundledVoters:
   podLabels: {}
   ## @param bundledVoters.podAnnotations Annotations of the Pods
   podAnnotations: {}
+  ## @param bundledVoters.separateNodes Demand a node of its own for each voter. A voter without one stays Pending
+  separateNodes: false
   ## @param bundledVoters.affinity Affinity of the Pods. The preference for different nodes is joined to it
   affinity: {}
   ## @param bundledVoters.topologySpreadConstraints More spread constraints; without a `labelSelector` they count the voters

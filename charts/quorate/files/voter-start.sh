@@ -1,7 +1,7 @@
 #!/bin/sh
 # Starts a voter: a server of its own that has no data across a restart (an amnesia either way) and evicts nothing.
 # PROGRAM: valkey or redis. SECRETS: a directory with password and, if there is one, previousPassword. KEY_PREFIX: of the elections.
-# PORT. No message has any part of a password.
+# PORT. NODE_NAME, if known. No message has any part of a password.
 set -eu
 
 # Sets $password to what candidates read from this key of the Secret (crates/host/src/files.rs): the text without a byte-order mark and without
@@ -66,6 +66,13 @@ umask 077
     printf 'user probe on %s ~%s:memory ~%s:*:record resetchannels +scan +hget +hmget +info +ping\n' \
         "$present" "$KEY_PREFIX" "$KEY_PREFIX"
 } >"$acl"
+# INFO shows the name of this empty file, and so candidates know which voters share a node (crates/redis/src/location.rs).
+configuration=/dev/null
+if [ -n "${NODE_NAME-}" ]; then
+    # The name of a file has at most 255 bytes.
+    configuration=/tmp/quorate-node=$(printf %.240s "$NODE_NAME")
+    : >"$configuration"
+fi
 # Without the last option a voter counts as having lost its data an hour after a backup.
-exec "$PROGRAM-server" --port "$PORT" --bind '*' '-::*' --protected-mode no --aclfile "$acl" --dir /tmp \
+exec "$PROGRAM-server" "$configuration" --port "$PORT" --bind '*' '-::*' --protected-mode no --aclfile "$acl" --dir /tmp \
     --save '' --appendonly no --maxmemory 64mb --maxmemory-policy noeviction --tcp-keepalive 60 --repl-backlog-ttl 0

@@ -24,7 +24,7 @@ pub use self::candidate::CandidateReport;
 pub use self::change::{Part, from_to, needed};
 pub use self::groups::{GroupReport, MemberReport};
 pub use self::poller::{ElectionPoller, SetReport, Share, StatusReport};
-pub use self::report::{LeaderReport, Margin, Report, State};
+pub use self::report::{LeaderReport, Margin, Report, SharedNode, State};
 pub use self::voter::{Condition, MemoryReport, VoterReport};
 
 /// All that `quorate status` shows.

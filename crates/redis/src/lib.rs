@@ -15,6 +15,7 @@ mod inspection;
 mod kind;
 mod lanes;
 mod liveness;
+mod location;
 mod login;
 mod naming;
 mod notes;

@@ -59,6 +59,7 @@ pub(super) struct VoterConnection {
     pub(super) trust: TrustServers,
     is_replica: bool,
     version: String,
+    node: Option<String>,
     /// Also set by the connection's own task, as soon as the server closes the connection.
     is_broken: Arc<AtomicBool>,
     pub(super) liveness: Arc<Liveness>,
@@ -111,6 +112,7 @@ impl VoterConnection {
             trust: login.trust,
             is_replica: false,
             version: String::new(),
+            node: None,
             is_broken,
             liveness: Arc::default(),
             has_subscribed: AtomicBool::new(false),
@@ -156,8 +158,10 @@ impl VoterConnection {
             self.call(cmd("SELECT").arg(endpoint.database)).await?;
         }
         // Together, so that connecting takes no extra round trip.
-        let (loaded, memory) = future::join(self.load(&OPERATIONS), self.info(&["memory"])).await;
+        let (loaded, memory, server) =
+            future::join3(self.load(&OPERATIONS), self.info(&["memory"]), self.info(&["server"])).await;
         loaded?;
+        self.node = server.ok().as_deref().and_then(crate::location::node).map(str::to_owned);
         // If the user lacks the right to `INFO`, the scripts report that.
         memory.ok().and_then(|info| products::by_memory(&info)).map_or(Ok(()), Err)
     }
@@ -228,6 +232,11 @@ impl VoterConnection {
     /// The server's version, as the server reports it.
     pub(super) fn version(&self) -> &str {
         &self.version
+    }
+
+    /// The node of a bundled voter.
+    pub(super) fn node(&self) -> Option<&str> {
+        self.node.as_deref()
     }
 
     /// Records the timeout of a request that was sent at `sent`, and finds out whether the connection lives.

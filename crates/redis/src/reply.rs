@@ -30,6 +30,8 @@ pub struct Details {
     pub eviction_policy: String,
     /// The server's version, as the server reports it.
     pub server_version: String,
+    /// The node of a bundled voter.
+    pub node: Option<String>,
 }
 
 impl Reply {

@@ -14,7 +14,7 @@ use super::batches::PendingReply;
 use super::redis::VoterConnection;
 use super::timeout::{self, TimedOut};
 use super::wire::{self, ParsedResponse};
-use super::{ConnectedVoter, Details, Reply, Scope, Voter, VoterError, VoterErrorKind, lock};
+use super::{ConnectedVoter, Reply, Scope, Voter, VoterError, VoterErrorKind, lock};
 
 /// A request as the script gets it.
 #[derive(Clone, Debug)]
@@ -170,12 +170,13 @@ impl Call<'_> {
     }
 
     fn responded(self, shared: &ConnectedVoter, parsed: ParsedResponse, received: Moment) -> Reply {
-        let ParsedResponse { response, details, error } = parsed;
+        let ParsedResponse { response, mut details, error } = parsed;
         let took = received.leader_elapsed(self.began);
         lock(&shared.known).responded(self.scope, &self.request.operation, &response, received, took);
-        let version = || self.connection.map(|(connection, _)| connection.version().to_owned());
-        let details =
-            details.map(|details| Details { server_version: version().unwrap_or_default(), ..details });
+        if let (Some(details), Some((connection, _))) = (&mut details, &self.connection) {
+            connection.version().clone_into(&mut details.server_version);
+            details.node = connection.node().map(str::to_owned);
+        }
         Reply { response, received, details, error }
     }
 

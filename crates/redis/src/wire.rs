@@ -279,6 +279,7 @@ fn observed(fields: &[&str]) -> Option<ParsedResponse> {
         foreign_format: None,
         eviction_policy: eviction_policy.to_owned(),
         server_version: String::new(),
+        node: None,
     };
     Some(ParsedResponse {
         response: VoterResponse::Observed(observation),

@@ -78,6 +78,8 @@ pub struct VoterState {
     pub clock_offset: Option<f64>,
     /// The server's version.
     pub version: Option<Arc<str>>,
+    /// The node of a bundled voter.
+    pub node: Option<Arc<str>>,
     /// Why its latest request failed.
     pub error: Option<Arc<str>>,
 }
@@ -92,6 +94,7 @@ struct Voter {
     round_trip: Option<Duration>,
     clock_offset: Option<f64>,
     version: Option<Arc<str>>,
+    node: Option<Arc<str>>,
     error: Option<Arc<str>>,
 }
 
@@ -107,7 +110,7 @@ struct LastObservation {
 
 impl Voter {
     fn new(state: VoterState) -> Self {
-        let VoterState { view, is_own, clock_offset, version, error } = state;
+        let VoterState { view, is_own, clock_offset, version, node, error } = state;
         let shown = view.observation.map(|observation| LastObservation {
             standing: observation.standing,
             key: observation.key,
@@ -118,7 +121,7 @@ impl Voter {
         let is_reachable = view.reachable;
         let is_duplicate = view.same_server.is_some();
         let VoterView { held_until, round_trip, .. } = view;
-        Self { is_reachable, is_duplicate, shown, held_until, round_trip, clock_offset, version, error }
+        Self { is_reachable, is_duplicate, shown, held_until, round_trip, clock_offset, version, node, error }
     }
 }
 
@@ -321,6 +324,7 @@ impl Voter {
             round_trip_ms: self.round_trip.map(|took| to_hundredth(took.as_secs_f64() * 1e3)),
             clock_offset_ms: self.clock_offset.map(|seconds| to_hundredth(seconds * 1e3)),
             version: self.version.as_deref().map(str::to_owned),
+            node: self.node.as_deref().map(str::to_owned),
             foreign_key: self.shown.and_then(|seen| ForeignKey::of(seen.key)),
             error: self.error.as_deref().map(str::to_owned),
         }

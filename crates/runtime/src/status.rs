@@ -128,6 +128,9 @@ pub struct VoterStatus {
     pub clock_offset_ms: Option<f64>,
     /// The version of the server.
     pub version: Option<String>,
+    /// The node on which it was last seen, if it is a bundled voter.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub node: Option<String>,
     /// The lock of another client in the place of its lease key.
     pub foreign_key: Option<ForeignKey>,
     /// Why it does not respond.

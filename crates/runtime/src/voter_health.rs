@@ -35,6 +35,7 @@ struct VoterEntry {
     /// Boxed, because most voters never fail, and each election has an entry for each voter.
     errors: Option<Box<VoterErrors>>,
     version: Option<Arc<str>>,
+    node: Option<Arc<str>>,
     who: Option<Arc<str>>,
     electorate: Option<Arc<str>>,
     foreign_format: Option<String>,
@@ -180,6 +181,9 @@ impl VoterHealth {
         if let (Some(details), Some((version, who, electorate))) = (&reply.details, texts) {
             (entry.version, entry.who, entry.electorate) = (Some(version), Some(who), electorate);
             entry.foreign_format.clone_from(&details.foreign_format);
+            if entry.node.as_deref() != details.node.as_deref() {
+                entry.node = details.node.as_deref().map(Arc::from);
+            }
         }
         if reply.response != VoterResponse::Silent {
             let took = reply.received.leader_elapsed(sent.at);
@@ -291,6 +295,7 @@ impl VoterHealth {
             is_own: false,
             clock_offset: entry.clock_offset,
             version: entry.version.clone(),
+            node: entry.node.clone(),
             error: entry.errors.as_ref().and_then(|errors| errors.text.clone()).or(duplicate),
         }
     }

@@ -135,7 +135,13 @@ pub(super) fn leader_mark(report: &Report) -> Mark {
 }
 
 pub(super) fn voters_mark(report: &Report) -> Mark {
-    if report.margin.may_fail.is_some() || report.are_voters_new { Mark::None } else { Mark::Bad }
+    if report.margin.may_fail.is_none() && !report.are_voters_new {
+        Mark::Bad
+    } else if report.shared_node.is_some() {
+        Mark::Warn
+    } else {
+        Mark::None
+    }
 }
 
 fn time_and_age(time: Option<&str>, wall_us: u64) -> String {
@@ -162,9 +168,13 @@ pub(super) fn voters(report: &Report) -> String {
         };
         return format!("{voters} of {voters} answer, quorum {quorum}: they are new, and vote {wait}");
     }
+    let exception = report
+        .shared_node
+        .as_ref()
+        .map_or_else(String::new, |shared| format!(", but not the node {}", shared.node));
     let margin = match report.margin.may_fail {
         Some(0) => "no more may fail".to_owned(),
-        Some(count) => format!("{count} more may fail"),
+        Some(count) => format!("{count} more may fail{exception}"),
         None if report.trust_servers == TrustServers::All && report.has_quorum() => {
             "new ones vote at the first request".to_owned()
         }

@@ -65,6 +65,8 @@ spec:
             {{- end }}
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: NODE_NAME
+              valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
             - {name: SELF, value: "$(POD_NAME).{{ $full }}-voters:6379"}
           ports:
             - {name: redis, containerPort: 6379}

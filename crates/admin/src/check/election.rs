@@ -12,7 +12,7 @@ use super::examine::Examined;
 use super::finding::{Findings, Severity, Topic};
 use crate::format_1;
 use crate::status::change::{Part, needed, remedy_for_other_list};
-use crate::status::report::{Report, State};
+use crate::status::report::{Report, SharedNode, State};
 use crate::status::voter::{Condition, VoterReport};
 use crate::voters::duplicates;
 
@@ -175,6 +175,9 @@ pub(super) fn check_all(
     // A new voter may be on the host of the one that it replaces.
     let present = voters.get(..report.list.present().len()).unwrap_or(voters);
     domain(present, findings);
+    if let Some(shared) = &report.shared_node {
+        findings.warning(Topic::Domain, shared.finding(), SharedNode::RISK, SharedNode::REMEDY);
+    }
     quorum(report, findings);
     leader(report, ttl, findings);
 }

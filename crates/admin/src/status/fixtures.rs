@@ -59,6 +59,7 @@ fn poll(name: &str, response: VoterResponse) -> PollResult {
         foreign_format: None,
         eviction_policy: "noeviction".to_owned(),
         server_version: "7.0.15".to_owned(),
+        node: None,
     };
     let is_silent = response == VoterResponse::Silent;
     PollResult {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use quorate_proto::{Term, TrustServers, VoterList, VoterSet, whole_ms};
 use quorate_runtime::steering::RevisionStatus;
-use quorate_runtime::{Leader, Pause, Tenure, VoterChangeStatus, WorkState, voter_change};
+use quorate_runtime::{Leader, Pause, Tenure, VoterChangeStatus, WorkState, shared_node, voter_change};
 use serde::Serialize;
 
 use super::candidate::CandidateReport;
@@ -66,6 +66,35 @@ pub struct Margin {
     pub spare: Option<usize>,
 }
 
+/// A node whose loss would end the quorum.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct SharedNode {
+    /// Its name in Kubernetes.
+    pub node: String,
+    /// The voters that run there.
+    pub voters: Vec<String>,
+}
+
+impl SharedNode {
+    pub(crate) const RISK: &str = "the loss of that node would end the quorum, and stop all work";
+    pub(crate) const REMEDY: &str =
+        "if there are enough nodes, upgrade with bundledVoters.separateNodes=true";
+
+    fn among(list: VoterList, voters: &[VoterReport]) -> Option<Self> {
+        let (node, there) = shared_node(list, |voter| voters.get(voter)?.node.as_deref())?;
+        let voters = there.iter().map(|voter| voters[voter].name.clone()).collect();
+        Some(Self { node: node.to_owned(), voters })
+    }
+
+    pub(crate) fn finding(&self) -> String {
+        format!("{} share the node {}", self.voters.join(", "), self.node)
+    }
+
+    fn note(&self) -> String {
+        format!("{}: {}; {}", self.finding(), Self::RISK, Self::REMEDY)
+    }
+}
+
 /// The whole report, for people and programs.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -111,6 +140,9 @@ pub struct Report {
     pub voters_held: usize,
     /// How many may fail.
     pub margin: Margin,
+    /// The node whose loss would end the quorum, however many voters may fail.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shared_node: Option<SharedNode>,
     /// The leader, if it is certain that somebody leads.
     pub leader: Option<LeaderReport>,
     /// The state of the leader's work, if it publishes one.
@@ -196,11 +228,12 @@ impl Report {
                 may_fail: may_fail(list, members, &voter),
                 spare: list.spare(held).filter(|_| is_leading),
             },
+            shared_node,
             last_holder: strongest.filter(|_| !is_leading && state != State::Vacant),
             leader,
             voter,
-            notes: [notes::notes(polls, &conditions), not_back.clone()].concat(),
-            notes_for_people: [notes::for_people(polls, &conditions, are_voters_new), not_back].concat(),
+            notes: [notes::notes(polls, &conditions), risks.clone()].concat(),
+            notes_for_people: [notes::for_people(polls, &conditions, are_voters_new), risks].concat(),
             are_voters_new,
             work: None,
             last_failure: None,

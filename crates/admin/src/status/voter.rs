@@ -152,6 +152,9 @@ pub struct VoterReport {
     pub clock_offset_ms: Option<f64>,
     /// The server's version.
     pub version: Option<String>,
+    /// The node of a bundled voter.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub node: Option<String>,
     /// The server's `maxmemory-policy`.
     pub eviction_policy: Option<String>,
     /// Another client's key in the place of the lease key.
@@ -253,6 +256,7 @@ pub(super) fn voter(
         #[expect(clippy::cast_precision_loss, reason = "for people, and exact below 285 years")]
         clock_offset_ms: clock_offset_us.map(|us| hundredths(us as f64 / 1000.0)),
         version: details.as_ref().and_then(|details| given(&details.server_version)),
+        node: details.as_ref().and_then(|details| details.node.clone()),
         eviction_policy: details.as_ref().and_then(|details| given(&details.eviction_policy)),
         foreign_key: key.and_then(ForeignKey::of),
         error: failure.clone().filter(|_| part != Part::Retired),

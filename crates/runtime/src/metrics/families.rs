@@ -65,6 +65,7 @@ families! {
     quorum: GaugeVec = gauge("quorum", "The number of voters that a leader needs", &[]);
     voter_change: GaugeVec = gauge("voter_change", "1 while this candidate has formerVoters and the change of voters is at this stage, else 0", &["stage"]);
     voters_held: GaugeVec = gauge("voters_held", "The number of voters that count towards this candidate's validity; 0 on a standby", &[]);
+    voters_share_node: GaugeVec = gauge("voters_share_node", "1 while so many bundled voters run on one node that its loss would end the quorum, else 0", &[]);
     voter_up: GaugeVec = gauge("voter_up", "1 if the voter answered the last poll, and is not the same server as another voter; else 0", &["voter"]);
     voter_request_duration: HistogramVec = histogram("voter_request_duration_seconds", "From sending a request to a voter to its response; requests without a response are not counted", &["voter", "operation"], ROUND_TRIP_SECONDS);
     voter_errors: IntCounterVec = counter("voter_errors_total", "Requests to a voter that failed, by kind of error", &["voter", "kind"]);

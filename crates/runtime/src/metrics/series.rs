@@ -11,7 +11,7 @@ use super::work::WorkSeries;
 use crate::{
     AttemptResult, CandidateInfo, ENDS, ElectionHandle, ElectionReason, ForeignKey, GateErrorKind, GateName,
     InertReason, MetricEvent, MetricsSink, OperationKind, Pause, StandingWord, VoterChangeStage,
-    VoterErrorKind, WorkEnd, end_word, reset_word, voter_change,
+    VoterErrorKind, WorkEnd, end_word, reset_word, shared_node, voter_change,
 };
 
 const RESETS: [ResetKind; 3] = [ResetKind::First, ResetKind::Forgotten, ResetKind::Unreadable];
@@ -33,6 +33,7 @@ pub(super) struct Series {
     paused: Gauge,
     paused_until: Gauge,
     voters_held: Gauge,
+    voters_share_node: Gauge,
     won: IntCounter,
     failed: IntCounter,
     elected: Each<ElectionReason, IntCounter>,
@@ -96,6 +97,7 @@ impl Series {
             paused: gauge(&families.paused)?,
             paused_until: gauge(&families.paused_until)?,
             voters_held: gauge(&families.voters_held)?,
+            voters_share_node: gauge(&families.voters_share_node)?,
             won: by(&families.elections, "won")?,
             failed: by(&families.elections, "failed")?,
             elected: each(ElectionReason::ALL, |why| {
@@ -149,6 +151,8 @@ impl Series {
     /// The same for the voters, which all elections have in common.
     pub(super) fn read_voters(&self, families: &Families, handle: &ElectionHandle, now: Now) {
         let shown = handle.snapshot(now).voter;
+        let shared = shared_node(self.info.voters.list(), |voter| shown.get(voter)?.node.as_deref());
+        self.voters_share_node.set(bool_value(shared.is_some()));
         // Retired voters come last. Nobody asks them, so no alert should take them for down.
         for retired in self.info.voters.names().iter().skip(shown.len()) {
             let Families { voter_up, voter_joining, voter_foreign_key, voter_clock_offset, .. } = families;

@@ -1,0 +1,40 @@
+//! Whether the loss of one node would end the quorum. Pure.
+
+use quorate_proto::{VoterIndex, VoterList, VoterSet};
+
+/// The node that has so many voters that the others are not a quorum, and those voters.
+///
+/// `node_of` gives the node of a voter, if that is known. A single voter shares its node with none.
+pub fn shared_node<'a>(
+    list: VoterList,
+    node_of: impl Fn(VoterIndex) -> Option<&'a str>,
+) -> Option<(&'a str, VoterSet)> {
+    let deciding = list.deciding();
+    deciding.iter().filter_map(&node_of).find_map(|node| {
+        let there: VoterSet = deciding.iter().filter(|&voter| node_of(voter) == Some(node)).collect();
+        (there.len() > 1 && !list.is_quorum(deciding.without(there))).then_some((node, there))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_counts_if_the_voters_on_other_nodes_are_not_a_quorum() {
+        for (nodes, expected) in [
+            ("a b c", None),
+            ("a b b", Some(("b", 2))),
+            ("a a a", Some(("a", 3))),
+            ("a ? ?", None),
+            ("a ? a", Some(("a", 2))),
+            ("a a b b c", None),
+            ("a b b a b", Some(("b", 3))),
+            ("a", None),
+        ] {
+            let nodes: Vec<_> = nodes.split(' ').map(|node| (node != "?").then_some(node)).collect();
+            let found = shared_node(VoterList::of(nodes.len()), |voter| nodes[voter]);
+            assert_eq!(found.map(|(node, voters)| (node, voters.len())), expected, "{nodes:?}");
+        }
+    }
+}
