@@ -250,7 +250,7 @@ data:
     #!/bin/sh
     # Starts a voter: a server of its own that has no data across a restart (an amnesia either way) and evicts nothing.
     # PROGRAM: valkey or redis. SECRETS: a directory with password and, if there is one, previousPassword. KEY_PREFIX: of the elections.
-    # PORT. No message has any part of a password.
+    # PORT. NODE_NAME, if known. No message has any part of a password.
     set -eu
     
     # Sets $password to what candidates read from this key of the Secret (crates/host/src/files.rs): the text without a byte-order mark and without
@@ -315,8 +315,15 @@ data:
         printf 'user probe on %s ~%s:memory ~%s:*:record resetchannels +scan +hget +hmget +info +ping\n' \
             "$present" "$KEY_PREFIX" "$KEY_PREFIX"
     } >"$acl"
+    # INFO shows the name of this empty file, and so candidates know which voters share a node (crates/redis/src/location.rs).
+    configuration=/dev/null
+    if [ -n "${NODE_NAME-}" ]; then
+        # The name of a file has at most 255 bytes.
+        configuration=/tmp/quorate-node=$(printf %.240s "$NODE_NAME")
+        : >"$configuration"
+    fi
     # Without the last option a voter counts as having lost its data an hour after a backup.
-    exec "$PROGRAM-server" --port "$PORT" --bind '*' '-::*' --protected-mode no --aclfile "$acl" --dir /tmp \
+    exec "$PROGRAM-server" "$configuration" --port "$PORT" --bind '*' '-::*' --protected-mode no --aclfile "$acl" --dir /tmp \
         --save '' --appendonly no --maxmemory 64mb --maxmemory-policy noeviction --tcp-keepalive 60 --repl-backlog-ttl 0
     
   may-vote.sh: |
@@ -325,11 +332,16 @@ data:
     # rolling restart nor a drain takes a second one away meanwhile.
     # PROGRAM, SECRETS, KEY_PREFIX, PORT as in start.sh; FORGOTTEN_AFTER: in so many seconds the lease of any former leader has ended.
     # VOTERS: host:port of each voter, in the order of their names; SELF: of this one.
-    # VOTER_HOST: of another voter, to ask that one. With the argument `unused` it ends with 0 when no candidate is connected.
+    # VOTER_HOST: of another voter, to ask that one.
+    # For before-stop.sh it takes an argument:
+    #   unused                          ends with 0 when no candidate is connected
+    #   stays                           ends with 0 when the voter may vote, and has not announced its stop
+    #   announce-stop, withdraw-stop    tell the other voters that this one stops, or that it does not yet
     set -eu
     # shellcheck source=charts/quorate/files/voter-start.sh
     . "${0%may-vote.sh}start.sh"
-    ask() { "$PROGRAM-cli" -h "${VOTER_HOST:-127.0.0.1}" -p "$PORT" --user probe --no-auth-warning "$@"; }
+    ask_as() { "$PROGRAM-cli" -h "${VOTER_HOST:-127.0.0.1}" -p "$PORT" --no-auth-warning --user "$@"; }
+    ask() { ask_as probe "$@"; }
     response='the Secret has no usable password'
     logs_in_with() { # key
         read_password "$1" && [ -n "$password" ] || return 1
@@ -341,6 +353,15 @@ data:
         echo "cannot log in: $response"
         exit 1
     fi
+    
+    # The candidates' user has the rights for this key, also at a server that an earlier chart has started.
+    stopping=$KEY_PREFIX:stopping
+    case ${1-} in
+    # The key ends with the server, or with the grace period of a stop that did not happen.
+    announce-stop) [ "$(ask_as quorate set "$stopping" 1 ex $((PATIENCE + 10)))" = OK ]; exit ;;
+    withdraw-stop) ask_as quorate del "$stopping"; exit ;;
+    stays) [ "$(ask_as quorate pttl "$stopping")" = -2 ] || exit 1 ;;
+    esac
     
     while IFS=: read -r name value; do
         case $name in
@@ -392,6 +413,9 @@ data:
         [ "$own_number" -le $((${#commas} + 1)) ]
     }
     
+    # After so long, a DNS with the usual cache of 30 s has led any candidate to this voter.
+    DNS_SECONDS=45
+    
     # Whether candidates may need this voter although none has reached it, as while the DNS has its former address. Says why.
     is_missed() {
         # The stop hook asks only while it has candidates itself.
@@ -400,17 +424,32 @@ data:
         case " ${VOTERS-} " in *" ${SELF-none} "*) ;; *) return 1 ;; esac
         [ ! -e "/tmp/unused-$run" ] || return 1
         ask_all
-        has_answer=
-        for shown in /tmp/may-vote-[0-9]*; do
-            channels=$(sed -n 's/^pubsub_channels:\([0-9]*\).*/\1/p' "$shown")
-            has_answer=$has_answer$channels
-            if [ "${channels:-0}" != 0 ] && lists_this_one "$shown"; then
-                echo "candidates use $name, and have not reached this voter; the DNS may still have its former address"
-                return 0
-            fi
+        has_response=
+        # The voters on which no candidate relies together with this one. The first is this one.
+        idle=1
+        number=0
+        for voter in $VOTERS; do
+            number=$((number + 1))
+            for shown in "/tmp/may-vote-$number-"*; do
+                channels=$(sed -n 's/^pubsub_channels:\([0-9]*\).*/\1/p' "$shown")
+                [ -n "$channels" ] || continue
+                if [ "$channels" != 0 ] && lists_this_one "$shown"; then
+                    echo "candidates use $name, and have not reached this voter; the DNS may still have its former address"
+                    return 0
+                fi
+                has_response=yes
+                [ "$voter" = "$SELF" ] || idle=$((idle + 1))
+                break
+            done
         done
-        if [ -z "$has_answer" ]; then
+        if [ -z "$has_response" ]; then
             echo "no voter responds under its name, not even this one; check the cluster's DNS"
+            return 0
+        fi
+        if [ $((idle * 2)) -le "$number" ]; then
+            # Voters that cannot start must not keep the StatefulSet from replacing them.
+            [ "$uptime" -lt $((FORGOTTEN_AFTER + DNS_SECONDS)) ] || return 1
+            echo "too few voters respond to tell whether candidates use them"
             return 0
         fi
         # Candidates that start later reach all voters together.
@@ -446,9 +485,9 @@ data:
         longest=$((1000 * FORGOTTEN_AFTER))
         [ "$longest" -le "$told" ] || longest=$told
         [ "$longest" -ge "${lost:-$told}" ] || longest=${lost:-$told}
-        # A candidate of this release waits for no longer than twice its ttl, also where nobody can tell how long others have.
+        # Ten minutes are only assumed, after a double fault. A candidate of this release then waits for twice its ttl.
         most=$((2000 * FORGOTTEN_AFTER))
-        [ "$most" = 0 ] || [ "$longest" -le "$most" ] || longest=$most
+        if [ "$longest" -ge 600000 ] && [ "$most" != 0 ] && [ "$most" -lt "$longest" ]; then longest=$most; fi
         [ $((waited * 100)) -ge $((longest * 101 + 200)) ] && exit 0
         # Candidates stop counting at twice their own ttl: if nobody uses the longest one any more, the server's clock decides.
         [ $(($(age "$instance") * 500)) -ge "$longest" ] && exit 0
@@ -459,9 +498,9 @@ data:
     
   before-stop.sh: |
     #!/bin/sh
-    # Runs before this voter stops, and ends when the elections can do without it: enough of the other voters may vote, or no
-    # candidate runs. A StatefulSet with the policy Parallel replaces a voter also while another one is missing or rejoining, and two
-    # missing voters of three are no quorum.
+    # Runs before this voter stops, and ends when the elections can do without it: enough of the other voters may vote and stay, or no
+    # candidate runs. A StatefulSet with the policy Parallel replaces a voter also while another one is missing or rejoining, and an
+    # eviction may hit several at once. Two missing voters of three are no quorum.
     # PROGRAM, SECRETS, KEY_PREFIX, PORT, FORGOTTEN_AFTER as in may-vote.sh. VOTERS: host:port of each voter; SELF: of this one.
     # PATIENCE: it ends after so many seconds anyway, because the missing voter may never return.
     set -eu
@@ -469,45 +508,74 @@ data:
     # Whole seconds since the machine started.
     now() { read -r up _ </proc/uptime; echo "${up%.*}"; }
     ends=$(($(now) + PATIENCE))
-    # Each voter is asked by a loop of its own, because a request to a node that is gone may hang. It notes when the voter last said yes.
-    loops=
-    # shellcheck disable=SC2086 # One word for each loop.
-    trap 'kill $loops' EXIT
+    # A request to a node that is gone may hang.
+    ROUND_SECONDS=5
+    requests=
+    # shellcheck disable=SC2086 # One word for each request.
+    end_requests() { kill $requests 2>/dev/null || :; requests=; }
+    trap end_requests EXIT
     trap 'exit 1' TERM
-    ask_again_and_again() { # number, host, port, more
-        echo 0 >"/tmp/before-stop-$1"
-        while :; do
-            if VOTER_HOST=$2 PORT=$3 sh "$probe" ${4+"$4"}; then now >"/tmp/before-stop-$1"; fi
-            sleep 1
-        done >/dev/null 2>&1 &
-        loops="$loops $!"
-    }
-    said_yes() { # number
-        read -r at <"/tmp/before-stop-$1" || :
-        [ $(($(now) - ${at:-0})) -le 5 ]
-    }
     
-    ask_again_and_again 0 127.0.0.1 "$PORT" unused
-    others=0
-    for voter in $VOTERS; do
-        [ "$voter" = "$SELF" ] && continue
-        others=$((others + 1))
-        ask_again_and_again "$others" "${voter%:*}" "${voter##*:}"
-    done
+    # Runs the probe at this voter, which may hang, too.
+    own() { # argument
+        sh "$probe" "$1" &
+        request=$!
+        (sleep "$ROUND_SECONDS" && kill "$request") &
+        if wait "$request"; then status=0; else status=1; fi
+        kill $! || :
+        return "$status"
+    } >/dev/null 2>&1
     
-    while [ "$(now)" -lt "$ends" ]; do
-        sleep 1
-        said_yes 0 && break
-        may_vote=0
-        number=1
-        while [ "$number" -le "$others" ]; do
-            if said_yes "$number"; then may_vote=$((may_vote + 1)); fi
-            number=$((number + 1))
+    # Asks all others at once. Each response is a line in /tmp/before-stop-ROUND.
+    ask_others() {
+        round=$((round + 1))
+        responses=/tmp/before-stop-$round
+        : >"$responses"
+        for voter in $VOTERS; do
+            [ "$voter" != "$SELF" ] || continue
+            {
+                if VOTER_HOST=${voter%:*} PORT=${voter##*:} sh "$probe" stays; then stays=yes; else stays=no; fi
+                echo "$stays" >>"$responses"
+            } >/dev/null 2>&1 &
+            requests="$requests $!"
         done
-        # More than half of all voters, this one included.
-        [ $((may_vote * 2)) -gt $((others + 1)) ] && break
+    }
+    
+    # Whether more than half of all voters, this one included, may vote and stay.
+    can_others_decide() {
+        ask_others
+        round_ends=$(($(now) + ROUND_SECONDS))
+        while [ "$(now)" -lt "$round_ends" ]; do
+            sleep 1
+            staying=0
+            responded=0
+            while read -r stays; do
+                responded=$((responded + 1))
+                [ "$stays" = no ] || staying=$((staying + 1))
+            done <"$responses"
+            [ $((staying * 2)) -le $((others + 1)) ] || return 0
+            [ "$responded" -lt "$others" ] || return 1
+        done
+        return 1
+    }
+    
+    round=0
+    others=0
+    place=0
+    for voter in $VOTERS; do
+        if [ "$voter" = "$SELF" ]; then place=$others; else others=$((others + 1)); fi
     done
-    exit 0
+    
+    while [ "$(now)" -lt "$ends" ] && ! own unused; do
+        # It announces its stop before it asks. So of two voters that stop together, at least one sees the other.
+        own announce-stop || :
+        if can_others_decide; then exit 0; fi
+        end_requests
+        own withdraw-stop || :
+        # Each waits for another time, so that one of them gets through.
+        sleep $((1 + place))
+    done
+    own announce-stop || :
 ---
 # Source: quorate/templates/service.yaml
 # Every candidate's endpoints, Ready or not: for scraping, and for asking who leads.
@@ -710,7 +778,7 @@ spec:
         app.kubernetes.io/instance: "quorate"
         app.kubernetes.io/component: voter
       annotations:
-        quorate.dev/configuration: 8abc194ebefce18e71ca4fb46e6638e396a5bdc5eb7a2905a0c8fb9b9078f89c
+        quorate.dev/configuration: 9d80fb4c3e61a0c4e371406e22af079f7503fb08d08731686ae6883f924a94a0
         # A server reads its passwords when it starts.
         quorate.dev/password-rotation: "0"
     spec:
@@ -719,7 +787,7 @@ spec:
       enableServiceLinks: false
       # A probe that times out leaves orphans. A server as process 1 would not reap them; the Pod's sandbox does.
       shareProcessNamespace: true
-      terminationGracePeriodSeconds: 34
+      terminationGracePeriodSeconds: 124
       securityContext:
         fsGroup: 65532
         runAsGroup: 65532
@@ -735,13 +803,15 @@ spec:
           env:
             - {name: FORGOTTEN_AFTER, value: "12"}
             - {name: KEY_PREFIX, value: "quorate"}
-            - {name: PATIENCE, value: "24"}
+            - {name: PATIENCE, value: "114"}
             - {name: PORT, value: "6379"}
             - {name: PROGRAM, value: "valkey"}
             - {name: SECRETS, value: "/etc/quorate-secrets"}
             - {name: VOTERS, value: "quorate-voter-0.quorate-voters:6379 quorate-voter-1.quorate-voters:6379 quorate-voter-2.quorate-voters:6379"}
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: NODE_NAME
+              valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
             - {name: SELF, value: "$(POD_NAME).quorate-voters:6379"}
           ports:
             - {name: redis, containerPort: 6379}
@@ -781,7 +851,7 @@ spec:
           secret: {secretName: quorate-voters, defaultMode: 0440}
         - name: tmp
           emptyDir: {medium: Memory, sizeLimit: 8Mi}
-      # Preferred, not required: a voter that shares a node is better than one that stays Pending.
+      # Required only on request: on a small cluster, a voter that shares a node is better than one that stays Pending.
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:

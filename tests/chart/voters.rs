@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use quorate_local::ReservedPort;
 use quorate_testkit::Version;
-use quorate_testkit::candidate::{Launch, NOWHERE, eventually};
+use quorate_testkit::candidate::{Launch, NOWHERE, eventually, throughout};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -33,13 +33,21 @@ struct Boxed {
 
 impl Boxed {
     fn start(version: Version) -> Self {
-        let voter = Self::launch(version, Some(b"sesame"), Some(b"abracadabra"));
+        Self::start_on("", version)
+    }
+
+    fn start_on(node: &str, version: Version) -> Self {
+        let voter = Self::launch_on(node, version, Some(b"sesame"), Some(b"abracadabra"));
         eventually("it answers", || voter.cli("quorate", "sesame", &["ping"]) == "PONG");
         voter
     }
 
     /// With these keys in the Secret. Does not wait for the server.
     fn launch(version: Version, password: Key, previous: Key) -> Self {
+        Self::launch_on("", version, password, previous)
+    }
+
+    fn launch_on(node: &str, version: Version, password: Key, previous: Key) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let program = if version == Version::Valkey81 { "valkey" } else { "redis" };
         let programs = folder.path().join("bin");
@@ -58,6 +66,7 @@ impl Boxed {
         let port = reserved.number();
         let log = fs::File::create(folder.path().join("log")).unwrap();
         let mut start = script(&folder, port, program, "voter-start.sh");
+        start.env("NODE_NAME", node);
         let server = start.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap();
         Self { folder, port, _reserved: reserved, server, program }
     }
@@ -374,6 +383,9 @@ fn a_voter_that_no_candidate_has_reached_is_not_ready_while_candidates_use_the_o
     assert!(!is_ready && said.contains("candidates use a"), "{said}");
     let (is_ready, said) = probe(&Boxed::start(Version::Redis70), &[hanging.port]);
     assert!(!is_ready && said.contains("check the cluster's DNS"), "{said}");
+    let unheard = Boxed::start(Version::Redis70);
+    let (is_ready, said) = probe(&unheard, &[hanging.port, hanging.port, unheard.port]);
+    assert!(!is_ready, "silence does not show that no candidate runs: {said}");
     for retired in ["3 a", "3 x,y,z"] {
         store(retired);
         let other = Boxed::start(Version::Redis62);
@@ -384,26 +396,105 @@ fn a_voter_that_no_candidate_has_reached_is_not_ready_while_candidates_use_the_o
     eventually("nobody misses it", || as_third(&new).0);
 }
 
-#[test]
-fn a_voter_stops_when_the_others_can_do_without_it() {
-    let voters = [Version::Redis70, Version::Redis62, Version::Valkey81].map(Boxed::start);
-    let write = |voter: &Boxed, fields: &[&str]| {
-        voter.cli("quorate", "sesame", &[&["hset", "quorate:memory"], fields].concat());
-    };
+fn write(voter: &Boxed, fields: &[&str]) {
+    voter.cli("quorate", "sesame", &[&["hset", "quorate:memory"], fields].concat());
+}
+
+/// Three voters that may vote.
+fn members() -> [Boxed; 3] {
+    let voters = SERVERS.map(Boxed::start);
     for voter in &voters {
         let time = voter.cli("quorate", "sesame", &["time"]);
         let instance = format!("00 {}000000 run", time.lines().next().unwrap());
         write(voter, &[":instance", &instance, ":floor", "7", ":waited", "700000", ":told", "600000"]);
     }
+    voters
+}
+
+fn stop_hook(voters: &[Boxed; 3], number: usize, timeout: u64) -> Running {
     let addresses = voters.each_ref().map(|voter| format!("127.0.0.1:{}", voter.port));
-    let stop = |timeout: u64| {
-        let [Boxed { folder, port, program, .. }, ..] = &voters;
-        let mut hook = script(folder, *port, program, "voter-before-stop.sh");
-        hook.env("VOTERS", addresses.join(" ")).env("SELF", &addresses[0]);
-        hook.env("FORGOTTEN_AFTER", "3600").env("PATIENCE", timeout.to_string());
-        Running(hook.spawn().unwrap())
+    let Boxed { folder, port, program, .. } = &voters[number];
+    let mut hook = script(folder, *port, program, "voter-before-stop.sh");
+    hook.env("VOTERS", addresses.join(" ")).env("SELF", &addresses[number]);
+    hook.env("FORGOTTEN_AFTER", "3600").env("PATIENCE", timeout.to_string());
+    Running(hook.spawn().unwrap())
+}
+
+fn is_over(hook: &mut Running) -> bool {
+    hook.0.try_wait().unwrap().is_some_and(|status| status.success())
+}
+
+#[test]
+fn voters_that_are_evicted_together_go_one_after_the_other() {
+    let voters = members();
+    let _listeners = voters.each_ref().map(listener);
+    let mut hooks: Vec<_> = (0..3).map(|number| (number, stop_hook(&voters, number, 600))).collect();
+    while !hooks.is_empty() {
+        eventually("one may go", || hooks.iter_mut().any(|(_, hook)| is_over(hook)));
+        let first = hooks.iter_mut().position(|(_, hook)| is_over(hook)).unwrap();
+        let (gone, _) = hooks.remove(first);
+        // Its server still responds, as it does until the kubelet sends the signal.
+        throughout(Duration::from_secs(5), || {
+            assert!(!hooks.iter_mut().any(|(_, hook)| is_over(hook)), "another one goes with voter {gone}");
+        });
+        // As its successor shows it, once that has rejoined.
+        voters[gone].cli("quorate", "sesame", &["del", "quorate:stopping"]);
+    }
+}
+
+#[test]
+fn status_check_and_a_metric_say_when_the_loss_of_one_node_would_end_the_quorum() {
+    for (nodes, shared) in
+        [(["n1", "n2.example", "n2.example"], Some("n2.example")), (["n1", "n2", "n3"], None)]
+    {
+        let voters = [0, 1, 2].map(|number| Boxed::start_on(nodes[number], SERVERS[number]));
+        let url = |voter: &Boxed| format!("redis://quorate:sesame@127.0.0.1:{}", voter.port);
+        let urls = || ["a", "b", "c"].into_iter().zip(voters.iter().map(url));
+        let printed = |words: &[&str]| {
+            let mut command = Command::new(quorate_testkit::program());
+            command.args(words).arg("--election=orders");
+            command.args(urls().map(|(name, url)| format!("--voter={name}={url}")));
+            String::from_utf8(command.output().unwrap().stdout).unwrap()
+        };
+        let agent = Launch::new("candidate", urls(), TTL).start();
+        let margin = match shared {
+            Some(node) => format!("1 more may fail, but not the node {node}\n"),
+            None => "1 more may fail\n".to_owned(),
+        };
+        eventually("status shows the margin", || printed(&["status"]).contains(&margin));
+        assert_eq!(agent.metric("quorate_voters_share_node") > 0.0, shared.is_some());
+        let status: Value = serde_json::from_str(&printed(&["status", "--output=json"])).unwrap();
+        assert_eq!(status["sharedNode"]["node"].as_str(), shared);
+        assert_eq!(status["voter"][0]["node"], "n1");
+        for words in [&["status"][..], &["status", "--all"], &["check"]] {
+            let text = printed(words);
+            for part in ["b, c share the node n2.example", "bundledVoters.separateNodes=true"] {
+                assert_eq!(text.contains(part), shared.is_some(), "{text}");
+            }
+        }
+    }
+}
+
+#[test]
+fn voters_demand_separate_nodes_only_on_request() {
+    let required = |more: &[&str]| {
+        let all = in_the_box("helm-4", more);
+        let affinity = &object(&all, "StatefulSet", "-voter")["spec"]["template"]["spec"]["affinity"];
+        affinity["podAntiAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"].clone()
     };
-    let is_over = |hook: &mut Running| hook.0.try_wait().unwrap().is_some_and(|status| status.success());
+    assert_eq!(required(&[]), Value::Null);
+    let own = r#"bundledVoters.affinity={"podAntiAffinity":
+        {"requiredDuringSchedulingIgnoredDuringExecution": [{"topologyKey": "rack"}]}}"#;
+    let terms = required(&["--set=bundledVoters.separateNodes=true", "--set-json", own]);
+    assert_eq!(terms[0]["topologyKey"], "rack");
+    assert_eq!(terms[1]["topologyKey"], "kubernetes.io/hostname");
+    assert_eq!(terms[1]["labelSelector"]["matchLabels"]["app.kubernetes.io/component"], "voter");
+}
+
+#[test]
+fn a_voter_stops_when_the_others_can_do_without_it() {
+    let voters = members();
+    let stop = |timeout| stop_hook(&voters, 0, timeout);
     let listener = listener(&voters[0]);
     let mut hook = stop(60);
     eventually("both others may vote", || is_over(&mut hook));
@@ -426,7 +517,7 @@ fn a_voter_stops_when_the_others_can_do_without_it() {
 /// An update by the `StatefulSet` asks for the next voter whatever the state of those with lower numbers.
 #[test]
 fn each_voter_knows_the_others_and_has_the_time_to_wait_for_them() {
-    for (ttl, timeout) in [("10s", 24), ("5m", 614)] {
+    for (ttl, timeout) in [("10s", 114), ("5m", 704)] {
         let ttl = format!("timing.ttl={ttl}");
         let more = ["--set", &ttl, "--set", "bundledVoters.replicas=5"];
         let all = in_the_box("helm-4", &more);
@@ -485,6 +576,8 @@ fn the_probe_checks_the_age_of_a_memory_as_an_election_does() {
     assert!(is_ready(&[":lost", "10000"]), "a longer ttl came after the floor");
     assert!(!is_ready(&[":lost", "1000", ":age", "2000"]), "the ttl of this release counts");
     assert!(is_ready(&[":lost", "600000", ":age", "25000"]), "at most twice that ttl counts");
+    assert!(!is_ready(&[":lost", "60000"]), "but all of a ttl that a lock has used");
+    assert!(is_ready(&[":age", "61000"]));
 }
 
 #[test]

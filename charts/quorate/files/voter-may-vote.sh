@@ -3,11 +3,16 @@
 # rolling restart nor a drain takes a second one away meanwhile.
 # PROGRAM, SECRETS, KEY_PREFIX, PORT as in start.sh; FORGOTTEN_AFTER: in so many seconds the lease of any former leader has ended.
 # VOTERS: host:port of each voter, in the order of their names; SELF: of this one.
-# VOTER_HOST: of another voter, to ask that one. With the argument `unused` it ends with 0 when no candidate is connected.
+# VOTER_HOST: of another voter, to ask that one.
+# For before-stop.sh it takes an argument:
+#   unused                          ends with 0 when no candidate is connected
+#   stays                           ends with 0 when the voter may vote, and has not announced its stop
+#   announce-stop, withdraw-stop    tell the other voters that this one stops, or that it does not yet
 set -eu
 # shellcheck source=charts/quorate/files/voter-start.sh
 . "${0%may-vote.sh}start.sh"
-ask() { "$PROGRAM-cli" -h "${VOTER_HOST:-127.0.0.1}" -p "$PORT" --user probe --no-auth-warning "$@"; }
+ask_as() { "$PROGRAM-cli" -h "${VOTER_HOST:-127.0.0.1}" -p "$PORT" --no-auth-warning --user "$@"; }
+ask() { ask_as probe "$@"; }
 response='the Secret has no usable password'
 logs_in_with() { # key
     read_password "$1" && [ -n "$password" ] || return 1
@@ -19,6 +24,15 @@ if ! logs_in_with password && ! logs_in_with previousPassword; then
     echo "cannot log in: $response"
     exit 1
 fi
+
+# The candidates' user has the rights for this key, also at a server that an earlier chart has started.
+stopping=$KEY_PREFIX:stopping
+case ${1-} in
+# The key ends with the server, or with the grace period of a stop that did not happen.
+announce-stop) [ "$(ask_as quorate set "$stopping" 1 ex $((PATIENCE + 10)))" = OK ]; exit ;;
+withdraw-stop) ask_as quorate del "$stopping"; exit ;;
+stays) [ "$(ask_as quorate pttl "$stopping")" = -2 ] || exit 1 ;;
+esac
 
 while IFS=: read -r name value; do
     case $name in
@@ -70,6 +84,9 @@ lists_this_one() { # file
     [ "$own_number" -le $((${#commas} + 1)) ]
 }
 
+# After so long, a DNS with the usual cache of 30 s has led any candidate to this voter.
+DNS_SECONDS=45
+
 # Whether candidates may need this voter although none has reached it, as while the DNS has its former address. Says why.
 is_missed() {
     # The stop hook asks only while it has candidates itself.
@@ -78,17 +95,32 @@ is_missed() {
     case " ${VOTERS-} " in *" ${SELF-none} "*) ;; *) return 1 ;; esac
     [ ! -e "/tmp/unused-$run" ] || return 1
     ask_all
-    has_answer=
-    for shown in /tmp/may-vote-[0-9]*; do
-        channels=$(sed -n 's/^pubsub_channels:\([0-9]*\).*/\1/p' "$shown")
-        has_answer=$has_answer$channels
-        if [ "${channels:-0}" != 0 ] && lists_this_one "$shown"; then
-            echo "candidates use $name, and have not reached this voter; the DNS may still have its former address"
-            return 0
-        fi
+    has_response=
+    # The voters on which no candidate relies together with this one. The first is this one.
+    idle=1
+    number=0
+    for voter in $VOTERS; do
+        number=$((number + 1))
+        for shown in "/tmp/may-vote-$number-"*; do
+            channels=$(sed -n 's/^pubsub_channels:\([0-9]*\).*/\1/p' "$shown")
+            [ -n "$channels" ] || continue
+            if [ "$channels" != 0 ] && lists_this_one "$shown"; then
+                echo "candidates use $name, and have not reached this voter; the DNS may still have its former address"
+                return 0
+            fi
+            has_response=yes
+            [ "$voter" = "$SELF" ] || idle=$((idle + 1))
+            break
+        done
     done
-    if [ -z "$has_answer" ]; then
+    if [ -z "$has_response" ]; then
         echo "no voter responds under its name, not even this one; check the cluster's DNS"
+        return 0
+    fi
+    if [ $((idle * 2)) -le "$number" ]; then
+        # Voters that cannot start must not keep the StatefulSet from replacing them.
+        [ "$uptime" -lt $((FORGOTTEN_AFTER + DNS_SECONDS)) ] || return 1
+        echo "too few voters respond to tell whether candidates use them"
         return 0
     fi
     # Candidates that start later reach all voters together.
@@ -124,9 +156,9 @@ if [ -n "$instance" ]; then
     longest=$((1000 * FORGOTTEN_AFTER))
     [ "$longest" -le "$told" ] || longest=$told
     [ "$longest" -ge "${lost:-$told}" ] || longest=${lost:-$told}
-    # A candidate of this release waits for no longer than twice its ttl, also where nobody can tell how long others have.
+    # Ten minutes are only assumed, after a double fault. A candidate of this release then waits for twice its ttl.
     most=$((2000 * FORGOTTEN_AFTER))
-    [ "$most" = 0 ] || [ "$longest" -le "$most" ] || longest=$most
+    if [ "$longest" -ge 600000 ] && [ "$most" != 0 ] && [ "$most" -lt "$longest" ]; then longest=$most; fi
     [ $((waited * 100)) -ge $((longest * 101 + 200)) ] && exit 0
     # Candidates stop counting at twice their own ttl: if nobody uses the longest one any more, the server's clock decides.
     [ $(($(age "$instance") * 500)) -ge "$longest" ] && exit 0

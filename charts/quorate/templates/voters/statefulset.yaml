@@ -3,8 +3,14 @@
 {{- $full := include "quorate.fullname" . }}
 {{- $name := include "quorate.voterName" . }}
 {{- $forgottenAfter := mulf (include "quorate.ttl" . | float64) 0.00102 | ceil | int64 | add1 }}
-{{- /* A voter that rejoins needs a ttl and the time of its start. */}}
-{{- $stopTimeout := mul 2 $forgottenAfter }}
+{{- /* If all are evicted together, the last waits for two others. Each needs a ttl, 30 s of the DNS's cache and 15 s to start. */}}
+{{- $stopTimeout := add $forgottenAfter 45 | mul 2 }}
+{{- $affinity := include "quorate.apart" (list $voters.affinity (include "quorate.voter" .) list) | fromYaml }}
+{{- if $voters.separateNodes }}
+{{- $term := (last $affinity.podAntiAffinity.preferredDuringSchedulingIgnoredDuringExecution).podAffinityTerm }}
+{{- $required := append (default list $affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution) $term }}
+{{- $_ := set $affinity.podAntiAffinity "requiredDuringSchedulingIgnoredDuringExecution" $required }}
+{{- end }}
 {{- $servers := list }}
 {{- /* The former list until it is removed: another one would restart the voters in the middle of the change. */}}
 {{- range until ($voters.formerReplicas | default $voters.replicas | int) }}{{ $servers = append $servers (printf "%s-%d.%s-voters:6379" $name . $full) }}{{ end }}
@@ -93,8 +99,8 @@ spec:
           secret: {secretName: {{ (include "quorate.bundledAuth" . | fromYaml).existingSecret }}, defaultMode: {{ include "quorate.secretMode" (dict "Values" $voters) }}}
         - name: tmp
           emptyDir: {medium: Memory, sizeLimit: 8Mi}
-      # Preferred, not required: a voter that shares a node is better than one that stays Pending.
-      affinity: {{- include "quorate.apart" (list $voters.affinity (include "quorate.voter" .) list) | nindent 8 }}
+      # Required only on request: on a small cluster, a voter that shares a node is better than one that stays Pending.
+      affinity: {{- toYaml $affinity | nindent 8 }}
       topologySpreadConstraints:
         {{- if not (include "quorate.hasConstraint" (list $voters.topologySpreadConstraints "topology.kubernetes.io/zone" "ScheduleAnyway")) }}
         - maxSkew: 1
