@@ -61,6 +61,11 @@ start_dns() {
     errors
     kubernetes cluster.local in-addr.arpa {
         kubeconfig admin.conf $CLUSTER
+        ttl 30
+    }
+    # A pod's former address stays for 30 s, as in most clusters. That a name is unknown stays for 1 s: each installation waits for it.
+    cache 30 {
+        denial 9984 1 1
     }
 }
 CORE

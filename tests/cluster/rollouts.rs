@@ -1,5 +1,7 @@
 //! What an operator does to a running release: rollouts of candidates and voters, and the drain of a node.
 
+use std::fs;
+use std::path::Path;
 use std::process::Command;
 
 use quorate_testkit::alone::Alone;
@@ -35,17 +37,26 @@ fn a_rollout_returns_and_with_the_deletion_cost_leadership_is_handed_over_once()
     assert!(after.len() == 3 && after.iter().all(|pod| is_ready(pod) && !before.contains(&name(pod))));
 }
 
+/// A deletion asks no disruption budget, and neither does a taint or a preemption.
 #[test]
-fn voters_restart_one_by_one_and_the_leader_stays() {
+fn voters_that_are_evicted_together_restart_one_by_one_and_the_leader_stays() {
     let space = Space::new("voters");
     let _release = installed(&space);
     let watch = Watch::over(&space);
     eventually("the watch sees who leads", TEST_TIMEOUT, || watch.leader().is_some());
-    space.said(&["rollout", "restart", "statefulset/elector-quorate-voter"]);
-    space.said(&["rollout", "status", "statefulset/elector-quorate-voter", "--timeout=5m"]);
+    space.said(&["delete", "pods", "--selector=app.kubernetes.io/component=voter", "--timeout=5m"]);
+    space.said(&[
+        "exec",
+        "deploy/elector-quorate",
+        "--",
+        "/quorate",
+        "wait",
+        "--voters-back",
+        "--timeout=3m",
+    ]);
     let watched = watch.end();
     println!(
-        "measured: between two answers of the leader, voters restarted: {:.0?} at most",
+        "measured: between two answers of the leader, voters evicted: {:.0?} at most",
         watched.longest_without()
     );
     watched.was_only_handed_over(0..=0);
@@ -91,8 +102,19 @@ fn an_upgrade_from_the_chart_of_8712a15_and_its_rollback_only_hand_over() {
     upgrade_and_roll_back("8712a15");
 }
 
+/// A released chart calls a voter Ready while the DNS has its former address. docs/upgrading.md has this remedy for going back.
+fn outlast_dns_cache(chart: &Path) {
+    let file = chart.join("templates/voters/statefulset.yaml");
+    let probe = "            exec: {command: [sh, /etc/quorate-voter/may-vote.sh]}\n";
+    let template = fs::read_to_string(&file).unwrap();
+    assert!(template.contains(probe));
+    fs::write(file, template.replace(probe, &format!("{probe}            initialDelaySeconds: 35\n")))
+        .unwrap();
+}
+
 fn upgrade_and_roll_back(commit: &str) {
     let Some(released) = released_chart(commit) else { return };
+    outlast_dns_cache(&released.path().join("charts/quorate"));
     let space = Space::new("upgrade");
     let release = Release::of(&space, HELMS[1]);
     release.become_version(&released.path().join("charts/quorate"), commit);
@@ -146,6 +168,10 @@ fn a_drain_of_the_leaders_node_only_hands_over_and_of_the_other_one_not_even_tha
     let node = release.node_of(&watch.leader().unwrap());
     drain(if node == "node-1" { "node-2" } else { "node-1" });
     watch.end().was_only_handed_over(0..=0);
+    eventually("the status names the node that has all voters now", TEST_TIMEOUT, || {
+        let status = ["exec", "deploy/elector-quorate", "--", "/quorate", "status"];
+        words(&space.kubectl(&status).output().unwrap()).contains(&format!("but not the node {node}"))
+    });
 
     let watch = Watch::over(&space);
     eventually("the watch sees who leads", TEST_TIMEOUT, || watch.leader().is_some());
