@@ -7,8 +7,11 @@
 //! removes records, `clearing` clears up, `marks` keeps marks, `lease_key` keeps the lease key, and `faults` loses data.
 //! `renaming` corrects a wrong name, and `trust` has what differs if the server is trusted.
 //! The conversion of records of format 1 is left to the script.
+//!
+//! [`deployment`] is a model of another kind: what Kubernetes does in a rollout.
 
 mod clearing;
+pub mod deployment;
 mod faults;
 mod lease_key;
 mod marks;

@@ -4,7 +4,6 @@
 //! and voters that lose their data. Candidates see each other only through notes, which they read as rarely as they do
 //! in the product.
 
-mod deployment;
 mod one_trial;
 mod pod;
 mod voters;
@@ -12,8 +11,8 @@ mod world;
 
 use std::time::Duration;
 
-use self::deployment::Strategy;
-use self::pod::Behavior;
+use quorate_model::deployment::{Behavior, Strategy};
+
 use self::world::World;
 use super::{MAX_TRIALS, TrialTimeout};
 

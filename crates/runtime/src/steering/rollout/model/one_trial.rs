@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::deployment::Strategy;
-use super::pod::Behavior;
+use quorate_model::deployment::{Behavior, Strategy};
+
 use super::world::World;
 use super::{GOOD, all_deployments};
 use crate::FailureCause;

@@ -3,12 +3,12 @@
 use std::fmt;
 use std::time::Duration;
 
+use quorate_model::deployment::{Behavior, ReplicaSet, Strategy, reconcile};
 use quorate_proto::Moment;
 use quorate_proto::balance::Order;
 
 use super::Rng;
-use super::deployment::{ReplicaSet, Strategy, reconcile};
-use super::pod::{Behavior, Pod, Process};
+use super::pod::{Pod, Process, work_state};
 use super::voters::{Lease, Voters};
 use crate::handle::WorkResults;
 use crate::steering::operator_requests::{Switchover, SwitchoverCause};
@@ -188,7 +188,8 @@ impl World {
     pub(super) fn has_ready_work(&self) -> bool {
         self.voters.lease.as_ref().is_some_and(|lease| {
             let behavior = self.behaviors[lease.revision];
-            behavior.works() && behavior.state(self.now.observer_elapsed(lease.since)).0 == WorkState::Ready
+            behavior.works()
+                && work_state(behavior, self.now.observer_elapsed(lease.since)).0 == WorkState::Ready
         })
     }
 
@@ -353,7 +354,7 @@ impl World {
         let led_for =
             lease.map_or(Duration::ZERO, |lease| now.observer_elapsed(lease.since.latest(process.begun)));
         let own_work = lease.filter(|lease| lease.id == process.status.id).map(|lease| {
-            let (state, state_for) = self.behaviors[revision].state(led_for);
+            let (state, state_for) = work_state(self.behaviors[revision], led_for);
             let term = lease.term;
             OwnWork {
                 election: ELECTION,

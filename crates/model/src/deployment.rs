@@ -1,8 +1,21 @@
-//! What the controller of a Deployment decides in a rolling update, with a surge of one pod.
+//! What the controller of a Deployment decides in a rolling update, with a surge of one pod, and what its pods do.
+
+use std::time::Duration;
+
+/// What the work of a revision does after each start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Behavior {
+    /// Its probe passes after this time.
+    ReadyAfter(Duration),
+    /// It has no probe, and fails after this time.
+    CrashesAfter(Duration),
+    /// Its probe never passes.
+    NeverReady,
+}
 
 /// How many pods may be unavailable, and which are Ready.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Strategy {
+pub enum Strategy {
     /// `maxUnavailable: 25%`.
     Default,
     /// `maxUnavailable: 1`.
@@ -13,9 +26,19 @@ pub(super) enum Strategy {
 
 /// The pods of one revision.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct ReplicaSet {
-    pub(super) wanted: usize,
-    pub(super) available: usize,
+pub struct ReplicaSet {
+    /// How many there are to be.
+    pub wanted: usize,
+    /// How many are Ready.
+    pub available: usize,
+}
+
+impl Behavior {
+    /// Whether the revision is a good one.
+    #[must_use]
+    pub fn works(self) -> bool {
+        matches!(self, Self::ReadyAfter(_))
+    }
 }
 
 impl ReplicaSet {
@@ -24,8 +47,14 @@ impl ReplicaSet {
     }
 }
 
+/// How long the kubelet waits before it starts a container again that has had so many restarts.
+#[must_use]
+pub fn back_off(restarts: u32) -> Duration {
+    Duration::from_secs(restarts.checked_sub(1).map_or(1, |doublings| 10 << doublings.min(5)).min(300))
+}
+
 /// Changes how many pods each revision is to have. `sets` has the oldest first.
-pub(super) fn reconcile(sets: &mut [ReplicaSet], new: usize, replicas: usize, strategy: Strategy) {
+pub fn reconcile(sets: &mut [ReplicaSet], new: usize, replicas: usize, strategy: Strategy) {
     let total = |sets: &[ReplicaSet]| sets.iter().map(|set| set.wanted).sum::<usize>();
     let room = (replicas + 1).saturating_sub(total(sets)).min(replicas.saturating_sub(sets[new].wanted));
     if room > 0 {
