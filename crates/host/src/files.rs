@@ -1,7 +1,7 @@
 //! Reads files that the configuration names: secrets, certificates, and the configuration itself. Also replaces files.
 //!
 //! The configuration reads them once, so that a missing one is reported at the start and not at the first rotation. The
-//! voters read them again at every connection. All calls block.
+//! voters read them again at every connection. All calls but [`store`] block.
 //!
 //! Text may be in UTF-8, UTF-16 or UTF-32, with a byte-order mark or without: editors and shells on Windows write all
 //! of these, and YAML allows them.
@@ -11,7 +11,7 @@ use std::fs::{self, OpenOptions};
 use std::io::Write;
 use std::io::{self, Read};
 use std::os::unix::fs::FileTypeExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -77,6 +77,10 @@ impl FileError {
 ///
 /// The system's error, or that the file is too long or no regular file.
 pub fn read(path: &Path) -> io::Result<Vec<u8>> {
+    #[cfg(feature = "simulation")]
+    if let Some(process) = crate::simulated::current() {
+        return process.read_file(path).ok_or(io::ErrorKind::NotFound.into());
+    }
     read_at_most(path, FILE_LIMIT_BYTES)
 }
 
@@ -144,6 +148,20 @@ pub fn replace(path: &Path, fill: impl FnOnce(&mut File) -> io::Result<()>) -> i
         // The first error is the one to report.
         let _ = fs::remove_file(&fresh);
     })
+}
+
+/// As [`replace`], on a thread that may block.
+///
+/// # Errors
+///
+/// The system's error.
+pub async fn store(path: PathBuf, bytes: Vec<u8>) -> io::Result<()> {
+    #[cfg(feature = "simulation")]
+    if let Some(process) = crate::simulated::current() {
+        process.replace_file(path, bytes);
+        return Ok(());
+    }
+    tokio::task::spawn_blocking(move || replace(&path, |file| file.write_all(&bytes))).await?
 }
 
 /// The password in a file: its text without the line end that editors add.

@@ -5,6 +5,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll, ready};
@@ -26,6 +27,10 @@ pub trait Process: Send + Sync {
     fn resolve(&self, host: &str, port: u16) -> Pending<Vec<SocketAddr>>;
     /// Opens a connection.
     fn connect(&self, address: SocketAddr) -> Pending<Box<dyn Stream>>;
+    /// Reads a file of its volume.
+    fn read_file(&self, path: &Path) -> Option<Vec<u8>>;
+    /// Replaces such a file.
+    fn replace_file(&self, path: PathBuf, bytes: Vec<u8>);
     /// Registers a task, until the result is dropped.
     fn new_task(self: Arc<Self>) -> Box<dyn Task>;
     /// How many of its tasks wait for the processor.

@@ -3,6 +3,7 @@
 use std::cell::Cell;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
+use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, ready};
@@ -158,6 +159,14 @@ impl simulated::Process for Process {
         let IpAddr::V4(address) = address.ip() else { panic!("no voter has the address {address}") };
         let route = Route { process: self.number, host: self.host.number, voter: address.octets()[3].into() };
         Box::pin(Arc::clone(&self.world).connect(route))
+    }
+
+    fn read_file(&self, path: &Path) -> Option<Vec<u8>> {
+        self.world.files.lock().unwrap().get(path).cloned()
+    }
+
+    fn replace_file(&self, path: PathBuf, bytes: Vec<u8>) {
+        self.world.files.lock().unwrap().insert(path, bytes);
     }
 
     fn new_task(self: Arc<Self>) -> Box<dyn simulated::Task> {

@@ -3,6 +3,7 @@
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError};
 use std::{io, panic};
 
@@ -33,6 +34,8 @@ pub struct World {
     pub(crate) voters: Vec<Arc<Mutex<Voter>>>,
     /// Notified when work has to stop, or a command begins. Faults at random instants would seldom meet these.
     pub(crate) turning_points: Notify,
+    /// They outlive their processes.
+    pub(crate) files: Mutex<BTreeMap<PathBuf, Vec<u8>>>,
     hosts: Vec<Host>,
     /// Those that run, by their number.
     processes: Mutex<BTreeMap<usize, Arc<Process>>>,
@@ -69,6 +72,7 @@ impl World {
             voters: (0..voters).map(|_| Arc::new(Mutex::new(Voter::new(&mut rng)))).collect(),
             hosts: (0..MAX_HOSTS).map(|number| Host::draw(number, &mut rng)).collect(),
             turning_points: Notify::new(),
+            files: Mutex::default(),
             processes: Mutex::default(),
             history: Mutex::new(History { present_voters: 0..voters, ..History::default() }),
             rng: Mutex::new(rng),

@@ -1,6 +1,5 @@
 //! Connects the rule of rollouts with a candidacy: gathers the facts, keeps the ledger and the reports in files, and logs.
 
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -248,11 +247,10 @@ impl<T: Clone + Default + PartialEq + Serialize + DeserializeOwned> StateFile<T>
 /// A failure is only logged: the other candidates know the ledger, too.
 async fn store(path: PathBuf, text: Vec<u8>) {
     let file = path.display().to_string();
-    let writing = tokio::task::spawn_blocking(move || files::replace(&path, |file| file.write_all(&text)));
-    let error = match tokio::time::timeout(SAVE_TIMEOUT, writing).await {
-        Ok(Ok(Ok(()))) => return,
-        Ok(Ok(Err(error))) => error.to_string(),
-        Ok(Err(_)) | Err(_) => "the write has not ended".to_owned(),
+    let error = match tokio::time::timeout(SAVE_TIMEOUT, files::store(path, text)).await {
+        Ok(Ok(())) => return,
+        Ok(Err(error)) => error.to_string(),
+        Err(_) => "the write has not ended".to_owned(),
     };
     tracing::warn!(
         file,
