@@ -73,6 +73,11 @@ impl Endpoints {
         }
     }
 
+    /// All routes, without a socket and its limits.
+    pub fn into_router(self) -> axum::Router {
+        answers::router(self)
+    }
+
     pub(crate) fn with_leases(self, leases: Option<LeaseRoutes>) -> Self {
         Self { leases, ..self }
     }

@@ -31,7 +31,7 @@ pub use campaign::{
     AgentContext, AgentExtension, CampaignOptions, CompanionTask, GateMaker, begin, campaign, settings,
 };
 pub use exit::{Exit, StartError};
-pub use http::{BindError, bind, serve_router};
+pub use http::{BindError, Endpoints, bind, serve_router};
 pub use http_server::TakenPort;
 #[cfg(feature = "kubernetes")]
 pub use kubernetes::api_server_config;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
+use quorate_model::deployment::Behavior;
 use quorate_proto::EndReason;
 
 use crate::faults::Fault;
@@ -41,6 +42,9 @@ pub struct History {
     pub(crate) has_one_queue: bool,
     /// When a candidate has shown a voter in its status, and the error that it gave.
     pub(crate) voter_reports: Vec<(Duration, usize, Option<String>)>,
+    pub(crate) releases: Vec<Release>,
+    /// When a pod has become Ready, and its revision.
+    pub(crate) ready_pods: Vec<(Duration, usize)>,
 }
 
 /// One lease, as its holder has seen it.
@@ -61,6 +65,27 @@ pub struct Tenure {
     pub(crate) promised_until: Duration,
     /// When `may_work` was last true.
     pub(crate) last_act: Option<Duration>,
+    /// Of the holder, if that is a pod.
+    pub revision: Option<usize>,
+    /// When the pod's work has become ready.
+    pub(crate) ready_at: Option<Duration>,
+}
+
+/// A Deployment wants one revision.
+#[derive(Clone, Debug)]
+pub(crate) struct Release {
+    pub(crate) revision: usize,
+    pub(crate) behavior: Behavior,
+    /// Until the next release.
+    pub(crate) span: Span,
+    /// When the rollout has succeeded.
+    pub(crate) completed: Option<Duration>,
+    /// An operator has asked for another trial.
+    pub(crate) was_retried: bool,
+    /// At its end.
+    pub(crate) has_good_pod: bool,
+    /// By the strategy, before a new one is Ready.
+    pub(crate) may_delete_all_pods: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -101,6 +126,21 @@ impl History {
     /// The part of a span in which the process was alive.
     pub(crate) fn while_alive(&self, process: usize, span: &Span) -> Span {
         span.start..span.end.min(self.exits.get(&process).map_or(NEVER, |exit| exit.at))
+    }
+
+    /// Whether the last release is complete if it is good, and a good pod works if there is one.
+    pub(crate) fn is_rollout_settled(&self) -> bool {
+        let is_good = |tenure: &Tenure| {
+            self.releases.iter().any(|one| Some(one.revision) == tenure.revision && one.behavior.works())
+        };
+        let is_working = self.tenures.last().is_some_and(|tenure| {
+            is_good(tenure)
+                && tenure.ready_at.is_some()
+                && self.while_alive(tenure.process, &tenure.span).end == NEVER
+        });
+        self.releases.last().is_none_or(|last| {
+            (is_working || !last.has_good_pod) && (last.completed.is_some() || !last.behavior.works())
+        })
     }
 
     pub(crate) fn tenures_of(&self, name: &str) -> impl Iterator<Item = &Tenure> {

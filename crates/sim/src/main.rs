@@ -1,7 +1,6 @@
 //! Runs seeds, or replays one with the product's debug log.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
 use std::process::ExitCode;
 use std::time::Duration;
 use std::{fmt, panic};
@@ -15,9 +14,13 @@ use tracing_subscriber::EnvFilter;
 use tracing_subscriber::fmt::format::Writer;
 
 const USAGE: &str = "\
-usage: quorate-sim run FIRST COUNT      checks so many seeds
-       quorate-sim hashes FIRST COUNT   prints a hash of the traffic of each
-       quorate-sim replay SEED          logs one run; RUST_LOG chooses what";
+usage: quorate-sim run FIRST COUNT [WORKLOAD]      checks so many seeds
+       quorate-sim hashes FIRST COUNT [WORKLOAD]   prints a hash of the traffic of each
+       quorate-sim replay SEED                     logs one run; RUST_LOG chooses what
+
+With a WORKLOAD, only its seeds count: election, set, lock, jobs, agent or rollouts.";
+/// Each workload is drawn far more often than once in so many seeds.
+const MAX_SKIPPED_SEEDS: u64 = 1000;
 
 fn main() -> ExitCode {
     match dispatch(&mut lexopt::Parser::from_env()) {
@@ -33,7 +36,11 @@ fn dispatch(arguments: &mut lexopt::Parser) -> Result<bool, lexopt::Error> {
     let verb = arguments.value()?.string()?;
     let first: u64 = arguments.value()?.parse()?;
     let count = if verb == "replay" { 1 } else { arguments.value()?.parse()? };
-    let seeds = first..first.saturating_add(count);
+    let workload = arguments.raw_args()?.next().unwrap_or_default().string()?;
+    if !(0..MAX_SKIPPED_SEEDS).any(|seed| Scenario::draw(seed).has_workload(&workload)) {
+        return Err(format!("{workload} is not a workload").into());
+    }
+    let seeds = (first..).filter(|&seed| Scenario::draw(seed).has_workload(&workload)).take(count);
     match verb.as_str() {
         "run" => {}
         "replay" => start_log(),
@@ -46,7 +53,7 @@ fn dispatch(arguments: &mut lexopt::Parser) -> Result<bool, lexopt::Error> {
     Ok(check(seeds))
 }
 
-fn check(seeds: Range<u64>) -> bool {
+fn check(seeds: impl Iterator<Item = u64>) -> bool {
     let mut applied: BTreeMap<Oracle, u64> = BTreeMap::new();
     let mut simulated = Duration::ZERO;
     let mut failed = 0;

@@ -3,6 +3,7 @@
 mod health;
 mod placement;
 mod progress;
+mod rollouts;
 mod safety;
 
 use std::collections::BTreeMap;
@@ -36,6 +37,10 @@ pub enum Oracle {
     NoBlame,
     /// A change of voters ends.
     VoterChange,
+    /// A broken revision gets one trial, and does not replace a good one.
+    BrokenRevision,
+    /// A good revision completes its rollout.
+    Rollout,
 }
 
 /// What the oracles have found.
@@ -63,6 +68,9 @@ impl Verdict {
         placement::priorities(history, &mut verdict);
         placement::switchovers(history, &mut verdict);
         placement::shares(history, &mut verdict);
+        rollouts::readiness(history, &mut verdict);
+        rollouts::releases(history, &mut verdict);
+        rollouts::outcome(history, &mut verdict);
         verdict
     }
 

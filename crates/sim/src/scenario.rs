@@ -2,6 +2,7 @@
 //!
 //! After the faults, all hosts and a majority of the voters are healthy. The other voters may stay broken.
 
+mod releases;
 mod unrest;
 
 use std::sync::Arc;
@@ -18,6 +19,7 @@ use self::unrest::Reach;
 use crate::history::History;
 use crate::process::Process;
 use crate::time::{self, Span, draw_ms};
+use crate::workloads::rollouts::{Deployment, Strategy};
 use crate::workloads::{NAME, agent, elections, locks, operator};
 use crate::world::World;
 
@@ -71,6 +73,7 @@ enum Workload {
     Agent {
         takes_locks: bool,
     },
+    Rollouts(Strategy),
 }
 
 type Names = watch::Receiver<Vec<String>>;
@@ -85,9 +88,12 @@ impl Scenario {
             limit: rng.choice([1, 1, 2]).unwrap(),
         };
         let agent = Workload::Agent { takes_locks: rng.bool() };
-        let others = [Workload::Set, lock, lock, Workload::Jobs, agent];
-        let workload = others.get(rng.usize(..9)).copied().unwrap_or(Workload::Election);
+        let strategies = [Strategy::Default, Strategy::OneUnavailable, Strategy::LeaderOnly];
+        let rollouts = Workload::Rollouts(rng.choice(strategies).unwrap());
+        let others = [Workload::Set, lock, lock, Workload::Jobs, agent, rollouts];
+        let workload = others.get(rng.usize(..10)).copied().unwrap_or(Workload::Election);
         let commands = match (workload, rng.u8(..12)) {
+            (Workload::Rollouts(_), _) => Commands::None,
             (_, 0) => Commands::VoterChange { first: rng.choice([0, 2]).unwrap() },
             (Workload::Election, 3..) | (Workload::Set, 8..) => {
                 Commands::Steering { pauses: rng.choice([0, 1, 4]).unwrap() }
@@ -108,6 +114,12 @@ impl Scenario {
         }
     }
 
+    /// Whether its workload has this word in its name, in any case.
+    #[must_use]
+    pub fn has_workload(self, word: &str) -> bool {
+        format!("{:?}", self.workload).to_lowercase().contains(&word.to_lowercase())
+    }
+
     /// Panics if any task does.
     #[must_use]
     pub fn run(self) -> History {
@@ -117,6 +129,15 @@ impl Scenario {
             }
             if let Commands::VoterChange { first } = self.commands {
                 world.set_lists(0..3, first..self.voters);
+            }
+            if let Workload::Rollouts(strategy) = self.workload {
+                let disturbing = async {
+                    sleep(UNREST.start).await;
+                    unrest::disturb(world, self.reach, self.hosts).await;
+                };
+                let deployment = Deployment::new(world, self.hosts - 1, strategy);
+                tokio::join!(disturbing, releases::release(world, deployment));
+                return;
             }
             let (changes, names) = watch::channel(draw_names(&mut world.rng()));
             for host in 0..self.hosts {
@@ -159,6 +180,7 @@ impl Scenario {
             Workload::Agent { takes_locks } => agent::agent(process, takes_locks).boxed(),
             Workload::Jobs if host == 0 => locks::worker(process, 1, 1).boxed(),
             Workload::Jobs => locks::job(process).boxed(),
+            Workload::Rollouts(_) => unreachable!("kubelets start the pods"),
         }
     }
 

@@ -4,6 +4,7 @@ pub mod agent;
 pub mod elections;
 pub mod locks;
 pub mod operator;
+pub mod rollouts;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -62,8 +63,14 @@ impl<'a> Holding<'a> {
             process: process.number,
             promised_until: time::now(),
             last_act: None,
+            revision: None,
+            ready_at: None,
         });
         Self { process, index: tenures.len() - 1 }
+    }
+
+    fn record(&self, change: impl FnOnce(&mut Tenure)) {
+        change(&mut self.process.world.history().tenures[self.index]);
     }
 
     fn act(&self, remaining: Duration, may_work: bool) {

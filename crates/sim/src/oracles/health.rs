@@ -14,7 +14,11 @@ pub(super) const REJOIN: Duration = Duration::from_millis(20_200);
 
 /// Whether all processes ran in time throughout, and reached the same majority of voters that could vote.
 pub(super) fn is_healthy(history: &History, span: &Span) -> bool {
-    has_majority(history, span) && !felt_in(history, span).any(|fault| matches!(fault, Fault::Stall(_)))
+    has_majority(history, span) && !has_stall(history, span)
+}
+
+pub(super) fn has_stall(history: &History, span: &Span) -> bool {
+    felt_in(history, span).any(|fault| matches!(fault, Fault::Stall(_)))
 }
 
 pub(super) fn has_majority(history: &History, span: &Span) -> bool {

@@ -59,6 +59,14 @@ pub async fn switch_over(process: Arc<Process>, to_host: usize) {
     process.world.history().switchovers.push(switchover);
 }
 
+/// The same for a pod, which may be on trial then.
+pub async fn switch_over_to_pod(process: Arc<Process>, pod: String) {
+    info!("switchover to {pod}");
+    let options = SwitchoverOptions { to: &pod, is_dry_run: false, ready_timeout: TTL };
+    let result = switchover::switch_over(&config(&process), options, |_| {}).await;
+    info!("switchover: {:?}", result.map(|report| report.message));
+}
+
 /// `quorate change-voters --yes`.
 pub async fn change_voters(process: Arc<Process>) {
     let index = process.world.history().voter_changes.len();

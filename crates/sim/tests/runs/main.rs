@@ -10,6 +10,7 @@ mod planted;
 mod random;
 mod releases;
 mod renewals;
+mod rollouts;
 mod turns;
 
 use std::sync::Arc;

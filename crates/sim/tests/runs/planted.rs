@@ -1,8 +1,10 @@
 //! Each oracle catches a planted bug, and is silent in the same run without it.
 
 use quorate_sim::oracles::{Oracle, Verdict};
+use quorate_sim::workloads::rollouts::{Behavior, Strategy};
 use tokio::sync::watch;
 
+use super::rollouts::{CRASHES, GOOD, installed};
 use super::*;
 
 /// A text in the voters' scripts, and what replaces it.
@@ -21,7 +23,7 @@ fn assert_caught(oracle: Oracle, (text, replacement): Bug, script: impl AsyncFn(
     });
 }
 
-fn assert_told_apart(oracle: Oracle, history: impl Fn(bool) -> History) {
+pub fn assert_told_apart(oracle: Oracle, history: impl Fn(bool) -> History) {
     let sound = Verdict::of(&history(false));
     assert!(sound.violations.is_empty() && sound.applied.contains_key(&oracle), "{sound:?}");
     let broken = Verdict::of(&history(true));
@@ -155,6 +157,25 @@ fn a_floor_that_cannot_be_raised() {
             sleep(4 * TTL).await;
         })
     });
+}
+
+async fn release(world: &Arc<World>, behavior: Behavior, lasts: Duration) {
+    let mut deployment = installed(world, 1, Strategy::Default).await;
+    deployment.roll_out(behavior);
+    deployment.run(lasts).await;
+}
+
+/// The new pod takes the leader for one of another workload, and is Ready without a trial.
+#[test]
+fn a_note_of_the_old_revision_that_is_not_stored() {
+    let bug = ("if text ~= '' then", "if text ~= '' and not string.find(text, 'pod%-0') then");
+    assert_caught(Oracle::BrokenRevision, bug, async |world| release(world, CRASHES, 4 * TTL).await);
+}
+
+#[test]
+fn a_new_revision_that_cannot_lead() {
+    let bug = (HOST_1_IS_REFUSED.0, "elseif string.find(who, 'pod%-1') then");
+    assert_caught(Oracle::Rollout, bug, async |world| release(world, GOOD, 2 * TTL).await);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-fn simulate(arguments: [&str; 3]) -> String {
+fn simulate(arguments: &[&str]) -> String {
     let output = Command::new(env!("CARGO_BIN_EXE_quorate-sim")).args(arguments).output().unwrap();
     assert!(output.status.success(), "{output:?}");
     String::from_utf8(output.stdout).unwrap()
@@ -10,16 +10,25 @@ fn simulate(arguments: [&str; 3]) -> String {
 
 #[test]
 fn a_seed_determines_all_traffic_also_after_another_run_in_the_same_process() {
-    assert!(simulate(["hashes", "1", "2"]).ends_with(&simulate(["hashes", "2", "1"])));
+    // The cheapest workload.
+    let both = simulate(&["hashes", "1", "2", "jobs"]);
+    let (second_seed, _) = both.lines().last().unwrap().split_once(' ').unwrap();
+    assert!(both.ends_with(&simulate(&["hashes", second_seed, "1"])));
 }
 
 #[test]
 fn a_random_run_keeps_all_rules() {
-    simulate(["run", "3", "1"]);
+    simulate(&["run", "3", "1"]);
 }
 
 #[test]
 #[ignore = "takes long"]
 fn more_random_runs_keep_all_rules() {
-    simulate(["run", "4", "12"]);
+    simulate(&["run", "4", "12"]);
+}
+
+#[test]
+#[ignore = "takes long"]
+fn random_rollouts_keep_all_rules() {
+    simulate(&["run", "0", "2", "rollouts"]);
 }

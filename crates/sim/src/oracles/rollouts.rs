@@ -1,0 +1,86 @@
+//! The rules of docs/rollouts.md.
+
+use std::time::Duration;
+
+use super::health::{self, is_healthy};
+use super::{Oracle, Verdict};
+use crate::history::{History, Release};
+use crate::time::{Span, TTL};
+use crate::workloads::rollouts::{Behavior, MAX_BACK_OFF, MIN_READY};
+
+/// The note of a process that was killed lasts so long, and its next container may start later still.
+const RECOVERY: Duration = TTL.saturating_mul(3).saturating_add(MAX_BACK_OFF);
+/// Without the start of the work: four pods in turn start and are probed within 6 s each, the leader reads the request
+/// within 10 s and hands over, and the work stays ready for 5 s.
+const ROLLOUT: Duration = Duration::from_secs(4 * 6 + 10 + 3 + 5);
+
+/// A new pod is Ready only after work of its revision has stayed ready, unless no revision has worked yet.
+pub(super) fn readiness(history: &History, verdict: &mut Verdict) {
+    for &(at, revision) in &history.ready_pods {
+        let proofs = history.tenures.iter().filter(|tenure| {
+            let ended = history.while_alive(tenure.process, &tenure.span).end.min(at);
+            // A host's clock may be fast.
+            tenure.ready_at.is_some_and(|ready_at| ready_at + MIN_READY.mul_f64(0.995) <= ended)
+        });
+        let proven: Vec<_> = proofs.filter_map(|tenure| tenure.revision).collect();
+        if !proven.is_empty() {
+            verdict.check(Oracle::BrokenRevision, proven.contains(&revision), || {
+                format!("a pod of revision {revision} was Ready at {at:?} without a proof")
+            });
+        }
+    }
+}
+
+/// Of a release that follows a complete rollout of a good revision.
+pub(super) fn releases(history: &History, verdict: &mut Verdict) {
+    for (index, pair) in history.releases.windows(2).enumerate() {
+        let [before, release] = pair else { continue };
+        if !before.behavior.works() || before.completed.is_none() || release.may_delete_all_pods {
+            continue;
+        }
+        let span = release.span.start..release.span.end.min(history.ended);
+        let is_new = history.releases[..=index].iter().all(|earlier| earlier.revision != release.revision);
+        match release.behavior {
+            Behavior::ReadyAfter(start) if is_new => check_good(history, release, ROLLOUT + start, verdict),
+            Behavior::ReadyAfter(_) => {}
+            _ => check_broken(history, release, &span, verdict),
+        }
+    }
+}
+
+fn check_good(history: &History, release: &Release, limit: Duration, verdict: &mut Verdict) {
+    let due = release.span.start + limit;
+    let span = release.span.start..release.completed.unwrap_or(due).min(due);
+    if span.end <= release.span.end.min(history.ended) && is_undisturbed(history, &span) {
+        let is_kept = !release.was_retried && release.completed.is_some_and(|at| at <= due);
+        verdict.check(Oracle::Rollout, is_kept, || format!("not complete by {due:?}: {release:?}"));
+    }
+}
+
+fn check_broken(history: &History, release: &Release, span: &Span, verdict: &mut Verdict) {
+    let tenures = history.tenures.iter().filter(|tenure| span.contains(&tenure.span.start));
+    let trials = tenures.filter(|tenure| tenure.revision == Some(release.revision)).count();
+    // Work that a stall has kept alive has proven its revision.
+    if !health::has_stall(history, &(Duration::ZERO..span.end)) || !has_ready_pod(history, release) {
+        verdict.check(Oracle::BrokenRevision, release.has_good_pod, || format!("no good pod: {release:?}"));
+    }
+    if is_undisturbed(history, span) {
+        verdict.check(Oracle::BrokenRevision, trials <= 1, || format!("{trials} trials: {release:?}"));
+    }
+}
+
+/// In the end a good pod works if there is one. A good release is complete, if need be after `switchover --to`.
+pub(super) fn outcome(history: &History, verdict: &mut Verdict) {
+    let Some(release) = history.releases.last() else { return };
+    let oracle = if release.behavior.works() { Oracle::Rollout } else { Oracle::BrokenRevision };
+    verdict.check(oracle, history.is_rollout_settled(), || format!("in the end: {release:?}"));
+}
+
+fn has_ready_pod(history: &History, release: &Release) -> bool {
+    history.ready_pods.iter().any(|&(_, revision)| revision == release.revision)
+}
+
+fn is_undisturbed(history: &History, span: &Span) -> bool {
+    let around = span.start.saturating_sub(RECOVERY)..span.end;
+    is_healthy(history, &around) && !health::ends_a_process(history, &around, |_| true)
+}

@@ -1,0 +1,189 @@
+//! `quorate exec` in a pod: the real election, trials and `/readyz`. A few timers replace the supervisor and its command.
+
+use std::cell::Cell;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Body;
+use axum::http::Request;
+use quorate_agent::Endpoints;
+use quorate_config::Readiness;
+use quorate_host::{clock, task};
+use quorate_proto::{EndReason, Term};
+use quorate_runtime::steering::{Revision, RevisionStanding, TrialTimeout, WorkPolicy};
+use quorate_runtime::{
+    BoxFuture, Directory, ElectionHandle, FailureCause, Mode, Preference, Work, WorkState,
+};
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::sleep;
+use tokio_util::sync::{CancellationToken, DropGuard};
+use tower::ServiceExt;
+use tracing::info;
+
+use super::{Behavior, MIN_READY, TICK};
+use crate::process::Process;
+use crate::time::{self, NEVER};
+use crate::workloads::{ACT_INTERVAL, Holding, NAME, Waiting, agent};
+
+/// A sixth of the default, for which a run would mostly wait.
+const TRIAL_TIMEOUT: Duration = Duration::from_secs(20);
+
+#[derive(Clone)]
+pub(super) struct Template {
+    pub(super) name: String,
+    pub(super) revision: usize,
+    pub(super) behavior: Behavior,
+    pub(super) is_only_leader_ready: bool,
+}
+
+/// What the container has shown last.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Probed {
+    pub(super) is_ready: bool,
+    pub(super) standing: Option<RevisionStanding>,
+}
+
+/// Passes each leadership on to the command.
+struct Gate {
+    runs: mpsc::UnboundedSender<Run>,
+    /// What stops the present run, and what shows its end.
+    running: Option<(oneshot::Sender<EndReason>, CancellationToken)>,
+}
+
+/// The command has ended when this is dropped.
+struct Run {
+    term: Term,
+    stop: oneshot::Receiver<EndReason>,
+    _running: DropGuard,
+}
+
+impl Work for Gate {
+    fn start(&mut self, term: Term) {
+        let (stopper, stop) = oneshot::channel();
+        let ended = CancellationToken::new();
+        self.running = Some((stopper, ended.clone()));
+        // A process that is ending starts no command.
+        let _ = self.runs.send(Run { term, stop, _running: ended.drop_guard() });
+    }
+
+    fn stop(&mut self, reason: EndReason) -> BoxFuture<()> {
+        let (stopper, ended) = self.running.take().unwrap();
+        // The command may have crashed.
+        let _ = stopper.send(reason);
+        Box::pin(ended.cancelled_owned())
+    }
+}
+
+impl Template {
+    fn policy(&self) -> WorkPolicy {
+        WorkPolicy {
+            revision: Some(Revision {
+                workload: "shop/deployment/orders".to_owned(),
+                name: self.revision.to_string(),
+                min_ready: MIN_READY,
+                trials: 1,
+                needs_trial: self.is_only_leader_ready,
+                has_set: false,
+                state_dir: Some(self.name.as_str().into()),
+            }),
+            has_readiness: !matches!(self.behavior, Behavior::CrashesAfter(_)),
+            trial_timeout: TrialTimeout::Guessed(TRIAL_TIMEOUT),
+            unready_timeout: Some(Duration::from_mins(5)),
+            has_slots: false,
+        }
+    }
+}
+
+/// Ends at the shutdown, or after the command has failed.
+pub(super) async fn run(process: Arc<Process>, template: Template, probed: Rc<Cell<Probed>>) {
+    info!("{} starts", template.name);
+    let (node, _, mut settings) = agent::node(&process);
+    settings.candidate_info.identity.clone_from(&template.name);
+    let directory = Directory::new(settings.candidate_info.clone(), Mode::One, Arc::new(()));
+    directory.set_work_policy(template.policy());
+    let names = [NAME.to_owned()].into();
+    let mut set = node.join_set(names, settings, Preference::default(), directory.clone()).unwrap();
+    let (joined, removed) = set.next().await;
+    let handle = joined.task.handle.clone();
+    handle.expect_work();
+    let (runs, mut next_runs) = mpsc::unbounded_channel();
+    let election = task::spawn(joined.run(Gate { runs, running: None }, removed));
+    let working = async {
+        while let Some(run) = next_runs.recv().await {
+            run_command(&process, &template, &handle, run).await;
+        }
+    };
+    let ending = async {
+        process.shutdown.run_until_cancelled(probe(&process, &template, directory, &probed)).await;
+        probed.take();
+        let has_left = set.end();
+        election.await.unwrap().unwrap();
+        has_left.await;
+    };
+    tokio::join!(working, ending);
+}
+
+async fn run_command(process: &Process, template: &Template, handle: &ElectionHandle, mut run: Run) {
+    if process.shutdown.is_cancelled() {
+        return;
+    }
+    let term = run.term;
+    let holding = Holding::begin(process, NAME, term);
+    holding.record(|tenure| tenure.revision = Some(template.revision));
+    let acting = async {
+        loop {
+            let now = clock::now().at;
+            if let Some(claim) = handle.claim().filter(|claim| claim.term == term) {
+                holding.act(claim.remaining(now), claim.leads_before_soft(now));
+            }
+            sleep(ACT_INTERVAL).await;
+        }
+    };
+    let (start, life) = match template.behavior {
+        Behavior::ReadyAfter(start) => (start, NEVER),
+        Behavior::CrashesAfter(life) => (Duration::ZERO, life),
+        Behavior::NeverReady => (NEVER, NEVER),
+    };
+    let command = async {
+        handle.set_work_state(term, WorkState::Starting);
+        sleep(start).await;
+        handle.set_work_state(term, WorkState::Ready);
+        holding.record(|tenure| tenure.ready_at = Some(time::now()));
+        sleep(life).await;
+        handle.term_failed(term);
+        handle.set_work_failed(term, FailureCause::Exit { code: 1 });
+        process.shutdown.cancel();
+    };
+    let reason = tokio::select! {
+        biased;
+        never = acting => never,
+        reason = &mut run.stop => reason.unwrap(),
+        () = command => EndReason::Resigned,
+    };
+    holding.stop(reason).await;
+    handle.set_work_state(term, WorkState::Stopped);
+}
+
+async fn probe(process: &Arc<Process>, template: &Template, directory: Directory, probed: &Cell<Probed>) {
+    let readiness = if template.is_only_leader_ready { Readiness::Leader } else { Readiness::Candidate };
+    let revision = directory.revision();
+    let no_metrics = Arc::new(|| Ok(String::new()));
+    let routes =
+        Endpoints::new(directory, no_metrics, readiness, None, CancellationToken::new()).into_router();
+    let mut waiting = None;
+    loop {
+        let response = routes.clone().oneshot(Request::get("/readyz").body(Body::empty()).unwrap()).await;
+        let is_ready = response.unwrap().status().is_success();
+        let standing = revision.borrow().as_ref().map(|revision| revision.standing);
+        let before = probed.replace(Probed { is_ready, standing });
+        if is_ready && !before.is_ready {
+            info!("{} is Ready", template.name);
+            process.world.history().ready_pods.push((time::now(), template.revision));
+        }
+        // Other revisions hold back.
+        waiting = (standing == Some(RevisionStanding::Proven))
+            .then(|| waiting.take().unwrap_or_else(|| Waiting::new(process, NAME)));
+        sleep(TICK).await;
+    }
+}

@@ -1,0 +1,75 @@
+//! Trials of new revisions, under a Deployment.
+
+use quorate_sim::oracles::Verdict;
+use quorate_sim::workloads::rollouts::{Behavior, Deployment, Strategy};
+
+use super::*;
+
+pub const GOOD: Behavior = Behavior::ReadyAfter(SECOND);
+pub const CRASHES: Behavior = Behavior::CrashesAfter(Duration::ZERO);
+
+/// A Deployment whose first revision works.
+pub async fn installed(world: &Arc<World>, replicas: usize, strategy: Strategy) -> Deployment {
+    let mut deployment = Deployment::new(world, replicas, strategy);
+    deployment.roll_out(GOOD);
+    deployment.run(22 * SECOND).await;
+    assert!(deployment.is_rolled_out());
+    deployment
+}
+
+/// Asserts the revision of each lease, and that all oracles are content.
+fn assert_led_by(revisions: &[usize], script: impl AsyncFnOnce(&Arc<World>)) {
+    let history = run(script);
+    let verdict = Verdict::of(&history);
+    assert!(verdict.violations.is_empty(), "{verdict:?}");
+    assert_eq!(history.tenures.iter().filter_map(|tenure| tenure.revision).collect::<Vec<_>>(), revisions);
+}
+
+#[test]
+fn with_leader_readiness_a_good_rollout_moves_the_work_once() {
+    assert_led_by(&[0, 1], async |world| {
+        let mut deployment = installed(world, 2, Strategy::LeaderOnly).await;
+        deployment.roll_out(GOOD);
+        deployment.run(2 * TTL).await;
+    });
+}
+
+#[test]
+#[ignore = "takes long"]
+fn a_revision_that_hangs_gets_one_trial_and_a_rollback_moves_nothing() {
+    assert_led_by(&[0, 1, 0], async |world| {
+        let mut deployment = installed(world, 2, Strategy::Default).await;
+        deployment.roll_out(Behavior::NeverReady);
+        deployment.run(7 * TTL).await;
+        deployment.roll_back(0);
+        deployment.run(TTL).await;
+    });
+}
+
+#[test]
+#[ignore = "takes long"]
+fn a_trial_counts_if_its_container_is_killed_and_an_operator_gets_another() {
+    assert_led_by(&[0, 1, 0, 1], async |world| {
+        let mut deployment = installed(world, 1, Strategy::Default).await;
+        deployment.roll_out(Behavior::ReadyAfter(TTL));
+        deployment.run(8 * SECOND).await;
+        Fault::Kill(1).inject(world, MS);
+        deployment.run(6 * TTL).await;
+        assert!(!deployment.is_rolled_out());
+        deployment.retry();
+        deployment.run(2 * TTL).await;
+    });
+}
+
+#[test]
+#[ignore = "takes long"]
+fn a_verdict_outlives_all_containers_and_the_data_of_all_voters() {
+    assert_led_by(&[0, 1, 0, 0], async |world| {
+        let mut deployment = installed(world, 1, Strategy::Default).await;
+        deployment.roll_out(CRASHES);
+        deployment.run(2 * TTL).await;
+        (0..2).for_each(|host| Fault::Kill(host).inject(world, MS));
+        (0..3).for_each(|voter| restart_empty(world, voter));
+        deployment.run(6 * TTL).await;
+    });
+}
