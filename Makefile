@@ -137,7 +137,7 @@ test-servers: ## what a voter does, on Redis 7.2, 7.4 and 8.8 and on Valkey 9.1,
 	$(CARGO_TEST) --test voter --no-run
 	shopt -s nullglob; \
 	for server in $(CURDIR)/.tools/redis-server-*/bin/redis-server; do \
-	    QUORATE_TEST_REDIS_70=$$server $(SERVER_TESTS) --skip redis_6_2 --skip valkey_8_1; \
+	    QUORATE_TEST_REDIS_70=$$server $(SERVER_TESTS) --skip redis_6_2 --skip valkey_8_1 --skip simulated; \
 	done; \
 	for server in $(CURDIR)/.tools/valkey-server-*/bin/valkey-server; do \
 	    QUORATE_TEST_VALKEY_81=$$server $(SERVER_TESTS) valkey_8_1; \

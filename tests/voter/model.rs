@@ -31,8 +31,8 @@ const SLACK: Duration = Duration::from_secs(30);
 /// By how much a wall clock steps, in seconds: so that no sum of some of them is a ttl.
 const WALL_STEPS: [i64; 4] = [45, -45, 365, -365];
 const CASES: u32 = 192;
-/// The other modes differ in a few rules only.
-const TRUSTING_CASES: u32 = 64;
+/// The other modes differ in a few rules only, and the simulated server in no rule.
+const FEWER_CASES: u32 = 64;
 const STEPS: usize = 60;
 
 /// One step, as raw choices, so that a failing sequence shrinks well.
@@ -67,6 +67,7 @@ struct Pair {
     list: Option<ListVersion>,
     model: VoterModel,
     trust: TrustServers,
+    version: Version,
     /// Another one only after a restart, and where it becomes a primary or a replica.
     run: ServerLife,
     primary: bool,
@@ -97,6 +98,7 @@ impl Pair {
             list: None,
             model: VoterModel::new(Mutation::none()),
             trust,
+            version,
             run,
             primary: true,
             time_us: 0,
@@ -119,6 +121,8 @@ impl Pair {
         let info = usize::from(step.info.is_multiple_of(3));
         let scope = self.scopes[info].clone();
         match step.kind {
+            // It neither evicts nor replicates.
+            5 | 10..=12 if self.version == Version::Simulated => {}
             0..=1 if self.primary => {
                 self.rig.redis(&["FLUSHALL"]);
                 self.model.flush();
@@ -469,7 +473,8 @@ fn for_sequences(pair: Pair, cases: u32, take: &impl AsyncFn(&mut Pair, Vec<Step
 }
 
 fn the_model_answers_as_the_script_does(version: Version, trust: TrustServers) {
-    let cases = if trust == TrustServers::None { CASES } else { TRUSTING_CASES };
+    let is_simulated = version == Version::Simulated;
+    let cases = if trust == TrustServers::None && !is_simulated { CASES } else { FEWER_CASES };
     let reached = for_sequences(Pair::new(version, trust), cases, &async |pair, steps| {
         for step in steps {
             pair.take(step).await;
@@ -478,7 +483,7 @@ fn the_model_answers_as_the_script_does(version: Version, trust: TrustServers) {
     // With `all` no memory is young, and no mark proves anything.
     let is_of_waiting = |kind: &str| kind.contains("Joining") || kind.contains("a mark");
     let is_expected = |kind: &&&str| match trust {
-        TrustServers::None => true,
+        TrustServers::None => !is_simulated || !["Replica", "Observed a mark of the memory"].contains(kind),
         // The rule is that of `none`, and too rare for these few cases.
         TrustServers::Data => !kind.contains("a mark of the memory"),
         TrustServers::All => !is_of_waiting(kind),
@@ -507,6 +512,12 @@ fn the_model_answers_as_the_script_does_on_redis_7_0() {
 #[ignore = "needs other versions of the server"]
 fn the_model_answers_as_the_script_does_on_valkey_8_1() {
     the_model_answers_as_the_script_does(Version::Valkey81, TrustServers::None);
+}
+
+#[test]
+#[ignore = "needs a program of crates/sim, which only `cargo test --workspace` builds"]
+fn the_model_answers_as_the_script_does_on_the_simulated_server() {
+    the_model_answers_as_the_script_does(Version::Simulated, TrustServers::None);
 }
 
 #[test]

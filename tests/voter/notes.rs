@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate_redis::{
     MAX_MEMBER_BYTES, MAX_NOTE_BYTES, MAX_NOTES, Note, NotesAbout, Retention, VoterError, VoterErrorKind,
 };
-use quorate_testkit::on_every_server;
+use quorate_testkit::on_real_and_simulated;
 use quorate_testkit::{Rig, TEST_TIMEOUT, eventually};
 
 fn note(name: &str, text: &str, left: Duration) -> Note {
@@ -30,7 +30,7 @@ fn pairs(notes: &[(&str, &str)]) -> Vec<(String, String)> {
     notes.iter().map(|(name, text)| ((*name).to_owned(), (*text).to_owned())).collect()
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_note_is_replaced_by_the_next_of_its_name_and_ends_by_itself(version) {
         let rig = Rig::new(version);
         let minute = Duration::from_mins(1);
@@ -46,7 +46,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn notes_are_bounded_and_what_is_too_long_is_refused(version) {
         let rig = Rig::new(version);
         let minute = Duration::from_mins(1);
@@ -61,7 +61,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_group_may_have_a_thousand_members_and_those_that_leave_are_gone(version) {
         let rig = Rig::new(version);
         let member = |number: usize, text: &str| note(&format!("{number:016x}"), text, Duration::from_hours(1));
@@ -83,7 +83,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn several_notes_are_written_and_several_kinds_read_in_one_request(version) {
         let rig = Rig::new(version);
         let minute = Duration::from_mins(1);
@@ -111,7 +111,7 @@ async fn retained(rig: &Rig, retention: Retention, notes: &[Note]) -> Vec<String
     kept.into_iter().map(|note| note.name).collect()
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn ended_requests_are_stored_last_and_dropped_first(version) {
         let rig = Rig::new(version);
         let hour = Duration::from_hours(1);
@@ -124,7 +124,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn the_history_has_the_newest_hundred_and_the_last_of_each_election(version) {
         let rig = Rig::new(version);
         let entry = |term: usize, election: &str| note(&format!("{term} {election}"), "x", Duration::from_hours(1));

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use quorate_redis::{QueuePlace, QueueVisit, Ticket};
-use quorate_testkit::on_every_server;
+use quorate_testkit::on_real_and_simulated;
 use quorate_testkit::{Rig, TEST_TIMEOUT};
 
 const KEY: &str = "quorate:{orders}:queue";
@@ -22,7 +22,7 @@ async fn is_called(ticket: &Ticket) -> bool {
     tokio::time::timeout(Duration::from_millis(20), ticket.called()).await.is_ok()
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn only_the_next_waiter_is_called_and_nothing_is_left(version) {
         let rig = Rig::joined(version).await;
         let [a, b, c, d] = &tickets(&rig);
@@ -45,7 +45,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn only_a_waiter_that_moves_up_to_the_second_place_is_told_so(version) {
         let rig = Rig::joined(version).await;
         let all @ [a, _, c, ..] = &tickets::<5>(&rig);
@@ -66,7 +66,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_first_waiter_is_passed_over_only_if_it_leaves_a_free_lease_untaken(version) {
         let rig = Rig::joined(version).await;
         let [a, b, c] = &tickets(&rig);
@@ -84,7 +84,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn tickets_of_processes_that_have_ended_go_at_once_and_other_text_is_not_a_queue(version) {
         let rig = Rig::joined(version).await;
         let [a, b] = &tickets(&rig);

@@ -19,3 +19,5 @@ pub mod time;
 mod voter;
 pub mod workloads;
 pub mod world;
+
+pub use voter::standalone;

@@ -4,10 +4,12 @@ mod keyspace;
 mod resp;
 mod scripts;
 mod server;
+pub mod standalone;
 
 use std::collections::BTreeSet;
 use std::io;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use fastrand::Rng;
 use quorate_host::net::Stream;
@@ -27,6 +29,8 @@ pub(crate) struct Voter {
     /// What its disk has.
     saved: Keyspace,
     last_client: u64,
+    /// The time since 1970.
+    wall_clock: fn() -> Duration,
     /// The error of its wall clock.
     pub(crate) ahead_us: i64,
     /// The reply to each script, such as `LOADING …`.
@@ -37,7 +41,16 @@ impl Voter {
     pub(crate) fn new(rng: &mut Rng) -> Self {
         let server = Arc::new(Mutex::new(Server::new(Keyspace::default(), rng)));
         let scripts = Scripts::new(Arc::clone(&server));
-        Self { server, scripts, saved: Keyspace::default(), last_client: 0, ahead_us: 0, error: None }
+        let wall_clock = || UNIX_TIME_AT_START + time::now();
+        Self {
+            server,
+            scripts,
+            saved: Keyspace::default(),
+            last_client: 0,
+            wall_clock,
+            ahead_us: 0,
+            error: None,
+        }
     }
 
     /// The caller resets its connections.
@@ -80,15 +93,25 @@ impl Voter {
 
     fn run(&mut self, client: u64, words: &[Bytes]) -> Vec<Reply> {
         let mut server = self.server.lock().unwrap();
-        server
-            .set_time(i64::try_from((UNIX_TIME_AT_START + time::now()).as_micros()).unwrap() + self.ahead_us);
+        server.set_time(i64::try_from((self.wall_clock)().as_micros()).unwrap() + self.ahead_us);
         server.cached_scripts = self.scripts.by_hash.len();
         let outcome = match (lower_case(&words[0]).as_str(), &words[1..]) {
             ("hello", _) => {
                 let facts = ["server", "redis", "version", VERSION, "mode", "standalone", "role", "master"];
                 Ok(Reply::Map(facts.map(Reply::bulk).into()))
             }
-            ("script", [verb, text]) if verb.eq_ignore_ascii_case(b"load") => Ok(self.scripts.load(text)),
+            ("script", [verb, text]) if verb.eq_ignore_ascii_case(b"load") => {
+                Ok(Reply::bulk(self.scripts.load(text)))
+            }
+            ("eval", [text, key_count, rest @ ..]) => {
+                drop(server);
+                let hash = self.scripts.load(text);
+                self.scripts.evaluate(hash.as_bytes(), key_count, rest)
+            }
+            ("save", []) => {
+                std::fs::write(standalone::SNAPSHOT, server.keyspace.snapshot()).unwrap();
+                Ok(Reply::ok())
+            }
             ("evalsha", [hash, key_count, rest @ ..]) => {
                 drop(server);
                 self.error.map_or_else(

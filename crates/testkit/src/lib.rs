@@ -91,6 +91,8 @@ pub enum Version {
     /// The machine's own `redis-server`, which is 7.0 on Debian 12. `make test` has no other.
     Redis70,
     Valkey81,
+    /// The voter of crates/sim. It has no users, no replication and no limit of memory.
+    Simulated,
 }
 
 impl Version {
@@ -99,6 +101,7 @@ impl Version {
             Self::Redis62 => ("QUORATE_TEST_REDIS_62", ".tools/redis-6.2/redis-server"),
             Self::Redis70 => ("QUORATE_TEST_REDIS_70", "redis-server"),
             Self::Valkey81 => ("QUORATE_TEST_VALKEY_81", ".tools/valkey-8.1/valkey-server"),
+            Self::Simulated => return build_directory().join("simulated-server"),
         };
         let path = std::env::var_os(variable).map_or_else(|| PathBuf::from(default), PathBuf::from);
         let is_name = path.components().count() == 1;
@@ -145,7 +148,10 @@ pub fn start(options: ServerOptions) -> LocalServer {
 /// Makes one test of each server version from one body.
 #[macro_export]
 macro_rules! on_every_server {
-    ($(#[doc = $doc:literal])* $(#[ignore = $reason:literal])? async fn $name:ident($version:ident) $body:block) => {
+    (
+        $(#[doc = $doc:literal])* $(#[ignore = $reason:literal])? async fn $name:ident($version:ident) $body:block
+        $(, $further_test:item)?
+    ) => {
         $(#[doc = $doc])*
         mod $name {
             use super::*;
@@ -164,6 +170,22 @@ macro_rules! on_every_server {
             #[ignore = "needs other versions of the server"]
             async fn valkey_8_1() {
                 body($crate::Version::Valkey81).await;
+            }
+            $($further_test)?
+        }
+    };
+}
+
+/// As [`on_every_server`], with a further test that compares the simulated voter with them.
+#[macro_export]
+macro_rules! on_real_and_simulated {
+    ($($test:tt)*) => {
+        $crate::on_every_server! {
+            $($test)*,
+            #[tokio::test]
+            #[ignore = "needs a program of crates/sim, which only `cargo test --workspace` builds"]
+            async fn simulated() {
+                body($crate::Version::Simulated).await;
             }
         }
     };

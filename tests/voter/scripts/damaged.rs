@@ -1,8 +1,8 @@
 //! The fast path does not hide damaged data that the rules report.
 
-use quorate_testkit::{Rig, on_every_server};
+use quorate_testkit::{Rig, on_real_and_simulated};
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_join_that_comes_too_late_reports_a_damaged_summary_of_its_group(version) {
         let rig = Rig::joined(version).await;
         rig.redis(&["HSET", "quorate:memory", ":told", "600000", ":waited", "1000000"]);

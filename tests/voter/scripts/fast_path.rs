@@ -1,7 +1,7 @@
 //! The usual requests are handled without the rules, which take twice as long.
 
 use quorate_testkit::Rig;
-use quorate_testkit::on_every_server;
+use quorate_testkit::{on_every_server, on_real_and_simulated};
 
 /// The script as the program sends it, but for rules that refuse everything.
 fn without_rules() -> String {
@@ -69,7 +69,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn an_abbreviated_instance_still_reveals_a_rollback(version) {
         let rig = Rig::joined(version).await;
         let memory = |field: &str| rig.redis(&["HGET", "quorate:memory", field]);

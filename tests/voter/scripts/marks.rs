@@ -7,7 +7,7 @@ use quorate_proto::{
     RecordVersion, Refusal, VoterRequest, VoterResponse,
 };
 use quorate_redis::Scope;
-use quorate_testkit::on_every_server;
+use quorate_testkit::on_real_and_simulated;
 use quorate_testkit::wall_clock::WallClock;
 use quorate_testkit::{NAMES, Rig, TEST_TIMEOUT, TTL, Version, WHO, above, grant, observation};
 
@@ -85,7 +85,7 @@ impl Stepped {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn the_holder_s_mark_counts_for_its_host_only_and_never_moves_back(version) {
         let mut test = Stepped::new(version);
         let seen = test.rig.join(100).await.seen;
@@ -106,7 +106,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn an_observer_s_first_mark_stays_until_the_holder_renews_and_changes_no_version(version) {
         let mut test = Stepped::new(version);
         test.rig.join(100).await;
@@ -128,7 +128,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_memory_is_as_old_as_the_mark_of_a_host_that_had_seen_it(version) {
         let mut test = Stepped::new(version);
         let seen = test.poll((1, 50), None, None).await.seen;
@@ -141,7 +141,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_name_that_its_group_keeps_from_being_granted_gets_a_version_of_its_own(version) {
         let test = Stepped::new(version);
         let seen = test.rig.join(100).await.seen;
@@ -161,7 +161,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_pin_stays_until_a_grant_over_it_is_confirmed(version) {
         let test = Stepped::new(version);
         let seen = test.rig.join(100).await.seen;
@@ -181,7 +181,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_crash_loop_leaves_no_more_records_the_longer_it_goes_on(version) {
         let mut test = Stepped::new(version);
         let instance = test.rig.join(100).await.memory.instance;
@@ -199,7 +199,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn an_assumed_ttl_falls_to_that_of_the_holders_once_the_memory_is_older(version) {
         let rig = Rig::new(version);
         let seen = rig.propose(1).await.seen;
@@ -214,7 +214,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_suggested_term_is_cut_to_the_server_s_clock_and_a_leader_s_is_not(version) {
         let rig = Rig::joined(version).await;
         let far = 4_000_000_000_000;

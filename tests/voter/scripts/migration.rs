@@ -8,8 +8,8 @@ use quorate_proto::{
     Ballot, GrantTerm, LeaseKey, MAX_TTL, Operation, RecordLocation, Refusal, Standing, VoterResponse,
 };
 use quorate_redis::Voter;
-use quorate_testkit::on_every_server;
 use quorate_testkit::{FORMER_RIGHTS, Rig, TTL, above, grant, observation, settings};
+use quorate_testkit::{on_every_server, on_real_and_simulated};
 
 const RECORD: &str = "quorate:{orders}:record";
 const HOLDER: Ballot = Ballot(7);
@@ -52,7 +52,7 @@ async fn group(rig: &Rig) -> String {
     fields.split_whitespace().find(|field| field.starts_with(":rest:")).unwrap().to_owned()
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_held_record_stays_held_and_its_lease_key_keeps_its_time(version) {
         for rig in [Rig::new(version), Rig::joined(version).await] {
             write_record(&rig, &[]);
@@ -72,7 +72,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_released_record_is_granted_at_once_with_the_next_term(version) {
         // The second one has joined, and nobody has led.
         for holder in [HOLDER.to_string(), String::new()] {
@@ -86,7 +86,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn no_request_passes_a_record_by_in_a_memory_that_is_old(version) {
         let rig = Rig::joined(version).await;
         let free = rig.observe().await;
@@ -107,7 +107,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_record_that_does_not_count_leaves_its_term_and_ttl_as_hints(version) {
         for is_of_an_earlier_life in [false, true] {
             let mut rig = Rig::new(version);
@@ -128,7 +128,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn version_and_term_exceed_those_of_the_note_and_of_the_group(version) {
         let rig = Rig::joined(version).await;
         let group = group(&rig).await;
@@ -147,7 +147,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_note_whose_record_is_gone_or_does_not_count_stays_held(version) {
         for has_joining_record in [false, true] {
             let rig = Rig::joined(version).await;
@@ -164,7 +164,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     /// A program of format 1 that is started by mistake finds none of its records, and begins a released one.
     async fn a_released_record_frees_no_name_that_is_held_in_the_memory(version) {
         let rig = Rig::joined(version).await;
@@ -181,7 +181,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_foreign_key_is_left_as_it_is(version) {
         let rig = Rig::new(version);
         let key = rig.scope.lease_key();
@@ -196,7 +196,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_record_of_other_voters_is_a_mismatch_and_is_not_converted(version) {
         let rig = Rig::new(version);
         for (change, electorate_differs) in [(["electorate", "1 a,x,y"], true), (["format", "0"], true), (["voter", "b"], false)] {
@@ -209,7 +209,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_damaged_field_frees_no_name_and_spoils_no_number_of_the_memory(version) {
         let rig = Rig::joined(version).await;
         for field in ["version", "term", "ttl", "holder", "released", "who"] {
@@ -241,7 +241,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_poll_that_only_looks_shows_the_record_and_writes_nothing(version) {
         for (rig, has_memory) in [(Rig::new(version), false), (Rig::joined(version).await, true)] {
             write_record(&rig, &[]);
@@ -264,7 +264,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn the_version_that_such_a_poll_has_shown_is_not_a_sign_of_a_rollback(version) {
         let rig = Rig::joined(version).await;
         write_record(&rig, &[]);

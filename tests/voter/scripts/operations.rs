@@ -7,7 +7,7 @@ use quorate_proto::{
     RecordVersion, Refusal, Standing, VoterResponse, group_of,
 };
 use quorate_testkit::candidate::{boot, since};
-use quorate_testkit::on_every_server;
+use quorate_testkit::on_real_and_simulated;
 use quorate_testkit::{Rig, TTL, WHO, grant, ripen};
 
 /// A join that gives a floor, or adds to the time that was counted.
@@ -21,7 +21,7 @@ fn lease_of(ballot: u128) -> String {
     format!("quorate2:{ballot:032x}")
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_voter_without_a_memory_begins_one_only_from_a_proposal(version) {
         let rig = Rig::new(version);
         assert_eq!(rig.send_request(Operation::observe(None)).await, VoterResponse::Amnesia);
@@ -40,7 +40,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_voter_that_lost_its_data_answers_everything_but_an_observation_with_amnesia(version) {
         let rig = Rig::new(version);
         let other = Rig::joined(version).await;
@@ -59,7 +59,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_join_gives_a_floor_once_and_counts_no_time_twice(version) {
         let rig = Rig::new(version);
         let instance = rig.propose(1).await.memory.instance;
@@ -84,7 +84,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_name_that_nobody_holds_is_free_once_the_memory_is_older_than_the_ttl(version) {
         let rig = Rig::new(version);
         let instance = rig.propose(1).await.memory.instance;
@@ -100,7 +100,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_grant_takes_a_free_name_with_the_larger_of_hint_and_its_next_term(version) {
         let rig = Rig::joined(version).await;
         let seen = rig.observe().await.seen;
@@ -120,7 +120,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_grant_of_what_has_changed_since_is_refused(version) {
         let rig = Rig::joined(version).await;
         rig.taken_by(5).await;
@@ -138,7 +138,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_grant_that_relies_on_a_release_is_refused_by_a_held_record_without_its_lease_key(version) {
         let rig = Rig::joined(version).await;
         let seen = rig.taken_by(1).await.seen;
@@ -149,7 +149,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_repeated_grant_renews_and_one_after_its_release_is_refused(version) {
         let rig = Rig::joined(version).await;
         let seen = rig.observe().await.seen;
@@ -164,7 +164,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_held_key_is_refused_unless_it_stood_still(version) {
         let rig = Rig::joined(version).await;
         let seen = rig.taken_by(1).await.seen;
@@ -181,7 +181,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn an_adopt_takes_a_member_without_raising_its_term_and_a_joining_voter_of_this_very_instance(version) {
         let rig = Rig::joined(version).await;
         let seen = rig.observe().await.seen;
@@ -202,7 +202,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_confirm_raises_verifies_and_renews_or_is_lost(version) {
         let rig = Rig::joined(version).await;
         assert_eq!(rig.confirm(1, 5).await, VoterResponse::Lost, "nobody holds it");
@@ -218,7 +218,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_release_takes_effect_once_and_deletes_only_its_own_key(version) {
         let rig = Rig::joined(version).await;
         rig.taken_by(1).await;
@@ -236,7 +236,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_released_record_is_removed_once_the_name_is_free_without_it(version) {
         let rig = Rig::new(version);
         let seen = rig.propose(1).await.seen;
@@ -252,7 +252,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn counting_the_time_removes_what_crashed_holders_left_and_nothing_else(version) {
         let rig = Rig::joined(version).await;
         rig.taken_by(1).await;
@@ -277,7 +277,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_release_does_not_overtake_an_adoption_that_loads_the_marker(version) {
         let rig = Rig::new(version);
         let seen = rig.propose(1).await.seen;

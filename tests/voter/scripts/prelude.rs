@@ -8,17 +8,17 @@ use quorate_proto::{
     VoterRequest, VoterResponse,
 };
 use quorate_redis::{Scope, Voter, VoterErrorKind};
-use quorate_testkit::on_every_server;
 use quorate_testkit::{
     FORMER_RIGHTS, NAMES, RIGHTS, Rig, TEST_TIMEOUT, TTL, WHO, above, eventually, grant, observation, ripen,
     settings,
 };
+use quorate_testkit::{on_every_server, on_real_and_simulated};
 
 fn another_election() -> Scope {
     Scope::new("quorate", "billing", NAMES, "a")
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_foreign_key_is_never_touched_nor_granted_over(version) {
         let rig = Rig::joined(version).await;
         let key = rig.scope.lease_key().to_owned();
@@ -49,7 +49,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_key_of_the_holder_is_cut_to_its_ttl_and_a_stale_key_of_ours_deleted(version) {
         let rig = Rig::joined(version).await;
         rig.taken_by(1).await;
@@ -69,7 +69,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_memory_of_others_is_a_mismatch_that_writes_nothing_even_after_amnesia(version) {
         let rig = Rig::joined(version).await;
         rig.taken_by(1).await;
@@ -96,7 +96,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_rollback_of_this_very_instance_is_amnesia(version) {
         let rig = Rig::joined(version).await;
         let held = rig.taken_by(1).await.seen;
@@ -121,7 +121,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_restart_with_its_data_is_amnesia_and_a_foreign_key_survives_it(version) {
         let mut rig = Rig::joined(version).await;
         let held = rig.taken_by(1).await;
@@ -169,7 +169,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_memory_without_a_field_that_is_always_written_counts_as_absent(version) {
         for field in [":run", ":instance", ":waited"] {
             let rig = Rig::joined(version).await;
@@ -179,7 +179,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_damaged_field_is_an_error_for_that_election_alone(version) {
         let rig = Rig::joined(version).await;
         rig.taken_by(1).await;
@@ -199,7 +199,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_longest_ttl_that_nobody_writes_excludes_no_voter(version) {
         let rig = Rig::joined(version).await;
         for damaged in ["by hand", "-5", "600001", "18446744073709551616"] {
@@ -209,7 +209,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_renewal_raises_a_longest_ttl_that_is_too_short(version) {
         let rig = Rig::joined(version).await;
         rig.taken_by(1).await;
@@ -221,7 +221,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn the_memory_never_has_a_ttl(version) {
         let rig = Rig::joined(version).await;
         rig.taken_by(1).await;
@@ -231,7 +231,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_ttl_or_term_out_of_range_is_refused_without_a_change(version) {
         let rig = Rig::joined(version).await;
         let seen = rig.taken_by(1).await.seen;
@@ -260,7 +260,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn an_observation_shows_people_who_holds_the_voter(version) {
         let rig = Rig::joined(version).await;
         rig.taken_by(1).await;
@@ -274,7 +274,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn elections_on_one_voter_do_not_touch_each_other(version) {
         let rig = Rig::joined(version).await;
         rig.taken_by(1).await;
@@ -316,7 +316,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn a_record_with_a_ttl_that_nobody_writes_is_reported_and_can_be_surveyed(version) {
         let rig = Rig::joined(version).await;
         rig.taken_by(1).await;

@@ -2,7 +2,9 @@
 
 use quorate_proto::{NameClaim, Operation, PollOptions, VoterResponse};
 use quorate_redis::{Scope, VoterLists, VoterSettings};
-use quorate_testkit::{NAMES, Rig, TEST_TIMEOUT, TTL, Version, WHO, on_every_server, settings};
+use quorate_testkit::{
+    NAMES, Rig, TEST_TIMEOUT, TTL, Version, WHO, on_every_server, on_real_and_simulated, settings,
+};
 
 const MEMORY: &str = "quorate:memory";
 /// More than O of the ttl, and of the longest ttl.
@@ -38,7 +40,7 @@ async fn claims_needed(rig: &Rig, scope: &Scope) -> Option<u32> {
     None
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn an_idle_voter_takes_the_name_after_two_periods_and_keeps_its_list_and_highest_term(version) {
         let rig = Rig::joined(version).await;
         let term = rig.taken_by(1).await.term.to_string();
@@ -85,7 +87,7 @@ async fn joined_at_hosts(version: Version) -> Rig {
     rig
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn only_a_client_with_the_same_address_for_the_stored_name_renames_a_voter(version) {
         let rig = joined_at_hosts(version).await;
         let before = rig.everything();
@@ -98,7 +100,7 @@ on_every_server! {
     }
 }
 
-on_every_server! {
+on_real_and_simulated! {
     async fn an_old_voter_must_be_idle_for_the_longest_ttl_and_have_an_address(version) {
         let rig = joined_at_hosts(version).await;
         backdate(&rig, ":instance", 1, LONG_AGO_US);

@@ -83,8 +83,51 @@ impl Keyspace {
             ("scan", [cursor, options @ ..]) => {
                 page(self.entries.keys().map(|key| vec![key]), cursor, options)?
             }
+            _ => self.run_for_tests(name, arguments)?,
+        })
+    }
+
+    /// The commands with which tests/voter prepares and inspects a server.
+    fn run_for_tests(&mut self, name: &str, arguments: &[Bytes]) -> Outcome {
+        Ok(match (name, arguments) {
+            ("dbsize", []) => Reply::count(self.entries.len()),
+            ("exists", [key]) => Reply::Integer(self.entries.contains_key(key).into()),
+            ("dump", [key]) => {
+                self.entries.get(key).map_or(Reply::Nil, |entry| Reply::bulk(entry.write(key)))
+            }
+            ("strlen", [key]) => match self.entries.get(key).map(|entry| &entry.value) {
+                Some(Value::Text(text)) => Reply::count(text.len()),
+                Some(Value::Hash(_)) => return Err(WRONG_TYPE.to_owned()),
+                None => Reply::count(0),
+            },
+            ("hget", [key, field]) => {
+                self.with_hash(key, |hash| hash.get(field).map_or(Reply::Nil, Reply::bulk))?
+            }
+            ("hkeys", [key]) => {
+                self.with_hash(key, |hash| Reply::Array(hash.keys().map(Reply::bulk).collect()))?
+            }
+            ("hgetall", [key]) => self.with_hash(key, |hash| {
+                Reply::Array(hash.iter().flat_map(<[_; 2]>::from).map(Reply::bulk).collect())
+            })?,
+            ("flushall", []) => {
+                self.entries.clear();
+                Reply::ok()
+            }
             _ => panic!("the simulated voter does not know {name} with {} arguments", arguments.len()),
         })
+    }
+
+    /// The commands that restore it in a keyspace whose time is 0.
+    pub(super) fn snapshot(&self) -> Bytes {
+        let mut commands = Vec::new();
+        for (key, entry) in &self.entries {
+            commands.extend(entry.write(key));
+            if let Some(ms) = entry.expires_ms {
+                let words = [Reply::bulk("pexpire"), Reply::bulk(key), Reply::bulk(ms.to_string())];
+                Reply::Array(words.into()).encode(&mut commands);
+            }
+        }
+        commands
     }
 
     fn set(&mut self, key: &Bytes, text: &Bytes, options: &[Bytes]) -> Outcome {
@@ -102,7 +145,7 @@ impl Keyspace {
             None => before.filter(|_| has("keepttl")).and_then(|entry| entry.expires_ms),
         };
         self.entries.insert(key.clone(), Entry { value: Value::Text(text.clone()), expires_ms });
-        Ok(Reply::Status("OK".to_owned()))
+        Ok(Reply::ok())
     }
 
     /// An absent hash is an empty one, and an empty one is removed.
@@ -116,6 +159,21 @@ impl Keyspace {
             self.entries.remove(key);
         }
         Ok(result)
+    }
+}
+
+impl Entry {
+    /// The command that writes its value.
+    fn write(&self, key: &Bytes) -> Bytes {
+        let (name, values) = match &self.value {
+            Value::Text(text) => ("set", vec![text]),
+            Value::Hash(hash) => ("hset", hash.iter().flat_map(<[_; 2]>::from).collect()),
+        };
+        let words =
+            [Reply::bulk(name), Reply::bulk(key)].into_iter().chain(values.into_iter().map(Reply::bulk));
+        let mut command = Vec::new();
+        Reply::Array(words.collect()).encode(&mut command);
+        command
     }
 }
 

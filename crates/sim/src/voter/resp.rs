@@ -19,6 +19,10 @@ pub(super) enum Reply {
 pub(super) type Outcome<T = Reply> = Result<T, String>;
 
 impl Reply {
+    pub(super) fn ok() -> Self {
+        Self::Status("OK".to_owned())
+    }
+
     pub(super) fn bulk(bytes: impl AsRef<[u8]>) -> Self {
         Self::Bulk(bytes.as_ref().to_vec())
     }

@@ -40,7 +40,8 @@ impl Scripts {
         Self { lua, run, server, by_hash: BTreeMap::new(), planted: None, compares: false }
     }
 
-    pub(super) fn load(&mut self, text: &[u8]) -> Reply {
+    /// Returns its hash.
+    pub(super) fn load(&mut self, text: &[u8]) -> String {
         let hash = sha1(text);
         self.by_hash.entry(hash.clone().into()).or_insert_with(|| {
             let compile = |text: &str| self.lua.load(text).set_name("script").into_function().unwrap();
@@ -55,7 +56,7 @@ impl Scripts {
                 },
             }
         });
-        Reply::bulk(hash)
+        hash
     }
 
     pub(super) fn evaluate(&self, hash: &[u8], key_count: &[u8], words: &[Bytes]) -> Outcome {

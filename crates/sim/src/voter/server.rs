@@ -71,6 +71,7 @@ impl Server {
                 Ok(Reply::Array(parts.map(|part| Reply::bulk(part.to_string())).into()))
             }
             ("info", [section]) => Ok(Reply::bulk(self.info(&lower_case(section)))),
+            ("info", []) => Ok(Reply::bulk(self.info("server") + &self.info("replication"))),
             ("publish", [channel, text]) => {
                 let message =
                     Reply::Push(vec![Reply::bulk("message"), Reply::bulk(channel), Reply::bulk(text)]);
