@@ -9,6 +9,7 @@ use anyhow::Context;
 use quorate_config::Config;
 use quorate_host::{clock, memory};
 use quorate_leases::{LeaseContext, LeaseLimits};
+use quorate_proto::Mutation;
 use quorate_redis::Voter;
 use quorate_runtime::admission::Admission;
 use quorate_runtime::{ElectionHandle, Mode, Node, Preference, poll_voters};
@@ -80,6 +81,7 @@ pub fn serve_leases(config: &Config, stops: Stops, limits: LeaseLimits) -> anyho
             metrics: server.metrics.register_leases(seen.clone())?,
             limits,
             shutdown: shutdown.clone(),
+            planted: Mutation::none(),
         });
         let leases = LeaseRoutes { routes, max_connections, voters_seen: seen };
         let mut http = server.begin(config, port, socket, Some(leases))?;

@@ -47,6 +47,7 @@ struct Shared {
     polling_places: Semaphore,
     ttl: Duration,
     drain_timeout: Duration,
+    planted: Mutation,
     metrics: LeaseMetrics,
     shutdown: CancellationToken,
     /// Where the elections run, and all of `tasks`.
@@ -95,12 +96,14 @@ impl Leases {
             metrics,
             limits,
             shutdown,
+            planted,
         } = context;
         let lock_sink = Arc::new(LockSink(directory.metrics_sink()));
         let tasks = TaskTracker::new();
         Self(Arc::new(Shared {
             ttl: settings.timing.ttl,
             drain_timeout: settings.drain_timeout,
+            planted,
             host: Host::new(node, &voters, &key_prefix, settings, preference, lock_sink),
             campaigns: Campaigns::new(directory, tasks.clone()),
             table: Mutex::default(),
@@ -263,11 +266,8 @@ impl Shared {
 
     /// The lease and its first promise; `None` if the leadership is ending already.
     fn begin(&self, id: LeaseId, won: &Won, ttl: Duration, received: Moment) -> Option<(Arc<Held>, Promise)> {
-        let lease = Lease::new(
-            LeadershipView::of(&won.leadership).deadlines()?,
-            self.drain_timeout,
-            Mutation::none(),
-        );
+        let lease =
+            Lease::new(LeadershipView::of(&won.leadership).deadlines()?, self.drain_timeout, self.planted);
         let held = Arc::new(Held::new(id, &won.leadership, won.slot, ttl, lease));
         let promise = held.promise(received).filter(|promise| promise.reason.is_none())?;
         Some((held, promise))

@@ -15,6 +15,7 @@ mod routes;
 use std::sync::Arc;
 
 use axum::Router;
+use quorate_proto::Mutation;
 use quorate_redis::Voter;
 use quorate_runtime::metrics::LeaseMetrics;
 use quorate_runtime::{Directory, ElectionSettings, Node, Preference};
@@ -59,6 +60,8 @@ pub struct LeaseContext {
     pub limits: LeaseLimits,
     /// Cancelled when the process has to end.
     pub shutdown: CancellationToken,
+    /// The rule that is left out: none, in a product build.
+    pub planted: Mutation,
 }
 
 /// Returns the routes of leases, and a future that ends after the shutdown, when all leases are released.

@@ -28,7 +28,9 @@ pub enum Fault {
     ScriptFlush(usize),
     /// The processes of the host do not run.
     Stall(usize),
-    /// They are killed.
+    /// The messages between the host's agent and its clients are held.
+    ClientsCutOff(usize),
+    /// The processes of the host are killed.
     Kill(usize),
     /// They are asked to end.
     Shutdown(usize),
@@ -94,6 +96,8 @@ impl Fault {
             Self::VoterClockStep(voter, by) => server(voter).ahead_us = by,
             Self::ScriptFlush(voter) => server(voter).flush_scripts(),
             Self::Stall(host) => world.processes_on(host).iter().for_each(|one| one.stall_until(until)),
+            // The clients read it in the history.
+            Self::ClientsCutOff(_) => {}
             Self::Kill(host) => world.processes_on(host).iter().for_each(|one| world.end(one, true)),
             Self::Shutdown(host) => world.processes_on(host).iter().for_each(|one| one.shutdown.cancel()),
         }
@@ -109,7 +113,11 @@ impl Fault {
             }
             Self::VoterError(voter, _) => server(voter).error = None,
             Self::VoterClockStep(voter, _) => server(voter).ahead_us = 0,
-            Self::ScriptFlush(_) | Self::Stall(_) | Self::Kill(_) | Self::Shutdown(_) => {}
+            Self::ScriptFlush(_)
+            | Self::Stall(_)
+            | Self::ClientsCutOff(_)
+            | Self::Kill(_)
+            | Self::Shutdown(_) => {}
         }
     }
 }

@@ -36,6 +36,7 @@ pub struct History {
     /// Of each process that campaigns.
     pub(crate) priorities: BTreeMap<usize, u16>,
     pub(crate) is_set: bool,
+    pub(crate) has_agents: bool,
     /// When a member has read new names.
     pub(crate) name_changes: Vec<Duration>,
     /// Whether each waiter is a process of its own, and waits for the same lock.

@@ -85,11 +85,16 @@ impl<'a> Holding<'a> {
 
     /// Work takes a moment to stop.
     async fn stop(self, reason: EndReason) {
+        let takes = draw_ms(&mut self.process.world.rng(), 1..200);
+        self.stop_after(reason, takes).await;
+    }
+
+    async fn stop_after(self, reason: EndReason, takes: Duration) {
         let world = &self.process.world;
         world.history().tenures[self.index].loss =
             (reason != EndReason::Resigned).then_some((time::now(), reason));
         world.turning_points.notify_waiters();
-        sleep(draw_ms(&mut world.rng(), 1..200)).await;
+        sleep(takes).await;
         let tenure = &mut world.history().tenures[self.index];
         info!(name = tenure.name, ?reason, "work ends");
         tenure.span.end = time::now();

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::faults::Fault;
 use crate::history::History;
 use crate::network::LinkFault;
-use crate::time::{Span, overlap};
+use crate::time::{Span, TTL, overlap};
 
 /// After a fault, to notice a dead connection and open a new one: a poll's interval, a voter timeout and an attempt.
 const RECONNECT: Duration = Duration::from_secs(2);
@@ -18,7 +18,7 @@ pub(super) fn is_healthy(history: &History, span: &Span) -> bool {
 }
 
 pub(super) fn has_stall(history: &History, span: &Span) -> bool {
-    felt_in(history, span).any(|fault| matches!(fault, Fault::Stall(_)))
+    felt_in(history, span).any(|fault| matches!(fault, Fault::Stall(_) | Fault::ClientsCutOff(_)))
 }
 
 pub(super) fn has_majority(history: &History, span: &Span) -> bool {
@@ -63,6 +63,8 @@ fn felt_in(history: &History, span: &Span) -> impl Iterator<Item = Fault> {
     let recovery = |fault: Fault| match fault {
         Fault::VoterRestart(..) => RECONNECT + REJOIN,
         Fault::Link(_, LinkFault::Slow(by)) => RECONNECT + by,
+        // A lease whose client has given up before the response came has to expire.
+        Fault::ClientsCutOff(_) => RECONNECT + TTL,
         _ => RECONNECT,
     };
     let is_felt =
@@ -76,6 +78,10 @@ fn hits(fault: Fault, voter: usize) -> bool {
         Fault::VoterRestart(hit, _) | Fault::VoterError(hit, _) | Fault::VoterClockStep(hit, _) => {
             hit == voter
         }
-        Fault::ScriptFlush(_) | Fault::Stall(_) | Fault::Kill(_) | Fault::Shutdown(_) => false,
+        Fault::ScriptFlush(_)
+        | Fault::Stall(_)
+        | Fault::ClientsCutOff(_)
+        | Fault::Kill(_)
+        | Fault::Shutdown(_) => false,
     }
 }

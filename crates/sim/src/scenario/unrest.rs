@@ -48,6 +48,12 @@ pub(super) async fn disturb(world: &Arc<World>, reach: Reach, hosts: usize) {
             voter: (is_confined || rng.bool()).then_some(voter),
         };
         let fault = Fault::draw_each(&mut rng, links, sender % hosts, voter)[*rng.choice(&kinds).unwrap()];
+        let fault = match fault {
+            Fault::Stall(host) | Fault::ScriptFlush(host) if world.history().has_agents && rng.bool() => {
+                Fault::ClientsCutOff(host % hosts)
+            }
+            fault => fault,
+        };
         let lasts =
             draw_ms(&mut rng, max_lasts_ms / 20..max_lasts_ms).min(UNREST.end.saturating_sub(time::now()));
         fault.inject(world, lasts);

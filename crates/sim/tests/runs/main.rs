@@ -4,6 +4,7 @@
 
 mod blocked_log;
 mod driver;
+mod leases;
 mod pauses;
 mod placement;
 mod planted;

@@ -1,0 +1,90 @@
+//! Without any one of the rules by which an agent holds a name for a client, an oracle fails (docs/leases.md).
+
+use quorate_proto::{Bug, Mutation};
+use quorate_sim::oracles::Oracle;
+use quorate_sim::workloads::agent::{self, Client, Ending, Granted};
+
+use super::planted::assert_told_apart;
+use super::*;
+
+/// The faults begin so long after the client has got its lease. A standby waits by then.
+const CALM: Duration = Duration::from_secs(3);
+
+fn assert_caught(
+    oracle: Oracle,
+    bug: Bug,
+    faults: &[(Fault, Duration)],
+    hold: impl AsyncFn(&Client<'_>, &Granted) + Copy + 'static,
+) {
+    assert_told_apart(oracle, |has_bug| {
+        let planted = if has_bug { Mutation::bug(bug) } else { Mutation::none() };
+        run(async |world| {
+            world.start(0, async move |process| {
+                let (routes, _released) = agent::start(&process, planted);
+                let client = Client { process: &process, routes, takes_locks: true, planted };
+                hold(&client, &client.take().await.unwrap()).await;
+                sleep(NEVER).await;
+            });
+            while holders(world).is_empty() {
+                sleep(10 * MS).await;
+            }
+            candidate(world, 1);
+            sleep(CALM).await;
+            for (fault, lasts) in faults {
+                fault.inject(world, *lasts);
+            }
+            sleep(22 * SECOND).await;
+        })
+    });
+}
+
+#[test]
+fn a_client_that_counts_its_lease_from_the_response() {
+    let late_response = (Fault::ClientsCutOff(0), 3 * SECOND);
+    assert_caught(Oracle::OneHolder, Bug::LeaseFromResponse, &[late_response], async |client, lease| {
+        client.hold(lease, CALM + 2 * SECOND, Ending::Silence).await;
+    });
+}
+
+#[test]
+fn an_agent_that_releases_as_soon_as_it_says_stop() {
+    assert_caught(Oracle::OneHolder, Bug::LeaseReleasedAtStop, &[], async |client, lease| {
+        client.hold(lease, CALM, Ending::Silence).await;
+    });
+}
+
+#[test]
+fn an_agent_that_forgets_its_promise_when_the_leadership_is_lost() {
+    // The leader concludes that its own clock has stood still.
+    let steps = [0, 1, 2].map(|voter| (Fault::VoterClockStep(voter, 2_000_000), NEVER));
+    assert_caught(Oracle::OneHolder, Bug::LeasePromiseTakenBack, &steps, async |client, lease| {
+        // One of these arrives after the loss, and before the task of the lease has run.
+        let keeping = async {
+            sleep(CALM).await;
+            for _ in 0..2 {
+                client.process.world.network.next_request(links(0, None), "observe").await;
+                let answered = time::now() + 20 * MS;
+                while time::now() < answered {
+                    client.keep_in_passing(lease).await;
+                    tokio::task::yield_now().await;
+                }
+            }
+        };
+        tokio::join!(client.hold(lease, NEVER, Ending::Silence), keeping);
+    });
+}
+
+#[test]
+fn an_agent_that_promises_more_than_its_claim() {
+    let partition = (Fault::Link(links(0, None), LinkFault::Partition), NEVER);
+    assert_caught(Oracle::OneHolder, Bug::LeaseBeyondClaim, &[partition], async |client, lease| {
+        client.hold(lease, NEVER, Ending::Silence).await;
+    });
+}
+
+#[test]
+fn an_agent_that_keeps_the_lease_of_a_silent_client() {
+    assert_caught(Oracle::Handover, Bug::LeaseWithoutClient, &[], async |client, lease| {
+        client.hold(lease, CALM, Ending::Silence).await;
+    });
+}
