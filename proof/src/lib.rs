@@ -16,7 +16,6 @@ pub mod event_queue;
 pub mod fault_rates;
 pub mod host;
 pub mod invariants;
-pub mod leases;
 pub mod limits;
 pub mod matrix;
 pub mod mutants;
