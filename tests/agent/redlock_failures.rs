@@ -7,7 +7,7 @@
 //! | the leader learns too late of its loss: two leaders if only the leader is cut off | `loss::when_only_the_leader_is_cut_off_…` |
 //! | the clock is checked once a second | `loss::when_the_voters_stop_…` (its watchers) |
 //! | one frozen voter costs the lease | `faults::one_frozen_voter_of_five_…` |
-//! | five voters restarted empty one after another | `restarts::five_voters_restarted_empty_…` |
+//! | five voters restarted empty one after another | `crates/sim`: `restarts::five_voters_restarted_empty_…` |
 //! | work starts on a lock that has expired already | a round trip that long is beyond the voter timeout: `core` test `validity_counts_from_before_the_verifying_confirm_was_sent` |
 //! | the drain is unbounded | `tests/exec/stops.rs`: `a_drain_that_takes_too_long_…`; `election` tests; `run.rs`: `a_standby_leaves_at_once_and_a_leader_without_voters_within_…` |
 //! | one-shot elector | `loss::after_a_loss_…` |
@@ -30,7 +30,7 @@
 //! | the same server twice; other voters; another ttl | `misconfiguration::…` |
 //! | every error is "not acquired" | `voter_errors::…`; each kind on each server version: `tests/voter/connection` |
 //! | standbys export no metrics; stale series after a loss | `series::…`, `loss::after_a_loss_…` |
-//! | automatic failback | `restarts::a_leader_that_returns_…` |
+//! | automatic failback | `crates/sim`: `restarts::a_leader_that_returns_…` |
 
 mod elections;
 mod failover;

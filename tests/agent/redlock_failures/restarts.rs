@@ -3,35 +3,10 @@
 use std::time::Duration;
 
 use quorate_local::{LocalServer, RestartData};
-use quorate_testkit::candidate::{
-    LETTERS, Launch, Voters, boot, count, eventually, has_lease, leader_and_standby, lines, since,
-};
+use quorate_testkit::candidate::{LETTERS, Launch, Voters, boot, count, eventually, has_lease, lines, since};
 use quorate_testkit::onlookers::Onlookers;
 
 use super::{TTL, candidate};
-
-/// Every Redlock library tried: the quorum silently gone at the third restart, told 2 to 46 s later or never.
-#[test]
-#[ignore = "takes long"]
-fn five_voters_restarted_empty_one_after_another_cost_neither_leader_nor_term() {
-    let mut voters = Voters::experienced(5, TTL);
-    let [leader, standby] = leader_and_standby(|name| Launch::new(name, voters.urls(), TTL));
-    let term = leader.term();
-    let onlookers = Onlookers::watch(&[&leader, &standby]);
-    for server in &mut voters.servers {
-        let begun = boot();
-        server.restart(RestartData::Empty).unwrap();
-        // Five times renewInterval, which is a fifth of the ttl.
-        std::thread::sleep((begun + TTL).saturating_sub(boot()));
-        leader.still_leads(term);
-    }
-    eventually("all five held again", || leader.holds(5) && voters.servers.iter().all(has_lease));
-    let seen = onlookers.finish();
-    assert!(seen.iter().all(|yes| yes.identity == "leader" && (yes.term.is_none() || yes.term == term)));
-    assert_eq!(leader.term(), term);
-    assert!(leader.metric("quorate_voter_amnesia_total{voter=\"c\"}") >= 1.0);
-    assert_eq!((count(&leader.log(), "lost"), count(&standby.log(), "elected")), (0, 0));
-}
 
 /// Lost keys are never restored: redsync#147 and #149, rslock.
 #[test]
@@ -72,26 +47,6 @@ fn a_candidate_restarted_after_a_crash_under_the_same_name_does_not_inherit_the_
     eventually("it leads", || second.leads());
     assert!(since(asked) > validity, "before the old lease had ended");
     assert!(second.term().unwrap() > term);
-}
-
-/// Automatic fail-back doubles the outage and flaps: kubeblocks#3213, metallb#800.
-#[test]
-fn a_leader_that_returns_does_not_take_leadership_back() {
-    let voters = Voters::experienced(3, TTL);
-    let start = |identity| Launch::new(identity, voters.urls(), TTL).start();
-    let first = start("first");
-    eventually("a leader", || first.leads());
-    let second = start("second");
-    eventually("the standby sees it", || second.sees("first"));
-    assert_eq!(first.end().0, Some(0));
-    eventually("the next leader", || second.leads());
-    let term = second.term();
-    let first = start("first");
-    eventually("the first sees the second", || first.sees("second"));
-    std::thread::sleep(TTL * 2);
-    second.still_leads(term);
-    assert!(!first.leads());
-    assert_eq!(count(&first.log(), "elected"), 0);
 }
 
 /// The policy is for an election whose data was lost: it must neither prevent a first start nor be passed over later.

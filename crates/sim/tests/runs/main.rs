@@ -4,13 +4,16 @@
 
 mod blocked_log;
 mod driver;
+mod giving_up;
 mod leases;
 mod pauses;
 mod placement;
 mod planted;
+mod priorities;
 mod random;
 mod releases;
 mod renewals;
+mod restarts;
 mod rollouts;
 mod turns;
 

@@ -1,0 +1,105 @@
+//! Preferred candidates, and failback.
+
+use quorate_library::Election;
+use quorate_sim::workloads::work;
+
+use super::*;
+
+const FAILBACK: Duration = Duration::from_secs(15);
+
+fn preferred(world: &Arc<World>, host: usize) -> Arc<Process> {
+    world.start(host, |process| elections::candidate(process, 100))
+}
+
+/// On host 0.
+async fn leader_with_failback(world: &Arc<World>, after: Duration) {
+    world.start(0, async move |process| {
+        let builder = Election::builder(NAME).identity(process.identity()).priority(100);
+        let mut election = builder.failback_after(after).start(&connect(&process)).unwrap();
+        loop {
+            let leadership = election.campaign().await.unwrap();
+            work(&process, &leadership, NEVER).await;
+            leadership.resign().await;
+        }
+    });
+    sleep(JOINED).await;
+}
+
+#[test]
+fn a_lower_priority_leads_only_if_no_higher_one_is_able_to() {
+    run(async |world| {
+        let mut leader = preferred(world, 0);
+        sleep(JOINED).await;
+        candidate(world, 4);
+        candidate(world, 5);
+        for host in 1..=3 {
+            let next = preferred(world, host);
+            // The others read its note once per ttl.
+            sleep(TTL + SECOND).await;
+            std::mem::replace(&mut leader, next).shutdown.cancel();
+            sleep(SECOND / 2).await;
+            assert_eq!(holders(world), Vec::from_iter(0..=host), "it waits for nobody");
+        }
+        leader.shutdown.cancel();
+        sleep(2 * SECOND).await;
+        assert!(matches!(holders(world)[4..], [4 | 5]), "nobody waits for one that has said that it stops");
+    });
+}
+
+/// As without `failback`, the default.
+#[test]
+fn a_higher_priority_that_is_back_waits_until_the_leader_hands_over() {
+    run(async |world| {
+        preferred(world, 0);
+        sleep(JOINED).await;
+        let low = candidate(world, 1);
+        sleep(SECOND).await;
+        Fault::Kill(0).inject(world, MS);
+        sleep(TTL + 3 * SECOND).await;
+        preferred(world, 0);
+        sleep(3 * TTL).await;
+        assert_eq!(holders(world), [0, 1]);
+        low.shutdown.cancel();
+        sleep(SECOND).await;
+        assert_eq!(holders(world), [0, 1, 0]);
+    });
+}
+
+/// Moving the work back and forth would do more harm than leaving it where it is.
+#[test]
+#[ignore = "takes long"]
+fn a_preferred_site_that_comes_and_goes_gets_the_lease_only_once_it_stays() {
+    run(async |world| {
+        let stay_away = async |lasts| {
+            break_links(world, links(0, None), LinkFault::Reset, lasts);
+            sleep(lasts).await;
+        };
+        leader_with_failback(world, FAILBACK).await;
+        candidate(world, 1);
+        sleep(SECOND).await;
+        stay_away(2 * TTL).await;
+        for _ in 0..4 {
+            sleep(FAILBACK / 2).await;
+            stay_away(TTL / 2).await;
+        }
+        sleep(FAILBACK.saturating_sub(SECOND)).await;
+        assert_eq!(holders(world), [0, 1]);
+        sleep(4 * TTL).await;
+        assert_eq!(holders(world), [0, 1, 0]);
+        assert!(world.history().tenures[1..].iter().all(|tenure| tenure.loss.is_none()));
+    });
+}
+
+/// What it last said of itself stays at the voters for a while.
+#[test]
+fn a_preferred_leader_that_crashes_does_not_get_the_lease_back() {
+    let history = run(async |world| {
+        leader_with_failback(world, SECOND).await;
+        candidate(world, 1);
+        sleep(2 * TTL).await;
+        Fault::Kill(0).inject(world, MS);
+        sleep(3 * TTL + 3 * SECOND).await;
+        assert_eq!(holders(world), [0, 1]);
+    });
+    assert_eq!(history.tenures[1].span.end, NEVER);
+}
