@@ -8,14 +8,16 @@ use std::time::Duration;
 
 use prometheus::{Gauge, GaugeVec};
 use quorate_proto::{Moment, Now};
+use quorate_redis::without_slot;
 
 use super::families::Families;
 use super::series::{MetricResult, bool_value};
-use crate::{CandidateInfo, ElectionHandle};
+use crate::{CandidateInfo, ElectionHandle, Phase};
 
 pub(super) struct ElectionSeries {
     size: Gauge,
     led: Gauge,
+    able: Gauge,
     leaderless: Gauge,
     leaderless_time: Gauge,
     /// With more elections than this, none has series of its own.
@@ -45,6 +47,7 @@ impl ElectionSeries {
         Ok(Self {
             size: gauge(&families.set_size)?,
             led: gauge(&families.set_led)?,
+            able: gauge(&families.set_able)?,
             leaderless: gauge(&families.set_leaderless)?,
             leaderless_time: gauge(&families.set_leaderless_time)?,
             max_named,
@@ -60,7 +63,9 @@ impl ElectionSeries {
     ) -> MetricResult<()> {
         let is_named = elections.len() <= self.max_named;
         let mut before = std::mem::take(&mut self.seen);
-        let mut led = 0;
+        let led = elections.iter().filter(|handle| handle.holds(now.at)).count();
+        // A limit means "at most", so a process that has a slot does not miss a leader for the free ones.
+        let has_slot = led > 0 && elections.iter().any(is_further_slot);
         let mut leaderless = 0;
         let mut longest = Duration::ZERO;
         for handle in elections {
@@ -71,9 +76,8 @@ impl ElectionSeries {
             } else if !is_named && seen.named.take().is_some() {
                 Named::remove(families, name);
             }
-            led += usize::from(handle.holds(now.at));
             let leader = handle.leader(now.at);
-            let is_missed = leader.is_none() && handle.pause().is_none();
+            let is_missed = leader.is_none() && handle.pause().is_none() && !has_slot;
             seen.leaderless_since = is_missed.then(|| seen.leaderless_since.unwrap_or(now.at));
             if let Some(since) = seen.leaderless_since {
                 leaderless += 1;
@@ -89,6 +93,7 @@ impl ElectionSeries {
         }
         self.size.set(count(elections.len()));
         self.led.set(count(led));
+        self.able.set(count(elections.iter().filter(|handle| can_lead(handle, now.at)).count()));
         self.leaderless.set(count(leaderless));
         self.leaderless_time.set(longest.as_secs_f64());
         Ok(())
@@ -133,6 +138,18 @@ impl Named {
         self.term.set(term.map_or(0.0, |term| term as f64));
         self.observed_leader.set(bool_value(term.is_some()));
     }
+}
+
+fn is_further_slot(handle: &ElectionHandle) -> bool {
+    let name = handle.candidate_info().election.as_str();
+    without_slot(name) != name
+}
+
+/// Whether it leads, or nothing of its own would keep it from taking over. A pause is not its own.
+fn can_lead(handle: &ElectionHandle, now: Moment) -> bool {
+    let is_campaigning = handle.phase(now) != Phase::Resigned && !handle.has_failed_work(now);
+    handle.holds(now)
+        || is_campaigning && handle.is_able() && handle.has_quorum() && handle.inert_reason().is_none()
 }
 
 pub(super) fn count(number: usize) -> f64 {

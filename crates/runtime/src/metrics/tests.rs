@@ -147,3 +147,15 @@ fn several_elections_have_a_few_series_each_up_to_the_limit_and_none_once_their_
         assert_eq!(own, expected, "{text}");
     }
 }
+
+#[test]
+fn free_slots_lack_a_leader_only_for_a_process_that_holds_no_slot() {
+    let metrics = Metrics::new(handle("all").candidate_info(), 0).unwrap();
+    let slots = [0, 1, 2].map(|slot| handle(&quorate_redis::slot_name("export", slot)));
+    let has = |line: &str| metrics.render(&slots).unwrap().lines().any(|found| found == line);
+    assert!(has(r#"quorate_set_leaderless{election="all"} 3"#));
+    let now = clock::now();
+    slots[0].elected(now, 7, now.at.plus(Duration::from_secs(60)), ElectionReason::Vacant);
+    assert!(has(r#"quorate_set_leaderless{election="all"} 0"#));
+    assert!(has(r#"quorate_set_able{election="all"} 1"#));
+}
