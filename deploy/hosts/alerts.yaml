@@ -10,13 +10,13 @@ groups:
           (
               max by (namespace, election) (quorate_observed_leader{job="quorate"})
             or
-              max by (namespace, election) (last_over_time(quorate_observed_leader{job="quorate"}[6m]))
+              last_over_time(max by (namespace, election) (quorate_observed_leader{job="quorate"})[6m:5s])
           ) == 0
           unless on (namespace, election)
           (
               max by (namespace, election) (quorate_paused{job="quorate"})
             or
-              max by (namespace, election) (last_over_time(quorate_paused{job="quorate"}[6m]))
+              last_over_time(max by (namespace, election) (quorate_paused{job="quorate"})[6m:5s])
           ) == 1
         for: 1m
         labels:
@@ -125,32 +125,14 @@ groups:
                   )
                 or
                   -1 * label_replace(
-                    count by (namespace, election) (
-                        label_replace(
-                          last_over_time(quorate_start_timestamp_seconds{job="quorate",pod=~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[960s]),
-                          "replica_set", "$1", "pod", "(.+)-.+"
-                        )
-                      unless on (namespace, election, replica_set)
-                        topk by (namespace, election) (1,
-                          label_replace(
-                            last_over_time(quorate_start_timestamp_seconds{job="quorate",pod=~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[960s]),
-                            "replica_set", "$1", "pod", "(.+)-.+"
-                          )
-                        )
-                    )
-                    or
-                    min by (namespace, election) (
+                    sum by (namespace, election) (
                         label_replace(count by (namespace, election) (
                           last_over_time(quorate_start_timestamp_seconds{job="quorate",pod!~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[960s])
                             unless
                           quorate_start_timestamp_seconds{job="quorate"}
                         ), "part", "gone", "", "")
                       or
-                        max_over_time(count by (namespace, election) (quorate_start_timestamp_seconds{job="quorate"})[960s:15s])
-                    ) and on (namespace, election) (
-                      last_over_time(quorate_start_timestamp_seconds{job="quorate",pod!~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[960s])
-                        unless
-                      quorate_start_timestamp_seconds{job="quorate"}
+                        changes(quorate_start_timestamp_seconds{job="quorate"}[960s]) <= 3
                     )
                   , "part", "replaced", "", "")
               )
@@ -208,18 +190,36 @@ groups:
           "summary": "No candidate reaches a quorum of voters."
       - alert: QuorateQuorumMarginLow
         expr: |-
-          min by (namespace, election) (
-            sum without (voter) (quorate_voter_up{job="quorate"}) - quorate_quorum{job="quorate"} == 0
+          max by (namespace) (
+            (
+              min by (namespace, election) (
+                sum without (voter) (quorate_voter_up{job=~"quorate(-sets)?"}) - quorate_quorum{job=~"quorate(-sets)?"} == 0
+              )
+              and
+              max by (namespace, election) (quorate_voters{job=~"quorate(-sets)?"}) > 1
+            )
           )
-          and
-          max by (namespace, election) (quorate_voters{job="quorate"}) > 1
         for: 5m
         labels:
           job: quorate
           severity: warning
         annotations:
-          "description": "A candidate of {{ $labels.namespace }}/{{ $labels.election }} reaches exactly a quorum of voters."
+          "description": "A candidate{{ with $labels.namespace }} of {{ . }}{{ end }}{{ with $labels.election }}/{{ . }}{{ end }} reaches exactly a quorum of voters."
           "summary": "If one more voter fails, nobody can lead."
+      - alert: QuorateVotersShareNode
+        expr: |-
+          max by (namespace) (
+            (
+              max by (namespace, election) (quorate_voters_share_node{job=~"quorate(-sets)?"}) == 1
+            )
+          )
+        for: 15m
+        labels:
+          job: quorate
+          severity: warning
+        annotations:
+          "description": "So many voters{{ with $labels.namespace }} of {{ . }}{{ end }}{{ with $labels.election }}/{{ . }}{{ end }} run on one node that its loss would end the quorum."
+          "summary": "If one node fails, nobody can lead."
       - alert: QuorateRenewHeadroomLow
         expr: |-
           sum by (namespace, election) (rate(quorate_renew_headroom_ratio_bucket{job="quorate",le="0.3"}[10m]))
@@ -247,30 +247,34 @@ groups:
           "summary": "Renewals take long."
       - alert: QuorateVoterAmnesia
         expr: |-
-          max by (namespace, election, voter) (
-              sum_over_time((
-                last_over_time(quorate_voter_amnesia_total{job="quorate"}[5s]) - (
-                    last_over_time(quorate_voter_amnesia_total{job="quorate"}[1h] offset 5s) <= last_over_time(quorate_voter_amnesia_total{job="quorate"}[5s])
-                      unless ignoring (kind, reason, result, voter)
-                    last_over_time(quorate_start_timestamp_seconds{job="quorate"}[1h] offset 5s) != last_over_time(quorate_start_timestamp_seconds{job="quorate"}[5s])
-                  or
-                    last_over_time(quorate_voter_amnesia_total{job="quorate"}[5s])
-                      and ignoring (kind, reason, result, voter)
-                    time() - last_over_time(quorate_start_timestamp_seconds{job="quorate"}[5s]) > 900
-                  or
-                    0 * last_over_time(quorate_voter_amnesia_total{job="quorate"}[5s])
-                )
-              )[15m:5s])
-            and ignoring (voter)
-              last_over_time(quorate_start_timestamp_seconds{job="quorate"}[15m])
-            or
-              increase(quorate_voter_amnesia_total{job="quorate"}[15m])
-          ) >= 1
+          max by (namespace, voter) (
+            (
+              max by (namespace, election, voter) (
+                  sum_over_time((
+                    last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[5s]) - (
+                        last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[1h] offset 5s) <= last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[5s])
+                          unless ignoring (kind, reason, result, voter)
+                        last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[1h] offset 5s) != last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s])
+                      or
+                        last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[5s])
+                          and ignoring (kind, reason, result, voter)
+                        time() - last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s]) > 900
+                      or
+                        0 * last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[5s])
+                    )
+                  )[15m:5s])
+                and ignoring (voter)
+                  last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m])
+                or
+                  increase(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[15m])
+              ) >= 1
+            )
+          )
         labels:
           job: quorate
           severity: warning
         annotations:
-          "description": "Voter {{ $labels.voter }} of {{ $labels.namespace }}/{{ $labels.election }} restarted, was flushed, or lost its data. It rejoins by itself. If a majority loses its data at once, nobody leads for a ttl."
+          "description": "Voter {{ $labels.voter }}{{ with $labels.namespace }} of {{ . }}{{ end }}{{ with $labels.election }}/{{ . }}{{ end }} restarted, was flushed, or lost its data. It rejoins by itself. If a majority loses its data at once, nobody leads for a ttl."
           "summary": "A voter lost its data."
       - alert: QuorateClockTrip
         expr: |-
@@ -297,36 +301,66 @@ groups:
           "summary": "A leader gave up because its clocks could not be trusted."
       - alert: QuorateVoterClockStep
         expr: |-
-          max by (namespace, election, voter) (
-              max_over_time((quorate_voter_clock_offset_seconds{job="quorate"} unless quorate_voter_up{job="quorate"} == 0)[5m:15s])
-            -
-              min_over_time((quorate_voter_clock_offset_seconds{job="quorate"} unless quorate_voter_up{job="quorate"} == 0)[5m:15s])
-          ) > 1
+          max by (namespace, voter) (
+            (
+              max by (namespace, election, voter) (
+                  max_over_time((quorate_voter_clock_offset_seconds{job=~"quorate(-sets)?"} unless quorate_voter_up{job=~"quorate(-sets)?"} == 0)[5m:15s])
+                -
+                  min_over_time((quorate_voter_clock_offset_seconds{job=~"quorate(-sets)?"} unless quorate_voter_up{job=~"quorate(-sets)?"} == 0)[5m:15s])
+              ) > 1
+            )
+          )
         labels:
           job: quorate
           severity: warning
         annotations:
-          "description": "The clock of voter {{ $labels.voter }} of {{ $labels.namespace }}/{{ $labels.election }} moved by {{ $value | humanizeDuration }} in 5 minutes, or that of the candidate did."
+          "description": "The clock of voter {{ $labels.voter }}{{ with $labels.namespace }} of {{ . }}{{ end }}{{ with $labels.election }}/{{ . }}{{ end }} moved by {{ $value | humanizeDuration }} in 5 minutes, or that of the candidate did."
           "summary": "A voter's clock was stepped."
       - alert: QuorateNoStandby
         expr: |-
           (
-            count by (namespace, election) (quorate_is_leader{job="quorate"}) < 2
+            (
+              count by (namespace, election) (
+                quorate_is_leader{job="quorate"}
+                  unless quorate_set_able{job="quorate"} == 0
+                  unless quorate_set_size{job="quorate"} == 0
+                  unless ignoring (reason) quorate_inert{job="quorate"} == 1
+                  unless sum without (voter) (quorate_voter_up{job="quorate"}) < quorate_quorum{job="quorate"}
+              )
+              or
+              max by (namespace, election) (
+                quorate_set_leaderless{job="quorate"} == 0 and quorate_set_size{job="quorate"} > 0 and quorate_paused{job="quorate"} == 0
+              )
+            ) < 2
             or
             (
-                min_over_time(count by (namespace, election) (quorate_is_leader{job="quorate"})[2m:15s]) < 2
+                min_over_time((
+                  count by (namespace, election) (
+                    quorate_is_leader{job="quorate"}
+                      unless quorate_set_able{job="quorate"} == 0
+                      unless quorate_set_size{job="quorate"} == 0
+                      unless ignoring (reason) quorate_inert{job="quorate"} == 1
+                      unless sum without (voter) (quorate_voter_up{job="quorate"}) < quorate_quorum{job="quorate"}
+                  )
+                  or
+                  max by (namespace, election) (
+                    quorate_set_leaderless{job="quorate"} == 0 and quorate_set_size{job="quorate"} > 0 and quorate_paused{job="quorate"} == 0
+                  )
+                )[2m:15s]) < 2
               and
                 count by (namespace, election) (quorate_is_leader{job="quorate"} offset 5m)
             )
           )
           and
-          max_over_time((sum_over_time((count by (namespace, election) (quorate_is_leader{job="quorate"}) > bool 1)[5m:1m]))[6h:1m]) >= 5
+          max_over_time((sum_over_time((
+            count by (namespace, election) (quorate_is_leader{job="quorate"} unless quorate_set_size{job="quorate"} == 0) > bool 1
+          )[5m:1m]))[6h:1m]) >= 5
         for: 10m
         labels:
           job: quorate
           severity: warning
         annotations:
-          "description": "Only one candidate of {{ $labels.namespace }}/{{ $labels.election }} is running. If it ends, nobody takes over."
+          "description": "At most one candidate of {{ $labels.namespace }}/{{ $labels.election }} is running and able to lead. If the leader ends, nobody may take over."
           "summary": "There is no standby."
       - alert: QuorateCandidateInert
         expr: |-
@@ -395,12 +429,22 @@ groups:
     rules:
       - alert: QuorateNoLeader
         expr: |-
-          min by (namespace, election) (quorate_set_leaderless_seconds{job="quorate-sets"}) > 60
+          min by (namespace, election) (quorate_set_leaderless_seconds{job="quorate-sets"} unless quorate_set_size{job="quorate-sets"} == 0) > 60
           or
           (
               360 * sgn(min by (namespace, election) (min_over_time(quorate_set_leaderless{job="quorate-sets"}[360s]))) > 0
             and
               min by (namespace, election) (last_over_time(quorate_set_leaderless{job="quorate-sets"}[360s] offset 360s))
+          )
+          or
+          (
+              60 * last_over_time(
+                min by (namespace, election) (quorate_set_leaderless{job="quorate-sets"} >= bool clamp_min(quorate_set_size{job="quorate-sets"}, 1))
+              [6m:5s] offset 60s) > 0
+            unless
+              min_over_time(
+                min by (namespace, election) (quorate_set_leaderless{job="quorate-sets"} >= bool clamp_min(quorate_set_size{job="quorate-sets"}, 1))
+              [60s:5s]) == 0
           )
         labels:
           job: quorate-sets
@@ -408,6 +452,24 @@ groups:
         annotations:
           "description": "No candidate of {{ $labels.namespace }}/{{ $labels.election }} sees a leader for each election. One has had none for {{ $value | humanizeDuration }}."
           "summary": "An election has no leader."
+      - alert: QuorateProgramAbsent
+        expr: |-
+          sum by (namespace, service) (quorate_set_size{job="quorate-sets"} and ignoring (election, kind) quorate_leases_held) == 0
+          and
+          (
+              count by (namespace, service) (
+                quorate_set_size{job="quorate-sets"} and ignoring (election, kind) quorate_lease_hold_seconds_sum{kind="campaign"} >= 300
+              )
+            or
+              count_over_time((sum by (namespace, service) (quorate_set_size{job="quorate-sets"}) > 0)[6h:1m]) >= 5
+          )
+        for: 1m
+        labels:
+          job: quorate-sets
+          severity: critical
+        annotations:
+          "description": "The agents of {{ $labels.namespace }}/{{ $labels.service }} are running, but no program has campaigned through them for a minute or longer."
+          "summary": "The programs behind the agents have stopped campaigning."
       - alert: QuorateWorkNotReady
         expr: |-
           max by (namespace, election, pod, state) (
@@ -441,7 +503,7 @@ groups:
               quorate_set_led{job="quorate-sets"} offset 1m
           )
             > on (namespace, election)
-          max by (namespace, election) (quorate_set_size{job="quorate-sets"})
+          max by (namespace, election) (quorate_set_size{job="quorate-sets"} unless ignoring (election, kind) quorate_leases_held)
         for: 2m
         labels:
           job: quorate-sets
@@ -505,32 +567,22 @@ groups:
             - on (namespace, election) group_left ()
               sum by (namespace, election) (
                   2 * label_replace(
-                    count by (namespace, election) (
-                        label_replace(
-                          last_over_time(quorate_start_timestamp_seconds{job="quorate-sets",pod=~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[960s]),
-                          "replica_set", "$1", "pod", "(.+)-.+"
-                        )
-                      unless on (namespace, election, replica_set)
-                        topk by (namespace, election) (1,
-                          label_replace(
-                            last_over_time(quorate_start_timestamp_seconds{job="quorate-sets",pod=~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[960s]),
-                            "replica_set", "$1", "pod", "(.+)-.+"
-                          )
-                        )
-                    )
-                    or
-                    min by (namespace, election) (
+                    sum by (namespace, election) (
                         label_replace(count by (namespace, election) (
                           last_over_time(quorate_start_timestamp_seconds{job="quorate-sets",pod!~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[960s])
                             unless
                           quorate_start_timestamp_seconds{job="quorate-sets"}
                         ), "part", "gone", "", "")
                       or
-                        max_over_time(count by (namespace, election) (quorate_start_timestamp_seconds{job="quorate-sets"})[960s:15s])
-                    ) and on (namespace, election) (
-                      last_over_time(quorate_start_timestamp_seconds{job="quorate-sets",pod!~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[960s])
-                        unless
-                      quorate_start_timestamp_seconds{job="quorate-sets"}
+                        (
+                            changes(quorate_start_timestamp_seconds{job="quorate-sets"}[960s]) <= 3
+                          or
+                            (changes(quorate_transitions_total{job="quorate-sets",reason="resigned"}[960s]) <= 3) / 2
+                              and ignoring (election, kind, reason)
+                            quorate_leases_held
+                        )
+                        unless on (namespace, election)
+                        increase(quorate_transitions_total{job="quorate-sets",reason="elected_expired"}[960s]) > 0
                     )
                   , "part", "replaced", "", "")
                 or
@@ -569,20 +621,6 @@ groups:
         annotations:
           "description": "Every candidate of {{ $labels.namespace }}/{{ $labels.election }} reaches fewer voters than a leader needs."
           "summary": "No candidate reaches a quorum of voters."
-      - alert: QuorateQuorumMarginLow
-        expr: |-
-          min by (namespace, election) (
-            sum without (voter) (quorate_voter_up{job="quorate-sets"}) - quorate_quorum{job="quorate-sets"} == 0
-          )
-          and
-          max by (namespace, election) (quorate_voters{job="quorate-sets"}) > 1
-        for: 5m
-        labels:
-          job: quorate-sets
-          severity: warning
-        annotations:
-          "description": "A candidate of {{ $labels.namespace }}/{{ $labels.election }} reaches exactly a quorum of voters."
-          "summary": "If one more voter fails, nobody can lead."
       - alert: QuorateRenewHeadroomLow
         expr: |-
           sum by (namespace, election) (rate(quorate_renew_headroom_ratio_bucket{job="quorate-sets",le="0.3"}[10m]))
@@ -608,33 +646,6 @@ groups:
         annotations:
           "description": "The p99 of renewals of {{ $labels.namespace }}/{{ $labels.election }} is {{ $value | humanizeDuration }}, more than 0.025 of the ttl."
           "summary": "Renewals take long."
-      - alert: QuorateVoterAmnesia
-        expr: |-
-          max by (namespace, election, voter) (
-              sum_over_time((
-                last_over_time(quorate_voter_amnesia_total{job="quorate-sets"}[5s]) - (
-                    last_over_time(quorate_voter_amnesia_total{job="quorate-sets"}[1h] offset 5s) <= last_over_time(quorate_voter_amnesia_total{job="quorate-sets"}[5s])
-                      unless ignoring (kind, reason, result, voter)
-                    last_over_time(quorate_start_timestamp_seconds{job="quorate-sets"}[1h] offset 5s) != last_over_time(quorate_start_timestamp_seconds{job="quorate-sets"}[5s])
-                  or
-                    last_over_time(quorate_voter_amnesia_total{job="quorate-sets"}[5s])
-                      and ignoring (kind, reason, result, voter)
-                    time() - last_over_time(quorate_start_timestamp_seconds{job="quorate-sets"}[5s]) > 900
-                  or
-                    0 * last_over_time(quorate_voter_amnesia_total{job="quorate-sets"}[5s])
-                )
-              )[15m:5s])
-            and ignoring (voter)
-              last_over_time(quorate_start_timestamp_seconds{job="quorate-sets"}[15m])
-            or
-              increase(quorate_voter_amnesia_total{job="quorate-sets"}[15m])
-          ) >= 1
-        labels:
-          job: quorate-sets
-          severity: warning
-        annotations:
-          "description": "Voter {{ $labels.voter }} of {{ $labels.namespace }}/{{ $labels.election }} restarted, was flushed, or lost its data. It rejoins by itself. If a majority loses its data at once, nobody leads for a ttl."
-          "summary": "A voter lost its data."
       - alert: QuorateClockTrip
         expr: |-
           sum by (namespace, election, pod) (
@@ -658,38 +669,51 @@ groups:
         annotations:
           "description": "Candidate {{ $labels.pod }} of {{ $labels.namespace }}/{{ $labels.election }} found that its clocks disagree or stopped."
           "summary": "A leader gave up because its clocks could not be trusted."
-      - alert: QuorateVoterClockStep
-        expr: |-
-          max by (namespace, election, voter) (
-              max_over_time((quorate_voter_clock_offset_seconds{job="quorate-sets"} unless quorate_voter_up{job="quorate-sets"} == 0)[5m:15s])
-            -
-              min_over_time((quorate_voter_clock_offset_seconds{job="quorate-sets"} unless quorate_voter_up{job="quorate-sets"} == 0)[5m:15s])
-          ) > 1
-        labels:
-          job: quorate-sets
-          severity: warning
-        annotations:
-          "description": "The clock of voter {{ $labels.voter }} of {{ $labels.namespace }}/{{ $labels.election }} moved by {{ $value | humanizeDuration }} in 5 minutes, or that of the candidate did."
-          "summary": "A voter's clock was stepped."
       - alert: QuorateNoStandby
         expr: |-
           (
-            count by (namespace, election) (quorate_set_size{job="quorate-sets"}) < 2
+            (
+              count by (namespace, election) (
+                quorate_set_size{job="quorate-sets"}
+                  unless quorate_set_able{job="quorate-sets"} == 0
+                  unless quorate_set_size{job="quorate-sets"} == 0
+                  unless ignoring (reason) quorate_inert{job="quorate-sets"} == 1
+                  unless sum without (voter) (quorate_voter_up{job="quorate-sets"}) < quorate_quorum{job="quorate-sets"}
+              )
+              or
+              max by (namespace, election) (
+                quorate_set_leaderless{job="quorate-sets"} == 0 and quorate_set_size{job="quorate-sets"} > 0 and quorate_paused{job="quorate-sets"} == 0
+              )
+            ) < 2
             or
             (
-                min_over_time(count by (namespace, election) (quorate_set_size{job="quorate-sets"})[2m:15s]) < 2
+                min_over_time((
+                  count by (namespace, election) (
+                    quorate_set_size{job="quorate-sets"}
+                      unless quorate_set_able{job="quorate-sets"} == 0
+                      unless quorate_set_size{job="quorate-sets"} == 0
+                      unless ignoring (reason) quorate_inert{job="quorate-sets"} == 1
+                      unless sum without (voter) (quorate_voter_up{job="quorate-sets"}) < quorate_quorum{job="quorate-sets"}
+                  )
+                  or
+                  max by (namespace, election) (
+                    quorate_set_leaderless{job="quorate-sets"} == 0 and quorate_set_size{job="quorate-sets"} > 0 and quorate_paused{job="quorate-sets"} == 0
+                  )
+                )[2m:15s]) < 2
               and
                 count by (namespace, election) (quorate_set_size{job="quorate-sets"} offset 5m)
             )
           )
           and
-          max_over_time((sum_over_time((count by (namespace, election) (quorate_set_size{job="quorate-sets"}) > bool 1)[5m:1m]))[6h:1m]) >= 5
+          max_over_time((sum_over_time((
+            count by (namespace, election) (quorate_set_size{job="quorate-sets"} unless quorate_set_size{job="quorate-sets"} == 0) > bool 1
+          )[5m:1m]))[6h:1m]) >= 5
         for: 10m
         labels:
           job: quorate-sets
           severity: warning
         annotations:
-          "description": "Only one candidate of {{ $labels.namespace }}/{{ $labels.election }} is running. If it ends, nobody takes over."
+          "description": "At most one candidate of {{ $labels.namespace }}/{{ $labels.election }} is running and able to lead. If the leader ends, nobody may take over."
           "summary": "There is no standby."
       - alert: QuorateCandidateInert
         expr: |-

@@ -39,3 +39,73 @@ tests:
             exp_annotations:
               summary: An election has no leader.
               description: No candidate of n/shards sees a leader for each election. One has had none for 2m 0s.
+
+  - name: agents expect a program only if one has campaigned for five minutes
+    interval: 15s
+    input_series:
+      - {series: 'quorate_set_size{job="quorate-sets", namespace="n", service="dead", pod="a", election="dead"}', values: 1x24 0x15}
+      - {series: 'quorate_leases_held{job="quorate-sets", namespace="n", service="dead", pod="a", kind="lock"}', values: 0x40}
+      # Its program died more than six hours ago.
+      - {series: 'quorate_set_size{job="quorate-sets", namespace="n", service="long-dead", pod="a", election="long-dead"}', values: 0x40}
+      - {series: 'quorate_leases_held{job="quorate-sets", namespace="n", service="long-dead", pod="a", kind="lock"}', values: 0x40}
+      - {series: 'quorate_lease_hold_seconds_sum{job="quorate-sets", namespace="n", service="long-dead", pod="a", kind="campaign"}', values: 9000x40}
+      - {series: 'quorate_set_size{job="quorate-sets", namespace="n", service="locks", pod="a", election="locks"}', values: 0x40}
+      - {series: 'quorate_leases_held{job="quorate-sets", namespace="n", service="locks", pod="a", kind="lock"}', values: 0x40}
+      - {series: 'quorate_set_size{job="quorate-sets", namespace="n", service="tried", pod="a", election="tried"}', values: 1x4 0x35}
+      - {series: 'quorate_leases_held{job="quorate-sets", namespace="n", service="tried", pod="a", kind="lock"}', values: 0x40}
+      # Each agent has a metrics.setName of its own, and the program is left on one of them.
+      - {series: 'quorate_set_size{job="quorate-sets", namespace="n", service="moved", pod="a", election="a"}', values: 1x24 0x15}
+      - {series: 'quorate_leases_held{job="quorate-sets", namespace="n", service="moved", pod="a", kind="lock"}', values: 0x40}
+      - {series: 'quorate_set_size{job="quorate-sets", namespace="n", service="moved", pod="b", election="b"}', values: 1x40}
+      - {series: 'quorate_leases_held{job="quorate-sets", namespace="n", service="moved", pod="b", kind="lock"}', values: 0x40}
+      # This is a set whose last name was removed.
+      - {series: 'quorate_set_size{job="quorate-sets", namespace="n", service="emptied", pod="a", election="emptied"}', values: 1x24 0x15}
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: QuorateProgramAbsent
+        exp_alerts:
+          - exp_labels: {job: quorate-sets, namespace: n, service: dead, severity: critical}
+            exp_annotations:
+              summary: The programs behind the agents have stopped campaigning.
+              description: The agents of n/dead are running, but no program has campaigned through them for a minute or longer.
+          - exp_labels: {job: quorate-sets, namespace: n, service: long-dead, severity: critical}
+            exp_annotations:
+              summary: The programs behind the agents have stopped campaigning.
+              description: The agents of n/long-dead are running, but no program has campaigned through them for a minute or longer.
+
+  - name: agents that lead different names are not a split brain, and an idle agent hides no missing leader
+    interval: 15s
+    input_series:
+      - {series: 'quorate_set_size{job="quorate-sets", namespace="n", service="tenants", pod="a", election="tenants"}', values: 1x40}
+      - {series: 'quorate_leases_held{job="quorate-sets", namespace="n", service="tenants", pod="a", kind="lock"}', values: 0x40}
+      - {series: 'quorate_set_led{job="quorate-sets", namespace="n", service="tenants", pod="a", election="tenants"}', values: 1x40}
+      - {series: 'quorate_set_size{job="quorate-sets", namespace="n", service="tenants", pod="b", election="tenants"}', values: 1x40}
+      - {series: 'quorate_leases_held{job="quorate-sets", namespace="n", service="tenants", pod="b", kind="lock"}', values: 0x40}
+      - {series: 'quorate_set_led{job="quorate-sets", namespace="n", service="tenants", pod="b", election="tenants"}', values: 1x40}
+      - {series: 'quorate_set_size{job="quorate-sets", namespace="n", service="waiting", pod="a", election="waiting"}', values: 1x40}
+      - {series: 'quorate_leases_held{job="quorate-sets", namespace="n", service="waiting", pod="a", kind="lock"}', values: 0x40}
+      - {series: 'quorate_set_leaderless_seconds{job="quorate-sets", namespace="n", service="waiting", pod="a", election="waiting"}', values: 0+15x40}
+      - {series: 'quorate_set_size{job="quorate-sets", namespace="n", service="waiting", pod="b", election="waiting"}', values: 0x40}
+      - {series: 'quorate_leases_held{job="quorate-sets", namespace="n", service="waiting", pod="b", kind="lock"}', values: 0x40}
+      - {series: 'quorate_set_leaderless_seconds{job="quorate-sets", namespace="n", service="waiting", pod="b", election="waiting"}', values: 0x40}
+    promql_expr_test:
+      - expr: 'count by (alertname, election) (ALERTS)'
+        eval_time: 4m
+        exp_samples: [{labels: '{alertname="QuorateNoLeader", election="waiting"}', value: 1}]
+
+  - name: two deployments of the programs behind two agents are not churn, and a loop of clean restarts is
+    interval: 1m
+    input_series:
+      - {series: 'quorate_set_size{job="quorate-sets", namespace="n", service="deployed", pod="a", election="deployed"}', values: 1x25}
+      - {series: 'quorate_leases_held{job="quorate-sets", namespace="n", service="deployed", pod="a", kind="lock"}', values: 0x25}
+      - {series: 'quorate_transitions_total{job="quorate-sets", namespace="n", service="deployed", pod="a", election="deployed", reason="resigned"}', values: 0x17 1 1 2x5}
+      - {series: 'quorate_set_size{job="quorate-sets", namespace="n", service="deployed", pod="b", election="deployed"}', values: 1x25}
+      - {series: 'quorate_leases_held{job="quorate-sets", namespace="n", service="deployed", pod="b", kind="lock"}', values: 0x25}
+      - {series: 'quorate_transitions_total{job="quorate-sets", namespace="n", service="deployed", pod="b", election="deployed", reason="resigned"}', values: 0x18 1 1 2x4}
+      - {series: 'quorate_term{job="quorate-sets", namespace="n", service="deployed", pod="a", election="work"}', values: 1x17 2 3 4 5x4}
+      - {series: 'quorate_start_timestamp_seconds{job="quorate", namespace="n", election="looping", pod="a"}', values: 0x17 1070 1130 1190 1250x4}
+      - {series: 'quorate_term{job="quorate", namespace="n", election="looping", pod="a"}', values: 1x17 2 3 4 5x4}
+    promql_expr_test:
+      - expr: 'group by (election) (count_over_time(ALERTS{alertname="QuorateLeaseChurn"}[1h]))'
+        eval_time: 23m
+        exp_samples: [{labels: '{election="looping"}', value: 1}]

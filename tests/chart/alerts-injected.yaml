@@ -70,3 +70,44 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateWorkNotReady",election="billing",quorate_dev_release="release"}', value: 1}
           - {labels: '{alertname="QuorateRevisionFailed",election="mail",quorate_dev_release="release"}', value: 1}
+
+  - name: each fault of the voters alerts once for the elections of the release and of two Deployments
+    interval: 1m
+    input_series:
+      - {series: 'quorate_voters_share_node{namespace="n",election="l",pod="a"}', values: '1x16'}
+      - {series: 'quorate_voters_share_node{namespace="n",quorate_dev_release="release",election="billing",pod="b"}', values: '1x16'}
+      - {series: 'quorate_voters_share_node{namespace="n",quorate_dev_release="release",election="mail",pod="c"}', values: '1x16'}
+      - {series: 'quorate_voter_amnesia_total{namespace="n",election="l",pod="a",voter="r1"}', values: '0x12 1x3'}
+      - {series: 'quorate_voter_amnesia_total{namespace="n",quorate_dev_release="release",election="billing",pod="b",voter="r1"}', values: '0x12 1x3'}
+      - {series: 'quorate_voter_amnesia_total{namespace="n",quorate_dev_release="release",election="mail",pod="c",voter="r1"}', values: '0x12 1x3'}
+      - {series: 'quorate_voter_clock_offset_seconds{namespace="n",election="l",pod="a",voter="r1"}', values: '0x12 9x3'}
+      - {series: 'quorate_voter_clock_offset_seconds{namespace="n",quorate_dev_release="release",election="billing",pod="b",voter="r1"}', values: '0x12 9x3'}
+      - {series: 'quorate_voter_clock_offset_seconds{namespace="n",quorate_dev_release="release",election="mail",pod="c",voter="r1"}', values: '0x12 9x3'}
+      - {series: 'quorate_voters{namespace="n",election="l",pod="a"}', values: '3x16'}
+      - {series: 'quorate_voters{namespace="n",quorate_dev_release="release",election="billing",pod="b"}', values: '3x16'}
+      - {series: 'quorate_voters{namespace="n",quorate_dev_release="release",election="mail",pod="c"}', values: '3x16'}
+      - {series: 'quorate_quorum{namespace="n",election="l",pod="a"}', values: '2x16'}
+      - {series: 'quorate_quorum{namespace="n",quorate_dev_release="release",election="billing",pod="b"}', values: '2x16'}
+      - {series: 'quorate_quorum{namespace="n",quorate_dev_release="release",election="mail",pod="c"}', values: '2x16'}
+      - {series: 'quorate_voter_up{namespace="n",election="l",pod="a",voter="r1"}', values: '1x16'}
+      - {series: 'quorate_voter_up{namespace="n",quorate_dev_release="release",election="billing",pod="b",voter="r1"}', values: '1x16'}
+      - {series: 'quorate_voter_up{namespace="n",quorate_dev_release="release",election="mail",pod="c",voter="r1"}', values: '1x16'}
+      - {series: 'quorate_voter_up{namespace="n",election="l",pod="a",voter="r2"}', values: '1x16'}
+      - {series: 'quorate_voter_up{namespace="n",quorate_dev_release="release",election="billing",pod="b",voter="r2"}', values: '1x16'}
+      - {series: 'quorate_voter_up{namespace="n",quorate_dev_release="release",election="mail",pod="c",voter="r2"}', values: '1x16'}
+    promql_expr_test:
+      - expr: 'count by (alertname, namespace, voter) (ALERTS{alertstate="firing"})'
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="QuorateVotersShareNode",namespace="n"}', value: 1}
+          - {labels: '{alertname="QuorateQuorumMarginLow",namespace="n"}', value: 1}
+          - {labels: '{alertname="QuorateVoterAmnesia",namespace="n",voter="r1"}', value: 1}
+          - {labels: '{alertname="QuorateVoterClockStep",namespace="n",voter="r1"}', value: 1}
+    alert_rule_test:
+      - eval_time: 16m
+        alertname: QuorateVotersShareNode
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: n, quorate_dev_release: release}
+            exp_annotations:
+              summary: If one node fails, nobody can lead.
+              description: So many voters run on one node that its loss would end the quorum.

@@ -191,7 +191,18 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateNoLeader"}', value: 1}
 
-  - name: the same in a pause
+  - name: all candidates crash, and the last scrape of one shows the former leader and an earlier pause
+    interval: 15s
+    input_series:
+      - {series: 'quorate_observed_leader{namespace="n",election="l",pod="a"}', values: '1x7 stale _ 0 0 stale _x8 0 0 stale'}
+      - {series: 'quorate_paused{namespace="n",election="l",pod="a"}', values: '0x7 stale _ 0 0 stale _x8 0 0 stale'}
+      - {series: 'quorate_observed_leader{namespace="n",election="l",pod="b"}', values: '1x7 stale'}
+      - {series: 'quorate_paused{namespace="n",election="l",pod="c"}', values: '1 stale'}
+    promql_expr_test:
+      - {expr: *fired, eval_time: 3m15s, exp_samples: []}
+      - {expr: *fired, eval_time: 3m30s, exp_samples: [{labels: '{alertname="QuorateNoLeader"}', value: 1}]}
+
+  - name: all candidates restart every three minutes in a pause
     interval: 15s
     input_series:
       - {series: 'quorate_observed_leader{namespace="n",election="l",pod="a"}', values: '0 0 stale _x9 0 0 stale _x9 0 0 stale _x9 0 0 stale _x9'}

@@ -67,7 +67,7 @@ tests:
           - exp_labels: {severity: warning, namespace: n, election: l}
             exp_annotations:
               summary: There is no standby.
-              description: Only one candidate of n/l is running. If it ends, nobody takes over.
+              description: At most one candidate of n/l is running and able to lead. If the leader ends, nobody may take over.
       - eval_time: 30m
         alertname: QuorateMetricsAbsent
         exp_alerts:
@@ -114,6 +114,25 @@ tests:
         eval_time: 10m
         exp_samples:
           - {labels: '{alertname="QuorateNoLeader"}', value: 1}
+
+  - name: all candidates of a set crash, and only one is scraped again now and then
+    interval: 15s
+    input_series:
+      - {series: 'quorate_set_size{namespace="n",election="l",pod="a"}', values: '64x7 stale'}
+      - {series: 'quorate_set_leaderless{namespace="n",election="l",pod="a"}', values: '0x7 stale'}
+      - {series: 'quorate_set_size{namespace="n",election="l",pod="b"}', values: '64x7 stale _ 64 64 stale _x8 64 64 stale'}
+      - {series: 'quorate_set_leaderless{namespace="n",election="l",pod="b"}', values: '0x7 stale _ 64 64 stale _x8 64 64 stale'}
+    promql_expr_test:
+      - {expr: *fired, eval_time: 3m15s, exp_samples: []}
+      - {expr: *fired, eval_time: 3m30s, exp_samples: [{labels: '{alertname="QuorateNoLeader"}', value: 1}]}
+
+  - name: for three minutes of a rollout, other elections are on their way at each scrape
+    interval: 15s
+    input_series:
+      - {series: 'quorate_set_size{namespace="n",election="l",pod="a"}', values: '5000x30'}
+      - {series: 'quorate_set_leaderless{namespace="n",election="l",pod="a"}', values: '0x4 256x11 0x13'}
+    promql_expr_test:
+      - {expr: *fired, eval_time: 7m, exp_samples: []}
 
   - name: new candidates of a set see no leaders at first
     interval: 15s

@@ -4,11 +4,12 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use quorate_testkit::candidate::{Launch, Voters, eventually};
+use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 use quorate_testkit::process::said;
 use serde_json::{Value, json};
 
 use super::harness::{BUNDLED_VOTERS, chart, in_the_box, object, package, template, tool};
+use super::hosts;
 
 /// The rules of an election `l`, with what else is set.
 pub fn spec(more: &[&str]) -> Value {
@@ -211,7 +212,7 @@ fn monitors_take_relabelings() {
 #[test]
 fn every_alert_has_a_runbook() {
     let manual = fs::read_to_string(package().join("docs/troubleshooting.md")).unwrap();
-    for alert in alerts(&spec(&[])) {
+    for alert in [spec(&[]), hosts::rules()].iter().flat_map(alerts) {
         let heading = format!("\n### {}\n", alert["alert"].as_str().unwrap());
         assert!(manual.contains(&heading), "docs/troubleshooting.md has no{heading}");
     }
@@ -220,7 +221,8 @@ fn every_alert_has_a_runbook() {
 /// The names of series in an expression.
 pub fn series(expression: &str) -> BTreeSet<String> {
     let words = expression.split(|letter: char| !letter.is_ascii_alphanumeric() && !"_:".contains(letter));
-    let is_series = |word: &&str| word.starts_with("quorate") && *word != "quorate_dev_release";
+    let is_series =
+        |word: &&str| word.starts_with("quorate") && !["quorate", "quorate_dev_release"].contains(word);
     words.filter(is_series).map(str::to_owned).collect()
 }
 
@@ -236,6 +238,10 @@ pub fn exported() -> BTreeSet<String> {
     ];
     let agent = place.iter().fold(launch, |launch, (name, value)| launch.environment(name, value)).start();
     eventually("it leads", || agent.leads());
+    names_of(&agent)
+}
+
+fn names_of(agent: &Agent) -> BTreeSet<String> {
     let text = agent.send_request("/metrics").1;
     let lines = text.lines().filter(|line| line.starts_with("quorate_"));
     lines.filter_map(|line| line.split(['{', ' ']).next()).map(str::to_owned).collect()
@@ -243,10 +249,12 @@ pub fn exported() -> BTreeSet<String> {
 
 #[test]
 fn every_series_of_a_rule_exists() {
-    let exported = &exported() | &recorded();
-    for alert in rules(&spec(&[])).into_iter().chain(rules(&spec(&SEVERAL))) {
+    let voters = Voters::new(3);
+    let agent = Launch::agent("agent", voters.urls(), quorate_testkit::TTL).start();
+    let exported = &(&exported() | &names_of(&agent)) | &recorded();
+    for alert in [spec(&[]), spec(&SEVERAL), hosts::rules()].iter().flat_map(rules) {
         let named = series(alert["expr"].as_str().unwrap());
-        assert!(!named.is_empty(), "{alert}");
+        assert!(!named.is_empty() || alert["alert"] == "QuorateMetricsAbsent", "{alert}");
         let absent: Vec<_> = named.difference(&exported).collect();
         assert!(absent.is_empty(), "{alert}: {absent:?}");
     }

@@ -182,6 +182,22 @@ tests:
               summary: No candidate reaches a quorum of voters.
               description: Every candidate of n/l reaches fewer voters than a leader needs.
 
+  - name: voters share a node for good, and others only during a drain
+    interval: 1m
+    input_series:
+      - {series: 'quorate_voters_share_node{namespace="n",election="l",pod="a"}', values: '0 1x20'}
+      - {series: 'quorate_voters_share_node{namespace="n",election="l",pod="b"}', values: '0 1x20'}
+      - {series: 'quorate_voters_share_node{namespace="m",election="l",pod="a"}', values: '0 1x10 0x9'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: QuorateVotersShareNode}
+      - eval_time: 16m
+        alertname: QuorateVotersShareNode
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: n, election: l}
+            exp_annotations:
+              summary: If one node fails, nobody can lead.
+              description: So many voters of n/l run on one node that its loss would end the quorum.
+
   - name: one voter alone never has a margin, and no alert for it
     interval: 15s
     input_series:
@@ -287,7 +303,41 @@ tests:
           - exp_labels: {severity: warning, namespace: n, election: l}
             exp_annotations:
               summary: There is no standby.
-              description: Only one candidate of n/l is running. If it ends, nobody takes over.
+              description: At most one candidate of n/l is running and able to lead. If the leader ends, nobody may take over.
+
+  - name: standbys that run, but cannot lead
+    interval: 1m
+    input_series:
+      - {series: 'quorate_is_leader{namespace="unhealthy",election="l",pod="a"}', values: '1x12'}
+      - {series: 'quorate_is_leader{namespace="unhealthy",election="l",pod="b"}', values: '0x12'}
+      - {series: 'quorate_set_able{namespace="unhealthy",election="l",pod="b"}', values: '0x12'}
+      # These two have the series of version 0.2.0.
+      - {series: 'quorate_is_leader{namespace="inert",election="l",pod="a"}', values: '1x12'}
+      - {series: 'quorate_is_leader{namespace="inert",election="l",pod="b"}', values: '0x12'}
+      - {series: 'quorate_inert{namespace="inert",election="l",pod="b",reason="ttl"}', values: '1x12'}
+      - {series: 'quorate_is_leader{namespace="cut-off",election="l",pod="a"}', values: '1x12'}
+      - {series: 'quorate_is_leader{namespace="cut-off",election="l",pod="b"}', values: '0x12'}
+      - {series: 'quorate_quorum{namespace="cut-off",election="l",pod="b"}', values: '2x12'}
+      - {series: 'quorate_voter_up{namespace="cut-off",election="l",pod="b",voter="r1"}', values: '1x12'}
+      # The leader is in another cluster.
+      - {series: 'quorate_is_leader{namespace="passive",election="l",pod="a"}', values: '0x12'}
+      - {series: 'quorate_set_able{namespace="passive",election="l",pod="a"}', values: '0x12'}
+      - {series: 'quorate_set_size{namespace="passive",election="l",pod="a"}', values: '1x12'}
+      - {series: 'quorate_set_leaderless{namespace="passive",election="l",pod="a"}', values: '0x12'}
+      - {series: 'quorate_paused{namespace="passive",election="l",pod="a"}', values: '0x12'}
+      # One of two standbys is enough.
+      - {series: 'quorate_is_leader{namespace="spare",election="l",pod="a"}', values: '1x12'}
+      - {series: 'quorate_is_leader{namespace="spare",election="l",pod="b"}', values: '0x12'}
+      - {series: 'quorate_is_leader{namespace="spare",election="l",pod="c"}', values: '0x12'}
+      - {series: 'quorate_set_able{namespace="spare",election="l",pod="c"}', values: '0x12'}
+    promql_expr_test:
+      - expr: 'count by (namespace) (ALERTS{alertname="QuorateNoStandby",alertstate="firing"})'
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{namespace="unhealthy"}', value: 1}
+          - {labels: '{namespace="inert"}', value: 1}
+          - {labels: '{namespace="cut-off"}', value: 1}
+          - {labels: '{namespace="passive"}', value: 1}
 
   - name: a candidate of other voters than the rest, and one that only passes through a change of the ttl
     interval: 15s

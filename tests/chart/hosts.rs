@@ -18,7 +18,7 @@ use super::monitoring::Monitoring;
 
 const TTL: Duration = Duration::from_secs(10);
 
-fn rules() -> Value {
+pub fn rules() -> Value {
     serde_yaml::from_str(&fs::read_to_string(package().join("deploy/hosts/alerts.yaml")).unwrap()).unwrap()
 }
 

@@ -1,7 +1,8 @@
 # The alerts. `threshold`, `window`, `for` and `severity` are defaults that prometheusRule.alerts replaces.
 #
 # forTtls      wait for at least so many ttls
-# needs        left out unless the release has `pods`, or `standbys`
+# needs        left out unless the release has `pods`, `standbys`, or `agents`
+# ofVoters     it is about the voters, so it fires once for all elections that share them, and keeps only these labels
 # uncounted    a further condition where the chart does not know the number of candidates
 # figure       the name and expression of a series that is recorded, with its threshold, for the alert and the dashboard
 # parts        pieces of an expression, each used as $NAME on a line of its own
@@ -11,24 +12,27 @@
 #
 # $scope       the matchers of the election, of the set, or of the injected pods
 # $perPod      a series that each candidate has once
+# $service     the label that the agents of one program have in common
+# $whose       " of NAMESPACE/ELECTION", as far as the alert has these labels
 # $window      also in $words, in $seconds, and a minute $longer
-# $gracePeriod a minute in seconds, or three ttls if they are longer
+# $gracePeriod a minute in seconds, or three ttls if they are longer; $gracePeriods has the unit
 # $outage      300 s more, the longest that Kubernetes waits before it restarts a container; $outages has the unit
 # $increase(COUNTER[$window])    an increase() that is exact also if processes restart: see the template "increase"
 - alert: NoLeader
-  # While no candidate is scraped, the last scrapes count: otherwise a crash loop of all candidates would reset this alert and
-  # MetricsAbsent in turn. In a pause nobody is to lead.
+  # While no candidate is scraped, the last scrape of any of them counts: otherwise a crash loop of all candidates would reset this
+  # alert and MetricsAbsent in turn. The last scrape of each would not do, because one may be from before the outage. In a pause
+  # nobody is to lead.
   expr: |
     (
         max by (namespace, election) (quorate_observed_leader{$scope})
       or
-        max by (namespace, election) (last_over_time(quorate_observed_leader{$scope}[6m]))
+        last_over_time(max by (namespace, election) (quorate_observed_leader{$scope})[6m:5s])
     ) == 0
     unless on (namespace, election)
     (
         max by (namespace, election) (quorate_paused{$scope})
       or
-        max by (namespace, election) (last_over_time(quorate_paused{$scope}[6m]))
+        last_over_time(max by (namespace, election) (quorate_paused{$scope})[6m:5s])
     ) == 1
   for: 1m
   forTtls: 3
@@ -36,19 +40,52 @@
   summary: Nobody leads.
   description: No candidate of {{ $labels.namespace }}/{{ $labels.election }} has seen a leader for a minute or longer.
   several:
-    # The seconds begin at 0 in each process. So the second half is for crash loops: no scrape has shown a leader for each election.
+    # The seconds begin at 0 in each process. So the other two parts are for crash loops: no scrape has shown a leader for each
+    # election, or for any. The first of these waits longer, because a rollout of a large set looks the same for a while.
     expr: |
-      min by (namespace, election) (quorate_set_leaderless_seconds{$scope}) > $gracePeriod
+      min by (namespace, election) (quorate_set_leaderless_seconds{$scope} unless quorate_set_size{$scope} == 0) > $gracePeriod
       or
       (
           $outage * sgn(min by (namespace, election) (min_over_time(quorate_set_leaderless{$scope}[$outages]))) > 0
         and
           min by (namespace, election) (last_over_time(quorate_set_leaderless{$scope}[$outages] offset $outages))
       )
+      or
+      (
+          $gracePeriod * last_over_time(
+            $allLeaderless
+          [6m:5s] offset $gracePeriods) > 0
+        unless
+          min_over_time(
+            $allLeaderless
+          [$gracePeriods:5s]) == 0
+      )
+    parts:
+      allLeaderless: |
+        min by (namespace, election) (quorate_set_leaderless{$scope} >= bool clamp_min(quorate_set_size{$scope}, 1))
     for: ""
     forTtls: 0
     summary: An election has no leader.
     description: No candidate of {{ $labels.namespace }}/{{ $labels.election }} sees a leader for each election. One has had none for {{ $value | humanizeDuration }}.
+- alert: ProgramAbsent
+  # An agent knows an election only while a program campaigns for it, so NoLeader cannot fire. Agents that serve only locks, or one
+  # short campaign, expect no program. Each agent remembers how long its programs have led, and Prometheus covers its restarts.
+  expr: |
+    sum by (namespace, $service) (quorate_set_size{$scope} and ignoring (election, kind) quorate_leases_held) == 0
+    and
+    (
+        count by (namespace, $service) (
+          quorate_set_size{$scope} and ignoring (election, kind) quorate_lease_hold_seconds_sum{kind="campaign"} >= 300
+        )
+      or
+        count_over_time((sum by (namespace, $service) (quorate_set_size{$scope}) > 0)[6h:1m]) >= 5
+    )
+  for: 1m
+  forTtls: 3
+  severity: critical
+  needs: agents
+  summary: The programs behind the agents have stopped campaigning.
+  description: The agents of {{ $labels.namespace }}/{{ $labels.$service }} are running, but no program has campaigned through them for a minute or longer.
 - alert: WorkNotReady
   # The leader measures the time, because `for` would add up the short starts of different elections of a set. Work that is stopping
   # may use all of timing.drainTimeout.
@@ -90,7 +127,7 @@
   description: '{{ $value }} candidates of {{ $labels.namespace }}/{{ $labels.election }} were seen leading after the newest of them took over.'
   several:
     # A handover between two scrapes is counted twice, and a long rollout has one after the other. So only what a candidate has
-    # led for a whole minute counts.
+    # led for a whole minute counts. Agents are left out, because each may have other names.
     expr: |
       sum by (namespace, election) (
           min_over_time(quorate_set_led{$scope}[1m])
@@ -100,7 +137,7 @@
           quorate_set_led{$scope} offset 1m
       )
         > on (namespace, election)
-      max by (namespace, election) (quorate_set_size{$scope})
+      max by (namespace, election) (quorate_set_size{$scope} unless ignoring (election, kind) quorate_leases_held)
     for: 2m
     summary: There are more leaders than elections.
     description: 'The candidates of {{ $labels.namespace }}/{{ $labels.election }} lead {{ $value }} elections, more than there are.'
@@ -198,7 +235,33 @@
         last_over_time(quorate_start_timestamp_seconds{$scope,pod=~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[$longer]),
         "replica_set", "$1", "pod", "(.+)-.+"
       )
+    # On hosts, a deployment restarts a process under the same name. More than three restarts are a loop, and excuse nothing.
+    restarts: |
+      changes(quorate_start_timestamp_seconds{$scope}[$longer]) <= 3
+  hosts:
+    parts:
+      replaced: |
+        sum by (namespace, election) (
+            label_replace(count by (namespace, election) (
+              $gone
+            ), "part", "gone", "", "")
+          or
+            $restarts
+        )
   several:
+    parts:
+      # A program behind an agent is deployed without a restart of the agent, and ends its leadership itself. That moves a name once,
+      # not twice. A set does not count its expired leases by shard, so nothing is excused after a crash.
+      restarts: |
+        (
+            changes(quorate_start_timestamp_seconds{$scope}[$longer]) <= 3
+          or
+            (changes(quorate_transitions_total{$scope,reason="resigned"}[$longer]) <= 3) / 2
+              and ignoring (election, kind, reason)
+            quorate_leases_held
+        )
+        unless on (namespace, election)
+        increase(quorate_transitions_total{$scope,reason="elected_expired"}[$longer]) > 0
     description: >-
       {{ with $labels.shard }}The leader of {{ . }} in{{ else }}On average, the leader of each election of{{ end }}
       {{ $labels.namespace }}/{{ $labels.election }} changed {{ $value | humanize }} times in $words, not counting rollouts.
@@ -253,8 +316,17 @@
     max by (namespace, election) (quorate_voters{$scope}) > 1
   for: 5m
   severity: warning
+  ofVoters: []
   summary: If one more voter fails, nobody can lead.
-  description: A candidate of {{ $labels.namespace }}/{{ $labels.election }} reaches exactly a quorum of voters.
+  description: A candidate$whose reaches exactly a quorum of voters.
+- alert: VotersShareNode
+  # A drain puts voters on one node for a while.
+  expr: max by (namespace, election) (quorate_voters_share_node{$scope}) == 1
+  for: 15m
+  severity: warning
+  ofVoters: []
+  summary: If one node fails, nobody can lead.
+  description: So many voters$whose run on one node that its loss would end the quorum.
 - alert: RenewHeadroomLow
   expr: |
     sum by (namespace, election) (rate(quorate_renew_headroom_ratio_bucket{$scope,le="0.3"}[$window]))
@@ -292,8 +364,9 @@
   threshold: 1
   window: 15m
   severity: warning
+  ofVoters: [voter]
   summary: A voter lost its data.
-  description: Voter {{ $labels.voter }} of {{ $labels.namespace }}/{{ $labels.election }} restarted, was flushed, or lost its data. It rejoins by itself. If a majority loses its data at once, nobody leads for a ttl.
+  description: Voter {{ $labels.voter }}$whose restarted, was flushed, or lost its data. It rejoins by itself. If a majority loses its data at once, nobody leads for a ttl.
 - alert: ClockTrip
   expr: |
     sum by (namespace, election, pod) (
@@ -315,26 +388,48 @@
   threshold: 1
   window: 5m
   severity: warning
+  ofVoters: [voter]
   summary: A voter's clock was stepped.
-  description: The clock of voter {{ $labels.voter }} of {{ $labels.namespace }}/{{ $labels.election }} moved by {{ $value | humanizeDuration }} in $words, or that of the candidate did.
+  description: The clock of voter {{ $labels.voter }}$whose moved by {{ $value | humanizeDuration }} in $words, or that of the candidate did.
 - alert: NoStandby
   # A standby that never stays for two minutes does not reset the alert, except in the first minutes of an installation.
   expr: |
-    count by (namespace, election) ($perPod{$scope}) < 2
+    (
+      $able
+    ) < 2
     or
     (
-        min_over_time(count by (namespace, election) ($perPod{$scope})[2m:15s]) < 2
+        min_over_time((
+          $able
+        )[2m:15s]) < 2
       and
         count by (namespace, election) ($perPod{$scope} offset 5m)
     )
+  parts:
+    # The candidates that could lead. Version 0.2.0 lacks quorate_set_able, and shows some of its causes in the other series. If
+    # no candidate is able, the result is 0 while a leader is seen elsewhere. Without a leader, another alert fires.
+    able: |
+      count by (namespace, election) (
+        $perPod{$scope}
+          unless quorate_set_able{$scope} == 0
+          unless quorate_set_size{$scope} == 0
+          unless ignoring (reason) quorate_inert{$scope} == 1
+          unless sum without (voter) (quorate_voter_up{$scope}) < quorate_quorum{$scope}
+      )
+      or
+      max by (namespace, election) (
+        quorate_set_leaderless{$scope} == 0 and quorate_set_size{$scope} > 0 and quorate_paused{$scope} == 0
+      )
   for: 10m
   severity: warning
   needs: standbys
   # One replica may be all that is wanted. So there must have been a standby lately, for longer than a rollout adds one.
   uncounted: |
-    max_over_time((sum_over_time((count by (namespace, election) ($perPod{$scope}) > bool 1)[5m:1m]))[6h:1m]) >= 5
+    max_over_time((sum_over_time((
+      count by (namespace, election) ($perPod{$scope} unless quorate_set_size{$scope} == 0) > bool 1
+    )[5m:1m]))[6h:1m]) >= 5
   summary: There is no standby.
-  description: Only one candidate of {{ $labels.namespace }}/{{ $labels.election }} is running. If it ends, nobody takes over.
+  description: At most one candidate of {{ $labels.namespace }}/{{ $labels.election }} is running and able to lead. If the leader ends, nobody may take over.
 - alert: CandidateInert
   expr: max by (namespace, pod, election, reason) (quorate_inert{$scope}) == 1
   for: 5m

@@ -44,8 +44,24 @@ ${1})[$$window:5s])
 {{- $gracePeriod := max 60 (div (mul 3 $group.ttl) 1000) -}}
 {{- $text = $text | replace "$gracePeriod" (toString $gracePeriod) | replace "$outage" (add $gracePeriod 300 | toString) -}}
 {{- $text = $text | replace "$perPod" (eq $group.variant "several" | ternary "quorate_set_size" "quorate_is_leader") -}}
+{{- $text = $text | replace "$service" (eq (default "" $group.place) "hosts" | ternary "service" "election") -}}
+{{- $text = $text | replace "$whose" "{{ with $labels.namespace }} of {{ . }}{{ end }}{{ with $labels.election }}/{{ . }}{{ end }}" -}}
 {{/* The scope last: the name of an election may look like a placeholder. */}}
 {{- $text | replace "$threshold" (toString $rule.threshold) | replace "$scope" $group.scope | trim -}}
+{{- end -}}
+
+{{/* The expression of an alert about voters, with one result for the elections of several scopes. Takes the rule and the group. */}}
+{{- define "quorate.votersExpression" -}}
+{{- $rule := index . 0 -}}
+{{- $group := index . 1 -}}
+{{- $each := list -}}
+{{- range $group.voters.scopes -}}
+{{- $text := include "quorate.ruleText" (list $rule.expr $rule (set (deepCopy $group) "scope" .)) -}}
+{{- $each = append $each (printf "(\n%s\n)" (indent 2 $text)) -}}
+{{- end -}}
+max by ({{ concat $group.voters.by $rule.ofVoters | join ", " }}) (
+{{ join "\nor\n" $each | indent 2 }}
+)
 {{- end -}}
 
 {{/* One alert, after the series that it records. Takes the values of prometheusRule, the rule and the group. */}}
@@ -68,9 +84,15 @@ ${1})[$$window:5s])
 {{- if and $rule.uncounted (not $group.replicas) }}
 {{- $expr = printf "(\n%s\n)\nand\n%s" (trim $expr | indent 2) $rule.uncounted }}
 {{- end }}
+{{- $expr = include "quorate.ruleText" (list $expr $rule $group) }}
+{{- $groupLabels := $group.labels }}
+{{- if and (hasKey $rule "ofVoters") $group.voters }}
+{{- $expr = include "quorate.votersExpression" (list $rule $group) }}
+{{- $groupLabels = merge (dict) $group.labels (default dict $group.voters.labels) }}
+{{- end }}
 - alert: Quorate{{ $rule.alert }}
   expr: |-
-    {{- include "quorate.ruleText" (list $expr $rule $group) | nindent 4 }}
+    {{- $expr | nindent 4 }}
   {{- $least := mul (int (default 0 $rule.forTtls)) $group.ttl }}
   {{- if gt $least (include "quorate.milliseconds" (default "0s" $rule.for) | int64) }}
   for: {{ $least }}ms
@@ -83,7 +105,7 @@ ${1})[$$window:5s])
   {{- end }}
   {{- $own := get $values.alerts $rule.alert | default dict }}
   {{- $labels := mergeOverwrite (dict "severity" $rule.severity) (default dict $values.alertLabels) (pick $own "severity") }}
-  labels: {{- mergeOverwrite $labels (default dict $own.labels) $group.labels | toYaml | nindent 4 }}
+  labels: {{- mergeOverwrite $labels (default dict $own.labels) $groupLabels | toYaml | nindent 4 }}
   annotations:
     {{- range $name, $text := mergeOverwrite $annotations (default dict $values.alertAnnotations) (default dict $own.annotations) }}
     {{ quote $name }}: {{ quote $text }}
@@ -112,10 +134,18 @@ ${1})[$$window:5s])
 {{- end -}}
 {{- end -}}
 
-{{/* One group of rules. Takes the values of prometheusRule, the rules and the group. */}}
+{{/* One group of rules. Takes the values of prometheusRule, the rules and the group. If several groups share their voters, one of
+them has the alerts about voters for all `voters.scopes`, and the others are `withoutVoters`. */}}
 {{- define "quorate.ruleGroup" -}}
 {{- $values := index . 0 -}}
 {{- $group := index . 2 -}}
+{{- $isOnHosts := eq (default "" $group.place) "hosts" -}}
+{{- $isSet := eq $group.variant "several" -}}
+{{- if $isOnHosts -}}
+{{- /* The job for sets has the name of the other one, and a suffix. Each namespace has its own voters. */ -}}
+{{- $_ := set $group "voters" (dict "scopes" (list (printf `job=~"%s(-sets)?"` $group.name)) "by" (list "namespace")) -}}
+{{- $_ := set $group "withoutVoters" $isSet -}}
+{{- end -}}
 - name: {{ quote $group.name }}
   rules:
     {{- range $rule := index . 1 }}
@@ -127,7 +157,10 @@ ${1})[$$window:5s])
     {{- $least := get (dict "pods" 1 "standbys" 2) (default "" $rule.needs) | int }}
     {{- /* It compares the leaders with the number of names, and the agents of a release may have different names. */}}
     {{- $isMisled := and $group.isAgent (eq $rule.alert "SplitBrain") }}
-    {{- if dig "enabled" (and (not $isMisled) (or (not $group.replicas) (ge (int $group.replicas) $least))) $own }}
+    {{- $lacksAgents := and (eq (default "" $rule.needs) "agents") (not (and $isSet (or $group.isAgent $isOnHosts))) }}
+    {{- $isLeftOut := or $lacksAgents (and (hasKey $rule "ofVoters") $group.withoutVoters) }}
+    {{- $isEnabled := dig "enabled" (and (not $isMisled) (or (not $group.replicas) (ge (int $group.replicas) $least))) $own }}
+    {{- if and $isEnabled (not $isLeftOut) }}
     {{- include "quorate.rule" (list $values $rule $group) | trim | nindent 4 }}
     {{- end }}
     {{- end }}
@@ -150,7 +183,9 @@ ${1})[$$window:5s])
 {{- $isShared := gt (len $served) 1 -}}
 {{- if or (eq $injected "true") (and (eq $injected "auto") (or (eq $replicas "0") $isShared (.Values.injector).enabled)) -}}
 {{- $scope := printf `namespace%s"%s",quorate_dev_release="%s",election!="%s"` (ternary "=~" "=" $isShared) (join "|" $served) .Release.Name $matched -}}
-{{- $groups = append $groups (dict "name" (printf "quorate-injected.%s" .Release.Name) "scope" $scope
+{{- $first := set (first $groups) "withoutVoters" true -}}
+{{- $voters := dict "scopes" (list $first.scope $scope) "by" list "labels" (dict "namespace" .Release.Namespace) -}}
+{{- $groups = append $groups (dict "name" (printf "quorate-injected.%s" .Release.Name) "scope" $scope "voters" $voters
       "labels" (dict "quorate_dev_release" .Release.Name) "variant" "injected" "replicas" "") -}}
 {{- end -}}
 {{- range $index, $group := $groups }}
