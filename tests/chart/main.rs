@@ -37,6 +37,7 @@ mod siblings;
 mod sidecar;
 mod sidecar_health;
 mod signals;
+mod situations;
 mod timing;
 mod tuning;
 mod upgrades;

@@ -1,0 +1,164 @@
+//! The table "Which alert fires when" of docs/monitoring.md. For each cell, real processes with real voters go through the
+//! situation. Their scrapes are laid out on a timeline, on which promtool runs the rules for hosts and those of the charts.
+
+mod service;
+mod stories;
+mod timeline;
+
+use std::sync::Mutex;
+use std::{fs, iter, thread};
+
+use quorate_testkit::manual::page;
+use quorate_testkit::process::outcome;
+use serde_json::{Value, json};
+
+use self::service::Way;
+use self::timeline::{Place, Timeline};
+use super::alerts::{series, spec};
+use super::harness::{object, objects, tool};
+use super::hosts;
+use super::sidecar::Consumer;
+
+/// How many cells run at a time. Most of them wait for a lease to expire.
+const LANES: usize = 10;
+/// The columns of the table.
+const WAYS: [(&str, Way); 5] = [
+    ("`run`", Way::Run),
+    ("`exec`", Way::Exec),
+    ("a set", Way::Set),
+    ("`exec --limit`", Way::Slots),
+    ("`agent`", Way::Agent),
+];
+
+struct Cell {
+    situation: String,
+    way: Way,
+    /// Each alert, and the minutes within which it fires.
+    alerts: Vec<(String, usize)>,
+}
+
+fn cells() -> Vec<Cell> {
+    let page = page("monitoring.md");
+    let section = page.split_once("\n## Which alert fires when\n").unwrap().1;
+    let lines = section.lines().skip_while(|line| !line.starts_with('|'));
+    let mut rows = lines
+        .take_while(|line| line.starts_with('|'))
+        .map(|line| line.trim_matches('|').split('|').map(str::trim).collect::<Vec<_>>());
+    assert_eq!(rows.next().unwrap()[1..], WAYS.map(|(title, _)| title));
+    let mut cells = Vec::new();
+    for row in rows.skip(1) {
+        assert_eq!(row.len(), 1 + WAYS.len(), "{row:?}");
+        for (text, (_, way)) in row[1..].iter().zip(WAYS).filter(|(text, _)| **text != "–") {
+            let alerts = text.split(", ").filter(|part| *part != "none").map(alert).collect();
+            cells.push(Cell { situation: row[0].to_owned(), way, alerts });
+        }
+    }
+    cells
+}
+
+fn alert(text: &str) -> (String, usize) {
+    let (name, minutes) = text.strip_suffix(" min").unwrap().split_once(" in ").unwrap();
+    (format!("Quorate{}", name.trim_matches('`')), minutes.parse().unwrap())
+}
+
+/// The rules that watch each way in Kubernetes. The charts do not offer `exec --limit`.
+fn chart_rules() -> Vec<(Way, Place, Value)> {
+    let own = "--set=election=orders,prometheusRule.injected=true";
+    let agent = ["--set=quorate.mode=agent,quorate.health.command=,monitoring=true"];
+    let sidecar = objects(&Consumer::new("helm-4").rendered("helm-4", &agent));
+    vec![
+        (Way::Run, Place::Release, spec(&[own])),
+        (Way::Exec, Place::Injected, spec(&["--set=replicas=0"])),
+        (Way::Set, Place::Release, spec(&[own, r#"--set-json=elections=["work-{0..1}"]"#])),
+        (Way::Agent, Place::Release, object(&sidecar, "PrometheusRule", "")["spec"].clone()),
+    ]
+}
+
+/// Leaves out the rules that select none of these series, because promtool takes almost as long for them as for the others.
+fn applicable(rules: &Value, input: &Value) -> Value {
+    const MATCHERS: [&str; 5] = [
+        r#"job="quorate""#,
+        r#"job="quorate-sets""#,
+        r#"quorate_dev_release="release""#,
+        r#"election="l""#,
+        r#"election="orders""#,
+    ];
+    let input: String = input.as_array().unwrap().iter().filter_map(|one| one["series"].as_str()).collect();
+    // A rule with several of these needs only one.
+    let has_any = |needed: Vec<&str>| needed.is_empty() || needed.iter().any(|one| input.contains(one));
+    let is_applicable = |rule: &Value| {
+        let expression = rule["expr"].as_str().unwrap();
+        let names = series(expression);
+        has_any(MATCHERS.into_iter().filter(|matcher| expression.contains(matcher)).collect())
+            && has_any(names.iter().map(String::as_str).filter(|name| name.ends_with("_total")).collect())
+    };
+    let mut rules = rules.clone();
+    for group in rules["groups"].as_array_mut().unwrap() {
+        group["rules"].as_array_mut().unwrap().retain(is_applicable);
+    }
+    rules
+}
+
+/// Each alert of the cell fires in time, once, and until the end. No other alert fires at any time. Churn may fire for each shard.
+fn checks(cell: &Cell, timeline: &Timeline) -> Vec<Value> {
+    let check = |expression: &str, minute: usize, names: &[&str]| {
+        let sample = |name| json!({"labels": format!(r#"{{alertname="{name}"}}"#), "value": 1});
+        json!({
+            "expr": format!("count by (alertname) (group without (shard) ({expression}))"),
+            "eval_time": format!("{minute}m"),
+            "exp_samples": names.iter().map(sample).collect::<Vec<_>>(),
+        })
+    };
+    let ever = r#"count_over_time(ALERTS{alertstate="firing"}[1h])"#;
+    let names: Vec<_> = cell.alerts.iter().map(|(name, _)| name.as_str()).collect();
+    let in_time = cell.alerts.iter().map(|(name, minutes)| {
+        let firing = format!(r#"ALERTS{{alertstate="firing",alertname="{name}"}}"#);
+        check(&firing, timeline.quiet_minutes + minutes, &[name])
+    });
+    let whole = [
+        check(ever, timeline.quiet_minutes, &[]),
+        check(ever, timeline.minutes(), &names),
+        check(r#"ALERTS{alertstate="firing"}"#, timeline.minutes(), &names),
+    ];
+    in_time.chain(whole).collect()
+}
+
+fn evaluate(cell: &Cell, timeline: &Timeline, place: Place, rules: &Value) -> Result<String, String> {
+    let mut names = series(&rules.to_string().replace("\\n", " "));
+    // On a busy machine renewals are slow, and the alerts about that would rightly fire.
+    names.retain(|name| !name.starts_with("quorate_renew_"));
+    let input = timeline.input(place, &names);
+    let rules = applicable(rules, &input);
+    let case = json!({"interval": "15s", "input_series": input, "promql_expr_test": checks(cell, timeline)});
+    let cases = json!({"rule_files": ["rules.yaml"], "evaluation_interval": "1m", "tests": [case]});
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("rules.yaml"), rules.to_string()).unwrap();
+    fs::write(folder.path().join("cases.yaml"), cases.to_string()).unwrap();
+    let mut promtool = tool("promtool");
+    promtool.args(["test", "rules", "cases.yaml"]).current_dir(folder.path()).env("GOMAXPROCS", "1");
+    outcome(promtool.output().unwrap())
+}
+
+#[test]
+fn each_cell_of_the_table_holds_for_the_metrics_of_real_processes() {
+    let mut rules = chart_rules();
+    rules.extend(WAYS.map(|(_, way)| (way, Place::Hosts, hosts::rules())));
+    let errors = |cell: Cell| {
+        let timeline = stories::play(&cell.situation, cell.way);
+        let errors = rules.iter().filter(|(way, ..)| *way == cell.way).filter_map(|(way, place, rules)| {
+            let error = evaluate(&cell, &timeline, *place, rules).err()?;
+            Some(format!("{} ({way:?}, {place:?}): {error}", cell.situation))
+        });
+        errors.collect::<String>()
+    };
+    let queue = Mutex::new(cells().into_iter());
+    let lane = || iter::from_fn(|| queue.lock().unwrap().next()).map(errors).collect::<String>();
+    thread::scope(|scope| {
+        let lanes: Vec<_> = (0..LANES).map(|_| scope.spawn(lane)).collect();
+        let report = |lane: thread::ScopedJoinHandle<'_, String>| {
+            lane.join().unwrap_or_else(|_| "A situation did not come about: see above.\n".to_owned())
+        };
+        let wrong: String = lanes.into_iter().map(report).collect();
+        assert!(wrong.is_empty(), "{wrong}");
+    });
+}

@@ -1,0 +1,240 @@
+//! A service on two machines with three voters, in one of the ways to run Quorate.
+
+use std::fs;
+use std::net::TcpListener;
+use std::process::Stdio;
+use std::time::Duration;
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use quorate_local::ReservedPort;
+use quorate_testkit::candidate::{Agent, LETTERS, Launch, Voters, children, eventually};
+use quorate_testkit::forwarder::Forwarder;
+use quorate_testkit::manual::blocks;
+use quorate_testkit::process::Process;
+use tempfile::TempDir;
+
+use super::timeline::{Scrape, Target};
+use crate::harness::tool;
+
+/// Follows the client of docs/leases.md, and calls it in a loop as that page says.
+const PROGRAM: &str = "
+import signal, sys
+signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+while True:
+    try:
+        lead('work', lambda term: time.sleep(0.2))
+    except OSError:
+        time.sleep(0.2)
+";
+const WORK: [&str; 2] = ["sleep", "1000"];
+/// A scrape of a debug build costs milliseconds of processor time, and many services wait at once.
+const SCRAPE_PAUSE: Duration = Duration::from_millis(400);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Way {
+    Run,
+    Exec,
+    /// `exec` for two elections.
+    Set,
+    /// `exec --limit 3`, so that a slot is always free.
+    Slots,
+    Agent,
+}
+
+struct Machine {
+    /// The client of an agent.
+    program: Option<Process>,
+    process: Option<Agent>,
+    /// The worker whose port `run` checks.
+    worker: Option<TcpListener>,
+    port: ReservedPort,
+    revision: usize,
+}
+
+pub struct Service {
+    pub way: Way,
+    machines: [Machine; 2],
+    /// The candidate of another service on the same voters.
+    pub neighbour: Option<Agent>,
+    /// If there are any, processes that start reach the voters through them.
+    pub links: Vec<Forwarder>,
+    pub voters: Voters,
+    ttl: Duration,
+    folder: TempDir,
+}
+
+impl Way {
+    pub fn elections(self) -> &'static [&'static str] {
+        match self {
+            Self::Run | Self::Exec => &["orders"],
+            Self::Set => &["work-0", "work-1"],
+            Self::Slots | Self::Agent => &["work"],
+        }
+    }
+}
+
+impl Service {
+    /// Machine 0 leads.
+    pub fn new(way: Way, ttl: Duration) -> Self {
+        let machine = || Machine {
+            program: None,
+            process: None,
+            worker: None,
+            port: ReservedPort::new().unwrap(),
+            revision: 0,
+        };
+        let mut service = Self {
+            way,
+            machines: [machine(), machine()],
+            neighbour: None,
+            links: Vec::new(),
+            voters: Voters::experienced(3, ttl),
+            ttl,
+            folder: tempfile::tempdir().unwrap(),
+        };
+        service.start(0);
+        service.wait("the first one works", Self::works);
+        service.start(1);
+        service
+    }
+
+    pub fn start(&mut self, index: usize) {
+        let links = LETTERS.into_iter().zip(self.links.iter().map(Forwarder::url));
+        let urls = if self.links.is_empty() { self.voters.urls() } else { links.collect() };
+        let name = format!("host-{index}");
+        let socket = self.folder.path().join(&name);
+        let machine = &mut self.machines[index];
+        let exec = |options: &[&str]| Launch::exec(&name, urls.clone(), self.ttl, options, &WORK);
+        let launch = match self.way {
+            Way::Run => {
+                machine.worker = Some(TcpListener::bind(machine.port.address()).unwrap());
+                Launch::new(&name, urls.clone(), self.ttl)
+                    .flag("--health-tcp", &machine.port.address().to_string())
+                    .flag("--health-interval", "1s")
+                    .flag("--health-timeout", "10s")
+                    .flag("--health-failures", "1")
+            }
+            Way::Exec => exec(&[]),
+            Way::Set => exec(&[]).election("work-{0..1}"),
+            Way::Slots => exec(&["--limit=3"]).election("work"),
+            Way::Agent => {
+                Launch::agent(&name, urls.clone(), self.ttl).flag("--socket", socket.to_str().unwrap())
+            }
+        };
+        machine.process = Some(launch.environment("QUORATE_METRICS_SET_NAME", "orders").start());
+        if self.way == Way::Agent {
+            let mut python = tool("python");
+            python.args(["-S", "-c", &(blocks("leases.md", "python").remove(0) + PROGRAM)]);
+            machine.program =
+                Some(Process(python.env("QUORATE_SOCKET", socket).stdin(Stdio::null()).spawn().unwrap()));
+        }
+    }
+
+    pub fn start_neighbour(&mut self) {
+        let neighbour = Launch::new("host-0", self.voters.urls(), self.ttl).election("reports").start();
+        eventually("the neighbour holds all voters", || neighbour.holds(3));
+        self.neighbour = Some(neighbour);
+    }
+
+    /// Ends everything on a machine in good order.
+    pub fn stop(&mut self, index: usize) {
+        let machine = &mut self.machines[index];
+        if let Some(mut program) = machine.program.take() {
+            program.signal(Signal::SIGTERM);
+            program.wait().unwrap();
+        }
+        machine.process.take().unwrap().end();
+        machine.worker = None;
+    }
+
+    /// Starts a machine as a new pod, if it is in Kubernetes.
+    pub fn start_next_revision(&mut self, index: usize) {
+        self.machines[index].revision += 1;
+        self.start(index);
+    }
+
+    pub fn crash(&mut self, index: usize) {
+        // Dropping a process of `exec` kills its elector, which is the one that could release the lease.
+        self.machines[index].process = None;
+        self.kill_worker(index);
+    }
+
+    /// Kills the worker next to `run`, or the program behind an agent.
+    pub fn kill_worker(&mut self, index: usize) {
+        self.machines[index].program = None;
+        self.machines[index].worker = None;
+    }
+
+    /// Kills the command that `exec` runs for the first election.
+    pub fn kill_command(&self) {
+        let variable = format!("QUORATE_ELECTION={}\0", self.way.elections()[0]);
+        let read =
+            |pid: Pid, file: &str| fs::read_to_string(format!("/proc/{pid}/{file}")).unwrap_or_default();
+        let is_it =
+            |pid: &Pid| read(*pid, "comm").trim() == WORK[0] && read(*pid, "environ").contains(&variable);
+        eventually("the command is killed", || {
+            let process = self.machines[self.leader()].process.as_ref().unwrap();
+            descendants(process.pid())
+                .into_iter()
+                .find(is_it)
+                .is_some_and(|pid| kill(pid, Signal::SIGKILL).is_ok())
+        });
+    }
+
+    /// The machine that leads the first election.
+    pub fn leader(&self) -> usize {
+        let series = format!(r#"is_leader{{election="{}"}}"#, self.way.elections()[0]);
+        let leads =
+            |machine: &Machine| machine.process.iter().any(|process| Scrape::of(process).sum(&series) == 1);
+        let mut leader = None;
+        eventually("somebody leads", || {
+            leader = self.machines.iter().position(leads);
+            leader.is_some()
+        });
+        leader.unwrap()
+    }
+
+    /// Whether each election has a leader with ready work, and all of these candidates know that.
+    pub fn works(&self, scrapes: &[&Scrape]) -> bool {
+        let leaders = if self.way == Way::Slots { scrapes.len() } else { self.way.elections().len() };
+        let leaders = u64::try_from(leaders).unwrap();
+        let is_settled = |scrape: &&Scrape| {
+            scrape.sum("observed_leader{") == leaders && scrape.sum("work_not_ready_seconds{") == 0
+        };
+        scrapes.iter().map(|scrape| scrape.sum("set_led{")).sum::<u64>() == leaders
+            && scrapes.iter().all(is_settled)
+    }
+
+    /// Returns the targets once a condition holds for the running processes, in two scrapes in a row.
+    #[track_caller]
+    pub fn wait(&self, what: &str, condition: impl Fn(&Self, &[&Scrape]) -> bool) -> Vec<Target> {
+        let scrape_if_it_holds = || {
+            let scrapes = self.machines.each_ref().map(|machine| machine.process.as_ref().map(Scrape::of));
+            condition(self, &scrapes.iter().flatten().collect::<Vec<_>>()).then_some(scrapes)
+        };
+        let mut found = None;
+        eventually(&format!("{what} ({:?})", self.way), || {
+            found = scrape_if_it_holds().and_then(|earlier| Some((earlier, scrape_if_it_holds()?)));
+            if found.is_none() {
+                std::thread::sleep(SCRAPE_PAUSE);
+            }
+            found.is_some()
+        });
+        let (earlier, later) = found.unwrap();
+        let job = if matches!(self.way, Way::Run | Way::Exec) { "quorate" } else { "quorate-sets" };
+        let own = earlier.into_iter().zip(later).enumerate().map(|(machine, (earlier, later))| {
+            let scrapes = earlier.zip(later).map(Into::into);
+            Target { service: "orders", job, machine, revision: self.machines[machine].revision, scrapes }
+        });
+        let neighbour = self.neighbour.iter().map(|process| {
+            let scrapes = Some([Scrape::of(process), Scrape::of(process)]);
+            Target { service: "reports", job: "quorate", machine: 0, revision: 0, scrapes }
+        });
+        own.chain(neighbour).collect()
+    }
+}
+
+fn descendants(process: Pid) -> Vec<Pid> {
+    children(process).into_iter().flat_map(|child| descendants(child).into_iter().chain([child])).collect()
+}

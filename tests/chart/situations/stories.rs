@@ -1,0 +1,226 @@
+//! What happens in each row of the table.
+
+use std::time::Duration;
+
+use quorate_local::{LocalServer, RestartData};
+use quorate_testkit::TTL;
+use quorate_testkit::candidate::eventually;
+use quorate_testkit::forwarder::Forwarder;
+use quorate_testkit::process::{quorate, said};
+
+use super::service::{Service, Way};
+use super::timeline::{Scrape, Timeline};
+
+/// For rows that wait until a lease has expired. It is long enough for a machine that is busy with other tests.
+const SHORT_TTL: Duration = Duration::from_secs(4);
+/// After so many minutes, the rules expect the standby and the program that they have seen.
+const ESTABLISHED: usize = 5;
+/// After so many minutes, the installation has left the window of the churn alert, and excuses no change.
+const PAST_INSTALLATION: usize = 16;
+
+pub fn play(situation: &str, way: Way) -> Timeline {
+    let story: fn(Way) -> Timeline = match situation {
+        "Everything works." => |way| begin(&Service::new(way, TTL), 0),
+        "The work is paused." => paused,
+        "Two deployments restart everything." => deployed_twice,
+        "The leader crashes once." => |way| crashes(way, 1),
+        "The leader crashes every minute." => |way| crashes(way, 4),
+        "The command fails every minute." => failing_command,
+        "The standby is stopped." => standby_stopped,
+        "The standby reaches no voter." => standby_cut_off,
+        "The standby's worker is dead." => standby_worker_dead,
+        "All workers are dead." => all_workers_dead,
+        "All candidates crash at each start." => crash_loop,
+        "All candidates are down." => all_down,
+        "One voter restarts." => voter_restarts,
+        "One voter is down." => one_voter_down,
+        "Two voters are down." => two_voters_down,
+        _ => panic!("no story for the row {situation:?}"),
+    };
+    story(way)
+}
+
+fn all_show(scrapes: &[&Scrape], series: &str, value: u64) -> bool {
+    scrapes.iter().all(|scrape| scrape.sum(series) == value)
+}
+
+fn is_healthy(service: &Service, scrapes: &[&Scrape]) -> bool {
+    service.works(scrapes)
+        && all_show(scrapes, "voter_up{", 3)
+        && !scrapes.iter().any(|scrape| scrape.sum("set_able{") == 0)
+}
+
+/// All take part in their elections, and see no leader.
+fn is_leaderless(scrapes: &[&Scrape]) -> bool {
+    all_show(scrapes, "observed_leader{", 0) && scrapes.iter().all(|scrape| scrape.sum("set_size{") > 0)
+}
+
+fn begin(service: &Service, quiet_minutes: usize) -> Timeline {
+    Timeline::new(quiet_minutes, service.wait("all is well", is_healthy))
+}
+
+fn paused(way: Way) -> Timeline {
+    let service = Service::new(way, TTL);
+    let mut timeline = begin(&service, ESTABLISHED);
+    for election in way.elections() {
+        let mut pause = quorate(&["pause", "--for=1h", "--election", election], service.voters.urls());
+        said(pause.env("QUORATE_TIMING_VOTER_TIMEOUT", "1s"));
+    }
+    timeline.push(
+        0,
+        service.wait("it is paused", |_, all| is_leaderless(all) && all_show(all, "set_leaderless{", 0)),
+    );
+    timeline
+}
+
+/// The leader is restarted first, so that each restart moves the work.
+fn deployed_twice(way: Way) -> Timeline {
+    let mut service = Service::new(way, TTL);
+    let mut timeline = begin(&service, PAST_INSTALLATION);
+    for (seconds, machine) in [(0, 0), (60, 1), (120, 0), (180, 1)] {
+        service.stop(machine);
+        service.wait("the other one works", Service::works);
+        service.start_next_revision(machine);
+        timeline.push(seconds, service.wait("the new one has joined", is_healthy));
+    }
+    timeline
+}
+
+fn crashes(way: Way, times: u32) -> Timeline {
+    let mut service = Service::new(way, SHORT_TTL);
+    let mut timeline = begin(&service, PAST_INSTALLATION);
+    for minute in 0..times {
+        let leader = service.leader();
+        service.crash(leader);
+        service.wait("the lease has expired", Service::works);
+        service.start(leader);
+        timeline.push(60 * minute, service.wait("the crashed one is back", is_healthy));
+    }
+    timeline
+}
+
+fn failing_command(way: Way) -> Timeline {
+    let service = Service::new(way, TTL);
+    let mut timeline = begin(&service, PAST_INSTALLATION);
+    let series = format!(r#"term{{election="{}"}}"#, way.elections()[0]);
+    for minute in 0..4 {
+        let before = service.wait("it works", Service::works);
+        let term = before[0].scrapes.as_ref().unwrap()[1].sum(&series);
+        service.kill_command();
+        let is_next = |service: &Service, all: &[&Scrape]| {
+            is_healthy(service, all) && all.iter().all(|one| one.sum(&series) > term)
+        };
+        timeline.push(60 * minute, service.wait("the command runs again", is_next));
+    }
+    timeline
+}
+
+fn standby_stopped(way: Way) -> Timeline {
+    let mut service = Service::new(way, TTL);
+    let mut timeline = begin(&service, ESTABLISHED);
+    service.stop(1);
+    timeline.push(0, service.wait("the other one works", is_healthy));
+    timeline
+}
+
+fn standby_cut_off(way: Way) -> Timeline {
+    let mut service = Service::new(way, SHORT_TTL);
+    service.wait("all is well", is_healthy);
+    service.stop(1);
+    service.links = service.voters.servers.iter().map(|server| Forwarder::to(server.port())).collect();
+    service.start(1);
+    let mut timeline = begin(&service, ESTABLISHED);
+    service.links.iter().for_each(Forwarder::cut);
+    let is_cut_off = |service: &Service, all: &[&Scrape]| {
+        is_healthy(service, &all[..1]) && is_leaderless(&all[1..]) && all[1].sum("voter_up{") == 0
+    };
+    timeline.push(0, service.wait("the standby is cut off", is_cut_off));
+    service.links.iter().for_each(Forwarder::heal);
+    timeline
+}
+
+fn standby_worker_dead(way: Way) -> Timeline {
+    let mut service = Service::new(way, TTL);
+    let mut timeline = begin(&service, ESTABLISHED);
+    service.kill_worker(1);
+    let is_noticed =
+        |service: &Service, all: &[&Scrape]| is_healthy(service, &all[..1]) && all[1].sum("set_able{") == 0;
+    timeline.push(0, service.wait("the standby has noticed", is_noticed));
+    timeline
+}
+
+fn all_workers_dead(way: Way) -> Timeline {
+    let mut service = Service::new(way, SHORT_TTL);
+    let mut timeline = begin(&service, ESTABLISHED);
+    service.kill_worker(1);
+    service.kill_worker(0);
+    let is_noticed =
+        |_: &Service, all: &[&Scrape]| all_show(all, "set_able{", 0) && all_show(all, "observed_leader{", 0);
+    timeline.push(0, service.wait("both have noticed", is_noticed));
+    timeline
+}
+
+/// The former leader is never scraped again. The other one is, for 30 s in every two minutes, before it has reached a voter.
+fn crash_loop(way: Way) -> Timeline {
+    let mut service = Service::new(way, TTL);
+    let mut timeline = begin(&service, ESTABLISHED);
+    service.crash(0);
+    service.voters.servers.iter_mut().for_each(LocalServer::kill);
+    for seconds in (0..6_u32).map(|round| round * 120) {
+        service.crash(1);
+        timeline.push(seconds.saturating_sub(60), service.wait("both are down", |_, _| true));
+        service.start(1);
+        timeline.push(seconds + 30, service.wait("it has started", |_, all| is_leaderless(all)));
+    }
+    service.crash(1);
+    timeline.push(660, service.wait("both are down", |_, _| true));
+    timeline
+}
+
+fn all_down(way: Way) -> Timeline {
+    let mut service = Service::new(way, TTL);
+    let mut timeline = begin(&service, ESTABLISHED);
+    service.crash(1);
+    service.crash(0);
+    timeline.push(0, service.wait("both are down", |_, _| true));
+    timeline
+}
+
+fn voter_restarts(way: Way) -> Timeline {
+    let mut service = Service::new(way, TTL);
+    service.start_neighbour();
+    let mut timeline = begin(&service, 0);
+    service.voters.servers[0].restart(RestartData::Empty).unwrap();
+    let has_noticed =
+        |scrape: &Scrape| scrape.sum("voter_amnesia_total{") > 0 && scrape.sum("voter_up{") == 3;
+    eventually("the neighbour has noticed", || has_noticed(&Scrape::of(service.neighbour.as_ref().unwrap())));
+    let is_noticed = |service: &Service, all: &[&Scrape]| {
+        is_healthy(service, all) && all.iter().all(|one| has_noticed(one))
+    };
+    timeline.push(0, service.wait("both have noticed", is_noticed));
+    timeline
+}
+
+fn one_voter_down(way: Way) -> Timeline {
+    let mut service = Service::new(way, TTL);
+    service.start_neighbour();
+    let mut timeline = begin(&service, 0);
+    service.voters.servers[0].kill();
+    eventually("the neighbour has noticed", || {
+        Scrape::of(service.neighbour.as_ref().unwrap()).sum("voter_up{") == 2
+    });
+    timeline.push(
+        0,
+        service.wait("both have noticed", |service, all| service.works(all) && all_show(all, "voter_up{", 2)),
+    );
+    timeline
+}
+
+fn two_voters_down(way: Way) -> Timeline {
+    let mut service = Service::new(way, SHORT_TTL);
+    let mut timeline = begin(&service, ESTABLISHED);
+    service.voters.servers[..2].iter_mut().for_each(LocalServer::kill);
+    timeline
+        .push(0, service.wait("nobody leads", |_, all| is_leaderless(all) && all_show(all, "voter_up{", 1)));
+    timeline
+}

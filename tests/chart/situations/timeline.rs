@@ -1,0 +1,141 @@
+//! Lays real scrapes out as the series that Prometheus would have, if each state had lasted for minutes.
+//!
+//! A state is repeated until the next one. Only ages go on growing, and timestamps move to the time of their state.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_testkit::candidate::Agent;
+use serde_json::{Value, json};
+
+const SCRAPE_SECONDS: u32 = 15;
+/// For how long the alerts are watched after a situation has begun: longer than `QuorateNoStandby` waits.
+const WATCHED_MINUTES: usize = 12;
+const AGES: [&str; 3] =
+    ["quorate_leader_tenure_seconds", "quorate_set_leaderless_seconds", "quorate_work_not_ready_seconds"];
+/// The timestamp of what happened before the timeline: outside of every window.
+const LONG_AGO: f64 = -86_400.0;
+
+/// Which labels the targets have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Place {
+    Hosts,
+    /// The pods of a chart.
+    Release,
+    /// Pods from `quorate inject`.
+    Injected,
+}
+
+/// The value of each series.
+pub struct Scrape(BTreeMap<String, f64>);
+
+/// A candidate that Prometheus knows.
+pub struct Target {
+    pub service: &'static str,
+    pub job: &'static str,
+    pub machine: usize,
+    pub revision: usize,
+    /// Two scrapes in a row, which show the ages that grow. `None` while it is down.
+    pub scrapes: Option<[Scrape; 2]>,
+}
+
+pub struct Timeline {
+    /// For how long the first state lasts. The situation begins just after the rules have run then.
+    pub quiet_minutes: usize,
+    /// Each with the number of its first scrape.
+    states: Vec<(u32, Vec<Target>)>,
+}
+
+impl Scrape {
+    pub fn of(process: &Agent) -> Self {
+        let text = process.send_request("/metrics").1;
+        let lines = text.lines().filter(|line| line.starts_with("quorate_"));
+        let samples = lines.filter_map(|line| line.rsplit_once(' '));
+        Self(samples.map(|(series, value)| (series.to_owned(), value.parse().unwrap())).collect())
+    }
+
+    /// The sum of the series that begin like this after `quorate_`.
+    pub fn sum(&self, start: &str) -> u64 {
+        let start = format!("quorate_{start}");
+        let values = self.0.iter().filter(|(series, _)| series.starts_with(&start)).map(|(_, value)| value);
+        format!("{:.0}", values.sum::<f64>().abs().ceil()).parse().unwrap()
+    }
+}
+
+impl Target {
+    fn labels(&self, place: Place) -> String {
+        let Self { service, job, machine, revision, .. } = self;
+        let pod = format!(r#"namespace="space",pod="{service}-5d4f6b7c8{revision}-x2k9{machine}""#);
+        match place {
+            Place::Hosts => {
+                format!(r#"namespace="space",job="{job}",service="{service}",pod="{service}-{machine}:9797""#)
+            }
+            Place::Release if *service == "orders" => pod,
+            Place::Release | Place::Injected => format!(r#"{pod},quorate_dev_release="release""#),
+        }
+    }
+}
+
+impl Timeline {
+    pub fn new(quiet_minutes: usize, first: Vec<Target>) -> Self {
+        Self { quiet_minutes, states: vec![(0, first)] }
+    }
+
+    /// Adds a state that is first scraped so long after the first scrape of the situation.
+    pub fn push(&mut self, seconds: u32, targets: Vec<Target>) {
+        self.states.push((scrapes_in(self.quiet_minutes) + 1 + seconds / SCRAPE_SECONDS, targets));
+    }
+
+    pub fn minutes(&self) -> usize {
+        self.quiet_minutes + WATCHED_MINUTES
+    }
+
+    /// `up` and the series of these names, in promtool's notation.
+    pub fn input(&self, place: Place, names: &BTreeSet<String>) -> Value {
+        let end = scrapes_in(self.minutes()) + 1;
+        let ends = self.states.iter().skip(1).map(|(first, _)| *first).chain([end]);
+        let mut all = BTreeMap::<String, BTreeMap<u32, f64>>::new();
+        let mut moved = BTreeMap::new();
+        for ((first, targets), end) in self.states.iter().zip(ends) {
+            let begun = if *first == 0 { LONG_AGO } else { f64::from(first * SCRAPE_SECONDS - 1) };
+            let mut hold = |series: String, value: f64, step: u32| {
+                let samples = (*first..end).map(|at| (at, value + f64::from((at - first) * step)));
+                all.entry(series).or_default().extend(samples);
+            };
+            for target in targets {
+                let labels = target.labels(place);
+                hold(format!("up{{{labels}}}"), f64::from(u8::from(target.scrapes.is_some())), 0);
+                let Some([earlier, later]) = &target.scrapes else { continue };
+                for (series, &value) in &later.0 {
+                    let Some((name, own)) = series.split_once('{').filter(|(name, _)| names.contains(*name))
+                    else {
+                        continue;
+                    };
+                    let grows =
+                        AGES.contains(&name) && earlier.0.get(series).is_some_and(|before| *before < value);
+                    let is_timestamp = name.ends_with("_timestamp_seconds") && value > 0.0;
+                    let value =
+                        if is_timestamp { *moved.entry(value.to_bits()).or_insert(begun) } else { value };
+                    hold(format!("{name}{{{labels},{own}"), value, if grows { SCRAPE_SECONDS } else { 0 });
+                }
+            }
+        }
+        // Counters of events that never happened would take most of promtool's time.
+        all.retain(|series, samples| {
+            !series.contains("_total{") || samples.values().any(|value| *value > 0.0)
+        });
+        all.iter().map(|(series, samples)| json!({"series": series, "values": words(samples, end)})).collect()
+    }
+}
+
+fn scrapes_in(minutes: usize) -> u32 {
+    u32::try_from(minutes).unwrap() * 60 / SCRAPE_SECONDS
+}
+
+fn words(samples: &BTreeMap<u32, f64>, end: u32) -> String {
+    let word = |at: u32| match samples.get(&at) {
+        Some(value) => value.to_string(),
+        None if at > 0 && samples.contains_key(&(at - 1)) => "stale".to_owned(),
+        None => "_".to_owned(),
+    };
+    (0..end).map(word).collect::<Vec<_>>().join(" ")
+}
