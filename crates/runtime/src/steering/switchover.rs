@@ -242,10 +242,13 @@ fn plan(
     Ok(SwitchoverPlan { from, to: able(target.clone())? })
 }
 
-/// How long nobody had led before this term, as its leader wrote it down.
+/// How long nobody had led before this term, as `quorate history` shows it. `history` may be in any order.
 #[must_use]
 pub fn gap_before(history: &[Tenure], election: &str, term: Term) -> Option<f64> {
-    history.iter().find(|one| one.term == term && one.election == election)?.nobody_led_ms
+    let mut own: Vec<Tenure> = history.iter().filter(|one| one.election == election).cloned().collect();
+    own.sort_by_key(|one| one.term);
+    super::history::reconcile_gaps(&mut own);
+    own.iter().find(|one| one.term == term)?.nobody_led_ms
 }
 
 #[cfg(test)]
