@@ -195,7 +195,9 @@ fn print_event(event: PauseEvent<'_>, arguments: &CommonArguments, config: &Conf
             "these voters store nothing for this key prefix; do the candidates have the same voters and keyPrefix?",
         ),
         PauseEvent::VoterMissed(failure) => output::print_error(&failure.to_string()),
-        PauseEvent::Waiting => output::print_error("waiting until the others know, and the work has stopped"),
+        PauseEvent::Waiting => {
+            output::print_error("waiting for all candidates to see the pause, and for the work to stop")
+        }
         PauseEvent::StillPaused(elections) => {
             let names = some_of(&elections.iter().map(String::as_str).collect::<Vec<_>>());
             output::print_error(&format!("still paused on their own: {names}; resume each without --all"));

@@ -92,6 +92,11 @@ async fn wait(config: &Config, wanted: Option<&str>, arguments: &WaitArguments) 
             if let Some(name) = wanted.filter(|_| before != present && timeout != Some(Duration::ZERO)) {
                 output::print_error(&format!("waiting for {name} to lead: {present}"));
             }
+            if voters_back && before != present && timeout != Some(Duration::ZERO) {
+                output::print_error(&format!(
+                    "waiting; {present}. Only a running candidate or lock lets a voter rejoin"
+                ));
+            }
             looked.notify_one();
         }
     };

@@ -45,7 +45,8 @@ impl Done {
 
     /// Whether it has succeeded without a complaint. After 2 s a command says what it waits for.
     fn is_clean(&self) -> bool {
-        let waits = ["quorate: waiting until the others know", "quorate: the leader is stopping its work"];
+        let waits =
+            ["quorate: waiting for all candidates to see", "quorate: the leader is stopping its work"];
         self.code == Some(0) && self.err.lines().all(|line| waits.iter().any(|wait| line.starts_with(wait)))
     }
 }

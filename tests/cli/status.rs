@@ -332,10 +332,10 @@ async fn a_member_that_could_not_stand_in_for_another_voter_is_not_back() {
     };
     let set_age = |ms| trio.servers[2].command(&["HSET", "quorate:memory", ":waited", ms]).unwrap();
     set_age("0");
-    assert_not_back("cannot vote for other names");
+    assert_not_back("cannot vote for other elections and locks");
     set_age("100000");
     trio.servers[2].command(&["HSET", "quorate:memory", ":lost", "200000"]).unwrap();
-    assert_not_back("cannot vote for other names");
+    assert_not_back("cannot vote for other elections and locks");
     set_age("700000");
     assert_eq!(wait(), Some(0));
 

@@ -203,7 +203,7 @@ pub(super) fn why_not_back(poll: &PollResult, leader: Option<Ballot>) -> Option<
     let is_young = unless_assumed(poll.lost_ttl).is_some_and(|ttl| shown.memory.age < observer_wait(ttl));
     let has_other_holder = leader.is_some() && !shown.seen.released && shown.seen.holder != leader;
     if is_young || shown.memory.standing(RecordLocation::Nowhere) == Standing::Joining {
-        Some("it is new or lost its data, and cannot vote for other names")
+        Some("it is new or lost its data, and cannot vote for other elections and locks")
     } else {
         has_other_holder.then_some("it has missed a release, and cannot vote for the leader")
     }

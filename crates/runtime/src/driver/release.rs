@@ -147,13 +147,14 @@ impl Releasing {
         let silent = asked.without(heard);
         if heard.is_empty() {
             tracing::warn!(%election, term,
-                "no voter acknowledged the release: nobody can lead until the lease expires");
+                "no voter acknowledged the release: nobody can lead until the lease expires, or a repeat of the release succeeds");
         } else if silent.is_empty() {
             tracing::info!(%election, term, "released");
         } else {
             let silent: Vec<_> = silent.iter().map(|voter| reporter.voters.name(voter)).collect();
             tracing::warn!(%election, term, silent = silent.join(","),
-                "released at {} of {} voters: at the others the lease has to expire", heard.len(), asked.len());
+                "released at {} of {} voters: at the others the lease has to expire, unless a repeat of the release succeeds",
+                heard.len(), asked.len());
         }
     }
 
