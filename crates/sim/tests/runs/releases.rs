@@ -111,14 +111,14 @@ fn an_agent_that_ends_keeps_trying_to_release_its_locks() {
     });
 }
 
-/// The release with its notification, the grant, and the confirmation with its read of the pauses.
+/// The release with its notification, a poll, the grant, and the confirmation with its read of the pauses.
 #[test]
-fn a_handover_takes_three_round_trips() {
+fn a_handover_takes_four_round_trips() {
     let history = run(async |world| {
         world.network.set_one_way_ms(50);
         leader_and_standbys(world, 1).await.shutdown.cancel();
         sleep(SECOND).await;
     });
     let gap = history.tenures[1].span.start.saturating_sub(history.tenures[0].span.end);
-    assert!(gap < 350 * MS, "{gap:?}");
+    assert!(gap < 450 * MS, "{gap:?}");
 }
