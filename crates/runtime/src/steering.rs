@@ -30,6 +30,7 @@ mod rollout;
 mod roster;
 mod rule;
 mod scheduler;
+mod seen_terms;
 mod switcher;
 mod switchover;
 mod unknown;

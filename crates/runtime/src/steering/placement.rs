@@ -17,6 +17,7 @@ use super::operator_requests::{Pause, Switchover, SwitchoverCause};
 use super::retries::Retries;
 use super::roster::{CandidateStatus, Roster};
 use super::rule::{Contenders, HandoverDelay, HandoverReason, Placement, View, place};
+use super::seen_terms::SeenTerms;
 use crate::control::CandidateControl;
 use crate::events::{ElectionEvent, ElectionEventKind};
 use crate::handle::ElectionHandle;
@@ -98,6 +99,7 @@ pub(super) struct SteeringEntry {
     failbacks: Retries,
     /// Set for a new name that a higher priority should get, until that has had its chance.
     reserved_since: Option<Moment>,
+    seen_terms: SeenTerms,
     /// The last placement, and what its handover waits for. Only a change is logged.
     logged: Option<(Placement, Option<HandoverDelay>)>,
 }
@@ -161,6 +163,7 @@ impl SteeringEntries {
             chosen_for: None,
             failbacks,
             reserved_since: self.reserved_since,
+            seen_terms: SeenTerms::default(),
             logged: None,
         };
         self.all.insert(id, Box::new(entry));
@@ -334,8 +337,13 @@ impl Decision<'_> {
         let handle = &entry.handle;
         let ttl = entry.handle.candidate_info().ttl;
         let leads = handle.term(now);
-        // Another leader ends the request itself. What looks like one may be an attempt that is about to fail.
-        let switchover = switchover.filter(|wanted| leads.is_none_or(|term| term <= wanted.term));
+        if switchover.is_some() {
+            entry.seen_terms.record(handle.leader(now).map(|leader| leader.term), ttl, now);
+        }
+        // Another leader ends the request itself, unless it dies. What looks like one may be an attempt that is about to fail.
+        let switchover = switchover.filter(|wanted| {
+            leads.is_none_or(|term| term <= wanted.term) && entry.seen_terms.settled <= wanted.term
+        });
         let placement = place(&View {
             ttl,
             is_paused: pause.is_some(),

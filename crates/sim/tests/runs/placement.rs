@@ -45,3 +45,15 @@ fn a_new_name_goes_to_the_highest_priority_whichever_site_reads_it_first() {
         });
     }
 }
+
+#[test]
+fn nobody_waits_again_for_the_target_of_a_switchover_that_has_died_with_its_grants() {
+    run(async |world| {
+        leader_and_standbys(world, 1).await;
+        world.start(OPERATOR, |process| operator::switch_over(process, 1));
+        world.network.next_request(links(1, None), "confirm").await;
+        Fault::Kill(1).inject(world, MS);
+        sleep(TTL + 2 * SECOND).await;
+        assert_eq!(holders(world), [0, 0]);
+    });
+}

@@ -1,0 +1,28 @@
+//! Tells a leadership from the grants of an attempt that is about to fail, which a standby sees alike. Pure.
+
+use std::time::Duration;
+
+use quorate_proto::{Moment, Term};
+
+/// A failed attempt is released within this part of the ttl: a few voter timeouts.
+const ATTEMPT_OF_TTL: u32 = 2;
+
+#[derive(Default)]
+pub(super) struct SeenTerms {
+    /// The term that is seen now, and since when.
+    present: Option<(Term, Moment)>,
+    /// The last term that has outlasted any attempt. Its holder has led, or has died.
+    pub(super) settled: Term,
+}
+
+impl SeenTerms {
+    pub(super) fn record(&mut self, seen: Option<Term>, ttl: Duration, now: Moment) {
+        let same = self.present.filter(|(term, _)| Some(*term) == seen);
+        self.present = same.or(seen.map(|term| (term, now)));
+        if let Some((term, since)) = self.present
+            && now.observer_elapsed(since) >= ttl / ATTEMPT_OF_TTL
+        {
+            self.settled = term;
+        }
+    }
+}
