@@ -57,7 +57,7 @@ fn cells() -> Vec<Cell> {
 }
 
 fn alert(text: &str) -> (String, usize) {
-    let (name, minutes) = text.strip_suffix(" min").unwrap().split_once(" in ").unwrap();
+    let (name, minutes) = text.strip_suffix(" min").unwrap().split_once(" within ").unwrap();
     (format!("Quorate{}", name.trim_matches('`')), minutes.parse().unwrap())
 }
 

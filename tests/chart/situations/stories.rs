@@ -22,7 +22,7 @@ pub fn play(situation: &str, way: Way) -> Timeline {
     let story: fn(Way) -> Timeline = match situation {
         "Everything works." => |way| begin(&Service::new(way, TTL), 0),
         "The work is paused." => paused,
-        "Two deployments restart everything." => deployed_twice,
+        "You deploy twice, and restart everything." => deployed_twice,
         "The leader crashes once." => |way| crashes(way, 1),
         "The leader crashes every minute." => |way| crashes(way, 4),
         "The command fails every minute." => failing_command,
