@@ -196,7 +196,7 @@ fn print_event(event: PauseEvent<'_>, arguments: &CommonArguments, config: &Conf
         ),
         PauseEvent::VoterMissed(failure) => output::print_error(&failure.to_string()),
         PauseEvent::Waiting => {
-            output::print_error("waiting for all candidates to see the pause, and for the work to stop")
+            output::print_error("waiting for all candidates to see the pause, and for the work to stop");
         }
         PauseEvent::StillPaused(elections) => {
             let names = some_of(&elections.iter().map(String::as_str).collect::<Vec<_>>());

@@ -155,7 +155,7 @@ fn free_slots_lack_a_leader_only_for_a_process_that_holds_no_slot() {
     let has = |line: &str| metrics.render(&slots).unwrap().lines().any(|found| found == line);
     assert!(has(r#"quorate_set_leaderless{election="all"} 3"#));
     let now = clock::now();
-    slots[0].elected(now, 7, now.at.plus(Duration::from_secs(60)), ElectionReason::Vacant);
+    slots[0].elected(now, 7, now.at.plus(Duration::from_mins(1)), ElectionReason::Vacant);
     assert!(has(r#"quorate_set_leaderless{election="all"} 0"#));
     assert!(has(r#"quorate_set_able{election="all"} 1"#));
 }

@@ -38,7 +38,7 @@ fn a_lower_priority_leads_only_if_no_higher_one_is_able_to() {
             sleep(TTL + SECOND).await;
             std::mem::replace(&mut leader, next).shutdown.cancel();
             sleep(SECOND / 2).await;
-            assert_eq!(holders(world), Vec::from_iter(0..=host), "it waits for nobody");
+            assert_eq!(holders(world), (0..=host).collect::<Vec<_>>(), "it waits for nobody");
         }
         leader.shutdown.cancel();
         sleep(2 * SECOND).await;
