@@ -52,7 +52,7 @@ pub struct Endpoints {
 
 impl Endpoints {
     /// The endpoints of all elections of a process. With the token in `resign_token_file`, other hosts may ask for a
-    /// handover, too. `closing` also ends [`serve`].
+    /// handover, too. `closing` also ends `serve`.
     #[must_use]
     pub fn new(
         directory: Directory,
