@@ -3,7 +3,7 @@
 //! Promise: every decision reads the clock under the lock of the lease. So no response promises anything after the
 //! lease may be released, whichever thread hangs.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use quorate_host::{clock, random};
@@ -158,9 +158,11 @@ impl Held {
         self.view.settled().await;
     }
 
-    /// Returns when the candidate has ended, as that of a lock does after its release.
-    pub(super) async fn ended(&self) {
-        self.view.ended().await;
+    /// Returns when the candidate has ended, as that of a lock does once nothing refers to its lease.
+    pub(super) async fn ended(self: Arc<Self>) {
+        let ended = self.view.ended();
+        drop(self);
+        ended.await;
     }
 
     /// Brings the lease up to date, and calls `act` with it, the time and the claim.

@@ -119,9 +119,11 @@ impl LeadershipView {
         let _ = self.inner.control.progress().wait_for(|progress| progress.settled >= self.term).await;
     }
 
-    /// Returns when the candidate's task has ended. That repeats a release for a while, if no quorum has it.
-    pub async fn ended(&self) {
-        // The error says that it has.
-        let _ = self.inner.control.progress().wait_for(|_| false).await;
+    /// Completes when the candidate's task has ended. That repeats a release for a while, if no quorum has it.
+    /// **Drop this view before you wait**, because it keeps the task alive.
+    pub fn ended(&self) -> impl Future<Output = ()> + use<> {
+        let mut progress = self.inner.control.progress();
+        // The error says that it has ended.
+        async move { while progress.changed().await.is_ok() {} }
     }
 }

@@ -106,7 +106,8 @@ fn an_agent_that_ends_keeps_trying_to_release_its_locks() {
         candidate(world, 1);
         break_links(world, links(0, None), LinkFault::Reset, SECOND);
         agent.shutdown.cancel();
-        sleep(2 * SECOND).await;
+        timeout(2500 * MS, agent.ended.cancelled()).await.unwrap();
+        sleep(SECOND / 2).await;
         assert_eq!(holders(world).last(), Some(&1));
     });
 }
