@@ -97,7 +97,7 @@ pub fn like_redis(words: &[String], hello: &[(&str, &str)], memory: &str) -> Opt
         }
         ["SCRIPT", "LOAD", script] => bulk(redis::Script::new(script).get_hash()),
         ["INFO", "memory"] => bulk(memory),
-        ["INFO"] => bulk("redis_version:7.0.15\r\nrole:master\r\n"),
+        ["INFO"] | ["INFO", "server"] => bulk("redis_version:7.0.15\r\nrole:master\r\n"),
         ["SUBSCRIBE" | "UNSUBSCRIBE", ref channels @ ..] => {
             let kind = bulk(&words[0].to_ascii_lowercase());
             let confirmed = |channel: &&str| format!(">3\r\n{kind}{}:1\r\n", bulk(channel));
