@@ -305,34 +305,37 @@ tests:
               summary: There is no standby.
               description: At most one candidate of n/l is running and able to lead. If the leader ends, nobody may take over.
 
+  # Where the number of replicas is unknown, as for the sidecar, the alert first expects a standby for five minutes.
   - name: standbys that run, but cannot lead
     interval: 1m
     input_series:
-      - {series: 'quorate_is_leader{namespace="unhealthy",election="l",pod="a"}', values: '1x12'}
-      - {series: 'quorate_is_leader{namespace="unhealthy",election="l",pod="b"}', values: '0x12'}
-      - {series: 'quorate_set_able{namespace="unhealthy",election="l",pod="b"}', values: '0x12'}
+      - {series: 'quorate_is_leader{namespace="unhealthy",election="l",pod="a"}', values: '1x16'}
+      - {series: 'quorate_is_leader{namespace="unhealthy",election="l",pod="b"}', values: '0x16'}
+      - {series: 'quorate_set_able{namespace="unhealthy",election="l",pod="b"}', values: '0x16'}
       # These two have the series of version 0.2.0.
-      - {series: 'quorate_is_leader{namespace="inert",election="l",pod="a"}', values: '1x12'}
-      - {series: 'quorate_is_leader{namespace="inert",election="l",pod="b"}', values: '0x12'}
-      - {series: 'quorate_inert{namespace="inert",election="l",pod="b",reason="ttl"}', values: '1x12'}
-      - {series: 'quorate_is_leader{namespace="cut-off",election="l",pod="a"}', values: '1x12'}
-      - {series: 'quorate_is_leader{namespace="cut-off",election="l",pod="b"}', values: '0x12'}
-      - {series: 'quorate_quorum{namespace="cut-off",election="l",pod="b"}', values: '2x12'}
-      - {series: 'quorate_voter_up{namespace="cut-off",election="l",pod="b",voter="r1"}', values: '1x12'}
+      - {series: 'quorate_is_leader{namespace="inert",election="l",pod="a"}', values: '1x16'}
+      - {series: 'quorate_is_leader{namespace="inert",election="l",pod="b"}', values: '0x16'}
+      - {series: 'quorate_inert{namespace="inert",election="l",pod="b",reason="ttl"}', values: '1x16'}
+      - {series: 'quorate_is_leader{namespace="cut-off",election="l",pod="a"}', values: '1x16'}
+      - {series: 'quorate_is_leader{namespace="cut-off",election="l",pod="b"}', values: '0x16'}
+      - {series: 'quorate_quorum{namespace="cut-off",election="l",pod="b"}', values: '2x16'}
+      - {series: 'quorate_voter_up{namespace="cut-off",election="l",pod="b",voter="r1"}', values: '1x16'}
       # The leader is in another cluster.
-      - {series: 'quorate_is_leader{namespace="passive",election="l",pod="a"}', values: '0x12'}
-      - {series: 'quorate_set_able{namespace="passive",election="l",pod="a"}', values: '0x12'}
-      - {series: 'quorate_set_size{namespace="passive",election="l",pod="a"}', values: '1x12'}
-      - {series: 'quorate_set_leaderless{namespace="passive",election="l",pod="a"}', values: '0x12'}
-      - {series: 'quorate_paused{namespace="passive",election="l",pod="a"}', values: '0x12'}
+      - {series: 'quorate_is_leader{namespace="passive",election="l",pod="a"}', values: '0x16'}
+      - {series: 'quorate_set_able{namespace="passive",election="l",pod="a"}', values: '0x16'}
+      - {series: 'quorate_is_leader{namespace="passive",election="l",pod="b"}', values: '0x16'}
+      - {series: 'quorate_set_able{namespace="passive",election="l",pod="b"}', values: '0x16'}
+      - {series: 'quorate_set_size{namespace="passive",election="l",pod="a"}', values: '1x16'}
+      - {series: 'quorate_set_leaderless{namespace="passive",election="l",pod="a"}', values: '0x16'}
+      - {series: 'quorate_paused{namespace="passive",election="l",pod="a"}', values: '0x16'}
       # One of two standbys is enough.
-      - {series: 'quorate_is_leader{namespace="spare",election="l",pod="a"}', values: '1x12'}
-      - {series: 'quorate_is_leader{namespace="spare",election="l",pod="b"}', values: '0x12'}
-      - {series: 'quorate_is_leader{namespace="spare",election="l",pod="c"}', values: '0x12'}
-      - {series: 'quorate_set_able{namespace="spare",election="l",pod="c"}', values: '0x12'}
+      - {series: 'quorate_is_leader{namespace="spare",election="l",pod="a"}', values: '1x16'}
+      - {series: 'quorate_is_leader{namespace="spare",election="l",pod="b"}', values: '0x16'}
+      - {series: 'quorate_is_leader{namespace="spare",election="l",pod="c"}', values: '0x16'}
+      - {series: 'quorate_set_able{namespace="spare",election="l",pod="c"}', values: '0x16'}
     promql_expr_test:
       - expr: 'count by (namespace) (ALERTS{alertname="QuorateNoStandby",alertstate="firing"})'
-        eval_time: 11m
+        eval_time: 15m
         exp_samples:
           - {labels: '{namespace="unhealthy"}', value: 1}
           - {labels: '{namespace="inert"}', value: 1}
