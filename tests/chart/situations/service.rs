@@ -108,7 +108,11 @@ impl Service {
         let exec = |options: &[&str]| Launch::exec(&name, urls.clone(), self.ttl, options, &WORK);
         let launch = match self.way {
             Way::Run => {
-                machine.worker = Some(TcpListener::bind(machine.port.address()).unwrap());
+                // A child that another thread has just forked keeps the former listener open until it runs its program.
+                eventually("the worker listens", || {
+                    machine.worker = TcpListener::bind(machine.port.address()).ok();
+                    machine.worker.is_some()
+                });
                 Launch::new(&name, urls.clone(), self.ttl)
                     .flag("--health-tcp", &machine.port.address().to_string())
                     .flag("--health-interval", "1s")
