@@ -99,7 +99,9 @@ fn by_the_page_one_release_makes_singletons_of_labelled_workloads_in_two_namespa
     terminal.compare(&Shown::on("cluster.md", "all"), &billing);
 
     terminal.run("kubectl -n quorate scale deployment/leader-quorate-injector --replicas=0");
-    until_old_pods_are_gone(&release, "app.kubernetes.io/component=injector");
+    eventually("no injector is left", TEST_TIMEOUT, || {
+        release.get(&["pods", "--selector=app.kubernetes.io/component=injector"])["items"] == json!([])
+    });
     only_unlabelled_pods_start(&terminal, &shop, "failed calling webhook", 3);
     terminal.follow("helm uninstall");
     only_unlabelled_pods_start(&terminal, &shop, "no injector has given it a candidate", 4);
