@@ -175,7 +175,7 @@ impl Drop for Space {
         if std::thread::panicking() {
             self.tell();
             self.keep_logs();
-            eprintln!("the test {}", LAST_PANIC.take());
+            LAST_PANIC.with_borrow(|cause| eprintln!("the test {cause}"));
         }
         // The cluster finishes this while the next test runs. Voters would use their whole grace period to wait for each other.
         for what in [&["namespace", &self.name][..], &["pods", "--all", "--grace-period=1"]] {
