@@ -1,56 +1,24 @@
-//! How a leadership ends: the lease is released only after the work has stopped.
+//! How a leadership or a campaign ends without success. crates/sim tests the order of events.
 
-use quorate::{EndReason, Error, Leadership, Phase};
-use quorate_testkit::candidate::{Voters as Servers, boot, is_held, since};
+use quorate::{EndReason, Error};
+use quorate_testkit::candidate::{Voters as Servers, boot, eventually};
 
 use crate::{TTL, block_on, candidate, connect, elected, soon};
 
-/// Two programs, the first of which leads, and the campaign of the second.
-struct Pair {
-    servers: Servers,
-    first: quorate::Election,
-    leadership: Leadership,
-    second: tokio::task::JoinHandle<(quorate::Election, Leadership)>,
-}
-
-impl Pair {
-    async fn new(servers: Servers) -> Self {
-        let mut first = candidate("first").start(&connect(&servers)).unwrap();
-        let leadership = elected(&mut first).await;
-        let mut second = candidate("second").start(&connect(&servers)).unwrap();
-        let second = tokio::spawn(async move {
-            let leadership = second.campaign().await.unwrap();
-            (second, leadership)
-        });
-        Self { servers, first, leadership, second }
-    }
-}
-
 #[test]
-fn the_lease_is_released_when_the_last_part_of_the_work_has_let_go_and_not_before() {
+fn work_that_asks_before_each_act_is_told_in_time_and_for_good() {
     let servers = Servers::experienced(3, TTL);
     block_on(async {
-        let Pair { servers, leadership, second, first } = Pair::new(servers).await;
-        let term = leadership.term();
-        let part = leadership.clone();
-        let resigning = tokio::spawn(leadership.resign());
-        assert_eq!(soon(part.wait()).await, EndReason::Resigned);
-
-        // Longer than any lease lasts without renewal.
-        let begun = boot();
-        tokio::time::sleep(TTL * 3 / 2).await;
-        assert!(part.holds() && !part.remaining().is_zero(), "renewed while the work stops");
-        assert!(!resigning.is_finished() && !second.is_finished());
-        assert!(is_held(&servers.servers[0]));
-
-        let let_go = boot();
-        drop(part);
-        soon(resigning).await.unwrap();
-        assert_eq!(first.status().phase, Phase::Resigned);
-        let (_second, next) = soon(second).await.unwrap();
-        assert!(next.term() > term);
-        assert!(since(let_go) < since(begun));
-        soon(next.resign()).await;
+        // Twice the time to be told in: the machine may be busy.
+        let mut election = candidate("alone").ttl(TTL * 2).start(&connect(&servers)).unwrap();
+        let leadership = elected(&mut election).await;
+        assert!(leadership.may_work());
+        servers.stop(1..3);
+        eventually("the work must stop", || !leadership.may_work());
+        assert!(leadership.holds(), "there is time to stop in");
+        servers.resume(1..3);
+        assert_eq!(soon(leadership.wait()).await, EndReason::Lapsed);
+        assert!(!leadership.may_work());
     });
 }
 

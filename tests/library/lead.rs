@@ -1,10 +1,9 @@
 //! `Election::lead`: work that runs whenever the program leads.
 
 use std::future::pending;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use quorate::{Election, EndReason, Leadership};
+use quorate::{Election, EndReason};
 use quorate_testkit::candidate::Voters as Servers;
 use tokio::sync::mpsc::unbounded_channel;
 
@@ -13,32 +12,6 @@ use crate::{LONG_TTL, block_on, connect, elected, soon};
 /// Nothing that waits for its lease to expire ends within a test.
 fn lasting(identity: &str, servers: &Servers) -> Election {
     Election::builder("orders").ttl(LONG_TTL).identity(identity).start(&connect(servers)).unwrap()
-}
-
-#[test]
-fn work_that_must_stop_is_not_polled_again() {
-    let servers = Servers::experienced(3, LONG_TTL);
-    block_on(async {
-        let mut election = lasting("alone", &servers);
-        let calls = &AtomicUsize::new(0);
-        let work = |leadership: Leadership| async move {
-            // Often, because `select!` polls in a random order.
-            if calls.fetch_add(1, Ordering::SeqCst) < 20 {
-                let stop = leadership.clone();
-                tokio::spawn(stop.resign());
-                loop {
-                    tokio::task::yield_now().await;
-                    if !leadership.may_work() {
-                        // It may have become false since this poll began, but not before.
-                        tokio::task::yield_now().await;
-                        panic!("polled after it had to stop");
-                    }
-                }
-            }
-        };
-        soon(election.lead(work)).await.unwrap();
-        assert_eq!(calls.load(Ordering::SeqCst), 21);
-    });
 }
 
 #[test]

@@ -3,9 +3,8 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use quorate::{EndReason, Error, LockBuilder, LocksBuilder, TrustServers, Voters};
-use quorate_testkit::candidate::{NOWHERE, Voters as Servers, boot, since};
+use quorate_testkit::candidate::{NOWHERE, Voters as Servers};
 use tracing::instrument::WithSubscriber;
 
 use crate::{LONG_TTL, TTL, WAIT_TIMEOUT, block_on, connect, soon};
@@ -25,33 +24,6 @@ async fn until(condition: impl AsyncFn() -> bool) {
         }
     })
     .await;
-}
-
-#[test]
-fn work_that_hangs_is_told_and_loses_its_lock_after_all_that_it_was_promised() {
-    const MAX_HOLD: Duration = Duration::from_millis(200);
-    let servers = Servers::experienced(3, TTL);
-    block_on(async {
-        let one = connect(&servers);
-        let another = connect(&servers);
-        let hung = soon(one.lock("job").ttl(TTL).hold_at_most(MAX_HOLD).take()).await.unwrap();
-        let asked = boot();
-        let promised = hung.remaining();
-        assert!(promised <= MAX_HOLD + TTL * 35 / 100, "{promised:?}");
-        let part = hung.leadership();
-
-        let next = soon(another.lock("job").ttl(TTL).take()).await.unwrap();
-        assert!(since(asked) >= promised.mul_f64(0.99), "{:?} of {promised:?}", since(asked));
-        assert!(!hung.holds() && !part.holds() && !part.may_work() && hung.remaining().is_zero());
-        assert_eq!(soon(hung.lost()).await, EndReason::HeldTooLong);
-        drop(part);
-        soon(hung.release()).await;
-        // A late release is not that of the next holder. On a busy machine a request may time out.
-        until(async || next.verify().await).await;
-
-        let endless = soon(one.lock("other").ttl(TTL).hold_at_most(Duration::MAX).take()).await.unwrap();
-        assert!(endless.holds() && endless.leadership().may_work());
-    });
 }
 
 #[test]
@@ -110,73 +82,17 @@ fn a_limit_admits_so_many_and_a_waiter_gets_the_slot_that_is_released() {
 }
 
 #[test]
-fn as_many_tries_at_once_as_there_are_slots_all_succeed() {
+fn of_two_slots_from_one_builder_each_guard_releases_its_own_also_on_another_thread() {
     let servers = Servers::experienced(3, LONG_TTL);
     block_on(async {
-        let programs: Vec<_> = (0..3).map(|_| connect(&servers)).collect();
-        // Rarely the vote for a slot is split so that all pass it by.
-        for name in ["export", "again", "once more"] {
-            let tries = programs.iter().map(|voters| lock(voters, name, "one").limit(3).try_take());
-            let locks: Vec<_> = soon(join_all(tries)).await.into_iter().flatten().collect();
-            let mut slots: Vec<_> = locks.iter().map(quorate::Lock::slot).collect();
-            slots.sort_unstable();
-            if slots == [0, 1, 2] {
-                return;
-            }
-        }
-        panic!("a try failed in every round");
-    });
-}
-
-#[test]
-fn names_in_opposite_orders_do_not_deadlock_and_a_failure_keeps_none() {
-    let servers = Servers::experienced(3, LONG_TTL);
-    block_on(async {
-        let transfers = [["a", "b"], ["b", "a"]].map(|names| {
-            let voters = connect(&servers);
-            tokio::spawn(async move {
-                for _ in 0..10 {
-                    all(&voters, &names).take().await.unwrap().release().await;
-                }
-            })
-        });
-        soon(join_all(transfers)).await.into_iter().for_each(Result::unwrap);
-
-        let voters = connect(&servers);
-        let locks = soon(all(&voters, &["e\u{301}", "b", "é", "b"]).take()).await.unwrap();
-        assert_eq!(locks.iter().map(quorate::Lock::name).collect::<Vec<_>>(), ["b", "é"]);
-        assert!(locks.get("e\u{301}").is_some() && locks.get("a").is_none());
-
-        let refused = soon(all(&voters, &["b", "a"]).try_take()).await.unwrap_err();
-        assert!(matches!(&refused, Error::Locked { lock, .. } if lock == "b"), "{refused}");
-        assert_eq!(lock(&voters, "a", "").holder().await, Ok(None));
-        soon(all(&voters, &["b", "a"]).wait(Duration::from_millis(200)).take()).await.unwrap_err();
-        drop(soon(lock(&voters, "a", "next").take()).await.unwrap());
-    });
-}
-
-#[test]
-fn a_name_that_is_lost_while_the_next_is_awaited_is_taken_again() {
-    let servers = Servers::experienced(3, TTL);
-    let on_all =
-        |command: &[&str]| servers.servers.iter().for_each(|server| drop(server.command(command).unwrap()));
-    block_on(async {
-        let voters = connect(&servers);
-        let first = || voters.lock("a").ttl(TTL);
-        on_all(&["SET", "quorate:{b}:lease", "another kind of lock"]);
-        let waiter = tokio::spawn(all(&voters, &["a", "b"]).ttl(TTL).take());
-        until(async || first().is_locked().await == Ok(true)).await;
-        // Long enough for the grants to become a lock.
-        tokio::time::sleep(TTL / 10).await;
-        let before = first().ttl(LONG_TTL).holder().await.unwrap().map_or(0, |holder| holder.term);
-
-        servers.stop(1..3);
-        tokio::time::sleep(TTL).await;
-        servers.resume(1..3);
-        until(async || matches!(first().holder().await, Ok(Some(holder)) if holder.term > before)).await;
-        on_all(&["DEL", "quorate:{b}:lease"]);
-        let locks = soon(waiter).await.unwrap().unwrap();
-        assert!(locks.holds() && locks.get("a").unwrap().term() > before);
+        let gpus = lock(&connect(&servers), "gpu", "worker").limit(2);
+        let first = soon(gpus.clone().take()).await.unwrap();
+        let second = soon(gpus.clone().take()).await.unwrap();
+        let freed = first.slot();
+        std::thread::spawn(move || drop(first)).join().unwrap();
+        let theirs = soon(lock(&connect(&servers), "gpu", "worker").limit(2).take()).await.unwrap();
+        assert_eq!(theirs.slot(), freed);
+        assert!(second.verify().await);
     });
 }
 

@@ -1,8 +1,6 @@
 //! The library as a program uses it: through its public surface, against real servers.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where something is not what it must be")]
 
-mod asking;
-mod cancelled;
 mod example;
 mod former_voters;
 mod from_env;

@@ -129,18 +129,3 @@ fn candidates_of_one_election_in_one_process_take_turns_and_never_lead_together(
         }
     });
 }
-
-/// The driver draws the proposal when it sends a poll, and a voter takes the first one as the name of its memory.
-#[test]
-fn each_new_memory_of_a_voter_gets_an_instance_of_its_own() {
-    let mut servers = Servers::experienced(3, TTL);
-    block_on(async {
-        let _election = candidate("first").start(&connect(&servers)).unwrap();
-        let instances = [(); 2].map(|()| {
-            servers.servers[0].restart(RestartData::Empty).unwrap();
-            eventually("it has a new memory", || !field(&servers.servers[0], ":instance").is_empty());
-            field(&servers.servers[0], ":instance")
-        });
-        assert_ne!(instances[0], instances[1]);
-    });
-}

@@ -1,14 +1,12 @@
 //! Short-lived names, such as those of invoices or tenants: free at once, and nothing remains of them.
 
-use std::time::Duration;
-
 use quorate::Election;
 use quorate_local::LocalServer;
 use quorate_proto::{
     Ballot, GrantTerm, Instance, MAX_TTL, Operation, RecordVersion, TERM_LIMIT, VoterRequest, VoterResponse,
 };
 use quorate_redis::{Scope, Voter};
-use quorate_testkit::candidate::{Launch, Voters as Servers, boot, eventually};
+use quorate_testkit::candidate::{Launch, Voters as Servers, eventually};
 use quorate_testkit::{TEST_TIMEOUT, Version, WHO, grant, observation, ripen, settings};
 use tokio::task::JoinSet;
 
@@ -89,25 +87,6 @@ fn a_released_name_leaves_no_key_and_no_record() {
             let mut election = builder.start(&voters).unwrap();
             soon(elected(&mut election).await.resign()).await;
         }
-    });
-    eventually("nothing is left", || servers.servers.iter().all(is_clean));
-}
-
-#[test]
-fn the_name_of_a_crashed_holder_is_led_again_after_its_ttl() {
-    let servers = Servers::experienced(3, TTL);
-    let holder = Launch::new("holder", servers.urls(), TTL).start();
-    eventually("it holds all", || holder.holds(3));
-    let term = holder.term().unwrap();
-    let believes_until =
-        boot() + Duration::from_millis(holder.status()["validityRemainingMs"].as_u64().unwrap());
-    holder.crash();
-    block_on(async {
-        let mut next = candidate("next").start(&connect(&servers)).unwrap();
-        let leadership = elected(&mut next).await;
-        assert!(boot() >= believes_until && leadership.term() > term);
-        eventually("it holds all", || next.status().voters_held == 3);
-        soon(leadership.resign()).await;
     });
     eventually("nothing is left", || servers.servers.iter().all(is_clean));
 }

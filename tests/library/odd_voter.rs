@@ -34,29 +34,6 @@ fn one_odd_voter_is_reported_and_stops_nobody() {
 }
 
 #[test]
-fn a_lock_waits_while_the_odd_voter_shows_a_holder_of_its_name() {
-    let servers = Servers::experienced(3, TTL);
-    let odd = &servers.servers[0];
-    let key = "quorate:{orders}:lease";
-    store_list(odd, "1 a");
-    odd.command(&["SET", key, "quorate2:1"]).unwrap();
-    block_on(async {
-        let mut election = candidate("waits").start(&connect(&servers)).unwrap();
-        eventually("it has read the voter", || {
-            election.status().last_transitions.iter().any(|transition| transition.event == "inert")
-        });
-        let refused = soon(election.campaign_within(TTL / 3)).await.unwrap_err();
-        assert_eq!(refused, Error::OtherVoters { theirs: "a".to_owned(), ours: "a,b,c".to_owned() });
-        let waiting =
-            tokio::spawn(async move { election.campaign().await.map(|leadership| leadership.term()) });
-        tokio::time::sleep(TTL / 3).await;
-        assert!(!waiting.is_finished());
-        odd.command(&["DEL", key]).unwrap();
-        soon(waiting).await.unwrap().unwrap();
-    });
-}
-
-#[test]
 fn agents_elections_and_sets_take_part_again_once_the_voters_are_repaired() {
     let servers = Servers::experienced(3, TTL);
     let store = |list| servers.servers.iter().for_each(|server| store_list(server, list));

@@ -1,11 +1,9 @@
 //! Those who wait for a lock take turns: programs, tasks of one program, and `exec`. crates/sim tests the order of programs.
 
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use futures_util::FutureExt;
 use nix::sys::signal::{Signal, kill};
-use quorate::{Error, Lock, LockBuilder, Voters};
+use quorate::{LockBuilder, Voters};
 use quorate_local::LocalServer;
 use quorate_testkit::candidate::{Agent, Launch, Voters as Servers, children};
 use tokio::task::JoinHandle;
@@ -48,39 +46,6 @@ async fn terms(waiters: Vec<JoinHandle<u64>>) -> Vec<u64> {
     futures_util::future::try_join_all(waiters).await.unwrap()
 }
 
-#[test]
-fn tasks_of_one_program_wait_in_that_program_in_their_order_and_are_told_who_holds() {
-    let servers = Servers::experienced(3, TTL);
-    block_on(async {
-        let voters = connect(&servers);
-        let held = lock(&connect(&servers)).identity("another").take().await.unwrap();
-        let order = Arc::new(Mutex::new(Vec::new()));
-        let work = async |number: usize| {
-            let lock: Lock = lock(&voters).take().await.unwrap();
-            order.lock().unwrap().push(number);
-            lock.release().await;
-        };
-        let mut tasks = Vec::new();
-        let given_up = Box::pin(work(99));
-        for number in 0..50 {
-            let mut task = Box::pin(work(number));
-            assert!(task.as_mut().now_or_never().is_none());
-            tasks.push(task);
-        }
-        assert!(tokio::time::timeout(Duration::from_millis(1), given_up).await.is_err());
-        until(|| queued(&servers.servers) >= 1).await;
-        let is_notified = async || {
-            let refused = lock(&voters).wait(Duration::from_millis(50)).take().await.unwrap_err();
-            matches!(refused, Error::Locked { holder: Some(holder), .. } if holder.identity.as_deref() == Some("another"))
-        };
-        soon(async { while !is_notified().await {} }).await;
-        assert!(queued(&servers.servers) <= servers.servers.len(), "one of them has a place");
-        held.release().await;
-        soon(futures_util::future::join_all(tasks)).await;
-        assert_eq!(*order.lock().unwrap(), (0..50).collect::<Vec<_>>());
-    });
-}
-
 fn exec(servers: &Servers, identity: &str, ttl: Duration) -> Agent {
     let options = ["--acquire-timeout", "5m", "--on-exit", "exit"];
     Launch::exec(identity, servers.urls(), ttl, &options, &["true"]).start()
@@ -112,27 +77,6 @@ fn a_waiter_that_is_stopped_or_killed_is_passed_over_and_the_stopped_one_still_g
         taken.unwrap();
         assert_eq!(stopped.ended().0, Some(0));
     });
-}
-
-#[test]
-fn a_lease_key_at_the_voter_of_the_queue_alone_does_not_hide_a_stopped_or_killed_waiter() {
-    // A stopped one is noticed by polls.
-    for (signal, ttl) in [(Signal::SIGKILL, TTL), (Signal::SIGSTOP, Duration::from_secs(20))] {
-        let servers = Servers::experienced(3, ttl);
-        servers.servers[0].command(&["SET", "quorate:{orders}:lease", "another"]).unwrap();
-        block_on(async {
-            let held = lock(&connect(&servers)).ttl(ttl).take().await.unwrap();
-            let first = exec(&servers, "first", ttl);
-            until(|| queued(&servers.servers) >= 1).await;
-            let second = waiter(lock(&connect(&servers)).ttl(ttl));
-            until(|| queued(&servers.servers) >= 2).await;
-            signal_all(&first, signal);
-            held.release().await;
-            let taken = second.await;
-            signal_all(&first, Signal::SIGKILL);
-            taken.unwrap();
-        });
-    }
 }
 
 #[test]

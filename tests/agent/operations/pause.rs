@@ -1,17 +1,17 @@
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate_local::{LocalServer, RestartData};
+use quorate_local::RestartData;
 use quorate_testkit::candidate::{
-    Agent, LETTERS, Launch, Voters, boot, count, eventually, lines, since, throughout,
+    Agent, LETTERS, Launch, Voters, boot, count, eventually, since, throughout,
 };
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::onlookers::Onlookers;
 use quorate_testkit::process;
 
 use super::{
-    ANN, LONG_TTL, NOTES, TTL, candidate, done, has_wishes, knows, led_by, line, line_at, quorate,
-    quorate_without, slow_to_stop,
+    ANN, LONG_TTL, TTL, candidate, done, has_wishes, knows, led_by, line, line_at, quorate, quorate_without,
+    slow_to_stop,
 };
 
 #[test]
@@ -184,21 +184,6 @@ fn a_pause_that_somebody_else_ends_meanwhile_says_so() {
     assert!(paused.code == Some(75) && paused.err.contains("somebody has ended the pause"), "{paused:?}");
 }
 
-/// A candidate that starts looks for a pause first.
-#[test]
-fn a_silent_voter_does_not_delay_the_first_attempt() {
-    const VOTER_TIMEOUT: Duration = Duration::from_secs(10);
-    let voters = Voters::experienced(3, VOTER_TIMEOUT * 6);
-    voters.stop(0..1);
-    let begun = boot();
-    let agent = Launch::new("agent", voters.urls(), VOTER_TIMEOUT * 6)
-        .environment("QUORATE_TIMING_VOTER_TIMEOUT", "10s")
-        .start();
-    eventually("it leads", || agent.leads());
-    assert!(since(begun) < VOTER_TIMEOUT, "{:?}", since(begun));
-    voters.resume(0..1);
-}
-
 #[test]
 fn what_too_few_voters_take_is_reported() {
     let voters = Voters::experienced(3, TTL);
@@ -209,45 +194,6 @@ fn what_too_few_voters_take_is_reported() {
     assert!(refused.code == Some(69) && refused.err.contains("may not hear of it; try again"), "{refused:?}");
     let unsure = quorate_without((2, "hscan"), "pause", &voters, &["--for=1h", "--all"]);
     assert!(unsure.code == Some(75) && unsure.err.contains("work may still be stopping"), "{unsure:?}");
-}
-
-/// By then the voters have nothing of the first one any more, and the candidates remember it.
-#[test]
-fn candidates_that_have_seen_a_pause_end_obey_the_next_one() {
-    let voters = Voters::experienced(3, TTL);
-    let agents = ["one", "two"].map(|identity| candidate(identity, &voters, TTL));
-    // Of notes with the same number the one whose text comes later in the alphabet would count.
-    for (count, reason) in [(1, "--reason=z"), (2, "--reason=a")] {
-        eventually("somebody leads", || agents.iter().any(Agent::leads));
-        let paused = quorate("pause", &voters, &["--for=4s", reason]);
-        assert_eq!(paused.code, Some(0), "{paused:?}");
-        for agent in &agents {
-            eventually("it knows", || agent.status()["phase"] == "paused");
-        }
-        eventually("the pause has ended", || !voters.servers.iter().any(has_wishes));
-        for agent in &agents {
-            let logged = || lines(&agent.log(), "paused: nobody leads").len();
-            eventually("it has logged the pause", || logged() >= count);
-            assert_eq!(logged(), count);
-        }
-    }
-}
-
-#[test]
-fn a_voter_that_was_away_when_a_pause_ended_does_not_bring_it_back() {
-    let voters = Voters::experienced(3, TTL);
-    let agent = candidate("agent", &voters, TTL);
-    eventually("a leader", || agent.leads());
-    assert_eq!(quorate("pause", &voters, &["--for=1h"]).code, Some(0));
-    voters.stop(2..3);
-    let resumed = quorate("resume", &voters, &[]);
-    assert!(resumed.code == Some(0) && resumed.err.starts_with("quorate: c: "), "{resumed:?}");
-    eventually("it leads again", || agent.leads());
-    let term = agent.term();
-    voters.resume(2..3);
-    let says = |server: &LocalServer| server.command(&["GET", NOTES]).unwrap();
-    eventually("a candidate tells it", || says(&voters.servers[2]).contains(r#"\"wish\":null"#));
-    agent.still_leads(term);
 }
 
 #[test]

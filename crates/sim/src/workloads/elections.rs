@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use quorate_library::{Assignment, Election, Elections, Leadership};
+use quorate_library::{Assignment, Election, Elections, ElectionsBuilder, Leadership};
 use tokio::sync::watch;
 
 use super::{NAME, Waiting, connect, work};
@@ -28,11 +28,20 @@ pub async fn candidate(process: Arc<Process>, priority: u16) {
 }
 
 /// A member of a set whose names change.
-pub async fn set_member(process: Arc<Process>, priority: u16, mut names: watch::Receiver<Vec<String>>) {
+pub async fn set_member(process: Arc<Process>, priority: u16, names: watch::Receiver<Vec<String>>) {
     process.world.history().priorities.insert(process.number, priority);
     process.world.history().is_set = true;
     let builder = Elections::builder(names.borrow().clone());
     let builder = builder.each(|election| election.identity(process.identity()).priority(priority));
+    lead_assignments(process, builder, names).await;
+}
+
+/// Works for each name that a set assigns, until the shutdown.
+pub async fn lead_assignments(
+    process: Arc<Process>,
+    builder: ElectionsBuilder,
+    mut names: watch::Receiver<Vec<String>>,
+) {
     let mut elections = builder.start(&connect(&process)).unwrap();
     let mut waiting = BTreeMap::new();
     let mut working = FuturesUnordered::new();

@@ -5,23 +5,12 @@ use std::future::pending;
 
 use futures_util::FutureExt;
 use quorate_host::{clock, task};
-use quorate_library::{Election, Error, Leadership};
+use quorate_library::Error;
 use quorate_proto::{EndReason, Moment};
 use quorate_runtime::Phase;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
 use super::*;
-
-/// With connections of its own, as another program would have.
-fn election(process: &Process, identity: &str) -> Election {
-    Election::builder(NAME).identity(identity).start(&connect(process)).unwrap()
-}
-
-async fn leading(process: &Process) -> (Election, Leadership) {
-    let mut election = election(process, "first");
-    let leadership = election.campaign().await.unwrap();
-    (election, leadership)
-}
 
 /// The next leader's term, and when it was elected.
 async fn successor(mut election: Election) -> (u64, Moment) {
@@ -31,10 +20,25 @@ async fn successor(mut election: Election) -> (u64, Moment) {
     elected
 }
 
-fn stall_majority(process: &Process) {
-    for voter in 1..3 {
-        break_links(&process.world, links(None, voter), LinkFault::RequestsHeld, 7 * SECOND);
-    }
+#[test]
+fn the_lease_is_released_when_the_last_part_of_the_work_has_let_go_and_not_before() {
+    run_program(async |process| {
+        let (first, leadership) = leading(&process).await;
+        let second = task::spawn(successor(election(&process, "second")));
+        let term = leadership.term();
+        let part = leadership.clone();
+        let resigning = task::spawn(leadership.resign());
+        assert_eq!(part.wait().await, EndReason::Resigned);
+        sleep(TTL * 3 / 2).await;
+        assert!(part.holds() && !resigning.is_finished(), "it is renewed while the work stops");
+
+        let let_go = clock::now().at;
+        drop(part);
+        resigning.await.unwrap();
+        assert_eq!(first.status().phase, Phase::Resigned);
+        let (next_term, elected) = second.await.unwrap();
+        assert!(next_term > term && let_go.is_before(elected) && elected.is_before(let_go.plus(100 * MS)));
+    });
 }
 
 #[test]
@@ -71,7 +75,7 @@ fn while_it_is_held_nobody_campaigns_again_and_then_the_next_term_is_larger() {
 fn when_renewals_fail_the_work_is_told_while_there_is_time_and_the_leadership_does_not_come_back() {
     run_program(async |process| {
         let (mut election, leadership) = leading(&process).await;
-        stall_majority(&process);
+        stall_majority(&process.world, 7 * SECOND);
         assert!(!leadership.verify().await, "silence is not agreement");
         assert_eq!(leadership.wait().await, EndReason::Lapsed);
         let left = leadership.remaining();
@@ -165,7 +169,7 @@ fn work_that_never_asks_is_dropped_while_the_lease_lasts_and_begun_again_in_a_la
             election.lead(work).await
         });
         let term = terms.recv().await.unwrap();
-        stall_majority(&process);
+        stall_majority(&process.world, 7 * SECOND);
         assert_eq!(ends.recv().await, Some(true));
         assert!(terms.recv().await.unwrap() > term);
     });
@@ -189,8 +193,31 @@ fn only_work_that_returns_by_itself_ends_it_and_the_lease_is_released_by_then() 
         };
         assert_eq!(election(&process, "alone").lead(work).await, Ok(2));
         for voter in 0..3 {
-            assert_eq!(process.world.redis(voter, &["EXISTS", "quorate:{orders}:lease"]), ":0\r\n");
+            assert!(!has_lease_key(&process.world, voter));
         }
+    });
+}
+
+#[test]
+fn work_that_must_stop_is_not_polled_again() {
+    run_program(async |process| {
+        let mut calls = 0;
+        let work = |leadership: Leadership| {
+            calls += 1;
+            // Often, because `select!` polls in a random order.
+            let has_to_stop = calls <= 20;
+            async move {
+                if has_to_stop {
+                    task::spawn(leadership.clone().resign());
+                    loop {
+                        tokio::task::yield_now().await;
+                        assert!(leadership.may_work());
+                    }
+                }
+            }
+        };
+        election(&process, "alone").lead(work).await.unwrap();
+        assert_eq!(calls, 21);
     });
 }
 

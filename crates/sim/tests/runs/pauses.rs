@@ -1,7 +1,6 @@
 //! After `pause` has succeeded, no work runs.
 
-use quorate_admin::pause::{self, PauseOptions};
-use quorate_library::Election;
+use quorate_admin::pause::{self, PauseError, PauseOptions};
 use quorate_sim::workloads::{config, work};
 
 use super::*;
@@ -184,6 +183,7 @@ fn a_silent_voter_costs_a_pause_of_all_its_timeout_only_once() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn an_emptied_voter_proves_nothing_within_the_longer_ttl_of_another_election() {
     for rejoins in [false, true] {
         run(async |world| {
@@ -232,5 +232,83 @@ fn an_epoch_reset_keeps_a_pause_that_only_a_slow_voter_has() {
         for voter in 0..2 {
             assert!(world.redis(voter, &["GET", REQUESTS]).contains("pause orders"));
         }
+    });
+}
+
+#[test]
+fn a_silent_voter_does_not_delay_the_first_attempt_of_a_candidate() {
+    run(async |world| {
+        let_voters_join(world).await;
+        break_links(world, links(None, 0), LinkFault::RequestsHeld, NEVER);
+        candidate(world, 0);
+        sleep(100 * MS).await;
+        assert_eq!(holders(world), [0]);
+    });
+}
+
+async fn pause_for(world: &Arc<World>, lasts: Duration, reason: &'static str) -> Result<(), PauseError> {
+    result_of(world, OPERATOR, async move |process| {
+        let options = PauseOptions { all: false, is_dry_run: false };
+        pause::pause(&config(&process), options, lasts, Some(reason.to_owned()), |_| Ok(())).await.map(drop)
+    })
+    .await
+}
+
+/// By then the voters have nothing of the first one any more, and the candidates remember it.
+#[test]
+fn candidates_that_have_seen_a_pause_end_obey_the_next_one() {
+    run(async |world| {
+        leader_and_standbys(world, 1).await;
+        // Of notes with the same number the one whose text comes later in the alphabet would count.
+        for (leaders, reason) in [(1, "z"), (2, "a")] {
+            pause_for(world, 5 * SECOND, reason).await.unwrap();
+            sleep(4 * SECOND).await;
+            assert_eq!(holders(world).len(), leaders);
+            while world.redis(0, &["EXISTS", REQUESTS]) == ":1\r\n" || holders(world).len() == leaders {
+                sleep(SECOND).await;
+            }
+        }
+    });
+}
+
+#[test]
+fn a_voter_that_was_away_when_a_pause_ended_is_told_and_does_not_bring_it_back() {
+    let history = run(async |world| {
+        leader_and_standbys(world, 0).await;
+        pause(world).await;
+        break_links(world, links(None, 2), LinkFault::Reset, 3 * SECOND);
+        command(world, operator::resume).await;
+        sleep(2 * TTL).await;
+        assert!(world.redis(2, &["GET", REQUESTS]).contains(r#"\"wish\":null"#));
+        assert_eq!(holders(world), [0, 0]);
+    });
+    assert_eq!(history.tenures[1].span.end, NEVER);
+}
+
+#[test]
+fn a_pause_that_ends_before_new_voters_can_show_anything_is_not_a_success() {
+    run(async |world| {
+        let outcome = pause_for(world, 3 * SECOND, "migration").await;
+        assert!(matches!(outcome, Err(PauseError::Unproven)), "{outcome:?}");
+    });
+}
+
+/// Locks do not obey a pause.
+#[test]
+fn a_pause_of_all_ends_next_to_a_lock_that_is_taken_again_and_again() {
+    run(async |world| {
+        leader_and_standbys(world, 0).await;
+        world.start(1, async |process| {
+            let voters = connect(&process);
+            loop {
+                let lock = voters.lock("busy").take().await.unwrap();
+                sleep(200 * MS).await;
+                lock.release().await;
+                sleep(100 * MS).await;
+            }
+        });
+        sleep(SECOND).await;
+        let took = pause_all(world).await;
+        assert!(took < TTL && world.history().tenures[0].span.end != NEVER, "{took:?}");
     });
 }

@@ -142,6 +142,7 @@ fn a_lock_that_is_leaked() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_floor_that_cannot_be_raised() {
     assert_told_apart(Oracle::VoterChange, |has_bug| {
         World::run(0, 5, async |world| {

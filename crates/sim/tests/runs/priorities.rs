@@ -1,6 +1,5 @@
 //! Preferred candidates, and failback.
 
-use quorate_library::Election;
 use quorate_sim::workloads::work;
 
 use super::*;
@@ -102,4 +101,20 @@ fn a_preferred_leader_that_crashes_does_not_get_the_lease_back() {
         assert_eq!(holders(world), [0, 1]);
     });
     assert_eq!(history.tenures[1].span.end, NEVER);
+}
+
+/// Or the maintenance of the preferred site would be undone at once.
+#[test]
+fn a_leader_that_an_operator_chose_is_not_replaced_by_a_higher_priority() {
+    run(async |world| {
+        leader_with_failback(world, SECOND).await;
+        let low = candidate(world, 1);
+        sleep(SECOND).await;
+        command(world, |process| operator::switch_over(process, 1)).await;
+        sleep(3 * TTL).await;
+        assert_eq!(holders(world), [0, 1]);
+        low.shutdown.cancel();
+        sleep(SECOND).await;
+        assert_eq!(holders(world), [0, 1, 0]);
+    });
 }

@@ -1,5 +1,8 @@
 //! Programs that wait for a lock take turns.
 
+use std::cell::RefCell;
+
+use futures_util::future::join_all;
 use quorate_library::{LockBuilder, Voters};
 use quorate_sim::workloads::work;
 
@@ -77,6 +80,46 @@ fn a_program_that_takes_a_lock_again_does_not_pass_a_waiter_that_is_further_away
             holder_and_waiters(world, limit, 1).await.shutdown.cancel();
             sleep(2 * SECOND).await;
             assert_eq!(holders(world), [1, 0]);
+        });
+    }
+}
+
+#[test]
+fn tasks_of_one_program_wait_in_that_program_in_their_order_and_are_told_who_holds() {
+    run_program(async |process| {
+        let held = connect(&process).lock(NAME).identity("another").take().await.unwrap();
+        let voters = connect(&process);
+        let order = RefCell::new(Vec::new());
+        let take = async |number: u32| {
+            sleep(number * MS).await;
+            let lock = voters.lock(NAME).take().await.unwrap();
+            order.borrow_mut().push(number);
+            lock.release().await;
+        };
+        let giving_up = async {
+            timeout(30 * MS, take(20)).await.unwrap_err();
+            sleep(SECOND).await;
+            let refused = voters.lock(NAME).wait(50 * MS).take().await.unwrap_err();
+            assert!(refused.to_string().contains("is locked by another"), "{refused}");
+            let queue = process.world.redis(0, &["GET", "quorate:{orders}:queue"]);
+            assert_eq!(queue.matches(' ').count(), 1, "one of them has a place: {queue}");
+            held.release().await;
+        };
+        tokio::join!(join_all((0..20).map(take)), giving_up);
+        assert!(order.take().into_iter().eq(0..20));
+    });
+}
+
+#[test]
+fn a_lease_key_at_the_voter_of_the_queue_alone_does_not_hide_a_stalled_or_killed_waiter() {
+    for fault in [Fault::Kill(1), Fault::Stall(1)] {
+        run(async |world| {
+            set_foreign_key(world, 0, NAME);
+            let holder = holder_and_waiters(world, 1, 2).await;
+            fault.inject(world, NEVER);
+            holder.shutdown.cancel();
+            sleep(3 * SECOND).await;
+            assert!(holders(world).contains(&2), "{fault:?}");
         });
     }
 }

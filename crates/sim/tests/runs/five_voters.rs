@@ -1,0 +1,112 @@
+//! Failures of other Redlock libraries, on their usual five voters. tests/agent/redlock_failures.rs lists them all.
+
+use super::*;
+
+fn run_on_five(script: impl AsyncFnOnce(&Arc<World>)) {
+    assert_no_loss(&run_with_voters(5, script));
+}
+
+/// Ends the leader so often, and starts its host's next candidate. Returns the longest time without a leader.
+async fn longest_handover(world: &Arc<World>, count: usize) -> Duration {
+    for _ in 0..count {
+        let leader = *holders(world).last().unwrap();
+        Fault::Shutdown(leader).inject(world, MS);
+        sleep(SECOND).await;
+        candidate(world, leader);
+        sleep(SECOND).await;
+    }
+    let history = world.history();
+    assert_eq!(history.tenures.len(), count + 1);
+    history.tenures.windows(2).map(|pair| pair[1].span.start.saturating_sub(pair[0].span.end)).max().unwrap()
+}
+
+/// A split vote waits out the ttl: with node-redlock 12 of 120 rounds took over 1 s at ttl 3 s.
+#[test]
+fn of_ten_handovers_among_three_standbys_none_waits_for_the_ttl() {
+    run_on_five(async |world| {
+        leader_and_standbys(world, 3).await;
+        let longest = longest_handover(world, 10).await;
+        assert!(longest < SECOND / 2, "{longest:?}");
+    });
+}
+
+/// One hung voter slows every operation: 501 ms with rslock, 5 s with redlock-universal, for ever with redlock-py.
+#[test]
+fn elections_with_a_hung_voter_do_not_wait_for_it() {
+    run_on_five(async |world| {
+        leader_and_standbys(world, 1).await;
+        break_links(world, links(None, 4), LinkFault::RequestsHeld, NEVER);
+        let longest = longest_handover(world, 5).await;
+        assert!(longest < 100 * MS, "{longest:?}");
+    });
+}
+
+/// An unconditional write lets two win: kube-leader-election (Rust).
+#[test]
+fn of_candidates_that_start_at_once_exactly_one_is_elected() {
+    run_on_five(async |world| {
+        let_voters_join(world).await;
+        for host in 0..4 {
+            candidate(world, host);
+        }
+        sleep(TTL).await;
+        assert_eq!(holders(world).len(), 1);
+    });
+}
+
+/// redsync with go-redis's 5 s read timeout and redlock-universal lose a lease that is being renewed.
+#[test]
+fn one_frozen_voter_costs_the_leader_nothing() {
+    run_on_five(async |world| {
+        result_of(world, 0, async |process| {
+            let (election, leadership) = leading(&process).await;
+            sleep(3 * SECOND).await;
+            break_links(&process.world, links(None, 0), LinkFault::RequestsHeld, 2 * TTL);
+            for _ in 0..200 {
+                sleep(100 * MS).await;
+                assert!(leadership.remaining() > TTL * 3 / 4, "a renewal has waited for it");
+            }
+            sleep(3 * SECOND).await;
+            assert_eq!(election.status().voters_held, 5);
+        })
+        .await;
+    });
+}
+
+/// rslock deletes its own lease at a 600 ms blip with 8.6 s left; cert-manager#7082, client-go#879 and Kong#3124 let
+/// a renewal error kill a healthy leader.
+#[test]
+fn a_blip_of_a_majority_keeps_leader_term_and_lease() {
+    run_on_five(async |world| {
+        leader_and_standbys(world, 1).await;
+        world.network.next_request(links(0, None), "confirm").await;
+        for voter in 0..3 {
+            break_links(world, links(None, voter), LinkFault::RequestsHeld, 600 * MS);
+        }
+        sleep(TTL).await;
+        assert_eq!(holders(world), [0]);
+        assert!((0..5).all(|voter| has_lease_key(world, voter)));
+    });
+}
+
+/// Renewal busy-loops: 17,705 scripts per server in 3 s at ttl 1.2 s with redlock-universal.
+#[test]
+fn renewals_and_polls_cost_what_the_timing_says() {
+    run_on_five(async |world| {
+        leader_and_standbys(world, 1).await;
+        let count = async |operation| {
+            let mut sent = 0;
+            let counting = async {
+                loop {
+                    world.network.next_request(links(None, 0), operation).await;
+                    sent += 1;
+                }
+            };
+            timeout(TTL, counting).await.unwrap_err();
+            sent
+        };
+        // Each candidate polls at most twenty times in a ttl, and the leader renews five times.
+        let (polls, renewals) = tokio::join!(count("observe"), count("confirm"));
+        assert!((20..=42).contains(&polls) && (4..=6).contains(&renewals), "{polls}, {renewals}");
+    });
+}
