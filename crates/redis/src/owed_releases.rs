@@ -1,6 +1,7 @@
 //! Releases that a voter has not acknowledged. They belong to the process, because their lock may have ended.
 //!
-//! A voter that has missed a release keeps the dead ballot for a ttl. A late or repeated release does no harm.
+//! A voter that has missed a release keeps the dead ballot until a candidate has watched it for a ttl, however old it is.
+//! A late or repeated release does no harm.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Weak};
@@ -19,6 +20,8 @@ const CAPACITY: usize = 10_000;
 const MAX_ROUND: usize = 100;
 /// Between two tries at a voter that does not respond: a fifth of the shortest ttl.
 const PAUSE: Duration = Duration::from_millis(200);
+/// The same once all releases are older than their ttl. The voter may be gone for good.
+const LONG_PAUSE: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
 pub(super) struct OwedReleases {
@@ -38,8 +41,8 @@ struct OwedRelease {
 }
 
 impl Voter {
-    /// Repeats a release in the background until it is acknowledged, for at most `ttl`. The result tells of the
-    /// acknowledgement, and may be dropped.
+    /// Repeats a release in the background until it is acknowledged: for `ttl`, and after that while the program has this
+    /// voter. The result tells of the acknowledgement, and may be dropped.
     ///
     /// Must be called inside a tokio runtime.
     #[must_use]
@@ -78,11 +81,14 @@ impl OwedReleases {
         self.queue.push_back(release);
     }
 
-    /// `None` ends the task.
-    fn take_round(&mut self, size: usize) -> Option<Vec<OwedRelease>> {
+    fn are_all_old(&self) -> bool {
         let now = clock::now().at;
-        self.queue.retain(|release| now.is_before(release.expires));
-        if self.queue.is_empty() {
+        !self.queue.iter().any(|release| now.is_before(release.expires))
+    }
+
+    /// `None` ends the task.
+    fn take_round(&mut self, size: usize, is_voter_used: bool) -> Option<Vec<OwedRelease>> {
+        if self.queue.is_empty() || !is_voter_used && self.are_all_old() {
             *self = Self::default();
             return None;
         }
@@ -111,10 +117,12 @@ async fn repeat(voter: Voter, _running: Arc<()>) {
     let mut responds = false;
     loop {
         if !responds {
-            tokio::time::sleep(PAUSE).await;
+            let are_all_old = lock(&voter.root.owed_releases).are_all_old();
+            tokio::time::sleep(if are_all_old { LONG_PAUSE } else { PAUSE }).await;
         }
         let size = if responds { MAX_ROUND } else { 1 };
-        let Some(round) = lock(&voter.root.owed_releases).take_round(size) else { return };
+        let is_voter_used = Arc::strong_count(&voter.root) > 1;
+        let Some(round) = lock(&voter.root.owed_releases).take_round(size, is_voter_used) else { return };
         responds = join_all(round.into_iter().map(|release| release.send(&voter))).await.contains(&true);
     }
 }

@@ -24,6 +24,37 @@ fn the_release_of_a_lock_that_meets_a_short_reset_is_repeated() {
     });
 }
 
+/// The other host has not watched the lease, so its age counts for nothing there.
+#[test]
+fn the_release_of_a_lock_is_repeated_after_an_outage_of_several_ttls() {
+    run_program(async |process| {
+        let voters = connect(&process);
+        let lock = voters.lock(NAME).take().await.unwrap();
+        break_links(&process.world, Links::ALL, LinkFault::Reset, 3 * TTL);
+        lock.release().await;
+        sleep(3 * TTL).await;
+        let next = async |process: Arc<Process>| {
+            connect(&process).lock(NAME).wait(2 * SECOND).take().await.map(drop)
+        };
+        result_of(&process.world, 1, next).await.unwrap();
+    });
+}
+
+#[test]
+fn a_program_that_has_dropped_its_voters_repeats_a_release_only_for_a_ttl() {
+    for fault in [LinkFault::Reset, LinkFault::Partition, LinkFault::RequestsHeld] {
+        run_program(async move |process| {
+            let lock = connect(&process).lock(NAME).take().await.unwrap();
+            break_links(&process.world, Links::ALL, fault, NEVER);
+            lock.release().await;
+            sleep(TTL / 2).await;
+            assert!(process.tasks() > 1);
+            sleep(TTL).await;
+            assert_eq!(process.tasks(), 1, "{fault:?}");
+        });
+    }
+}
+
 #[test]
 fn a_voter_that_was_stalled_during_a_handover_can_stand_in_for_another_right_after() {
     let history = run(async |world| {
