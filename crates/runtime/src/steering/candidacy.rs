@@ -227,6 +227,7 @@ impl Steering {
             me,
             requests,
             roster,
+            is_set: self.directory.is_set(),
             is_roster_current: self.view.is_roster_current(),
             awaits_roster: self.view.awaits_roster(),
             is_informed,

@@ -35,6 +35,7 @@ pub(super) struct DecisionInputs<'a> {
     pub(super) me: &'a CandidateStatus,
     pub(super) requests: &'a KnownRequests,
     pub(super) roster: &'a Roster,
+    pub(super) is_set: bool,
     /// Whether the roster was read no earlier than the requests for these elections.
     pub(super) is_roster_current: bool,
     /// Whether it is not, but may be after the next read.
@@ -355,6 +356,7 @@ impl Decision<'_> {
             may_fail_back: entry.failbacks.may_begin(now),
             holds_back,
             stands_in: entry.reserved_since.is_some(),
+            is_set: self.inputs.is_set,
         });
         let Placement { defer, hand_over, .. } = placement;
         let for_new_name = ttl / NEW_NAME_WAITS_OF_TTL;

@@ -78,10 +78,11 @@ words! {
     }
 }
 
-/// The other candidates that are able to lead, which is the same for all elections of a set.
+/// The other candidates, which are the same for all elections of a set.
 #[derive(Debug)]
 pub(super) struct Contenders<'a> {
     me: &'a CandidateStatus,
+    unable: Vec<&'a CandidateStatus>,
     able: Vec<&'a CandidateStatus>,
     /// Those of them with a higher priority.
     preferred: Vec<&'a CandidateStatus>,
@@ -110,6 +111,8 @@ pub(super) struct View<'a> {
     pub(super) holds_back: bool,
     /// Whether it has only read a new name before a higher priority did.
     pub(super) stands_in: bool,
+    /// Members of a set that have read other names are missing from the contenders.
+    pub(super) is_set: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -122,11 +125,12 @@ pub(super) struct Placement {
 
 impl<'a> Contenders<'a> {
     pub(super) fn new(me: &'a CandidateStatus, all: impl Iterator<Item = &'a CandidateStatus>) -> Self {
-        let able: Vec<_> = all.filter(|one| one.id != me.id && one.unable.is_none()).collect();
+        let (able, unable): (Vec<_>, Vec<_>) =
+            all.filter(|one| one.id != me.id).partition(|one| one.unable.is_none());
         let preferred: Vec<_> = able.iter().copied().filter(|one| one.priority > me.priority).collect();
         let levels: BTreeSet<u16> = preferred.iter().map(|one| one.priority).collect();
         let levels = u32::try_from(levels.len()).unwrap_or(MAX_LEVELS).min(MAX_LEVELS);
-        Self { me, able, preferred, levels }
+        Self { me, unable, able, preferred, levels }
     }
 
     pub(super) fn has_preferred(&self) -> bool {
@@ -159,6 +163,7 @@ pub(super) fn place(view: &View<'_>) -> Placement {
         may_fail_back,
         holds_back,
         stands_in,
+        is_set,
     } = *view;
     if is_paused {
         let hand_over = leads.map(|_| HandoverReason::Pause);
@@ -170,8 +175,11 @@ pub(super) fn place(view: &View<'_>) -> Placement {
         if *to == contenders.me.id {
             return Placement { defer: Duration::ZERO, hand_over: None, reason: PlacementReason::ChosenHere };
         }
-        if contenders.able.iter().any(|other| other.id == *to) {
-            let is_meant = leads.is_some_and(|led| led <= *term);
+        let is_target = |other: &&CandidateStatus| other.id == *to;
+        let is_able = contenders.able.iter().any(is_target);
+        let may_be_able = is_set && !contenders.unable.iter().any(is_target);
+        if is_able || may_be_able {
+            let is_meant = is_able && leads.is_some_and(|led| led <= *term);
             let hand_over = is_meant.then_some(match cause {
                 None => HandoverReason::Switchover,
                 Some(SwitchoverCause::Trial) => HandoverReason::Trial,
@@ -224,6 +232,7 @@ mod tests {
         let order = Order::Campaign;
         let view = View {
             stands_in: false,
+            is_set: false,
             ttl: TTL,
             is_paused,
             switchover,

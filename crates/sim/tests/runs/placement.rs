@@ -57,3 +57,22 @@ fn nobody_waits_again_for_the_target_of_a_switchover_that_has_died_with_its_gran
         assert_eq!(holders(world), [0, 0]);
     });
 }
+
+#[test]
+fn a_member_that_has_read_other_names_leaves_an_election_to_the_target_of_a_switchover() {
+    run(async |world| {
+        let names = watch::Sender::new(vec![NAME.to_owned()]);
+        let other_names = watch::Sender::new(vec![NAME.to_owned(), "other".to_owned()]);
+        let start = |host, names: &watch::Sender<_>| {
+            world.start(host, |process| elections::set_member(process, 0, names.subscribe()))
+        };
+        start(0, &names);
+        sleep(JOINED).await;
+        start(1, &names);
+        start(2, &other_names);
+        break_links(world, links(1, None), LinkFault::Slow(10 * MS), NEVER);
+        sleep(2 * SECOND).await;
+        command(world, |process| operator::switch_over(process, 1)).await;
+        assert_eq!(holders(world), [0, 2, 1]);
+    });
+}
