@@ -154,6 +154,16 @@ struct StoredTransition {
 }
 
 impl Observations {
+    /// Whether the other leader's lease keys show no renewal within the default interval. The first poll shows that.
+    pub(super) fn is_leader_late(&self) -> bool {
+        let Some(&ObservedLeader { ballot, ttl, .. }) = self.observed.as_deref() else { return false };
+        let is_fresh = |shown: LastObservation| {
+            shown.holder == Some(ballot)
+                && matches!(shown.key, LeaseKey::Holders { left } if left >= ttl * 4 / 5)
+        };
+        !self.voters.iter().any(|voter| voter.is_reachable && voter.shown.is_some_and(is_fresh))
+    }
+
     pub(super) fn new(voters: usize, now: Now) -> Self {
         Self {
             activity: CandidateActivity::Observing,

@@ -104,6 +104,11 @@ impl ElectionHandle {
             .map_or(Duration::ZERO, |since| now.observer_elapsed(since))
     }
 
+    /// Whether another leader has missed a renewal, as far as this candidate has seen.
+    pub(super) fn is_other_late(&self) -> bool {
+        self.observations().is_leader_late()
+    }
+
     /// Whether nobody leads at `now`, as far as it is known, although a quorum of voters could elect somebody.
     #[must_use]
     pub fn is_free(&self, now: Moment) -> bool {

@@ -81,6 +81,8 @@ pub(super) struct OtherElection<'a> {
     pub(super) leader: Option<Leader>,
     /// How long this candidate has seen that leader.
     pub(super) led_for: Duration,
+    /// That leader has missed a renewal.
+    pub(super) is_leader_late: bool,
     /// It is paused, or this candidate is inert in it.
     pub(super) is_closed: bool,
     /// A switchover of this election is under way.

@@ -295,6 +295,7 @@ fn other_election(entry: &SteeringEntry, has_request: bool, now: Moment) -> Othe
         election: election(entry),
         leader: handle.leader(now),
         led_for: handle.other_has_led_for(now),
+        is_leader_late: handle.is_other_late(),
         is_closed: handle.is_paused() || handle.inert_reason().is_some(),
         has_request,
     }

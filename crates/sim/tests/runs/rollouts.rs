@@ -73,3 +73,16 @@ fn a_verdict_outlives_all_containers_and_the_data_of_all_voters() {
         deployment.run(6 * TTL).await;
     });
 }
+
+#[test]
+fn a_release_right_after_a_crash_of_the_leader_does_not_delay_the_failover() {
+    assert_led_by(&[0, 0, 1], async |world| {
+        let mut deployment = installed(world, 2, Strategy::Default).await;
+        Fault::Kill(holders(world)[0]).inject(world, MS);
+        deployment.run(3 * SECOND).await;
+        deployment.roll_out(GOOD);
+        deployment.run(8 * SECOND).await;
+        assert_eq!(holders(world).len(), 2);
+        deployment.run(2 * TTL).await;
+    });
+}

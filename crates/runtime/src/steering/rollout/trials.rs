@@ -433,6 +433,11 @@ impl Trials {
             self.hindrance = Some("another candidate that wants one may go first");
             return None;
         }
+        // If it has crashed, the standbys would leave its lease to this candidate, which may have watched it for less long.
+        if facts.other_elections.iter().any(|one| one.election == election && one.is_leader_late) {
+            self.hindrance = Some("the leader has missed a renewal");
+            return None;
+        }
         let record = self.ledger.record_mut(self.pod_owner.revision);
         record.attempts = record.attempts.saturating_add(1);
         record.trials = record.trials.saturating_add(u32::from(is_ready));

@@ -370,7 +370,14 @@ impl World {
         let leader = lease.map(|lease| {
             HolderInfo { identity: Some(lease.identity.clone()), ..HolderInfo::default() }.leading(lease.term)
         });
-        let other = OtherElection { election: ELECTION, leader, led_for, is_closed: false, has_request };
+        let other = OtherElection {
+            election: ELECTION,
+            leader,
+            led_for,
+            is_leader_late: false,
+            is_closed: false,
+            has_request,
+        };
         let state = own_work.and_then(|work| work.state);
         let ledger = process.rollout.ledger().cloned();
         let watches = own_work.is_none() && process.rollout.watches_leaders();
