@@ -1,6 +1,7 @@
 //! `quorate exec` in a pod: the real election, trials and `/readyz`. A few timers replace the supervisor and its command.
 
 use std::cell::Cell;
+use std::future::pending;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +14,8 @@ use quorate_host::{clock, task};
 use quorate_proto::{EndReason, Term};
 use quorate_runtime::steering::{Revision, RevisionStanding, TrialTimeout, WorkPolicy};
 use quorate_runtime::{
-    BoxFuture, Directory, ElectionHandle, FailureCause, Mode, Preference, Work, WorkState,
+    BoxFuture, Directory, ElectionHandle, FailureCause, Mode, Preference, Resigner, StopDecision, Work,
+    WorkState,
 };
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep;
@@ -106,12 +108,13 @@ pub(super) async fn run(process: Arc<Process>, template: Template, probed: Rc<Ce
     let mut set = node.join_set(names, settings, Preference::default(), directory.clone()).unwrap();
     let (joined, removed) = set.next().await;
     let handle = joined.task.handle.clone();
+    let resigner = joined.task.resigner.clone();
     handle.expect_work();
     let (runs, mut next_runs) = mpsc::unbounded_channel();
     let election = task::spawn(joined.run(Gate { runs, running: None }, removed));
     let working = async {
         while let Some(run) = next_runs.recv().await {
-            run_command(&process, &template, &handle, run).await;
+            run_command(&process, &template, &handle, &resigner, run).await;
         }
     };
     let ending = async {
@@ -124,22 +127,19 @@ pub(super) async fn run(process: Arc<Process>, template: Template, probed: Rc<Ce
     tokio::join!(working, ending);
 }
 
-async fn run_command(process: &Process, template: &Template, handle: &ElectionHandle, mut run: Run) {
+async fn run_command(
+    process: &Process,
+    template: &Template,
+    handle: &ElectionHandle,
+    resigner: &Resigner,
+    mut run: Run,
+) {
     if process.shutdown.is_cancelled() {
         return;
     }
     let term = run.term;
     let holding = Holding::begin(process, NAME, term);
     holding.record(|tenure| tenure.revision = Some(template.revision));
-    let acting = async {
-        loop {
-            let now = clock::now().at;
-            if let Some(claim) = handle.claim().filter(|claim| claim.term == term) {
-                holding.act(claim.remaining(now), claim.leads_before_soft(now));
-            }
-            sleep(ACT_INTERVAL).await;
-        }
-    };
     let (start, life) = match template.behavior {
         Behavior::ReadyAfter(start) => (start, NEVER),
         Behavior::CrashesAfter(life) => (Duration::ZERO, life),
@@ -157,12 +157,29 @@ async fn run_command(process: &Process, template: &Template, handle: &ElectionHa
     };
     let reason = tokio::select! {
         biased;
-        never = acting => never,
+        () = act_until_soft(&holding, handle, term) => {
+            resigner.ran_out(term);
+            EndReason::Lapsed
+        }
         reason = &mut run.stop => reason.unwrap(),
         () = command => EndReason::Resigned,
     };
     holding.stop(reason).await;
     handle.set_work_state(term, WorkState::Stopped);
+}
+
+/// Returns when no renewal has come in time, as the supervisor stops its command then.
+async fn act_until_soft(holding: &Holding<'_>, handle: &ElectionHandle, term: Term) {
+    while let Some(claim) = handle.claim().filter(|claim| claim.term == term) {
+        let now = clock::now().at;
+        holding.act(claim.remaining(now), claim.leads_before_soft(now));
+        match claim.stop_decision(now) {
+            StopDecision::Leads => sleep(ACT_INTERVAL.min(claim.soft.observer_elapsed(now))).await,
+            StopDecision::GivenUp => sleep(ACT_INTERVAL).await,
+            StopDecision::RanOut => return,
+        }
+    }
+    pending().await
 }
 
 async fn probe(process: &Arc<Process>, template: &Template, directory: Directory, probed: &Cell<Probed>) {
