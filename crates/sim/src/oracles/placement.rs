@@ -5,13 +5,15 @@ use std::time::Duration;
 
 use super::health::{self, is_healthy};
 use super::{Oracle, Verdict};
-use crate::history::{History, Wait};
+use crate::history::{History, Tenure, Wait};
 use crate::time::{NEVER, Span, TTL, overlap};
 
 /// At the end of a run, for so long no name of a set moves.
 const SETTLED: Duration = Duration::from_secs(20);
 /// A waiter has connected and entered the queue after this time.
 const QUEUED: Duration = Duration::from_millis(500);
+/// A process that takes no lock meanwhile learns of a change of voters in its next wait, at most so much later.
+const QUEUE_MOVED: Duration = Duration::from_secs(6);
 /// All others know of a candidate after this time, and have handed over the names for which they stood in.
 const KNOWN: Duration = Duration::from_secs(15);
 
@@ -29,9 +31,15 @@ pub(super) fn order(history: &History, verdict: &mut Verdict) {
             let span = history.while_alive(wait.process, &wait.span);
             first.span.start < span.start && span.start + QUEUED < own.span.start && own.span.start < span.end
         });
-        for wait in earlier
-            .filter(|wait| health::is_calm(history, &(wait.span.start.saturating_sub(2 * TTL)..served)))
-        {
+        let has_same_queue = |wait: &&Wait| {
+            // A change of voters may move the queue to another voter.
+            !history
+                .voter_changes
+                .iter()
+                .any(|(span, _)| overlap(&(span.start..span.end + QUEUE_MOVED), &wait.span))
+                && health::is_calm(history, &(wait.span.start.saturating_sub(2 * TTL)..served))
+        };
+        for wait in earlier.filter(has_same_queue) {
             verdict.check(Oracle::Order, wait.span.end <= served, || format!("{own:?} has passed {wait:?}"));
         }
     }
@@ -53,7 +61,7 @@ pub(super) fn priorities(history: &History, verdict: &mut Verdict) {
             .waits
             .iter()
             .filter(|wait| wait.name == tenure.name && is_preferred(wait.process) && was_known(wait));
-        for wait in rivals {
+        for wait in rivals.filter(|wait| !comes_back(history, wait, tenure)) {
             let due =
                 began.max(wait.span.start + KNOWN) + if history.is_set { KNOWN } else { Duration::ZERO };
             let around = began.saturating_sub(2 * KNOWN)..due;
@@ -67,6 +75,19 @@ pub(super) fn priorities(history: &History, verdict: &mut Verdict) {
             }
         }
     }
+}
+
+/// Whether the process has removed the name and added it again, while the holder had it all the time.
+fn comes_back(history: &History, wait: &Wait, tenure: &Tenure) -> bool {
+    let waits_of =
+        |process| history.waits.iter().filter(move |one| one.process == process && one.name == wait.name);
+    let removals = waits_of(wait.process).map(|before| before.span.end);
+    removals.filter(|&removed| removed <= wait.span.start && tenure.span.start < wait.span.start).any(
+        |removed| {
+            waits_of(tenure.process)
+                .any(|own| own.span.contains(&removed) && own.span.contains(&tenure.span.start))
+        },
+    )
 }
 
 fn is_undisturbed(history: &History, span: &Span) -> bool {

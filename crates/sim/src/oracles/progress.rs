@@ -107,9 +107,9 @@ pub(super) fn no_leftovers(history: &History, verdict: &mut Verdict) {
 
 pub(super) fn no_blame(history: &History, verdict: &mut Verdict) {
     for (at, voter, error) in &history.voter_reports {
-        if history.present_voters.contains(voter)
-            && health::is_blameless(history, *voter, &(at.saturating_sub(ERROR_SHOWN)..*at))
-        {
+        // A fault may have begun earlier in the same millisecond.
+        let recently = at.saturating_sub(ERROR_SHOWN)..*at + Duration::from_millis(1);
+        if history.present_voters.contains(voter) && health::is_blameless(history, *voter, &recently) {
             verdict.check(Oracle::NoBlame, error.is_none(), || format!("voter {voter} at {at:?}: {error:?}"));
         }
     }

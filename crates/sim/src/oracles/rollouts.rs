@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::health::{self, is_healthy};
 use super::{Oracle, Verdict};
-use crate::history::{History, Release};
+use crate::history::{History, Release, Tenure};
 use crate::time::{Span, TTL};
 use crate::workloads::rollouts::{Behavior, MAX_BACK_OFF, MIN_READY};
 
@@ -13,6 +13,8 @@ const RECOVERY: Duration = TTL.saturating_mul(3).saturating_add(MAX_BACK_OFF);
 /// Without the start of the work: four pods in turn start and are probed within 6 s each, the leader reads the request
 /// within 10 s and hands over, and the work stays ready for 5 s.
 const ROLLOUT: Duration = Duration::from_secs(4 * 6 + 10 + 3 + 5);
+/// A standby reads the state of starting work each second, and its trial begins within the next one.
+const READINESS_KNOWN: Duration = Duration::from_secs(2);
 
 /// A new pod is Ready only after work of its revision has stayed ready, unless no revision has worked yet.
 pub(super) fn readiness(history: &History, verdict: &mut Verdict) {
@@ -59,7 +61,9 @@ fn check_good(history: &History, release: &Release, limit: Duration, verdict: &m
 
 fn check_broken(history: &History, release: &Release, span: &Span, verdict: &mut Verdict) {
     let tenures = history.tenures.iter().filter(|tenure| span.contains(&tenure.span.start));
-    let trials = tenures.filter(|tenure| tenure.revision == Some(release.revision)).count();
+    let own: Vec<_> = tenures.filter(|tenure| tenure.revision == Some(release.revision)).collect();
+    let is_first_free = own.first().is_some_and(|first| !interrupts_ready_work(history, first));
+    let trials = own.len() - usize::from(is_first_free);
     // Work that a stall has kept alive has proven its revision.
     if !health::has_stall(history, &(Duration::ZERO..span.end)) || !has_ready_pod(history, release) {
         verdict.check(Oracle::BrokenRevision, release.has_good_pod, || format!("no good pod: {release:?}"));
@@ -67,6 +71,12 @@ fn check_broken(history: &History, release: &Release, span: &Span, verdict: &mut
     if is_undisturbed(history, span) {
         verdict.check(Oracle::BrokenRevision, trials <= 1, || format!("{trials} trials: {release:?}"));
     }
+}
+
+/// Else the trial does not count.
+fn interrupts_ready_work(history: &History, trial: &Tenure) -> bool {
+    let before = history.tenures.iter().rfind(|tenure| tenure.span.start < trial.span.start);
+    before.and_then(|tenure| tenure.ready_at).is_some_and(|at| at + READINESS_KNOWN <= trial.span.start)
 }
 
 /// In the end a good pod works if there is one. A good release is complete, if need be after `switchover --to`.
