@@ -97,8 +97,11 @@ impl OwedReleases {
 }
 
 impl OwedRelease {
-    /// Returns whether it is acknowledged. If not, it is owed again.
+    /// Returns whether it is settled. If not, it is owed again.
     async fn send(self, voter: &Voter) -> bool {
+        if self.scope.lists().is_retired(voter.name()) {
+            return true;
+        }
         let request = Operation::Release { ballot: self.ballot }.into();
         let reply =
             voter.for_prefix(&self.key_prefix).send_request(&self.scope, &request, "", self.timeout).await;

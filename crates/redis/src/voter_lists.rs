@@ -111,6 +111,12 @@ impl VoterLists {
         self.list().asked().contains(voter)
     }
 
+    /// Whether a change of voters has ended the part of this one.
+    #[must_use]
+    pub fn is_retired(&self, name: &str) -> bool {
+        self.index_of(name).is_some_and(|voter| !self.asks(voter))
+    }
+
     /// The sorted names: `d,e,f`, or with former voters `a,b,c>d,e,f`.
     #[must_use]
     pub fn text(&self) -> &str {

@@ -43,8 +43,7 @@ impl ScopedVoter {
     /// Whether a change of voters has ended its part, as far as this process knows.
     #[must_use]
     pub fn is_retired(&self) -> bool {
-        let lists = self.scope.lists();
-        lists.index_of(self.voter.name()).is_some_and(|voter| !lists.asks(voter))
+        self.scope.lists().is_retired(self.voter.name())
     }
 
     /// The same voter for another election.

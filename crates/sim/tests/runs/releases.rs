@@ -41,6 +41,27 @@ fn the_release_of_a_lock_is_repeated_after_an_outage_of_several_ttls() {
 }
 
 #[test]
+fn a_voter_that_is_retired_is_owed_no_release() {
+    run_with_voters(5, async |world| {
+        world.set_lists(0..3, 2..5);
+        world.start(0, async |process| {
+            let voters = connect(&process);
+            loop {
+                let lock = voters.lock(NAME).take().await.unwrap();
+                sleep(3 * SECOND).await;
+                lock.release().await;
+            }
+        });
+        sleep(JOINED).await;
+        world.network.next_request(links(0, 0), "release").await;
+        break_links(world, links(0, 0), LinkFault::Reset, 3 * TTL);
+        assert!(command(world, operator::change_voters).await < 2 * TTL);
+        let repeat = world.network.next_request(links(0, 0), "release");
+        assert!(timeout(4 * TTL, repeat).await.is_err());
+    });
+}
+
+#[test]
 fn a_program_that_has_dropped_its_voters_repeats_a_release_only_for_a_ttl() {
     for fault in [LinkFault::Reset, LinkFault::Partition, LinkFault::RequestsHeld] {
         run_program(async move |process| {
