@@ -109,7 +109,7 @@ pub(super) struct View<'a> {
     pub(super) may_fail_back: bool,
     /// Whether its revision is not proven, and a candidate of a proven one could lead.
     pub(super) holds_back: bool,
-    /// Whether it has only read a new name before a higher priority did.
+    /// Whether it has the name only because a higher priority had read other names.
     pub(super) stands_in: bool,
     /// Members of a set that have read other names are missing from the contenders.
     pub(super) is_set: bool,
@@ -177,7 +177,8 @@ pub(super) fn place(view: &View<'_>) -> Placement {
         }
         let is_target = |other: &&CandidateStatus| other.id == *to;
         let is_able = contenders.able.iter().any(is_target);
-        let may_be_able = is_set && !contenders.unable.iter().any(is_target);
+        // The target of a trial is more likely to have ended.
+        let may_be_able = is_set && cause.is_none() && !contenders.unable.iter().any(is_target);
         if is_able || may_be_able {
             let is_meant = is_able && leads.is_some_and(|led| led <= *term);
             let hand_over = is_meant.then_some(match cause {

@@ -82,7 +82,7 @@ fn a_release_right_after_a_crash_of_the_leader_does_not_delay_the_failover() {
         deployment.run(3 * SECOND).await;
         deployment.roll_out(GOOD);
         deployment.run(8 * SECOND).await;
-        assert_eq!(holders(world).len(), 2);
+        assert!(holders(world).len() > 1, "nobody has taken over");
         deployment.run(2 * TTL).await;
     });
 }

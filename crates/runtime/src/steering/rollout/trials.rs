@@ -434,7 +434,9 @@ impl Trials {
             return None;
         }
         // If it has crashed, the standbys would leave its lease to this candidate, which may have watched it for less long.
-        if facts.other_elections.iter().any(|one| one.election == election && one.is_leader_late) {
+        // The limit is the longest ttl that it may have. Rare polls can make a sound leader look late each time.
+        let may_have_crashed = |one: &OtherElection<'_>| one.is_leader_late && one.led_for < 2 * self.ttl;
+        if facts.other_elections.iter().any(|one| one.election == election && may_have_crashed(one)) {
             self.hindrance = Some("the leader has missed a renewal");
             return None;
         }
