@@ -34,6 +34,7 @@ mod seen_terms;
 mod switcher;
 mod switchover;
 mod unknown;
+mod unlisted_preferred;
 mod work_note;
 mod work_steering;
 mod work_wait;

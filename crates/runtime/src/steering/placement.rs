@@ -18,6 +18,7 @@ use super::retries::Retries;
 use super::roster::{CandidateStatus, Roster};
 use super::rule::{Contenders, HandoverDelay, HandoverReason, Placement, View, place};
 use super::seen_terms::SeenTerms;
+use super::unlisted_preferred::UnlistedPreferred;
 use crate::control::CandidateControl;
 use crate::events::{ElectionEvent, ElectionEventKind};
 use crate::handle::ElectionHandle;
@@ -26,6 +27,8 @@ use crate::handle::ElectionHandle;
 const NEW_NAME_RESERVED: Duration = Duration::from_mins(10);
 /// The part of the ttl for which nobody else begins its work. After that a lower priority stands in.
 const NEW_NAME_WAITS_OF_TTL: u32 = 2;
+/// The part of the ttl within which a standby sees a release, even with thousands of elections.
+const RELEASE_SEEN_OF_TTL: u32 = 4;
 
 /// What a candidacy knows at one instant.
 #[derive(Clone, Copy)]
@@ -79,6 +82,7 @@ pub(super) struct SteeringEntries {
     /// When the names changed while a higher priority was able to lead. Its notes are listed under the names that it has
     /// read, so it may be missing now.
     reserved_since: Option<Moment>,
+    unlisted_preferred: UnlistedPreferred,
 }
 
 pub(super) struct SteeringEntry {
@@ -98,7 +102,7 @@ pub(super) struct SteeringEntry {
     /// Why that switchover was requested, if not by an operator.
     chosen_for: Option<SwitchoverCause>,
     failbacks: Retries,
-    /// Set for a new name that a higher priority should get, until that has had its chance.
+    /// Set while a higher priority that should get this name may have read other names, until that has had its chance.
     reserved_since: Option<Moment>,
     seen_terms: SeenTerms,
     /// The last placement, and what its handover waits for. Only a change is logged.
@@ -185,6 +189,22 @@ impl SteeringEntries {
         }
     }
 
+    /// While a higher priority has other names, it cannot be seen to go first. So what is won then is only kept for it.
+    fn reserve_for_unlisted(&mut self, inputs: &DecisionInputs<'_>) {
+        let DecisionInputs { now, me, roster, .. } = *inputs;
+        let Some(ttl) = self.iter().next().map(|entry| entry.handle.candidate_info().ttl) else { return };
+        let leaders = self.all.values().filter_map(|entry| entry.handle.leading_member(now));
+        let release_seen = ttl / RELEASE_SEEN_OF_TTL;
+        let differed =
+            self.unlisted_preferred.update(&roster.priorities(now), me.priority, leaders, release_seen, now);
+        let Some(since) = differed else { return };
+        for entry in self.iter_mut() {
+            if !entry.handle.claim().is_some_and(|claim| claim.holds(now) && claim.since.is_before(since)) {
+                entry.reserved_since.get_or_insert(since);
+            }
+        }
+    }
+
     /// Whether one of these requests is about one of the elections.
     pub(super) fn are_concerned_by(&self, new: &NewRequests) -> bool {
         new.is_for_all() || self.all.keys().any(|id| new.names(&id.election))
@@ -195,8 +215,11 @@ impl SteeringEntries {
         let DecisionInputs { now, me, requests, roster, is_informed, .. } = *inputs;
         let pause_of_all = requests.pause_of_all(now);
         let contenders = Contenders::new(me, roster.present(now));
-        let may_change =
-            !is_informed || pause_of_all.is_some() || contenders.has_preferred() || inputs.keeps_trial;
+        if inputs.is_set {
+            self.reserve_for_unlisted(inputs);
+        }
+        let has_preferred = contenders.has_preferred() || self.unlisted_preferred.is_suspected();
+        let may_change = !is_informed || pause_of_all.is_some() || has_preferred || inputs.keeps_trial;
         let handovers_under_way = self.iter().filter(|entry| entry.is_handing_over(now)).count();
         let mut decision = Decision {
             inputs,

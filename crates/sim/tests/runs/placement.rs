@@ -76,3 +76,40 @@ fn a_member_that_has_read_other_names_leaves_an_election_to_the_target_of_a_swit
         assert_eq!(holders(world), [0, 2, 1]);
     });
 }
+
+#[test]
+fn a_lower_priority_hands_over_a_name_that_it_has_won_while_the_names_differed() {
+    let both = || vec![NAME.to_owned(), "other".to_owned()];
+    run(async |world| {
+        let files = [(); 2].map(|()| watch::Sender::new(both()));
+        for (host, priority) in [(0, 100), (1, 0)] {
+            world.start(host, |process| elections::set_member(process, priority, files[host].subscribe()));
+            sleep(JOINED).await;
+        }
+        files[0].send_replace(vec![NAME.to_owned()]);
+        sleep(TTL).await;
+        assert_eq!(holders(world), [0, 0, 1]);
+        files[0].send_replace(both());
+        sleep(TTL).await;
+        assert_eq!(holders(world), [0, 0, 1, 0]);
+    });
+}
+
+#[test]
+fn a_lower_priority_keeps_the_names_that_it_has_won_while_the_higher_one_was_stopped() {
+    run(async |world| {
+        let names = watch::Sender::new(vec![NAME.to_owned(), "other".to_owned()]);
+        let start = |host, priority| {
+            world.start(host, |process| elections::set_member(process, priority, names.subscribe()))
+        };
+        let preferred = start(0, 100);
+        sleep(JOINED).await;
+        start(1, 0);
+        sleep(3 * SECOND).await;
+        preferred.shutdown.cancel();
+        sleep(TTL / 2).await;
+        start(0, 100);
+        sleep(TTL).await;
+        assert_eq!(holders(world), [0, 0, 1, 1]);
+    });
+}
