@@ -100,6 +100,7 @@ pub(crate) struct Exit {
 pub(crate) struct Wait {
     pub(crate) name: String,
     pub(crate) process: usize,
+    pub(crate) host: usize,
     pub(crate) span: Span,
 }
 

@@ -33,7 +33,12 @@ struct Waiting {
 impl Waiting {
     fn new(process: &Arc<Process>, name: &str) -> Self {
         let waits = &mut process.world.history().waits;
-        waits.push(Wait { name: name.to_owned(), process: process.number, span: time::now()..NEVER });
+        waits.push(Wait {
+            name: name.to_owned(),
+            process: process.number,
+            host: process.host.number,
+            span: time::now()..NEVER,
+        });
         Self { process: Arc::clone(process), index: waits.len() - 1 }
     }
 }

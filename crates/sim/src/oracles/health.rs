@@ -9,6 +9,7 @@ use crate::time::{Span, TTL, overlap};
 
 /// After a fault, to notice a dead connection and open a new one: a poll's interval, a voter timeout and an attempt.
 const RECONNECT: Duration = Duration::from_secs(2);
+const VOTER_TIMEOUT: Duration = Duration::from_millis(500);
 /// The longest one without a fault.
 const ROUND_TRIP: Duration = Duration::from_millis(30);
 /// The longest wait of a voter that has lost its data, by docs/safety.md.
@@ -58,16 +59,20 @@ pub(super) fn ends_a_process(history: &History, span: &Span, is_meant: impl Fn(u
 /// Whether a process has ended that may have left a ballot at a voter that is needed `later`.
 pub(super) fn has_unclean_exit(history: &History, span: &Span, later: Duration) -> bool {
     let mut exits = history.exits.values().filter(|exit| span.contains(&exit.at));
-    exits.any(|exit| {
-        let is_released = |voter| {
-            // It does not stay to send a script that a voter has lost.
-            let is_flush = |fault| matches!(fault, Fault::ScriptFlush(flushed) if flushed == voter);
-            !felt_in(history, &(exit.at..exit.at + ROUND_TRIP)).any(is_flush)
-                && !felt_in(history, &(exit.at..later.max(exit.at) + RECONNECT))
-                    .any(|fault| hits(fault, voter))
-        };
-        exit.is_killed || !is_majority(history, is_released)
-    })
+    exits.any(|exit| exit.is_killed || may_miss_release(history, exit.at, later))
+}
+
+/// Whether each healthy majority has a voter that the last release of a process need not have reached.
+fn may_miss_release(history: &History, exited: Duration, later: Duration) -> bool {
+    let span = exited..later.max(exited) + RECONNECT;
+    let has_failed = |voter| felt_in(history, &span).any(|fault| hits(fault, voter));
+    // Once a majority has the release, the process does not stay to send a script that another voter has lost.
+    let is_flushed = |voter| {
+        let is_flush = |fault| matches!(fault, Fault::ScriptFlush(flushed) if flushed == voter);
+        felt_in(history, &(exited..exited + ROUND_TRIP)).any(is_flush)
+    };
+    (0..history.present_voters.end).any(has_failed)
+        && !is_majority(history, |voter| !has_failed(voter) && !is_flushed(voter))
 }
 
 /// The faults that had begun, and from which programs need not have recovered.
@@ -92,7 +97,11 @@ fn recovered(history: &History, fault: Fault, ended: Duration) -> Duration {
 
 /// The wait of a restarted voter begins when a candidate reaches it.
 fn first_reached(history: &History, voter: usize, started: Duration) -> Duration {
-    let hindrances = history.faults.iter().filter(|(_, fault)| hits(*fault, voter));
+    let is_harmless = |fault| match fault {
+        Fault::Link(_, LinkFault::Slow(by)) => 2 * by + ROUND_TRIP < VOTER_TIMEOUT,
+        _ => matches!(fault, Fault::VoterClockStep(..)),
+    };
+    let hindrances = history.faults.iter().filter(|&&(_, fault)| hits(fault, voter) && !is_harmless(fault));
     hindrances.fold(started, |reached, (span, _)| if span.contains(&reached) { span.end } else { reached })
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::health::{self, is_healthy};
 use super::{Oracle, Verdict};
-use crate::history::{History, Tenure, Wait};
+use crate::history::{History, Wait};
 use crate::time::{NEVER, Span, TTL, overlap};
 
 /// At the end of a run, for so long no name of a set moves.
@@ -32,17 +32,19 @@ pub(super) fn order(history: &History, verdict: &mut Verdict) {
             first.span.start < span.start && span.start + QUEUED < own.span.start && own.span.start < span.end
         });
         let has_same_queue = |wait: &&Wait| {
-            // A change of voters may move the queue to another voter.
-            !history
-                .voter_changes
-                .iter()
-                .any(|(span, _)| overlap(&(span.start..span.end + QUEUE_MOVED), &wait.span))
+            !may_move_queue(history, &wait.span)
                 && health::is_calm(history, &(wait.span.start.saturating_sub(2 * TTL)..served))
         };
         for wait in earlier.filter(has_same_queue) {
             verdict.check(Oracle::Order, wait.span.end <= served, || format!("{own:?} has passed {wait:?}"));
         }
     }
+}
+
+/// Whether the first voter, which keeps the queue, may be retired during a wait.
+fn may_move_queue(history: &History, wait: &Span) -> bool {
+    !history.present_voters.contains(&0)
+        && history.voter_changes.iter().any(|(span, _)| overlap(&(span.start..span.end + QUEUE_MOVED), wait))
 }
 
 /// A lower priority neither takes a name that a higher one wants, nor keeps one that it has only read first.
@@ -61,7 +63,7 @@ pub(super) fn priorities(history: &History, verdict: &mut Verdict) {
             .waits
             .iter()
             .filter(|wait| wait.name == tenure.name && is_preferred(wait.process) && was_known(wait));
-        for wait in rivals.filter(|wait| !comes_back(history, wait, tenure)) {
+        for wait in rivals {
             let due =
                 began.max(wait.span.start + KNOWN) + if history.is_set { KNOWN } else { Duration::ZERO };
             let around = began.saturating_sub(2 * KNOWN)..due;
@@ -75,19 +77,6 @@ pub(super) fn priorities(history: &History, verdict: &mut Verdict) {
             }
         }
     }
-}
-
-/// Whether the process has removed the name and added it again, while the holder had it all the time.
-fn comes_back(history: &History, wait: &Wait, tenure: &Tenure) -> bool {
-    let waits_of =
-        |process| history.waits.iter().filter(move |one| one.process == process && one.name == wait.name);
-    let removals = waits_of(wait.process).map(|before| before.span.end);
-    removals.filter(|&removed| removed <= wait.span.start && tenure.span.start < wait.span.start).any(
-        |removed| {
-            waits_of(tenure.process)
-                .any(|own| own.span.contains(&removed) && own.span.contains(&tenure.span.start))
-        },
-    )
 }
 
 fn is_undisturbed(history: &History, span: &Span) -> bool {

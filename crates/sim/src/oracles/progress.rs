@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use super::health::{self, has_unclean_exit, is_healthy};
 use super::{Oracle, Verdict};
-use crate::history::History;
-use crate::time::{NEVER, Span, TTL, overlap};
+use crate::history::{History, Tenure};
+use crate::time::{Span, TTL, overlap};
 
 /// A poll's interval, an attempt that times out, and the longest backoff.
 const HANDOVER: Duration = Duration::from_millis(500 + 500 + 1250);
@@ -23,6 +23,8 @@ const UNHEARD: Duration = Duration::from_secs(15);
 const RESERVED: Duration = Duration::from_secs(5);
 /// The members of a set have agreed on their shares so long after a change of names, and the wait for a higher priority is over.
 const NAMES_AGREED: Duration = Duration::from_secs(10);
+/// How often a member of a set reads who else is there.
+const MEMBERS_READ: Duration = Duration::from_millis(2500);
 /// A voter's error is shown for so long after other requests have succeeded.
 const ERROR_SHOWN: Duration = Duration::from_secs(10);
 /// New voters join, and then the leases of the former list end.
@@ -45,21 +47,42 @@ pub(super) fn leases_are_kept(history: &History, verdict: &mut Verdict) {
 
 pub(super) fn gaps_are_short(history: &History, verdict: &mut Verdict) {
     for name in history.waits.iter().map(|wait| wait.name.as_str()).collect::<BTreeSet<_>>() {
-        let held = history.tenures_of(name).map(|tenure| history.while_alive(tenure.process, &tenure.span));
         // New voters wait, too.
         let mut free_since = history.waits[0].span.start + health::REJOIN;
-        for span in held.chain(std::iter::once(history.ended..NEVER)) {
-            check_gap(history, name, &(free_since..span.start), verdict);
-            free_since = free_since.max(span.end);
+        let mut former = None;
+        for tenure in history.tenures_of(name) {
+            check_gap(history, name, &(free_since..tenure.span.start), former, verdict);
+            free_since = free_since.max(history.while_alive(tenure.process, &tenure.span).end);
+            former = Some(tenure);
         }
+        check_gap(history, name, &(free_since..history.ended), former, verdict);
     }
 }
 
+/// How much longer a handover and a failover may take in a set whose members change meanwhile.
+fn delays_of_set(history: &History, name: &str, gap: &Span, former: &Tenure) -> (Duration, Duration) {
+    let noticed = gap.start.saturating_sub(MEMBERS_READ)..gap.end;
+    let has_left =
+        history.exits.iter().any(|(&process, exit)| process != former.process && noticed.contains(&exit.at));
+    // On the holder's own host a process knows how old the lease is.
+    let has_joined = history
+        .waits
+        .iter()
+        .any(|wait| wait.name == name && wait.host != former.host && gap.contains(&wait.span.start));
+    (MEMBERS_READ * u32::from(has_left), TTL * u32::from(has_joined))
+}
+
 /// The time runs from the first instant after which somebody wants the name, and all is healthy for as long as the limit.
-fn check_gap(history: &History, name: &str, gap: &Span, verdict: &mut Verdict) {
+fn check_gap(history: &History, name: &str, gap: &Span, former: Option<&Tenure>, verdict: &mut Verdict) {
     let deferral = LOWER_PRIORITY * u32::from(history.priorities.values().any(|&priority| priority > 0));
-    for (oracle, limit) in [(Oracle::Handover, HANDOVER + deferral), (Oracle::Failover, FAILOVER + deferral)]
+    let (after_leaving, after_joining) = former
+        .filter(|_| history.is_set)
+        .map(|former| delays_of_set(history, name, gap, former))
+        .unwrap_or_default();
+    for (oracle, usual) in
+        [(Oracle::Handover, HANDOVER + after_leaving), (Oracle::Failover, FAILOVER + after_joining)]
     {
+        let limit = usual + deferral;
         let applies = |&start: &Duration| {
             let window = start..gap.end.min(start + limit);
             // After a crash, a host waits for a ttl from its own first try, however late that is.

@@ -179,7 +179,7 @@ async fn act_until_soft(holding: &Holding<'_>, handle: &ElectionHandle, term: Te
             StopDecision::RanOut => return,
         }
     }
-    pending().await
+    pending::<()>().await;
 }
 
 async fn probe(process: &Arc<Process>, template: &Template, directory: Directory, probed: &Cell<Probed>) {
