@@ -1,4 +1,4 @@
-//! Failures of other Redlock libraries, on their usual five voters. tests/agent/redlock_failures.rs lists them all.
+//! Failures of other Redlock libraries, on their usual five voters. `tests/agent/redlock_failures.rs` lists them all.
 
 use super::*;
 

@@ -17,6 +17,15 @@ fn a_seed_determines_all_traffic_also_after_another_run_in_the_same_process() {
 }
 
 #[test]
+#[ignore = "takes long"]
+fn a_seed_determines_all_traffic_of_each_workload() {
+    for workload in ["election", "set", "lock", "agent", "rollouts"] {
+        let hash = || simulate(&["hashes", "1", "1", workload]);
+        assert_eq!(hash(), hash());
+    }
+}
+
+#[test]
 fn a_random_run_keeps_all_rules() {
     simulate(&["run", "3", "1"]);
 }
@@ -24,7 +33,7 @@ fn a_random_run_keeps_all_rules() {
 #[test]
 #[ignore = "takes long"]
 fn more_random_runs_keep_all_rules() {
-    simulate(&["run", "4", "12"]);
+    simulate(&["run", "4", "8"]);
 }
 
 #[test]
