@@ -185,6 +185,15 @@ fn a_pause_that_somebody_else_ends_meanwhile_says_so() {
 }
 
 #[test]
+fn resume_names_a_voter_that_has_missed_it() {
+    let voters = Voters::experienced(3, TTL);
+    assert_eq!(quorate("pause", &voters, &["--for=1h"]).code, Some(0));
+    voters.stop(2..3);
+    let resumed = quorate("resume", &voters, &[]);
+    assert!(resumed.code == Some(0) && resumed.err.starts_with("quorate: c: "), "{resumed:?}");
+}
+
+#[test]
 fn what_too_few_voters_take_is_reported() {
     let voters = Voters::experienced(3, TTL);
     let refused = quorate_without((2, "set"), "pause", &voters, &["--for=1h"]);
