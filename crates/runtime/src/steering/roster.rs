@@ -133,12 +133,16 @@ impl Roster {
             return;
         }
         let mut notes: Vec<&Note> = responses.iter().flatten().collect();
-        // Of several notes by one candidate, the latest lasts longest.
         notes.sort_by(|a, b| (&a.name, b.left).cmp(&(&b.name, a.left)));
-        notes.dedup_by(|later, first| later.name == first.name);
-        let known =
-            notes.into_iter().filter_map(|note| Some((CandidateStatus::read(note)?, now.plus(note.left))));
-        self.0 = known.collect();
+        notes.dedup_by(|later, first| later.name == first.name && later.text == first.text);
+        let mut known: Vec<_> = notes
+            .into_iter()
+            .filter_map(|note| Some((CandidateStatus::read(note)?, now.plus(note.left))))
+            .collect();
+        // A note that was delayed lasts longer than its successor. Only those of earlier versions have no count.
+        known.sort_by(|(a, _), (b, _)| (&a.id, b.heartbeat).cmp(&(&b.id, a.heartbeat)));
+        known.dedup_by(|(later, _), (first, _)| later.id == first.id);
+        self.0 = known.into();
     }
 
     /// Adds the candidates that were not known before.

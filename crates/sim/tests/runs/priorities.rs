@@ -118,3 +118,22 @@ fn a_leader_that_an_operator_chose_is_not_replaced_by_a_higher_priority() {
         assert_eq!(holders(world), [0, 1, 0]);
     });
 }
+
+#[test]
+fn a_note_that_reaches_a_voter_late_does_not_outdate_a_later_one() {
+    run(async |world| {
+        preferred(world, 0);
+        sleep(JOINED).await;
+        candidate(world, 1);
+        sleep(SECOND).await;
+        // Its note that it is handing over is held, and the later ones are not sent there.
+        world.start(OPERATOR, |process| operator::pause(process, 6 * TTL));
+        world.network.next_request(links(0, None), "release").await;
+        break_links(world, links(0, 2), LinkFault::RequestsHeld, 4 * SECOND);
+        sleep(4 * SECOND + 10 * MS).await;
+        break_links(world, links(0, None), LinkFault::Slow(20 * MS), NEVER);
+        command(world, operator::resume).await;
+        sleep(SECOND).await;
+        assert_eq!(holders(world), [0, 0]);
+    });
+}
