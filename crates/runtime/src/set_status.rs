@@ -94,6 +94,13 @@ impl ElectionHandle {
         self.observations().observed.as_ref().filter(|observed| observed.is_live(now))?.member
     }
 
+    /// That member, and when a poll has last shown it to renew.
+    pub(super) fn last_renewal_by_member(&self, now: Moment) -> Option<(u64, Moment)> {
+        let observations = self.observations();
+        let observed = observations.observed.as_ref().filter(|observed| observed.is_live(now))?;
+        Some((observed.member?, observed.last_seen_alive))
+    }
+
     /// For how long this candidate has seen the present leader, if that is another one; else zero.
     pub(super) fn other_has_led_for(&self, now: Moment) -> Duration {
         let observations = self.observations();

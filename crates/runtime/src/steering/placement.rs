@@ -27,8 +27,8 @@ use crate::handle::ElectionHandle;
 const NEW_NAME_RESERVED: Duration = Duration::from_mins(10);
 /// The part of the ttl for which nobody else begins its work. After that a lower priority stands in.
 const NEW_NAME_WAITS_OF_TTL: u32 = 2;
-/// The part of the ttl within which a standby sees a release, even with thousands of elections.
-const RELEASE_SEEN_OF_TTL: u32 = 4;
+/// The part of the ttl within which a standby sees a renewal, even with thousands of elections.
+const POLL_LAG_OF_TTL: u32 = 5;
 
 /// What a candidacy knows at one instant.
 #[derive(Clone, Copy)]
@@ -193,10 +193,18 @@ impl SteeringEntries {
     fn reserve_for_unlisted(&mut self, inputs: &DecisionInputs<'_>) {
         let DecisionInputs { now, me, roster, .. } = *inputs;
         let Some(ttl) = self.iter().next().map(|entry| entry.handle.candidate_info().ttl) else { return };
-        let leaders = self.all.values().filter_map(|entry| entry.handle.leading_member(now));
-        let release_seen = ttl / RELEASE_SEEN_OF_TTL;
-        let differed =
-            self.unlisted_preferred.update(&roster.priorities(now), me.priority, leaders, release_seen, now);
+        if roster.is_full() {
+            self.unlisted_preferred = UnlistedPreferred::default();
+            return;
+        }
+        let leaders = self.all.values().filter_map(|entry| entry.handle.last_renewal_by_member(now));
+        let differed = self.unlisted_preferred.update(
+            &roster.priorities(now),
+            me.priority,
+            leaders,
+            ttl / POLL_LAG_OF_TTL,
+            now,
+        );
         let Some(since) = differed else { return };
         for entry in self.iter_mut() {
             if !entry.handle.claim().is_some_and(|claim| claim.holds(now) && claim.since.is_before(since)) {

@@ -1,7 +1,7 @@
 //! Notices that a member of a set with a higher priority has read other names. Pure.
 //!
 //! Candidates are listed under their names, so such a member is missing from the roster. Unlike one that has ended, it
-//! goes on leading, or is listed again.
+//! goes on renewing, or is listed again.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -13,34 +13,37 @@ use quorate_proto::balance::MemberId;
 pub(super) struct UnlistedPreferred {
     /// The members with a higher priority in the last roster.
     listed: BTreeSet<MemberId>,
-    /// Those of earlier rosters that still lead.
+    /// Those of earlier rosters that still seem to lead.
     unlisted: BTreeSet<MemberId>,
     /// Since when there are such.
     since: Option<Moment>,
 }
 
 impl UnlistedPreferred {
-    /// Takes the priorities of the roster, this member's, and the leader of each election. Returns since when the names
-    /// have differed, once that is certain: a member that has ended seems to lead for up to `release_seen`.
+    /// Takes the priorities of the roster, this member's, and each leader with the instant of its last renewal. Returns
+    /// since when the names have differed, once that is certain: a poll may show a renewal up to `poll_lag` late.
     pub(super) fn update(
         &mut self,
         priorities: &BTreeMap<MemberId, u16>,
         own_priority: u16,
-        leaders: impl Iterator<Item = MemberId>,
-        release_seen: Duration,
+        leaders: impl Iterator<Item = (MemberId, Moment)>,
+        poll_lag: Duration,
         now: Moment,
     ) -> Option<Moment> {
-        let has_returned = self.unlisted.iter().any(|member| priorities.contains_key(member));
-        let certain = self.since.filter(|&since| has_returned || now.observer_elapsed(since) >= release_seen);
-
         let known = self.listed.union(&self.unlisted).copied();
         let missing: BTreeSet<_> = known.filter(|member| !priorities.contains_key(member)).collect();
-        self.unlisted = if missing.is_empty() {
-            missing
+        let leading: Vec<_> = if missing.is_empty() {
+            Vec::new()
         } else {
-            leaders.filter(|leader| missing.contains(leader)).collect()
+            leaders.filter(|(one, _)| missing.contains(one)).collect()
         };
-        self.since = (!self.unlisted.is_empty()).then(|| self.since.unwrap_or(now));
+        let has_returned = self.unlisted.iter().any(|member| priorities.contains_key(member));
+        let has_renewed =
+            |since: Moment| leading.iter().any(|&(_, renewed)| since.plus(poll_lag).is_before(renewed));
+        let certain = self.since.filter(|&since| has_returned || has_renewed(since));
+
+        self.unlisted = leading.iter().map(|&(member, _)| member).collect();
+        self.since = (!leading.is_empty()).then(|| self.since.unwrap_or(now));
         let preferred = priorities.iter().filter(|&(_, &priority)| priority > own_priority);
         self.listed = preferred.map(|(&member, _)| member).collect();
         certain

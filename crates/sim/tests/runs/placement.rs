@@ -1,5 +1,6 @@
 //! The work goes where it was sent.
 
+use quorate_library::{ElectionBuilder, Elections};
 use tokio::sync::watch;
 
 use super::*;
@@ -111,5 +112,29 @@ fn a_lower_priority_keeps_the_names_that_it_has_won_while_the_higher_one_was_sto
         start(0, 100);
         sleep(TTL).await;
         assert_eq!(holders(world), [0, 0, 1, 1]);
+    });
+}
+
+/// The note of a crashed member expires long before such a lease.
+#[test]
+#[ignore = "takes long"]
+fn a_lower_priority_keeps_a_name_with_a_long_ttl_that_it_has_won_after_a_crash() {
+    run(async |world| {
+        let start = |host, priority| {
+            world.start(host, async move |process| {
+                let each = |election: ElectionBuilder| election.identity(process.identity()).ttl(6 * TTL);
+                let set = Elections::builder([NAME]).each(|election| each(election).priority(priority));
+                let names = watch::Sender::new(vec![NAME.to_owned()]);
+                elections::lead_assignments(process, set, names.subscribe()).await;
+            })
+        };
+        start(0, 100);
+        start(1, 0);
+        sleep(7 * TTL).await;
+        Fault::Kill(0).inject(world, MS);
+        sleep(7 * TTL).await;
+        start(0, 100);
+        sleep(5 * TTL).await;
+        assert_eq!(holders(world), [0, 1]);
     });
 }
