@@ -15,6 +15,9 @@ KUBERNETES ?=
 # How many seeds `make simulate` takes of each size, and the one it replays: 177, or 5:177 for five voters.
 SEEDS ?= 5000
 SEED ?=
+# For `make simulate-runtime`: its first seed, if not a fresh one, and the only workload, such as `set`.
+FIRST_SEED ?=
+WORKLOAD ?=
 # Not empty: `make spin` also runs its long searches. Or one row of proof/spin/cases.txt, with a trace.
 LONG ?=
 CASE ?=
@@ -230,7 +233,7 @@ simulate-runtime: SEEDS = 200
 simulate-runtime: ## the real runtime and scripts under faults, from fresh seeds (SEEDS=200), or one run with its debug log (SEED=7)
 	@scripts/tools.sh rust
 	cargo run --locked --profile simulation --quiet --package quorate-sim -- \
-	    $(if $(SEED),replay '$(SEED)',run "$$(date +%s)0000" '$(SEEDS)')
+	    $(if $(SEED),replay '$(SEED)',run "$(or $(FIRST_SEED),$$(date +%s)0000)" '$(SEEDS)' $(WORKLOAD))
 
 .PHONY: limits
 limits: ## simulated runs beyond the protocol's limits: what breaks there, and what holds

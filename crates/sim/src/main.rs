@@ -1,6 +1,7 @@
 //! Runs seeds, or replays one with the product's debug log.
 
 use std::collections::BTreeMap;
+use std::io::{self, Write};
 use std::process::ExitCode;
 use std::time::Duration;
 use std::{fmt, panic};
@@ -8,7 +9,7 @@ use std::{fmt, panic};
 use lexopt::prelude::*;
 use quorate_sim::oracles::{Oracle, Verdict};
 use quorate_sim::process::RUNNING;
-use quorate_sim::scenario::Scenario;
+use quorate_sim::scenario::{Scenario, WORKLOADS};
 use quorate_sim::time;
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::fmt::format::Writer;
@@ -16,78 +17,168 @@ use tracing_subscriber::fmt::format::Writer;
 const USAGE: &str = "\
 usage: quorate-sim run FIRST COUNT [WORKLOAD]      checks so many seeds
        quorate-sim hashes FIRST COUNT [WORKLOAD]   prints a hash of the traffic of each
-       quorate-sim replay SEED                     logs one run; RUST_LOG chooses what
+       quorate-sim replay SEED                     logs one run; RUST_LOG=quorate_sim=info shows only faults and work
 
 With a WORKLOAD, only its seeds count: election, set, lock, jobs, agent or rollouts.";
-/// Each workload is drawn far more often than once in so many seeds.
-const MAX_SKIPPED_SEEDS: u64 = 1000;
+/// A long run reports its sums after so many seeds.
+const REPORT_INTERVAL: u64 = 100;
+
+enum Command {
+    Help,
+    Run(Seeds),
+    Hashes(Seeds),
+    Replay(u64),
+}
+
+struct Seeds {
+    first: u64,
+    count: usize,
+    workload: Option<String>,
+}
+
+/// Of the runs so far.
+#[derive(Default)]
+struct Sums {
+    seeds: u64,
+    failed: u64,
+    simulated: Duration,
+    applied: BTreeMap<Oracle, u64>,
+}
 
 fn main() -> ExitCode {
-    match dispatch(&mut lexopt::Parser::from_env()) {
-        Ok(has_passed) => u8::from(!has_passed).into(),
+    let command = match Command::parse(&mut lexopt::Parser::from_env()) {
+        Ok(command) => command,
         Err(error) => {
             eprintln!("{error}\n{USAGE}");
-            ExitCode::from(64)
+            return ExitCode::from(64);
         }
-    }
+    };
+    // If the reader has gone, nobody is left to tell.
+    if command.run().unwrap_or(false) { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-fn dispatch(arguments: &mut lexopt::Parser) -> Result<bool, lexopt::Error> {
-    let verb = arguments.value()?.string()?;
-    let first: u64 = arguments.value()?.parse()?;
-    let count = if verb == "replay" { 1 } else { arguments.value()?.parse()? };
-    let workload = arguments.raw_args()?.next().unwrap_or_default().string()?;
-    if !(0..MAX_SKIPPED_SEEDS).any(|seed| Scenario::draw(seed).has_workload(&workload)) {
-        return Err(format!("{workload} is not a workload").into());
-    }
-    let seeds = (first..).filter(|&seed| Scenario::draw(seed).has_workload(&workload)).take(count);
-    match verb.as_str() {
-        "run" => {}
-        "replay" => start_log(),
-        "hashes" => {
-            seeds.for_each(|seed| println!("{seed} {:016x}", Scenario::draw(seed).run().traffic_hash));
-            return Ok(true);
-        }
-        _ => return Err(format!("{verb} is not a command").into()),
-    }
-    Ok(check(seeds))
-}
-
-fn check(seeds: impl Iterator<Item = u64>) -> bool {
-    let mut applied: BTreeMap<Oracle, u64> = BTreeMap::new();
-    let mut simulated = Duration::ZERO;
-    let mut failed = 0;
-    for scenario in seeds.map(Scenario::draw) {
-        let Ok(history) = panic::catch_unwind(|| scenario.run()) else {
-            println!("Panic: {scenario:?}");
-            failed += 1;
-            continue;
+impl Command {
+    fn parse(arguments: &mut lexopt::Parser) -> Result<Self, lexopt::Error> {
+        let command = match required(arguments, "the command")?.as_str() {
+            "help" | "--help" | "-h" => Self::Help,
+            "run" => Self::Run(Seeds::parse(arguments)?),
+            "hashes" => Self::Hashes(Seeds::parse(arguments)?),
+            "replay" => Self::Replay(number(arguments, "SEED")?),
+            other => return Err(format!("{other} is not a command").into()),
         };
-        let verdict = Verdict::of(&history);
-        for (oracle, violation) in &verdict.violations {
-            println!("{oracle:?}: {scenario:?}\n    {violation}");
-        }
-        for (oracle, count) in verdict.applied {
-            *applied.entry(oracle).or_default() += count;
-        }
-        simulated += history.ended;
-        failed += u64::from(!verdict.violations.is_empty());
+        arguments.next()?.map_or(Ok(command), |extra| Err(extra.unexpected()))
     }
-    println!(
-        "{failed} seeds failed in {} simulated seconds; the oracles applied: {applied:?}",
-        simulated.as_secs()
-    );
-    failed == 0
+
+    /// Returns whether all runs have passed.
+    fn run(self) -> io::Result<bool> {
+        match self {
+            Self::Help => writeln!(io::stdout(), "{USAGE}").map(|()| true),
+            Self::Run(seeds) => {
+                writeln!(io::stdout(), "from seed {}", seeds.first)?;
+                check(seeds.scenarios())
+            }
+            Self::Hashes(seeds) => {
+                for scenario in seeds.scenarios() {
+                    writeln!(io::stdout(), "{} {:016x}", scenario.seed, scenario.run().traffic_hash)?;
+                }
+                Ok(true)
+            }
+            Self::Replay(seed) => {
+                let scenario = Scenario::draw(seed);
+                writeln!(io::stdout(), "{scenario:?}\nThe voters 0, 1, 2… are called a, b, c…")?;
+                start_log();
+                check(std::iter::once(scenario))
+            }
+        }
+    }
+}
+
+fn required(arguments: &mut lexopt::Parser, what: &str) -> Result<String, lexopt::Error> {
+    arguments.value().map_err(|_| format!("{what} is missing"))?.string()
+}
+
+fn number<T: std::str::FromStr>(arguments: &mut lexopt::Parser, what: &str) -> Result<T, lexopt::Error> {
+    let text = required(arguments, what)?;
+    text.parse().map_err(|_| format!("{what} must be a whole number, and is {text:?}").into())
+}
+
+impl Seeds {
+    fn parse(arguments: &mut lexopt::Parser) -> Result<Self, lexopt::Error> {
+        let first = number(arguments, "FIRST")?;
+        let count = number(arguments, "COUNT")?;
+        let workload = arguments.raw_args()?.next().map(ValueExt::string).transpose()?;
+        match workload {
+            Some(name) if !WORKLOADS.contains(&name.as_str()) => {
+                Err(format!("{name} is not a workload").into())
+            }
+            _ if count == 0 => Err("COUNT must be at least 1".into()),
+            _ => Ok(Self { first, count, workload }),
+        }
+    }
+
+    fn scenarios(&self) -> impl Iterator<Item = Scenario> {
+        let is_wanted =
+            |scenario: &Scenario| self.workload.as_ref().is_none_or(|name| name == scenario.workload());
+        (self.first..=u64::MAX).map(Scenario::draw).filter(is_wanted).take(self.count)
+    }
+}
+
+fn check(scenarios: impl Iterator<Item = Scenario>) -> io::Result<bool> {
+    let mut sums = Sums::default();
+    for scenario in scenarios {
+        let findings = sums.run(scenario);
+        if !findings.is_empty() {
+            writeln!(io::stdout(), "{scenario:?}\n    {}", findings.join("\n    "))?;
+            writeln!(io::stdout(), "    to replay it: make simulate-runtime SEED={}", scenario.seed)?;
+        }
+        if sums.seeds.is_multiple_of(REPORT_INTERVAL) {
+            writeln!(io::stdout(), "up to seed {}: {sums}", scenario.seed)?;
+        }
+    }
+    let counts = Oracle::ALL.map(|oracle| format!("{oracle:?} {}", sums.applied.get(&oracle).unwrap_or(&0)));
+    writeln!(io::stdout(), "{sums}; the oracles applied: {}", counts.join(", "))?;
+    Ok(sums.failed == 0)
+}
+
+impl Sums {
+    /// Returns the violations.
+    fn run(&mut self, scenario: Scenario) -> Vec<String> {
+        self.seeds += 1;
+        let Ok(history) = panic::catch_unwind(|| scenario.run()) else {
+            self.failed += 1;
+            return vec!["a task has panicked".to_owned()];
+        };
+        let Verdict { applied, violations } = Verdict::of(&history);
+        for (oracle, count) in applied {
+            *self.applied.entry(oracle).or_default() += count;
+        }
+        self.simulated += history.ended;
+        self.failed += u64::from(!violations.is_empty());
+        violations.iter().map(|(oracle, violation)| format!("{oracle:?}: {violation}")).collect()
+    }
+}
+
+impl fmt::Display for Sums {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{} of {} seeds failed in {} simulated seconds",
+            self.failed,
+            self.seeds,
+            self.simulated.as_secs()
+        )
+    }
 }
 
 fn start_log() {
     let timer: fn(&mut Writer<'_>) -> fmt::Result =
         |line| write!(line, "{:8.3} p{}", time::now().as_secs_f64(), RUNNING.get());
-    let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new("debug"));
+    let filter = EnvFilter::builder().with_default_directive(tracing::Level::DEBUG.into()).from_env_lossy();
     tracing_subscriber::fmt()
         .with_env_filter(filter)
         .with_timer(timer)
         .with_target(false)
         .with_ansi(false)
+        .log_internal_errors(false)
         .init();
 }

@@ -43,6 +43,26 @@ pub enum Oracle {
     Rollout,
 }
 
+impl Oracle {
+    /// Each of them.
+    pub const ALL: [Self; 14] = [
+        Self::OneHolder,
+        Self::Pause,
+        Self::LeaseKept,
+        Self::Failover,
+        Self::Handover,
+        Self::NoLeftovers,
+        Self::Switchover,
+        Self::Shares,
+        Self::Priority,
+        Self::Order,
+        Self::NoBlame,
+        Self::VoterChange,
+        Self::BrokenRevision,
+        Self::Rollout,
+    ];
+}
+
 /// What the oracles have found.
 #[derive(Debug, Default)]
 pub struct Verdict {

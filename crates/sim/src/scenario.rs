@@ -23,6 +23,8 @@ use crate::workloads::rollouts::{Deployment, Strategy};
 use crate::workloads::{NAME, agent, elections, locks, operator};
 use crate::world::World;
 
+/// The names of the workloads.
+pub const WORKLOADS: [&str; 6] = ["election", "set", "lock", "jobs", "agent", "rollouts"];
 /// When faults and commands begin. New voters can vote by then.
 const UNREST: Span = Duration::from_secs(15)..Duration::from_secs(100);
 const END: Duration = Duration::from_secs(150);
@@ -35,7 +37,8 @@ const MAX_NAMES: usize = 7;
 /// What a seed has drawn.
 #[derive(Clone, Copy, Debug)]
 pub struct Scenario {
-    seed: u64,
+    /// It determines the whole run.
+    pub seed: u64,
     workload: Workload,
     reach: Reach,
     voters: usize,
@@ -114,10 +117,17 @@ impl Scenario {
         }
     }
 
-    /// Whether its workload has this word in its name, in any case.
+    /// One of [`WORKLOADS`].
     #[must_use]
-    pub fn has_workload(self, word: &str) -> bool {
-        format!("{:?}", self.workload).to_lowercase().contains(&word.to_lowercase())
+    pub fn workload(self) -> &'static str {
+        match self.workload {
+            Workload::Election => "election",
+            Workload::Set => "set",
+            Workload::Lock { .. } => "lock",
+            Workload::Jobs => "jobs",
+            Workload::Agent { .. } => "agent",
+            Workload::Rollouts(_) => "rollouts",
+        }
     }
 
     /// Panics if any task does.

@@ -1,4 +1,4 @@
-//! Random runs, by the program that `make simulate` uses.
+//! Random runs, by the program that `make simulate-runtime` uses.
 
 use std::process::Command;
 
@@ -22,6 +22,20 @@ fn a_seed_determines_all_traffic_of_each_workload() {
     for workload in ["election", "set", "lock", "agent", "rollouts"] {
         let hash = || simulate(&["hashes", "1", "1", workload]);
         assert_eq!(hash(), hash());
+    }
+}
+
+#[test]
+fn wrong_arguments_are_refused_with_their_cause() {
+    for (arguments, cause) in [
+        (&["run", "1"][..], "COUNT is missing"),
+        (&["run", "1", "0"], "at least 1"),
+        (&["run", "1", "1", "locks"], "locks is not a workload"),
+        (&["replay", "7", "election"], "unexpected argument"),
+    ] {
+        let output = Command::new(env!("CARGO_BIN_EXE_quorate-sim")).args(arguments).output().unwrap();
+        assert_eq!(output.status.code(), Some(64));
+        assert!(String::from_utf8_lossy(&output.stderr).contains(cause), "{output:?}");
     }
 }
 
