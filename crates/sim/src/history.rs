@@ -27,6 +27,8 @@ pub struct History {
     pub(crate) faults: Vec<(Span, Fault)>,
     /// By the number of the process.
     pub(crate) exits: BTreeMap<usize, Exit>,
+    /// When a process that goes on has stopped using the voters.
+    pub(crate) voters_dropped: Vec<Duration>,
     pub(crate) waits: Vec<Wait>,
     /// What `pause` has reported.
     pub pauses: Vec<Pause>,

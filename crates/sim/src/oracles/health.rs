@@ -56,10 +56,12 @@ pub(super) fn ends_a_process(history: &History, span: &Span, is_meant: impl Fn(u
         .any(|fault| matches!(fault, Fault::Kill(host) | Fault::Shutdown(host) if is_meant(host)))
 }
 
-/// Whether a process has ended that may have left a ballot at a voter that is needed `later`.
+/// Whether a process has ended, or dropped its voters, that may have left a ballot at one that is needed `later`.
 pub(super) fn has_unclean_exit(history: &History, span: &Span, later: Duration) -> bool {
     let mut exits = history.exits.values().filter(|exit| span.contains(&exit.at));
+    let mut drops = history.voters_dropped.iter().filter(|&at| span.contains(at));
     exits.any(|exit| exit.is_killed || may_miss_release(history, exit.at, later))
+        || drops.any(|&at| may_miss_release(history, at, later))
 }
 
 /// Whether each healthy majority has a voter that the last release of a process need not have reached.

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt, StreamExt};
 use quorate_library::{Assignment, Election, Elections, ElectionsBuilder, Leadership};
 use tokio::sync::watch;
 
@@ -19,11 +19,13 @@ pub async fn candidate(process: Arc<Process>, priority: u16) {
     let builder = Election::builder(NAME).identity(process.identity()).priority(priority);
     let mut election = builder.start(&connect(&process)).unwrap();
     let waiting = Waiting::new(&process, NAME);
-    while let Some(leadership) = process.shutdown.run_until_cancelled(election.campaign()).await {
-        lead(&process, leadership.unwrap()).await;
-        report_voters(&process, &election);
-    }
-    drop(waiting);
+    let campaigning = async {
+        while let Some(leadership) = process.shutdown.run_until_cancelled(election.campaign()).await {
+            lead(&process, leadership.unwrap()).await;
+            report_voters(&process, &election);
+        }
+    };
+    tokio::join!(campaigning, process.shutdown.cancelled().map(|()| drop(waiting)));
     election.end().await;
 }
 

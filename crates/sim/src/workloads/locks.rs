@@ -8,7 +8,7 @@ use tokio::time::{sleep, timeout};
 
 use super::{NAME, Waiting, connect, work};
 use crate::process::Process;
-use crate::time::{NEVER, TTL, draw_ms};
+use crate::time::{self, NEVER, TTL, draw_ms};
 
 /// So many tasks take a lock with this limit again and again. After its shutdown the process stays, to count its tasks.
 pub async fn worker(process: Arc<Process>, tasks: usize, limit: usize) {
@@ -21,6 +21,7 @@ pub async fn worker(process: Arc<Process>, tasks: usize, limit: usize) {
 
 /// For a process that has dropped all that it had of Quorate.
 pub async fn count_leftovers(process: &Process) {
+    process.world.history().voters_dropped.push(time::now());
     sleep(2 * TTL).await;
     process.world.history().leftover_tasks.insert(process.number, process.tasks() - 1);
 }
