@@ -91,7 +91,7 @@ fn tries_of_a_burst_that_run_out_of_time_in_a_slow_process_still_get_their_free_
         };
         let (refusals, ()) = tokio::join!(biased; join_all((0..3 * MANY).map(one)), stall);
         let refusals: Vec<_> = refusals.into_iter().flatten().collect();
-        // The stall hits 64 tries. On a busy machine the last ones may fail, because no queue is left to blame.
+        // The stall hits 64 tries. On a busy machine a few may use up their further tries.
         assert!(refusals.len() < 32, "{} such as {}", refusals.len(), refusals[0]);
     });
 }

@@ -32,7 +32,7 @@ pub(super) use self::waiting_room::WaitingRooms;
 use super::builder::{ElectionBuilder, SILENCE};
 use super::error::{Error, NotAcquired};
 use super::leadership::Leadership;
-use super::overload::{is_due_to_overload, name_overload};
+use super::overload::{may_be_due_to_load, name_overload};
 use super::voters::Voters;
 
 /// How often a single try goes back into the queue of its process, after the load there has used up its time.
@@ -210,9 +210,15 @@ impl LockBuilder {
     ) -> Result<Lock, NotAcquired> {
         let node = || self.voters.node(self.candidate.prefix());
         let mut requeues_left = if is_one_try(if_held, wait) { MAX_REQUEUES } else { 0 };
+        // The last tries of a burst leave no queue behind them.
+        let has_met_queue = self.voters.admission.watch_queue();
         let taken = loop {
             match self.campaign_for_slot(slot, if_held, wait).await {
-                Err(refused) if requeues_left > 0 && is_due_to_overload(&node(), &refused.error) => {
+                Err(refused)
+                    if requeues_left > 0
+                        && has_met_queue()
+                        && may_be_due_to_load(&node(), &refused.error) =>
+                {
                     requeues_left -= 1;
                 }
                 taken => break taken,

@@ -9,21 +9,20 @@ use super::error::{Error, NotAcquired};
 
 /// Blames this process, and not the voters or the name, if nothing was found out while its requests were queued.
 pub(super) fn name_overload(node: &Node, refused: NotAcquired, waited: Duration) -> NotAcquired {
-    match undecided_under_load(node, &refused.error) {
+    match undecided(&refused.error).filter(|_| node.admission().has_queue()) {
         Some(lock) => why_not_admitted(node, lock.to_owned(), waited).into(),
         None => refused,
     }
 }
 
-/// Whether [`name_overload`] would blame this process.
-pub(super) fn is_due_to_overload(node: &Node, error: &Error) -> bool {
-    undecided_under_load(node, error).is_some() && node.missing_voters().is_none()
+/// Whether neither the name nor the voters explain the error.
+pub(super) fn may_be_due_to_load(node: &Node, error: &Error) -> bool {
+    undecided(error).is_some() && node.missing_voters().is_none()
 }
 
-/// The name of the lock, if the error has no cause to show while requests are queued.
-fn undecided_under_load<'a>(node: &Node, error: &'a Error) -> Option<&'a str> {
+/// The name of the lock, if the error has no cause to show.
+fn undecided(error: &Error) -> Option<&str> {
     match error {
-        _ if node.admission().load().queued == 0 => None,
         Error::VotersMissing { missing, .. } if missing.values().all(|cause| cause != NO_RESPONSE_YET) => {
             None
         }

@@ -38,6 +38,7 @@ struct Shared {
     state: Mutex<State>,
     hasher: KeyedHasher,
     queued: AtomicUsize,
+    ever_queued: AtomicU64,
     refused: AtomicU64,
     places: Places,
 }
@@ -103,6 +104,7 @@ impl Default for Admission {
             state: Mutex::default(),
             hasher: KeyedHasher::default(),
             queued: AtomicUsize::new(0),
+            ever_queued: AtomicU64::new(0),
             refused: AtomicU64::new(0),
             places: Places::new(MAX_REQUESTS, MAX_REQUESTS_OF_NAME),
         }))
@@ -124,8 +126,17 @@ impl Admission {
         Load { queued, window: self.state().window.size(), refused }
     }
 
-    pub(crate) fn has_queue(&self) -> bool {
+    /// Whether anybody waits for a permit.
+    #[must_use]
+    pub fn has_queue(&self) -> bool {
         self.0.queued.load(Ordering::Relaxed) > 0
+    }
+
+    /// Returns what tells later whether anybody has waited for a permit from now on.
+    pub fn watch_queue(&self) -> impl Fn() -> bool {
+        let had_queue = self.has_queue();
+        let before = self.0.ever_queued.load(Ordering::Relaxed);
+        move || had_queue || self.0.ever_queued.load(Ordering::Relaxed) != before
     }
 
     /// Counts a request that was refused because of the load.
@@ -260,6 +271,7 @@ impl Future for QueuedPermit {
 impl Counted {
     fn new(admission: &Admission) -> Self {
         admission.0.queued.fetch_add(1, Ordering::Relaxed);
+        admission.0.ever_queued.fetch_add(1, Ordering::Relaxed);
         Self(admission.clone())
     }
 }

@@ -1,5 +1,8 @@
 //! When a plain lock is taken, refused and lost.
 
+use std::cell::Cell;
+
+use futures_util::future::join_all;
 use quorate_host::task;
 use quorate_library::Error;
 use quorate_proto::EndReason;
@@ -131,4 +134,25 @@ fn a_free_name_is_not_starved_by_a_busy_one_of_its_group() {
             .await
             .unwrap();
     });
+}
+
+#[test]
+fn the_last_tries_of_a_burst_get_their_free_locks_although_their_process_stalls() {
+    // From some point on nobody queues any more.
+    for stalls_after in [20, 40, 70] {
+        run_program_on_old_voters(async move |process| {
+            process.world.network.set_one_way_ms(20);
+            let voters = connect(&process);
+            let ended = Cell::new(0);
+            let try_one = async |number| {
+                let tried = voters.lock(format!("name-{number}")).try_take().await;
+                if ended.replace(ended.get() + 1) == stalls_after {
+                    process.block_for(TTL / 4);
+                }
+                tried.err()
+            };
+            let refusals: Vec<_> = join_all((0..100).map(try_one)).await.into_iter().flatten().collect();
+            assert_eq!(refusals.first(), None, "{} after {stalls_after}", refusals.len());
+        });
+    }
 }
