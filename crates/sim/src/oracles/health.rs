@@ -12,6 +12,8 @@ const RECONNECT: Duration = Duration::from_secs(2);
 const VOTER_TIMEOUT: Duration = Duration::from_millis(500);
 /// The longest one without a fault.
 const ROUND_TRIP: Duration = Duration::from_millis(30);
+/// A held record that has stayed unchanged for so long may be taken.
+pub(super) const WATCH: Duration = Duration::from_millis(10_100);
 /// The longest wait of a voter that has lost its data, by docs/safety.md.
 pub(super) const REJOIN: Duration = Duration::from_millis(20_200);
 
@@ -62,6 +64,19 @@ pub(super) fn has_unclean_exit(history: &History, span: &Span, later: Duration) 
     let mut drops = history.voters_dropped.iter().filter(|&at| span.contains(at));
     exits.any(|exit| exit.is_killed || may_miss_release(history, exit.at, later))
         || drops.any(|&at| may_miss_release(history, at, later))
+}
+
+/// Whether a voter is faulty, and the one that has to replace it may still have the ballot of a process that has ended.
+/// It is a spare again only when a candidate has watched it for the whole wait, which short locks do not.
+pub(super) fn may_lack_spare(history: &History, name: &str, window: &Span) -> bool {
+    let waits = history.waits.iter().filter(|wait| wait.name == name).map(|wait| (wait.process, &wait.span));
+    let tenures = history.tenures_of(name).map(|tenure| (tenure.process, &tenure.span));
+    let watches = waits.chain(tenures).map(|(process, span)| history.while_alive(process, span));
+    let last_whole_watch = watches
+        .filter_map(|watch| watch.end.min(window.start).checked_sub(WATCH).filter(|&from| watch.start <= from))
+        .max();
+    let unwatched = last_whole_watch.unwrap_or_default()..window.end;
+    !is_calm(history, window) && has_unclean_exit(history, &unwatched, window.end)
 }
 
 /// Whether each healthy majority has a voter that the last release of a process need not have reached.

@@ -14,7 +14,7 @@ const HANDOVER: Duration = Duration::from_millis(500 + 500 + 1250);
 /// How much longer a lower priority waits.
 const LOWER_PRIORITY: Duration = Duration::from_secs(2);
 /// The same, after a dead holder's record has stayed unchanged for 10.1 s.
-const FAILOVER: Duration = HANDOVER.saturating_add(Duration::from_millis(10_100));
+const FAILOVER: Duration = HANDOVER.saturating_add(health::WATCH);
 /// Work has to stop so long after its last renewal was sent.
 const RENEWAL_WINDOW: Duration = Duration::from_millis(6400);
 /// A program that has missed the notification reads the end of a pause so much later.
@@ -94,6 +94,7 @@ fn check_gap(history: &History, name: &str, gap: &Span, former: Option<&Tenure>,
                 && !(has_new_names && oracle == Oracle::Handover)
                 && is_healthy(history, &window)
                 && !has_unclean_exit(history, exits, window.end)
+                && !(oracle == Oracle::Handover && health::may_lack_spare(history, name, &window))
         };
         let mut starts =
             successors(Some(gap.start), |start| Some(*start + STEP)).take_while(|start| *start < gap.end);
