@@ -10,6 +10,7 @@ mod leases;
 mod resign;
 mod root;
 mod server;
+mod summary;
 mod switchover;
 mod verify;
 mod watch;

@@ -160,6 +160,13 @@ impl ElectionHandle {
         self.list().is_quorum(self.observations().voters_answering())
     }
 
+    /// How many voters have responded to their last polls, and how many are asked.
+    #[must_use]
+    pub fn voters_responding(&self) -> (usize, usize) {
+        let asked = self.list().asked();
+        (self.observations().voters_answering().among(asked).len(), asked.len())
+    }
+
     /// Whether a quorum of voters responds and may vote, whatever leases they hold.
     #[must_use]
     pub fn has_able_quorum(&self) -> bool {

@@ -16,11 +16,14 @@ use quorate_runtime::{ElectionHandle, InertReason, SetStatus, WorkState};
 use serde::Serialize;
 
 use super::choice::{ErrorResponse, parameter};
+use super::summary::summary;
 use super::{Endpoints, Readiness, leases, resign, root, switchover, verify, watch, work_readiness};
 use crate::planted;
 
-/// The text of `/readyz` for a leader.
+/// What `/readyz` asks of a leader.
 const LEADING: &str = "leading";
+/// What it asks of any candidate.
+const ABLE: &str = "able to take part";
 
 const PATHS: &str = "/ /livez /readyz /leaderz /status /watch /verify /metrics, or POST /resign /switchover";
 
@@ -115,12 +118,18 @@ async fn readyz(
     State(endpoints): State<Endpoints>,
     RawQuery(query): RawQuery,
 ) -> Result<Response, ErrorResponse> {
-    let (code, message) = ready(&endpoints, query.as_deref(), true)?;
+    let (code, cause) = ready(&endpoints, query.as_deref(), true)?;
+    let summary = summary(&endpoints, &endpoints.named_with_slots(query.as_deref())?, clock::now().at);
+    let message = match code {
+        StatusCode::BAD_REQUEST => cause,
+        _ if cause.is_empty() => summary,
+        _ => format!("{cause} ({summary})"),
+    };
     Ok(text_response(code, message))
 }
 
 /// Of several elections, it is enough if one can take part, or leads. Without `waits_for_work` the lease counts, and
-/// neither the state of the work nor the revision.
+/// neither the state of the work nor the revision. The text says what is wrong, and is empty if nothing is.
 pub(super) fn ready(
     endpoints: &Endpoints,
     query: Option<&str>,
@@ -152,9 +161,7 @@ pub(super) fn ready(
         }
         (Some("standby"), _) => (is_able && !handles().any(|handle| handle.holds(now)), "standing by"),
         // An empty list must not stop a rollout.
-        (Some("any"), _) | (None, Readiness::Candidate) if endpoints.directory.has_no_names() => {
-            (true, "there are no elections to take part in")
-        }
+        (Some("any"), _) | (None, Readiness::Candidate) if endpoints.directory.has_no_names() => (true, ABLE),
         (Some("any"), _) | (None, Readiness::Candidate) if handles().any(ElectionHandle::is_unhealthy) => {
             let text =
                 "the worker is not healthy, or the pause after a handover for that is not over".to_owned();
@@ -172,7 +179,7 @@ pub(super) fn ready(
                 .to_owned();
             return Ok((StatusCode::SERVICE_UNAVAILABLE, text));
         }
-        (Some("any"), _) | (None, Readiness::Candidate) => (is_able, "able to take part"),
+        (Some("any"), _) | (None, Readiness::Candidate) => (is_able, ABLE),
         (Some(other), _) => {
             let text = format!("role={other:?} is not a role; ask for role=leader, role=standby or role=any");
             return Ok((StatusCode::BAD_REQUEST, text));
@@ -186,7 +193,7 @@ pub(super) fn ready(
         let code = if needs_repair { StatusCode::SERVICE_UNAVAILABLE } else { StatusCode::OK };
         (code, format!("in reach of a quorum, but inert: {}; see the log", inert_reason.message()))
     } else if is_ready && !planted::drops_readiness() {
-        (StatusCode::OK, role.to_owned())
+        (StatusCode::OK, String::new())
     } else if let Some(obstacle) = handles()
         .chain(endpoints.voters_seen())
         .filter(|_| !is_able)

@@ -186,6 +186,25 @@ async fn readyz_of_a_candidate_holds_from_the_first_quorum_to_the_drain() {
 }
 
 #[tokio::test]
+async fn readyz_names_role_term_and_quorum() {
+    let agent = Agent::start();
+    let body =
+        async || agent.send_request("GET /readyz").await.1.split_once("\r\n\r\n").unwrap().1.to_owned();
+    assert_eq!(
+        body().await,
+        "not able to take part (standing by; no leader is known; no quorum: 0 of 3 voters respond)\n"
+    );
+    agent.hear_from(&[0, 1], true);
+    assert_eq!(body().await, "standing by; no leader is known; quorum: 2 of 3 voters respond\n");
+    agent.lead_for(TTL);
+    let term = agent.handle.term(clock::now().at).unwrap();
+    assert_eq!(body().await, format!("leading term {term}; quorum: 2 of 3 voters respond\n"));
+    agent.handle.withdraw(clock::now(), EndReason::Lost);
+    agent.hear_from(&[1], false);
+    assert_eq!(body().await, "standing by; no leader is known; no quorum: 1 of 3 voters respond\n");
+}
+
+#[tokio::test]
 async fn readyz_waits_until_a_leader_has_run_the_command_for_a_while() {
     let agent = Agent::start();
     agent.handle.expect_work();

@@ -1,0 +1,50 @@
+//! The role, the term and the quorum of a candidate in one line, for `/readyz`.
+
+use std::sync::Arc;
+
+use quorate_proto::Moment;
+use quorate_runtime::{ElectionEntry, ElectionHandle};
+
+use super::Endpoints;
+
+/// `entries` are the elections that the request is about.
+pub(super) fn summary(endpoints: &Endpoints, entries: &[Arc<ElectionEntry>], now: Moment) -> String {
+    let mut handles = entries.iter().map(|entry| &entry.handle);
+    let role = match entries {
+        [] => "there are no elections to take part in".to_owned(),
+        [only] => role(&only.handle, now),
+        _ => match handles.clone().filter(|handle| handle.leads_before_soft(now)).count() {
+            0 => format!("standing by in {} elections", entries.len()),
+            led => format!("leading {led} of {} elections", entries.len()),
+        },
+    };
+    // All elections have the same voters.
+    match endpoints.voters_seen().or_else(|| handles.next()) {
+        Some(handle) => format!("{role}; {}", quorum(handle)),
+        None => role,
+    }
+}
+
+fn role(handle: &ElectionHandle, now: Moment) -> String {
+    if let Some(claim) = handle.claim().filter(|claim| claim.holds(now)) {
+        let doing = if claim.leads_before_soft(now) { "leading" } else { "stepping down from" };
+        return format!("{doing} term {}", claim.term);
+    }
+    match (handle.leader(now), handle.pause()) {
+        (Some(leader), _) => {
+            let name = leader.identity.as_deref().unwrap_or("another candidate");
+            format!("standing by; {name} leads term {}", leader.term)
+        }
+        (None, Some(pause)) => format!("standing by; {}", pause.sentence()),
+        (None, None) => "standing by; no leader is known".to_owned(),
+    }
+}
+
+fn quorum(handle: &ElectionHandle) -> String {
+    let (responding, all) = handle.voters_responding();
+    if handle.has_quorum() {
+        format!("quorum: {responding} of {all} voters respond")
+    } else {
+        format!("no quorum: {responding} of {all} voters respond")
+    }
+}
