@@ -173,3 +173,23 @@ fn an_unknown_field_is_ignored_and_a_probe_with_an_unknown_value_is_not_run() {
     let heads: Vec<String> = requests.try_iter().collect();
     assert!(heads.len() >= 2 && !heads.concat().contains("/down"), "{heads:?}");
 }
+
+#[test]
+fn a_slow_command_is_not_repeated_without_a_pause_while_the_work_starts() {
+    let stage = Stage::new(STEADY);
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("begun");
+    let line = format!("cut -d ' ' -f 1 /proc/uptime >>{}; sleep 1; false", file.display());
+    let probe = json!({"exec": {"command": ["sh", "-c", line]}, "periodSeconds": 4, "timeoutSeconds": 60, "failureThreshold": 60});
+    let _agent = probed(&stage, "--startup-probe", probe);
+    let begun = || {
+        std::fs::read_to_string(&file)
+            .unwrap_or_default()
+            .lines()
+            .map(|line| line.parse().unwrap())
+            .collect::<Vec<f64>>()
+    };
+    eventually("three attempts", || begun().len() >= 3);
+    // Without a pause they would be a second apart. The first one may have been slow to begin.
+    assert!(begun()[2] - begun()[0] > 4.0, "{:?}", begun());
+}

@@ -13,11 +13,14 @@ use quorate_work::{FailureCause, WorkState};
 use tokio::time::{Interval, MissedTickBehavior, interval, sleep};
 
 use super::handler::{Handlers, Verdict};
-use super::manifest::ContainerProbe;
+use super::manifest::{Action, ContainerProbe};
 use super::{Lifecycle, unknown};
 
 /// Between two attempts while work is starting. It is the shortest period that Kubernetes has.
 const STARTUP_PERIOD: Duration = Duration::from_secs(1);
+/// A command that probes starting work takes at most this part of the time, unless its own period is shorter. It uses the
+/// processors of the work.
+const COMMAND_SHARE_OF_TIME: u32 = 5;
 
 /// Why work is given up.
 pub(in crate::gate) struct Failure {
@@ -103,16 +106,15 @@ impl<'a> Prober<'a> {
     async fn until_started(mut self) -> Result<(), Failure> {
         let allowance = self.probe.period.saturating_mul(self.probe.failure_threshold);
         let begun = clock::now().at;
-        let mut ticks = ticks(STARTUP_PERIOD);
         loop {
-            ticks.tick().await;
-            self.attempt().await;
+            let pause = self.early_attempt().await;
             if self.passed > 0 {
                 return Ok(());
             }
             if self.has_failed() && clock::now().at.observer_elapsed(begun) >= allowance {
                 return Err(self.failure(FailureCause::StartupProbe));
             }
+            sleep(pause).await;
         }
     }
 
@@ -128,11 +130,25 @@ impl<'a> Prober<'a> {
     }
 
     async fn until_passed(&mut self) {
-        let mut ticks = ticks(STARTUP_PERIOD);
-        while self.passed == 0 {
-            ticks.tick().await;
-            self.attempt().await;
+        loop {
+            let pause = self.early_attempt().await;
+            if self.passed > 0 {
+                return;
+            }
+            sleep(pause).await;
         }
+    }
+
+    /// An attempt while the work is starting. Returns the time until the next one.
+    async fn early_attempt(&mut self) -> Duration {
+        let begun = clock::now().at;
+        self.attempt().await;
+        let took = clock::now().at.observer_elapsed(begun);
+        let period = match self.probe.action {
+            Action::Exec(_) => (took * COMMAND_SHARE_OF_TIME).min(self.probe.period).max(STARTUP_PERIOD),
+            _ => STARTUP_PERIOD,
+        };
+        period.saturating_sub(took)
     }
 
     async fn follow_readiness(mut self, report: impl Fn(WorkState)) -> Infallible {
