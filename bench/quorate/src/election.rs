@@ -198,6 +198,7 @@ fn settings() -> ElectionSettings {
         cluster: None,
         address: None,
         namespace: None,
+        owner: None,
         node: None,
         voters: quorate_redis::VoterLists::for_names(NAMES),
         ttl: TTL,

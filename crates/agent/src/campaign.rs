@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use futures_util::future::OptionFuture;
-use quorate_config::{Advertise, Config, Loaded, Log};
+use quorate_config::{Advertise, Config, Loaded, Log, PodInfo};
 use quorate_proto::LeasePolicy;
 use quorate_redis::{Voter, VoterLists};
 use quorate_runtime::admission::Admission;
@@ -320,6 +320,7 @@ pub fn settings(config: &Config, bound: SocketAddr) -> ElectionSettings {
             identity: config.identity.clone(),
             cluster: config.cluster.clone(),
             namespace: config.pod.as_ref().map(|pod| pod.namespace.clone()),
+            owner: config.pod.as_ref().filter(|_| !config.shared_election).map(PodInfo::owner),
             node: config.pod.as_ref().and_then(|pod| pod.node.clone()),
             address: Some(advertised(&config.advertise, bound.port(), config.http.is_listen_given)),
             voters: VoterLists::from_settings(&config.voters),

@@ -48,6 +48,9 @@ pub fn run(loaded: Loaded, settings: &ExecSettings, supervision: Supervision) ->
     let (mut config, _written_at_the_end) = begin(loaded)?;
     protections::log(&config.election, watchdog(&config), isolation, &deadline_sender);
     reduced_safety::log_for_exec(&config, settings);
+    if let Some(pod) = &mut config.pod {
+        pod.workload.clone_from(&settings.rollout.workload);
+    }
     if settings.limit > 1 {
         config.election_set = Some(slots::elections(&config.election, settings.limit));
     }

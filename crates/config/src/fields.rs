@@ -1,6 +1,6 @@
 //! Keys that are validated on their own.
 
-use std::net::SocketAddr;
+use std::net::{AddrParseError, SocketAddr};
 use std::path::PathBuf;
 
 use quorate_host::files;
@@ -70,9 +70,18 @@ pub(super) fn http(validator: &mut Validator<'_>) -> Option<Http> {
     Some(Http { listen: listen?, is_listen_given, resign_token_file: resign_token_file?, socket: socket? })
 }
 
+/// Parses an address to listen on. `:PORT` stands for all addresses, as in Go.
+///
+/// # Errors
+///
+/// If it is neither that nor an IP address with a port.
+pub fn listen_address(text: &str) -> Result<SocketAddr, AddrParseError> {
+    if text.starts_with(':') { format!("[::]{text}").parse() } else { text.parse() }
+}
+
 fn listen(validator: &mut Validator<'_>) -> Option<SocketAddr> {
     let text = validator.text("http.listen").map_or(DEFAULT_LISTEN, |entry| entry.value.as_str());
-    let parsed = text.parse();
+    let parsed = listen_address(text);
     if parsed.is_err() {
         let remedy = "write [::]:9797 for all addresses, 127.0.0.1:9797 for this host alone; port 0 lets the kernel choose";
         validator.refuse("http.listen", "must be an IP address with a port from 0 to 65535", remedy);

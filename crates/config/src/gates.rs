@@ -31,12 +31,22 @@ pub struct PodInfo {
     pub name: String,
     /// `POD_NAMESPACE`.
     pub namespace: String,
+    /// Its workload as `NAMESPACE/KIND/NAME`, if `exec` is told that.
+    pub workload: Option<String>,
     /// `NODE_NAME`.
     pub node: Option<String>,
     /// `POD_UID`; without it `kubectl describe` does not find the Events of the pod.
     pub uid: Option<String>,
     /// `POD_IP` and `POD_IPS`. Only the first address of each family is used.
     pub addresses: Vec<IpAddr>,
+}
+
+impl PodInfo {
+    /// Its workload, or else its namespace.
+    #[must_use]
+    pub fn owner(&self) -> String {
+        self.workload.as_ref().unwrap_or(&self.namespace).clone()
+    }
 }
 
 impl GateSettings {
@@ -81,6 +91,7 @@ pub(super) fn pod(environment: &Environment) -> Option<PodInfo> {
     Some(PodInfo {
         name: text("POD_NAME")?,
         namespace: text("POD_NAMESPACE")?,
+        workload: None,
         node: text("NODE_NAME"),
         uid: text("POD_UID"),
         addresses: addresses.filter_map(|address| address.trim().parse().ok()).collect(),

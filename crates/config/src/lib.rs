@@ -49,6 +49,7 @@ pub use elections::{
     ElectionName, ElectionNames, ElectionSet, names as election_names, read as read_elections,
 };
 pub use environment::Environment;
+pub use fields::listen_address;
 pub use gates::{GateSettings, PodInfo};
 pub use log::{Log, LogFormat, LogLevel};
 pub use problem::{ConfigError, Origin, Problem};
@@ -77,6 +78,8 @@ pub struct Config {
     pub identity: String,
     /// The name of its cluster, for people.
     pub cluster: Option<String>,
+    /// Whether pods of other workloads or namespaces are meant to take part in the election.
+    pub shared_election: bool,
     /// The address of its HTTP API, for people.
     pub advertise: Advertise,
     /// Those of `voters`, then those that are only in `formerVoters`, with different names and addresses. Each list has
@@ -316,6 +319,7 @@ fn validate(
     let key_prefix = fields::key_prefix(&mut validator);
     let identity = fields::identity(&mut validator, environment);
     let cluster = fields::display_name(&mut validator, "cluster");
+    let shared_election = validator.switch("sharedElection", false);
     let advertise = fields::display_name(&mut validator, "advertise");
     let allow_single = validator.switch("allowSingleVoter", false);
     let timing = timing::validate(&mut validator);
@@ -339,6 +343,7 @@ fn validate(
         key_prefix: key_prefix?,
         identity: identity?,
         cluster: cluster.ok()?,
+        shared_election: shared_election?,
         advertise: advertise.ok()?.map_or_else(|| default_advertise(environment), Advertise::Given),
         voters: voters?.into_iter().map(|voter| VoterSettings { trust, ..voter }).collect(),
         trust_servers: trust,

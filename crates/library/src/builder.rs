@@ -316,6 +316,7 @@ impl ElectionBuilder {
             identity: self.identity.clone().map_or_else(host_name, Ok)?,
             cluster: self.cluster.clone(),
             namespace: None,
+            owner: None,
             node: None,
             address: self.address.clone(),
             voters: Arc::clone(voters.node(self.prefix()).lists()),

@@ -20,6 +20,8 @@ pub struct CandidateInfo {
     pub cluster: Option<String>,
     /// Its namespace in that cluster, for people.
     pub namespace: Option<String>,
+    /// Its workload as `NAMESPACE/KIND/NAME`, or else its namespace, unless it shares the election with others on purpose.
+    pub owner: Option<String>,
     /// The node that it is on, for people.
     pub node: Option<String>,
     /// The address of its agent, for people.
@@ -42,6 +44,7 @@ impl CandidateInfo {
             identity: "me".to_owned(),
             cluster: None,
             namespace: None,
+            owner: None,
             node: None,
             address: None,
             voters: VoterLists::for_names(["a", "b", "c"]),

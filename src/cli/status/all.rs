@@ -6,7 +6,7 @@ use quorate_admin::status::{ElectionSummary, Listing, State};
 use quorate_config::Config;
 use quorate_runtime::{Pause, WorkState, printable};
 
-use super::{change, table, trust};
+use super::{candidates, change, table, trust};
 use crate::cli::Exit;
 use crate::cli::output::{self, TableFormat};
 use crate::cli::style::{Mark, Paint};
@@ -57,6 +57,14 @@ fn facts(listing: &Listing, key_prefix: &str, paint: Paint) -> String {
     }
     if let Some(pause) = &listing.pause {
         fact("paused", &format!("all, {}", pause.details()), Mark::Warn);
+    }
+    let single = listing.elections.iter().map(|one| (printable(&one.election), &one.candidates));
+    for (name, candidates) in
+        single.chain(listing.sets.iter().map(|set| ("a set".to_owned(), &set.candidates)))
+    {
+        if let Some(warning) = candidates::undeclared_sharing(candidates) {
+            fact("shared", &format!("in {name}, {warning}"), Mark::Warn);
+        }
     }
     let voters = &listing.voters;
     fact("voters", &table::voters(voters), table::voters_mark(voters));

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use quorate_admin::status::CandidateReport;
+use quorate_admin::wording::some_of;
 use quorate_runtime::steering::{RevisionStanding, RevisionStatus};
 
 use crate::cli::style::Mark;
@@ -17,6 +18,18 @@ fn name(CandidateReport { identity, priority, unable, .. }: &CandidateReport) ->
     let unable = unable.as_ref().map(|why| format!("cannot lead: {why}"));
     let more: Vec<_> = priority.into_iter().chain(unable).collect();
     if more.is_empty() { identity.clone() } else { format!("{identity} ({})", more.join("; ")) }
+}
+
+/// A warning if the candidates are of several workloads or namespaces, and have not declared that.
+pub(super) fn undeclared_sharing(candidates: &[CandidateReport]) -> Option<String> {
+    let owners = CandidateReport::undeclared_owners(candidates);
+    (!owners.is_empty()).then(|| {
+        format!(
+            "{} compete for the same lease. Give each an election of its own, or declare that they share one \
+             (docs/inject.md#share-an-election)",
+            some_of(&owners)
+        )
+    })
 }
 
 /// Shows each revision that has candidates, once, and then those whose pods are down after a trial.

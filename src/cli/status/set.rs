@@ -38,6 +38,9 @@ pub(super) fn table(set: &SetReport, paint: Paint) -> String {
     if !set.candidates.is_empty() {
         fact("processes", &candidates::names(&set.candidates), Mark::None);
     }
+    if let Some(warning) = candidates::undeclared_sharing(&set.candidates) {
+        fact("shared", &warning, Mark::Warn);
+    }
     candidates::revision_lines(&set.candidates, &set.absent_revisions, &mut fact);
     trust::line(set.trust_servers, &mut fact);
     let rows = set.leaders.iter().map(|share| {

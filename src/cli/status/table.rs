@@ -45,6 +45,9 @@ pub(super) fn table(report: &Report, wall_us: u64, paint: Paint) -> String {
     if !report.candidates.is_empty() {
         fact("candidates", &candidates::names(&report.candidates), Mark::None);
     }
+    if let Some(warning) = candidates::undeclared_sharing(&report.candidates) {
+        fact("shared", &warning, Mark::Warn);
+    }
     candidates::revision_lines(&report.candidates, &report.absent_revisions, &mut fact);
     fact("voters", &voters(report), voters_mark(report));
     if let Some(spare) = report.margin.spare {

@@ -425,7 +425,7 @@ fn words_that_are_none_of_the_allowed_are_refused() {
         ("allowSingleVoter: yes\n", ["allowSingleVoter = \"yes\"", "true, false"]),
         ("log: {level: chatty}\n", ["log.level = \"chatty\"", "error, warn, info, debug, trace"]),
         ("log: {format: xml}\n", ["log.format = \"xml\"", "json, plain, auto"]),
-        ("http: {listen: \":9797\"}\n", ["http.listen = \":9797\"", "[::]:9797"]),
+        ("http: {listen: \":http\"}\n", ["http.listen = \":http\"", "[::]:9797"]),
     ] {
         Setting::valid_and(text).refused_with(&fragments);
     }

@@ -1,5 +1,7 @@
 //! A candidate in a report.
 
+use std::collections::BTreeSet;
+
 use quorate_runtime::steering::{CandidateStatus, RevisionStatus};
 use serde::Serialize;
 
@@ -11,6 +13,9 @@ pub struct CandidateReport {
     pub identity: String,
     /// Where it serves HTTP.
     pub address: Option<String>,
+    /// Its workload or namespace, unless it shares the election with others on purpose.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub owner: Option<String>,
     /// The candidate with the highest one should lead.
     pub priority: u16,
     /// Why it could not lead now.
@@ -20,15 +25,48 @@ pub struct CandidateReport {
     pub revision: Option<RevisionStatus>,
 }
 
+impl CandidateReport {
+    /// The workloads or namespaces of these candidates, if there are several that have not declared that they share.
+    #[must_use]
+    pub fn undeclared_owners(candidates: &[Self]) -> Vec<&str> {
+        let all: BTreeSet<&str> = candidates.iter().filter_map(|one| one.owner.as_deref()).collect();
+        // A pod that knows only its namespace may be of any workload in it.
+        let namespaces: BTreeSet<&str> =
+            all.iter().filter_map(|owner| Some(owner.split_once('/')?.0)).collect();
+        let owners: Vec<&str> = all.difference(&namespaces).copied().collect();
+        if owners.len() > 1 { owners } else { Vec::new() }
+    }
+}
+
 impl From<CandidateStatus> for CandidateReport {
     fn from(candidate: CandidateStatus) -> Self {
         let revision = candidate.revision_status();
-        let CandidateStatus { identity, address, priority, unable, .. } = candidate;
-        Self { identity, address, priority, unable, revision }
+        let CandidateStatus { identity, address, owner, priority, unable, .. } = candidate;
+        Self { identity, address, owner, priority, unable, revision }
     }
 }
 
 /// The revisions that have been tried in vain, and that none of these candidates has.
 pub(super) fn absent_revisions(candidates: &[CandidateReport]) -> Vec<RevisionStatus> {
     RevisionStatus::absent(candidates.iter().filter_map(|candidate| candidate.revision.as_ref()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn two_workloads_of_one_namespace_differ_and_the_namespace_alone_is_either() {
+        let of = |owner: &&str| {
+            let mut status = CandidateStatus::default();
+            status.owner = Some((*owner).to_owned());
+            CandidateReport::from(status)
+        };
+        let count = |owners: &[&str]| {
+            CandidateReport::undeclared_owners(&owners.iter().map(of).collect::<Vec<_>>()).len()
+        };
+        assert_eq!(count(&["shop", "shop/deployment/a"]), 0);
+        assert_eq!(count(&["shop", "shop/deployment/a", "shop/deployment/b"]), 2);
+        assert_eq!(count(&["staging", "shop/deployment/a"]), 2);
+    }
 }

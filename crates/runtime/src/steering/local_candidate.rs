@@ -70,6 +70,7 @@ impl LocalCandidate {
                 id: id(member),
                 identity,
                 address,
+                owner: info.owner.clone(),
                 priority,
                 has_former_voters: !info.voters.list().former().is_empty(),
                 ..CandidateStatus::default()

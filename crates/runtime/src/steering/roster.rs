@@ -27,6 +27,9 @@ pub struct CandidateStatus {
     /// The address of its agent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
+    /// Its workload or namespace, unless it shares the election with others on purpose.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owner: Option<String>,
     /// A candidate with a higher priority leads if it is able to.
     #[serde(default)]
     pub priority: u16,
@@ -89,7 +92,8 @@ impl CandidateStatus {
 
     /// The note with this status. What matters least is left out until it fits.
     pub(super) fn note(&self, lasts: Duration) -> Note {
-        let shorten: [fn(&mut Self); 6] = [
+        let shorten: [fn(&mut Self); 7] = [
+            |status| status.owner = None,
             |status| status.revision.iter_mut().for_each(|note| note.keep_reports(1)),
             |status| status.address = None,
             |status| status.revision.iter_mut().for_each(RevisionNote::shorten),
@@ -116,6 +120,7 @@ impl CandidateStatus {
             id: note.name.clone(),
             identity: printable(&status.identity),
             address: status.address.as_deref().map(printable),
+            owner: status.owner.as_deref().map(printable),
             unable: status.unable.as_deref().map(printable),
             ..status
         })
