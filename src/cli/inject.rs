@@ -2,6 +2,7 @@
 
 mod checks;
 mod images;
+mod reuse;
 mod values;
 mod wrapping;
 
@@ -19,6 +20,7 @@ use quorate_registry::Registries;
 
 use super::registry_flags::RegistryFlags;
 use super::{Exit, output};
+use reuse::Source;
 use values::{Words, name, secret, words};
 use wrapping::WrappingFlags;
 
@@ -26,8 +28,9 @@ use wrapping::WrappingFlags;
 const INPUT_LIMIT_BYTES: u64 = 64 << 20;
 
 /// Make the workloads in Kubernetes manifests singletons: manifests in, manifests out
-#[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, group = ArgGroup::new("source").required(true))]
+#[derive(Clone, Debug, Args)]
+#[command(after_help = EXAMPLES, group = ArgGroup::new("source"))]
+#[command(group = ArgGroup::new("task").args(["release", "voter", "remove", "reuse_values"]).multiple(true).required(true))]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(super) struct InjectArguments {
     /// Manifests in YAML or JSON; - is standard input
@@ -55,31 +58,42 @@ pub(super) struct InjectArguments {
     /// Undo the injection
     #[arg(long, group = "source")]
     remove: bool,
+    /// Keep the settings of the last injection, except those that are given now
+    #[arg(long, conflicts_with = "remove")]
+    reuse_values: bool,
+    /// Set the number of pods. With one, there is no standby to take over
+    #[arg(long, conflicts_with = "remove", value_name = "NUMBER", value_parser = clap::value_parser!(u16).range(1..))]
+    replicas: Option<u16>,
     /// Change only this workload. May be repeated [default: all]
     #[arg(long, value_name = "[KIND/]NAME")]
     only: Vec<String>,
     #[command(flatten)]
     wrapping: WrappingFlags,
     /// exec: run the container's command only while leading; sidecar: add a candidate that the work must ask; agent:
-    /// add an agent, which holds leases of any name for the containers
-    #[arg(long, value_enum, default_value = "exec")]
-    mode: ModeFlag,
+    /// add an agent, which holds leases of any name for the containers [default: exec]
+    #[arg(long, value_enum)]
+    mode: Option<ModeFlag>,
     /// The same as --mode agent. The containers find its socket by `QUORATE_SOCKET`
     #[arg(long, conflicts_with_all = ["mode", "remove"])]
     agent: bool,
     /// Which pods are Ready. Readiness gates traffic and stops no work. leader also sets a strategy with which
-    /// rollouts end
-    #[arg(long, value_enum, value_name = "WHO", default_value = "candidate")]
-    readiness: ReadinessFlag,
-    /// Which pods a Service leads to. leader: the leader labels its pod, a Role lets it, and the Services in the input
-    /// select by the label. All pods stay Ready, so rollouts end
-    #[arg(long, value_enum, value_name = "WHO", default_value = "all")]
-    traffic: TrafficFlag,
-    /// The name of the election [default: NAMESPACE/KIND/NAME of each workload]
+    /// rollouts end [default: candidate]
+    #[arg(long, value_enum, value_name = "WHO")]
+    readiness: Option<ReadinessFlag>,
+    /// Which pods get requests. leader: the leader labels its pod, a Role lets it, and the Services and monitors in the
+    /// input leave the standbys out. All pods stay Ready, so rollouts end [default: all]
+    #[arg(long, value_enum, value_name = "WHO")]
+    traffic: Option<TrafficFlag>,
+    /// The name of the election. Begin it with `$(POD_NAMESPACE)/`, so that a copy in another namespace has its own
+    /// [default: NAMESPACE/KIND/NAME of each workload]
     #[arg(long, value_name = "NAME")]
     election: Option<String>,
+    /// Other workloads or namespaces are meant to have this election, too, and only one of them works
+    #[arg(long)]
+    shared_election: bool,
     /// The container of the work, in pods that have several. May be repeated for several workloads. With an agent:
-    /// the containers and init containers that get its socket [default: all containers]
+    /// the containers and init containers that get its socket [default: the pod's
+    /// kubectl.kubernetes.io/default-container; for an agent all containers]
     #[arg(long, value_name = "NAME")]
     container: Vec<String>,
     /// The command for a container that names none: words as for a shell, or JSON lists [default: that of its image,
@@ -129,9 +143,12 @@ enum TrafficFlag {
 
 const EXAMPLES: &str = "\
 Examples:
-  # of the pods of a running Deployment, one works
-  kubectl get deployment billing -o yaml | quorate inject --release leader \\
-    | kubectl apply -f -
+  # of two pods, one works and the other stands by
+  quorate inject --release leader --replicas 2 billing.yaml | kubectl apply -f -
+
+  # change one setting of a Deployment that was injected before
+  kubectl get deployment billing -o yaml | quorate inject --reuse-values \\
+    --no-trials | kubectl apply -f -
 
   # its Service leads to that pod alone
   quorate inject --release leader --traffic leader billing.yaml
@@ -150,22 +167,22 @@ Examples:
 
 Deployments, StatefulSets, DaemonSets, Jobs and CronJobs are changed, and each gets an election of its own. So is an Argo \
 Rollout that has the label quorate.dev/inject: enabled, or that --only names. Standard error says what was changed, and \
-names all else that has pods. A second run replaces the first, so give all flags again. More: docs/kubernetes.md.";
+names all else that has pods. More: docs/kubernetes.md.";
 
 pub(super) fn execute(arguments: &InjectArguments) -> anyhow::Result<Exit> {
-    let settings = match (!arguments.remove).then(|| arguments.settings()).transpose() {
-        Ok(settings) => settings,
+    let mut source = match (!arguments.remove).then(|| Source::new(arguments)).transpose() {
+        Ok(source) => source,
         Err(message) => {
             output::print_error(&message);
             return Ok(Exit::Usage);
         }
     };
     let input = read(&arguments.file)?;
-    let changed = match settings {
-        Some(mut settings) => {
-            let needed = quorate_inject::needed_images(&input, &arguments.only, &settings)?;
-            settings.images = images::read(needed, arguments)?;
-            quorate_inject::inject(&input, &arguments.only, &settings)?
+    let changed = match &mut source {
+        Some(source) => {
+            let needed = quorate_inject::needed_images(&input, &arguments.only, source)?;
+            source.set_images(images::read(needed, arguments)?);
+            quorate_inject::inject(&input, &arguments.only, source)?
         }
         None => quorate_inject::remove(&input, &arguments.only)?,
     };
@@ -223,24 +240,26 @@ impl InjectArguments {
             },
             secrets: BTreeMap::from_iter(self.secret.clone()),
             trust_servers: self.trust_servers.clone(),
-            image: self.wrapping.image.clone(),
+            image: self.wrapping.image().to_owned(),
             pull_policy: self.wrapping.image_pull_policy.clone(),
             pull_secrets: self.wrapping.image_pull_secret.clone(),
             wrapping: self.wrapping.wrapping(),
-            mode: match if self.agent { ModeFlag::Agent } else { self.mode } {
+            mode: match if self.agent { ModeFlag::Agent } else { self.mode.unwrap_or(ModeFlag::Exec) } {
                 ModeFlag::Agent => Mode::Agent,
                 ModeFlag::Exec => Mode::Exec,
                 ModeFlag::Sidecar => Mode::Sidecar,
             },
-            readiness: match self.readiness {
+            readiness: match self.readiness.unwrap_or(ReadinessFlag::Candidate) {
                 ReadinessFlag::Candidate => Readiness::Candidate,
                 ReadinessFlag::Leader => Readiness::Leader,
             },
-            traffic: match self.traffic {
+            traffic: match self.traffic.unwrap_or(TrafficFlag::All) {
                 TrafficFlag::All => Traffic::All,
                 TrafficFlag::Leader => Traffic::Leader,
             },
             election: self.election.clone(),
+            is_election_shared: self.shared_election,
+            replicas: self.replicas,
             containers: self.container.clone(),
             command: self.command.clone().map(|Words(words)| words).unwrap_or_default(),
             images: BTreeMap::new(),

@@ -7,7 +7,7 @@ use anyhow::Context;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Command, FromArgMatches};
 use quorate_agent::{BindError, Supervision, telemetry};
-use quorate_config::{Log, LogFormat, LogLevel, duration};
+use quorate_config::{Log, LogFormat, LogLevel, duration, listen_address};
 use quorate_injector::{CertificateSettings, Injector, PullSecrets, REGISTRY_TIMEOUT, SelfSigning};
 use quorate_registry::CachedRegistries;
 
@@ -26,7 +26,7 @@ pub(super) struct InjectorArguments {
     #[arg(long, required = true, value_name = "NAME")]
     namespace: Vec<String>,
     /// Where it answers, by HTTPS
-    #[arg(long, value_name = "ADDRESS", default_value = "[::]:10250")]
+    #[arg(long, value_name = "ADDRESS", default_value = "[::]:10250", value_parser = listen_address)]
     listen: SocketAddr,
     /// The Secret for its certificate, in its own namespace. It has to exist
     #[arg(long, value_name = "NAME")]
@@ -155,9 +155,14 @@ mod tests {
     #[test]
     fn each_flag_of_inject_is_an_annotation_unless_it_concerns_the_release_or_the_input() {
         let of_release = ["former-voter", "fullname", "release", "trust-servers", "voter"];
-        let of_input = ["insecure-registry", "no-registry", "only", "registry-ca", "remove"];
+        let of_input = ["only", "remove", "replicas", "reuse-values"];
+        let of_registries =
+            ["allowed-registry", "insecure-registry", "no-registry", "registry-ca", "registry-mirror"];
         let command = InjectArguments::augment_args(Command::new("inject"));
         let flags: BTreeSet<&str> = command.get_arguments().filter_map(clap::Arg::get_long).collect();
-        assert_eq!(flags, quorate_injector::flag_names().chain(of_release).chain(of_input).collect());
+        assert_eq!(
+            flags,
+            quorate_injector::flag_names().chain(of_release).chain(of_input).chain(of_registries).collect()
+        );
     }
 }

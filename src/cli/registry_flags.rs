@@ -4,13 +4,19 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use quorate_registry::RegistrySettings;
+use quorate_registry::{Mirror, RegistrySettings};
 
 #[derive(Clone, Debug, Args)]
 pub(super) struct RegistryFlags {
     /// Ask this registry by plain HTTP, which shows its login to the network. May be repeated
     #[arg(long, value_name = "HOST[:PORT]", value_delimiter = ',', value_parser = host)]
     insecure_registry: Vec<String>,
+    /// Ask this mirror before the registry, as containerd does; * stands for any registry. May be repeated
+    #[arg(long, value_name = "REGISTRY=HOST[/PATH]", value_parser = str::parse::<Mirror>)]
+    registry_mirror: Vec<Mirror>,
+    /// Ask no other registry than this, and the mirrors; * stands for a part of the name. May be repeated [default: all]
+    #[arg(long, value_name = "HOST[:PORT]", value_delimiter = ',', value_parser = host_pattern)]
+    allowed_registry: Vec<String>,
     /// Certificate authorities of registries in PEM, in addition to those of the system
     #[arg(long, value_name = "FILE")]
     registry_ca: Option<PathBuf>,
@@ -21,10 +27,18 @@ impl RegistryFlags {
     pub(super) fn settings(&self, timeout: Duration) -> RegistrySettings {
         RegistrySettings {
             insecure: self.insecure_registry.clone(),
+            mirrors: self.registry_mirror.clone(),
+            allowed: self.allowed_registry.clone(),
             ca_file: self.registry_ca.clone(),
             timeout,
         }
     }
+}
+
+fn host_pattern(text: &str) -> Result<String, String> {
+    let pattern = text.trim().to_lowercase();
+    let pattern = pattern.trim_start_matches("https://").trim_start_matches("http://").trim_end_matches('/');
+    host(&pattern.replace('*', "a")).map(|_| pattern.to_owned())
 }
 
 fn host(text: &str) -> Result<String, String> {

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 const WORKLOAD: &str = r#"{"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "billing"},
  "spec": {"template": {"spec": {"containers": [{"name": "work", "livenessProbe": {"httpGet": {"port": 80}}}]}}}}"#;
 
-fn inject(input: &[u8], flags: &[&str]) -> Output {
+pub fn inject(input: &[u8], flags: &[&str]) -> Output {
     let file = tempfile::NamedTempFile::new().unwrap();
     fs::write(&file, input).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
@@ -21,7 +21,7 @@ fn inject(input: &[u8], flags: &[&str]) -> Output {
         .unwrap()
 }
 
-fn reported(output: &Output) -> String {
+pub fn reported(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 

@@ -1,6 +1,7 @@
 //! The command of an image, from its registry. Every registry here is on loopback.
 
 mod cache;
+mod mirrors;
 mod mock;
 mod real;
 mod responses;
@@ -33,7 +34,14 @@ fn write_docker_config(home: &Path, text: &str) {
 }
 
 fn registries(timeout: Duration) -> Registries {
-    Registries::new(RegistrySettings { insecure: vec!["127.0.0.1".into()], ca_file: None, timeout }).unwrap()
+    Registries::new(RegistrySettings {
+        insecure: vec!["127.0.0.1".into()],
+        mirrors: Vec::new(),
+        allowed: Vec::new(),
+        ca_file: None,
+        timeout,
+    })
+    .unwrap()
 }
 
 /// With the login `user:PASSWORD`.

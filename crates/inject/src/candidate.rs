@@ -14,8 +14,9 @@ use crate::fields::{self, items};
 use crate::handlers::Options;
 use crate::record::{Record, WITH_KEY_PREFIX};
 use crate::workload::Workload;
-use crate::{Mode, Readiness, Report, Settings, Traffic, Voters, health, rollout};
+use crate::{Mode, Report, Settings, Traffic, Voters, health, rollout};
 use parts::Parts;
+pub(crate) use parts::{CONFIGURATION_VOLUME, SHARED_VARIABLE, STATE_DIRECTORY, STATE_VOLUME};
 
 /// The name of the candidate's port, which monitors scrape, and of the container that is added.
 pub(crate) const NAME: &str = "quorate";
@@ -24,10 +25,12 @@ pub(crate) const PROGRAM: &str = "/opt/quorate/quorate";
 pub(crate) const RELEASE_LABEL: &str = "quorate.dev/release";
 
 const DEFAULT_PORT: u16 = 9797;
+/// The annotation by which a pod names the container that `kubectl logs` and `kubectl exec` mean.
+const DEFAULT_CONTAINER: &str = "kubectl.kubernetes.io/default-container";
 
-/// The image that [`add`] would look up in [`Settings::images`] for a pod with this `spec`.
-pub(crate) fn needed_image(pod_spec: &Value, settings: &Settings) -> Option<String> {
-    command::needed_image(choose_container(pod_spec, settings).ok()?, settings).map(str::to_owned)
+/// The image that [`add`] would look up in [`Settings::images`] for a pod of this template.
+pub(crate) fn needed_image(template: &Value, settings: &Settings) -> Option<String> {
+    command::needed_image(choose_container(template, settings).ok()?, settings).map(str::to_owned)
 }
 
 /// Changes only the template of its pods, which must not have a candidate yet. The error has cause and remedy.
@@ -45,8 +48,8 @@ pub(crate) fn add(
     if pod["os"]["name"] == "windows" || pod["nodeSelector"]["kubernetes.io/os"] == "windows" {
         return Err("its pods are for Windows, and Quorate runs on Linux: leave it out with --only".into());
     }
-    let work = choose_container(pod, settings)?;
-    let parts = Parts::new(workload, settings, &before, work, choose_port(pod, settings)?);
+    let work = choose_container(workload.template(&before), settings)?;
+    let parts = Parts::new(workload, settings, &before, work, choose_port(pod, settings.port)?);
     let volumes = parts.volumes();
     let mut record = Record { voters: voters(settings), volumes: names(&volumes), ..Record::default() };
     match settings.mode {
@@ -72,14 +75,6 @@ pub(crate) fn add(
     if settings.traffic == Traffic::Leader {
         leader_label::note(&parts, &workload.template(&before)["metadata"]["labels"], &mut record, report)?;
     }
-    match settings.readiness {
-        Readiness::Leader => {}
-        Readiness::Candidate if workload.is_job() || items(&work["ports"]).is_empty() => {}
-        Readiness::Candidate if settings.mode == Mode::Agent || settings.traffic == Traffic::Leader => {}
-        Readiness::Candidate => report.warn(
-            "standbys are Ready, too, so a Service sends them traffic. If only the leader serves, give --traffic leader",
-        ),
-    }
     Ok(record)
 }
 
@@ -96,6 +91,7 @@ fn add_candidate(
     let election =
         record.election.replace("$(POD_NAMESPACE)", workload.namespace.as_deref().unwrap_or("NAMESPACE"));
     report.change(format!("election {election}, on {}", record.voters));
+    warn_of_sharing(parts, record, report);
 
     let container = workload.container(object, fields::name(work))?;
     let (env, added) = if parts.settings.mode == Mode::Exec {
@@ -109,6 +105,21 @@ fn add_candidate(
     fields::append(container, "env", env)?;
     // Last: a sidecar must not lead while other init containers still keep the work from starting.
     fields::append(workload.in_template(object, &["spec"])?, "initContainers", vec![added])
+}
+
+/// A copy of the manifest in another namespace would take the lease. `charts/quorate/templates/injector/hints.yaml` has the
+/// same rule.
+fn warn_of_sharing(parts: &Parts, record: &Record, report: &mut Report) {
+    let name = &record.election;
+    let namespace = parts.workload.namespace.as_deref();
+    let has_namespace = [name, &record.voters].iter().any(|text| text.contains("$(POD_NAMESPACE)"))
+        || namespace.is_some_and(|own| name.split('/').next() == Some(own));
+    if !has_namespace && !parts.settings.is_election_shared {
+        report.warn(format!(
+            "all workloads that name the election {name} on these voters have one leader, also across namespaces. If \
+             that is meant, give --shared-election. Otherwise name it '$(POD_NAMESPACE)/{name}'"
+        ));
+    }
 }
 
 fn warn_of_network(pod: &Value, settings: &Settings, report: &mut Report) {
@@ -174,8 +185,11 @@ fn options(derived: Options, settings: &Settings) -> Vec<Value> {
     derived.chain(settings.options.iter().cloned()).map(Value::from).collect()
 }
 
-fn choose_container<'a>(pod: &'a Value, settings: &Settings) -> Result<&'a Value, String> {
-    let all = items(&pod["containers"]);
+fn choose_container<'a>(template: &'a Value, settings: &Settings) -> Result<&'a Value, String> {
+    let all = items(&template["spec"]["containers"]);
+    let default = all
+        .iter()
+        .find(|container| container["name"] == template["metadata"]["annotations"][DEFAULT_CONTAINER]);
     let is_named =
         |container: &&Value| settings.containers.iter().any(|name| name == fields::name(container));
     let named: Vec<&Value> = all.iter().filter(is_named).collect();
@@ -186,10 +200,12 @@ fn choose_container<'a>(pod: &'a Value, settings: &Settings) -> Result<&'a Value
         ([only], _) | (_, &[only]) => Ok(only),
         // An agent serves several. It takes only its limit of CPU from this one.
         ([first, ..], _) if settings.mode == Mode::Agent => Ok(first),
-        _ => Err(format!(
-            "its pods have several containers ({}): name the one that does the work with --container NAME",
-            names(all).join(", ")
-        )),
+        _ => default.filter(|_| named.is_empty()).ok_or_else(|| {
+            format!(
+                "its pods have several containers ({}): name the one that does the work with --container NAME",
+                names(all).join(", ")
+            )
+        }),
     }
 }
 
@@ -198,7 +214,7 @@ fn containers(pod: &Value) -> impl Iterator<Item = &Value> {
 }
 
 /// A port that no container declares, and no probe asks.
-fn choose_port(pod: &Value, settings: &Settings) -> Result<u16, String> {
+pub(crate) fn choose_port(pod: &Value, given: Option<u16>) -> Result<u16, String> {
     let is_free = |port: &u16| {
         let is_it = |used: &Value| *used == json!(port);
         !containers(pod).any(|container| {
@@ -207,7 +223,7 @@ fn choose_port(pod: &Value, settings: &Settings) -> Result<u16, String> {
                 || handlers.flat_map(|probe| probe.values()).any(|handler| is_it(&handler["port"]))
         })
     };
-    let mut wanted = settings.port.map_or(DEFAULT_PORT..=u16::MAX, |port| port..=port);
+    let mut wanted = given.map_or(DEFAULT_PORT..=u16::MAX, |port| port..=port);
     wanted
         .find(is_free)
         .ok_or_else(|| "its pods use the candidate's port already: give another --port".into())

@@ -4,27 +4,31 @@
 //! injection begins by undoing the last one. So twice is the same as once, and removal needs no flags.
 
 mod candidate;
+mod earlier;
 mod fields;
 mod handlers;
 mod health;
 mod image;
+mod injection;
 mod labelled;
 mod live;
 mod manifests;
+mod neighbours;
 mod other_containers;
 mod other_kinds;
 mod pod;
 mod record;
+mod replicas;
 mod report;
 mod rollout;
 mod settings;
+mod standbys;
 mod termination;
 #[cfg(test)]
 mod tests;
 mod traffic;
 mod workload;
 
-use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use serde_json::Value;
@@ -32,11 +36,12 @@ use serde_json::Value;
 pub use handlers::known::field_unknown_to_0_2;
 pub use image::ImageConfig;
 pub use labelled::{ANNOTATION_PREFIX, NOT_OPTIONS};
-pub use pod::{InjectedPod, Owner, Pod, has_candidate};
+pub use neighbours::Neighbours;
+pub use pod::{InjectedPod, Owner, Pod, has_candidate, noted_image};
 pub use report::Report;
-pub use settings::{Mode, Readiness, Settings, Traffic, Voters, Wrapping};
+pub use settings::{Mode, Readiness, Settings, SettingsSource, Traffic, Voters, Wrapping, option_groups};
 
-use image::ReadImage;
+use injection::Injection;
 use record::Record;
 use workload::Workload;
 
@@ -89,13 +94,14 @@ pub enum Error {
 pub fn needed_images(
     manifests: &str,
     only: &[String],
-    settings: &Settings,
+    source: &dyn SettingsSource,
 ) -> Result<BTreeSet<String>, Error> {
     let mut images = BTreeSet::new();
-    change(manifests, only, false, |workload, object, _| {
+    change(manifests, only, false, &Neighbours::default(), |workload, object, _| {
         let mut original = object.clone();
         let noted = Record::undo(workload, &mut original)?.and_then(|former| former.image);
-        let needed = candidate::needed_image(&workload.template(&original)["spec"], settings);
+        let settings = source.settings(earlier::settings(workload, object).as_ref())?;
+        let needed = candidate::needed_image(workload.template(&original), &settings);
         // What a digest names cannot have changed.
         images.extend(
             needed.filter(|image| !noted.is_some_and(|noted| noted.name == *image && image.contains('@'))),
@@ -110,85 +116,14 @@ pub fn needed_images(
 /// # Errors
 ///
 /// The input is not a list of manifests, or a flag is missing or does not fit.
-pub fn inject(manifests: &str, only: &[String], settings: &Settings) -> Result<Output, Error> {
-    let mut containers = Vec::new();
-    let mut candidates = 0;
-    let mut given_command = None;
-    let output = change(manifests, only, false, |workload, object, report| {
-        let had_revision = rollout::has_revision(workload, object);
-        let former = Record::undo(workload, object)?;
-        let needed = candidate::needed_image(&workload.template(object)["spec"], settings);
-        let noted = former.as_ref().and_then(|former| former.image.as_ref());
-        let known =
-            with_noted_image(settings, noted.filter(|noted| Some(&noted.name) == needed.as_ref()), report);
-        let mut record = candidate::add(workload, object, &known, report)?;
-        labelled::check_annotations(workload.template(object), &record, report)?;
-        if settings.readiness == Readiness::Leader {
-            rollout::allow_unready_pods(workload, object, settings, &mut record, report)?;
-        }
-        if record.image.is_some() {
-            report.warn(
-                "`kubectl set image` keeps this command: if the new image has another, run inject again",
-            );
-        }
-        if former.is_some() && !had_revision && rollout::has_revision(workload, object) {
-            rollout::warn_of_untried_upgrade(settings, report);
-        }
-        if record.former_container.contains_key("command") && record.image.is_none() {
-            let image = workload.container(object, &record.container)?.get("image").cloned();
-            let (first, its_image) =
-                given_command.get_or_insert_with(|| (workload.to_string(), image.clone()));
-            if *its_image != image {
-                return Err(format!(
-                    "it names no command either, but has another image than {first}, and --command fits only one: \
-                     choose it with --only KIND/NAME, and run inject again for the other"
-                ));
-            }
-        }
-        let is_continued = |former: &Record| {
-            (&former.election, former.key_prefix()) == (&record.election, record.key_prefix())
-        };
-        // With former voters, new pods take part in the election of the old ones.
-        if !(settings.has_option("--former-voter") && former.as_ref().is_some_and(is_continued)) {
-            rollout::warn_of_old_pods(workload, object, former.as_ref(), &record, report);
-        }
-        if record.is_agent() {
-            containers.extend(record.clients.iter().cloned());
-        } else {
-            containers.push(record.container.clone());
-            candidates += 1;
-        }
-        record.store(workload, object)
+pub fn inject(manifests: &str, only: &[String], source: &dyn SettingsSource) -> Result<Output, Error> {
+    let neighbours = Neighbours::of(manifests)?;
+    let mut injection = Injection::new(source, &neighbours);
+    let output = change(manifests, only, false, &neighbours, |workload, object, report| {
+        injection.edit(workload, object, report)
     })?;
-    if let Some(name) = settings.containers.iter().find(|name| !containers.contains(name)) {
-        return Err(Error::Flag(format!("--container {name}: no workload in the input has this container")));
-    }
-    if settings.election.is_some() && candidates > 1 {
-        return Err(Error::Flag(format!(
-            "--election would put {candidates} workloads into one election, and only one of them would run: choose one with \
-             --only KIND/NAME, or leave --election out"
-        )));
-    }
+    injection.finish()?;
     Ok(output)
-}
-
-/// The settings, with what the last injection has read of an image that was not read now.
-fn with_noted_image<'a>(
-    settings: &'a Settings,
-    noted: Option<&ReadImage>,
-    report: &mut Report,
-) -> Cow<'a, Settings> {
-    let Some(ReadImage { name, config }) = noted else { return Cow::Borrowed(settings) };
-    match settings.images.get(name) {
-        Some(Ok(_)) => return Cow::Borrowed(settings),
-        Some(Err(why)) => {
-            report.warn(format!(
-                "the command is that of the last injection, because {name} cannot be read: {why}"
-            ));
-        }
-        None => {}
-    }
-    Cow::Owned(Settings { images: [(name.clone(), Ok(config.clone()))].into(), ..settings.clone() })
 }
 
 /// Undoes [`inject`].
@@ -197,7 +132,8 @@ fn with_noted_image<'a>(
 ///
 /// The input is not a list of manifests, or what was injected has been changed beyond recognition.
 pub fn remove(manifests: &str, only: &[String]) -> Result<Output, Error> {
-    change(manifests, only, only.is_empty(), |workload, object, report| {
+    change(manifests, only, only.is_empty(), &Neighbours::of(manifests)?, |workload, object, report| {
+        let before = object.clone();
         match Record::undo(workload, object)? {
             Some(record) if record.is_agent() => {
                 report.change("removed the agent and its socket");
@@ -205,6 +141,7 @@ pub fn remove(manifests: &str, only: &[String]) -> Result<Output, Error> {
             }
             Some(record) => {
                 report.change(format!("removed the candidate; container {} is as before", record.container));
+                replicas::finish_removal(&before, object, &record, report);
                 report.warn(if workload.is_for_injector(object) {
                     "all pods will work at once again, unless the injector serves their label quorate.dev/inject"
                 } else {
@@ -217,11 +154,12 @@ pub fn remove(manifests: &str, only: &[String]) -> Result<Output, Error> {
     })
 }
 
-/// With `removes_all`, Services and rights are also restored without their workloads.
+/// With `removes_all`, Services, monitors and rights are also restored without their workloads.
 fn change(
     manifests: &str,
     only: &[String],
     removes_all: bool,
+    neighbours: &Neighbours,
     mut edit: impl FnMut(&Workload, &mut Value, &mut Report) -> Result<(), String>,
 ) -> Result<Output, Error> {
     let mut reports = Vec::new();
@@ -262,7 +200,7 @@ fn change(
         let found = if found.is_empty() { "none".to_owned() } else { found.join(", ") };
         return Err(Error::Flag(format!("--only {name}: there is no such workload; the input has {found}")));
     }
-    let manifests = surroundings.apply(manifests, removes_all, &mut reports)?;
+    let manifests = surroundings.apply(manifests, removes_all, neighbours, &mut reports)?;
     Ok(Output { manifests, reports })
 }
 

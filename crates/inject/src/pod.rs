@@ -9,9 +9,10 @@ use serde_json::{Value, json};
 
 use crate::candidate::{self, NAME};
 use crate::fields::{self, items};
-use crate::record::Record;
+use crate::record::{ANNOTATION, Record};
+use crate::standbys::{Standbys, Tool};
 use crate::workload::{Kind, Workload};
-use crate::{ImageConfig, Mode, Readiness, Report, Settings, rollout};
+use crate::{ImageConfig, Mode, Neighbours, Readiness, Report, Settings, rollout};
 pub use owner::Owner;
 
 /// Whether a pod has a candidate or an agent, from the filter, the injector or its author.
@@ -29,6 +30,13 @@ pub fn has_candidate(pod: &Value) -> bool {
         |container: &Value| fields::name(container) == NAME && container["restartPolicy"] == "Always";
     items(&pod["spec"]["containers"]).iter().any(runs_candidate)
         || items(&pod["spec"]["initContainers"]).iter().any(is_sidecar)
+}
+
+/// The name of the image from which an injected pod has its command, and what was read of it.
+#[must_use]
+pub fn noted_image(pod: &Value) -> Option<(String, ImageConfig)> {
+    let record: Record = serde_json::from_str(pod["metadata"]["annotations"][ANNOTATION].as_str()?).ok()?;
+    record.image.map(|image| (image.name, image.config))
 }
 
 /// A pod that is about to be created, and is to get a candidate.
@@ -72,6 +80,12 @@ impl<'a> Pod<'a> {
             settings.containers = own_containers(pod, &controller_spec["template"], settings.mode);
         }
         let mut spec = controller_spec.as_object().cloned().unwrap_or_default();
+        spec.extend(
+            owners
+                .first()
+                .and_then(owner::desired_replicas)
+                .map(|count| ("replicas".to_owned(), count.into())),
+        );
         spec.insert("template".into(), json!({"metadata": pod["metadata"], "spec": pod["spec"]}));
         let mut stand_in = match workload.kind {
             Kind::CronJob => json!({"spec": {"jobTemplate": {"spec": spec}}}),
@@ -90,7 +104,7 @@ impl<'a> Pod<'a> {
     /// The image whose configuration [`Self::inject`] needs.
     #[must_use]
     pub fn needed_image(&self) -> Option<String> {
-        candidate::needed_image(&self.workload.template(&self.stand_in)["spec"], &self.settings)
+        candidate::needed_image(self.workload.template(&self.stand_in), &self.settings)
     }
 
     /// `image` is what the registry has for [`Self::needed_image`], or why it cannot be read.
@@ -98,7 +112,11 @@ impl<'a> Pod<'a> {
     /// # Errors
     ///
     /// The filter would refuse the workload. The message has cause and remedy.
-    pub fn inject(mut self, image: Option<Result<ImageConfig, String>>) -> Result<InjectedPod, String> {
+    pub fn inject(
+        mut self,
+        image: Option<Result<ImageConfig, String>>,
+        neighbours: &Neighbours,
+    ) -> Result<InjectedPod, String> {
         let images = self.needed_image().zip(image);
         self.settings.images.extend(images);
         let Self { original, workload, mut stand_in, settings } = self;
@@ -112,6 +130,11 @@ impl<'a> Pod<'a> {
             rollout::warn_of_needed_strategy(&workload, &settings, &mut report);
         }
         record.store(&workload, &mut stand_in)?;
+        Standbys { workload: &workload, object: &stand_in, record: &record, neighbours }.advise(
+            &settings,
+            Tool::Injector,
+            &mut report,
+        );
 
         let mut pod = original.clone();
         for key in ["metadata", "spec"] {

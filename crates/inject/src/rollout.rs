@@ -2,10 +2,9 @@
 
 use serde_json::{Value, json};
 
-use crate::fields;
 use crate::record::{self, Record};
 use crate::workload::{Kind, Workload};
-use crate::{Mode, Readiness, Report, Settings};
+use crate::{Mode, Readiness, Report, Settings, fields, live};
 
 /// Up to so many replicas, 99 % rounds down to all but one.
 const MAX_REPLICAS_FOR_ALL_BUT_ONE: u64 = 100;
@@ -130,38 +129,59 @@ pub(crate) fn warn_of_canaries(workload: &Workload, settings: &Settings, report:
     }
 }
 
-/// Pods without a candidate, or with one of another election, work next to the new leader until they are replaced.
-pub(crate) fn warn_of_old_pods(
+/// Pods without a candidate, or with one of another election, work next to the new leader until they are replaced. `before`
+/// is the workload as it came in.
+pub(crate) fn check_old_pods(
     workload: &Workload,
-    object: &Value,
+    before: &Value,
+    settings: &Settings,
     former: Option<&Record>,
     record: &Record,
     report: &mut Report,
-) {
+) -> Result<(), String> {
     let old = match former {
         // The application decides what it does without a lease.
-        None if record.is_agent() => return,
+        None if record.is_agent() => return Ok(()),
         None => "pods that run already have no candidate",
-        Some(former) if (&former.election, &former.voters) == (&record.election, &record.voters) => return,
+        Some(former) if (&former.election, &former.voters) == (&record.election, &record.voters) => {
+            return Ok(());
+        }
         Some(former) if former.is_agent() && record.is_agent() => "pods that run already have other voters",
         Some(_) => "pods that run already are in another election",
     };
-    let spec = &object["spec"];
+    let spec = &before["spec"];
     let named = workload.for_kubectl();
+    let replicas = spec["replicas"].as_u64().unwrap_or(1);
+    let wanted = settings.replicas.filter(|_| workload.has_replicas()).map(u64::from);
+    // A Deployment scales its old pods first, whatever its strategy.
+    let adds_old_pods = wanted.is_some_and(|wanted| wanted > replicas);
     let remedy = match workload.kind {
-        Kind::Job | Kind::Pod => return,
-        _ if spec["strategy"]["type"] == "Recreate" => return,
-        // It was scaled down a moment ago, perhaps.
-        _ if spec["replicas"] == 0 => "wait until they are gone before you scale up".to_owned(),
-        Kind::Deployment | Kind::StatefulSet | Kind::Rollout => {
-            format!("first run `kubectl scale {named} --replicas 0`, and wait until they are gone")
+        Kind::Job | Kind::Pod => return Ok(()),
+        // Pods that are ending do not show in the workload.
+        _ if replicas == 0 => {
+            report.note("it is scaled to 0: start new pods only when the old ones are gone");
+            return Ok(());
         }
+        _ if spec["strategy"]["type"] == "Recreate" && !adds_old_pods => return Ok(()),
+        Kind::Deployment | Kind::StatefulSet | Kind::Rollout => format!(
+            "first run `kubectl scale {named} --replicas 0`, wait until they are gone, and give --replicas {}",
+            wanted.unwrap_or(replicas.max(2))
+        ),
         Kind::DaemonSet => format!("first run `kubectl delete {named} --cascade=foreground`"),
         Kind::CronJob => "apply this while none of its Jobs runs".to_owned(),
     };
-    report.warn(format!(
+    if adds_old_pods && former.is_none() && live::is_live(before) {
+        return Err(format!("{old}, and with --replicas more pods would work at once than do now: {remedy}"));
+    }
+    let text = format!(
         "{old}: during this rollout the old pods work on, next to the new leader. To avoid that, {remedy}"
-    ));
+    );
+    if former.is_some() || live::is_live(before) {
+        report.warn(text);
+    } else {
+        report.note(text);
+    }
+    Ok(())
 }
 
 /// Whether the candidate is told its revision, which trials need.

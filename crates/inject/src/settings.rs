@@ -1,5 +1,6 @@
 //! What the flags of `quorate inject` ask for, and the names that the chart gives to the objects of a release.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use crate::ImageConfig;
@@ -29,6 +30,10 @@ pub struct Settings {
     pub traffic: Traffic,
     /// Instead of `NAMESPACE/KIND/NAME`.
     pub election: Option<String>,
+    /// Whether other workloads or namespaces are meant to have this election, too.
+    pub is_election_shared: bool,
+    /// The number of pods, if it is to be set.
+    pub replicas: Option<u16>,
     /// The container of the work, in pods that have several. For an agent: its clients, if not all containers.
     pub containers: Vec<String>,
     /// For a container that names no command.
@@ -47,6 +52,16 @@ pub struct Settings {
     pub variables: Vec<(String, String)>,
     /// Says why the candidate would refuse this flag of a probe or hook with this value.
     pub validate_handler: fn(&str, &str) -> Result<(), String>,
+}
+
+/// Chooses the settings for each workload.
+pub trait SettingsSource {
+    /// `earlier` are the settings with which the workload was injected before.
+    ///
+    /// # Errors
+    ///
+    /// With cause and remedy, if there are no valid settings for it.
+    fn settings(&self, earlier: Option<&Settings>) -> Result<Cow<'_, Settings>, String>;
 }
 
 /// Which version's manifests are written.
@@ -154,6 +169,18 @@ impl Settings {
     pub(crate) fn promotes(&self) -> bool {
         self.has_option("--promote")
     }
+}
+
+impl SettingsSource for Settings {
+    fn settings(&self, _: Option<&Settings>) -> Result<Cow<'_, Settings>, String> {
+        Ok(Cow::Borrowed(self))
+    }
+}
+
+/// Each flag among the options, with its own word and those of its value.
+pub fn option_groups(options: &[String]) -> impl Iterator<Item = (&str, &[String])> {
+    let groups = options.chunk_by(|_, next| !next.starts_with("--"));
+    groups.map(|words| (words[0].split('=').next().unwrap_or_default(), words))
 }
 
 impl Voters {

@@ -9,6 +9,7 @@ mod handlers;
 mod images;
 mod left_alone;
 mod pods;
+mod standbys;
 mod traffic;
 mod workloads;
 
@@ -34,6 +35,8 @@ fn settings() -> Settings {
         readiness: Readiness::Candidate,
         traffic: Traffic::All,
         election: None,
+        is_election_shared: false,
+        replicas: None,
         containers: Vec::new(),
         command: Vec::new(),
         images: BTreeMap::new(),
@@ -63,11 +66,13 @@ fn workload(kind: &str, fields: &Value) -> Value {
     let mut container = json!({"name": "work", "image": "work:1", "command": ["work"]});
     container.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
     let template = json!({"spec": {"containers": [crate::fields::without_nulls(&container)]}});
+    let selector = json!({"matchLabels": {"app": "a"}});
     let (group, spec) = match kind {
         "CronJob" => ("batch/v1", json!({"jobTemplate": {"spec": {"template": template}}})),
         "Job" => ("batch/v1", json!({"template": template})),
         "Rollout" => ("argoproj.io/v1alpha1", json!({"template": template})),
-        _ => ("apps/v1", json!({"selector": {"matchLabels": {"app": "a"}}, "template": template})),
+        "DaemonSet" => ("apps/v1", json!({"selector": selector, "template": template})),
+        _ => ("apps/v1", json!({"replicas": 2, "selector": selector, "template": template})),
     };
     json!({"apiVersion": group, "kind": kind, "metadata": {"name": "a"}, "spec": spec})
 }

@@ -1,13 +1,16 @@
-//! What `--traffic leader` needs outside the pods: Services that select by the leader's label, and the rights to set it.
+//! What `--traffic leader` needs outside the pods: Services and monitors that select by the leader's label, and the rights
+//! to set it.
 //!
 //! This is a second pass, because a Service may precede its workload. It touches only objects that belong to a workload
 //! which the first pass has edited. An annotation marks what it has changed or added, so that it can be undone.
 
+mod monitors;
 mod rights;
 mod services;
 
 use serde_json::Value;
 
+use crate::neighbours::Neighbours;
 use crate::record::Record;
 use crate::workload::Workload;
 use crate::{Error, Report, manifests};
@@ -20,7 +23,7 @@ pub(crate) struct Surroundings {
     managed_services: Vec<(Option<String>, String)>,
     /// Kinds, namespaces and names of the objects that an injection has added.
     rights: Vec<rights::Identity>,
-    has_marked_service: bool,
+    has_marked_object: bool,
 }
 
 /// A workload, as Services and rights see it.
@@ -28,10 +31,12 @@ struct Backend {
     workload: Workload,
     /// The workload after the first pass.
     object: Value,
-    /// The key of its leader's label, if it has one.
-    label: Option<String>,
+    /// The record of its injection, if it has one.
+    record: Option<Record>,
     /// The same before the first pass.
-    former_label: Option<String>,
+    former_record: Option<Record>,
+    /// It had no pods before the first pass.
+    was_scaled_down: bool,
     /// The index of its report, if it was not left alone.
     report: Option<usize>,
     /// Whether a Service in the input selects its pods.
@@ -46,13 +51,13 @@ impl Surroundings {
         after: &Value,
         report: Option<usize>,
     ) {
-        let label =
-            |object| Record::of(&workload, object).ok().flatten().and_then(|record| record.leader_label);
+        let record = |object| Record::of(&workload, object).ok().flatten();
         let managed = services::named_by_rollout(&workload, after);
         self.managed_services.extend(managed.map(|name| (workload.namespace.clone(), name.to_owned())));
         self.backends.push(Backend {
-            label: label(after),
-            former_label: label(before),
+            record: record(after),
+            former_record: record(before),
+            was_scaled_down: before["spec"]["replicas"] == 0,
             workload,
             object: after.clone(),
             report,
@@ -62,7 +67,7 @@ impl Surroundings {
 
     pub(crate) fn see_other(&mut self, object: &Value) {
         self.rights.extend(rights::identity(object));
-        self.has_marked_service |= services::is_marked(object);
+        self.has_marked_object |= services::is_marked(object) || monitors::is_marked(object);
     }
 
     /// With `removes_all`, what is marked is also undone if its workload is not in the input.
@@ -70,10 +75,11 @@ impl Surroundings {
         mut self,
         text: String,
         removes_all: bool,
+        neighbours: &Neighbours,
         reports: &mut Vec<Report>,
     ) -> Result<String, Error> {
-        let has_label = |backend: &Backend| backend.label.is_some() || backend.former_label.is_some();
-        if !self.backends.iter().any(has_label) && self.rights.is_empty() && !self.has_marked_service {
+        let has_label = |backend: &Backend| backend.label().is_some() || backend.former_label().is_some();
+        if !self.backends.iter().any(has_label) && self.rights.is_empty() && !self.has_marked_object {
             return Ok(text);
         }
         let mut workloads = 0;
@@ -83,6 +89,7 @@ impl Surroundings {
                 return Ok(rights::missing(&self.backends[workloads - 1], &self.rights));
             }
             services::update(object, &mut self.backends, &self.managed_services, removes_all, reports);
+            monitors::update(object, &self.backends, neighbours, removes_all, reports);
             rights::update(object, &self.backends, removes_all, reports);
             Ok(Vec::new())
         })?;
@@ -101,16 +108,13 @@ impl Backend {
         self.workload.template(&self.object)
     }
 
-    /// An object without a namespace goes wherever it is applied, and a chart may name the namespace in only some.
-    fn may_share_namespace(&self, object: &Value) -> bool {
-        may_be_same(self.workload.namespace.as_deref(), namespace(object))
+    /// The key of its leader's label, if it has one.
+    fn label(&self) -> Option<&str> {
+        self.record.as_ref()?.leader_label.as_deref()
     }
-}
 
-fn namespace(object: &Value) -> Option<&str> {
-    object["metadata"]["namespace"].as_str().filter(|namespace| !namespace.is_empty())
-}
-
-fn may_be_same(namespace: Option<&str>, other: Option<&str>) -> bool {
-    namespace.zip(other).is_none_or(|(namespace, other)| namespace == other)
+    /// The same before the first pass.
+    fn former_label(&self) -> Option<&str> {
+        self.former_record.as_ref()?.leader_label.as_deref()
+    }
 }

@@ -73,6 +73,15 @@ impl Workload {
         matches!(self.kind, Kind::Job | Kind::CronJob)
     }
 
+    pub(crate) fn has_replicas(&self) -> bool {
+        matches!(self.kind, Kind::Deployment | Kind::StatefulSet | Kind::Rollout)
+    }
+
+    /// Names are global over all that shares the voters. Kubernetes fills in the namespace, which a manifest may lack.
+    pub(crate) fn own_election(&self) -> String {
+        format!("$(POD_NAMESPACE)/{self}")
+    }
+
     /// The label by which its controller tells the pods of one template from those of another.
     pub(crate) fn revision_label(&self) -> Option<&'static str> {
         match self.kind {

@@ -18,7 +18,7 @@ enum Shape {
     Switch,
 }
 
-const OPTIONS: [(&str, Shape); 18] = [
+const OPTIONS: [(&str, Shape); 19] = [
     ("agent", Shape::Switch),
     ("command", Shape::Text),
     ("container", Shape::List),
@@ -35,6 +35,7 @@ const OPTIONS: [(&str, Shape); 18] = [
     ("port", Shape::Text),
     ("readiness", Shape::Text),
     ("secret", Shape::List),
+    ("shared-election", Shape::Switch),
     ("traffic", Shape::Text),
     ("wrapping", Shape::Text),
 ];

@@ -1,4 +1,5 @@
-//! Reads the configuration of a pod's image, with the pull secrets that the kubelet would use.
+//! Reads the configuration of a pod's image, with the pull secrets that the kubelet would use. If that fails, it takes what
+//! was read for another pod: the nodes may have the image, and would start this pod without Quorate.
 //!
 //! The API server has given a pod those of its service account before it calls a webhook, so the pod names them all.
 
@@ -11,6 +12,8 @@ use quorate_registry::{CachedRegistries, Credentials, Error};
 use serde_json::Value;
 
 use crate::api::{self, ApiServer};
+use crate::load::Turn;
+use crate::namespace::Namespace;
 
 /// For all requests about one image. The rest of the webhook's timeout is for the API server.
 pub const REGISTRY_TIMEOUT: Duration = Duration::from_secs(8);
@@ -38,13 +41,32 @@ pub(crate) struct Images {
 }
 
 impl Images {
-    /// The error has cause and remedy, and says which of the pod's pull secrets were not used.
-    pub(crate) async fn read(
+    /// The error has cause and remedy. A warning says if the answer is that of another pod.
+    pub(crate) async fn find<'a>(
         &self,
-        namespace: &str,
+        namespace: &'a Namespace,
         pod: &Value,
         image: &str,
+        turn: &mut Turn<'a>,
+        warnings: &mut Vec<String>,
     ) -> Result<ImageConfig, String> {
+        let read = if turn.begin_wait(&namespace.registry_waits) {
+            self.read(&namespace.name, pod, image).await
+        } else {
+            Err(format!(
+                "too many pods of this namespace wait for registries. Wait for those, or give {GIVE_COMMAND}"
+            ))
+        };
+        let Err(problem) = read else { return read };
+        let Some((sibling, config)) = of_sibling(namespace, pod, image).await else { return Err(problem) };
+        warnings.push(format!(
+            "the command is that of the pod {sibling}, because {image} cannot be read: {problem}"
+        ));
+        Ok(config)
+    }
+
+    /// The error also says which of the pod's pull secrets were not used.
+    async fn read(&self, namespace: &str, pod: &Value, image: &str) -> Result<ImageConfig, String> {
         let registries = self
             .registries
             .as_ref()
@@ -85,6 +107,19 @@ impl Images {
     }
 }
 
+/// The name of a pod that has its command from this image, and what was read for it. A tag may have moved, so a pod of the
+/// same owner comes first, and then the newest.
+async fn of_sibling(namespace: &Namespace, pod: &Value, image: &str) -> Option<(String, ImageConfig)> {
+    let pods = namespace.labelled_pods().await;
+    let owner = &pod["metadata"]["ownerReferences"][0]["uid"];
+    let siblings = pods.iter().flatten().filter_map(|other| {
+        let (_, config) = other.image.as_ref().filter(|(name, _)| name == image)?;
+        Some((other, config))
+    });
+    let (sibling, config) = siblings.max_by_key(|(other, _)| (other.owner == *owner, &other.created))?;
+    Some((sibling.name.clone(), config.clone()))
+}
+
 /// What precedes [`GIVE_COMMAND`].
 fn remedy(error: &Error) -> &'static str {
     match error {
@@ -95,7 +130,12 @@ fn remedy(error: &Error) -> &'static str {
         }
         Error::Name | Error::NotFound => "Correct the name or push the image, or give",
         Error::PlatformsDiffer(..) => "Name the image by the digest of one platform, or give",
-        _ if error.is_outage() => "Wait for the registry, or give",
+        Error::NotAllowed(_) => {
+            "List it in the value injector.registry.allowed of Quorate's release, or give"
+        }
+        _ if error.is_outage() => {
+            "Wait for the registry, name a mirror in the value injector.registry.mirrors of Quorate's release, or give"
+        }
         _ => "Give",
     }
 }

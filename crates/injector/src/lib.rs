@@ -10,8 +10,13 @@ mod annotations;
 mod api;
 mod certificate;
 mod images;
+mod load;
+mod metrics;
+mod namespace;
+mod recent;
 mod review;
 mod routes;
+mod survey;
 
 use std::net::TcpListener;
 use std::sync::Arc;
@@ -30,6 +35,8 @@ pub use images::{PullSecrets, REGISTRY_TIMEOUT};
 use api::ApiServer;
 use certificate::CertificateKeeper;
 use images::Images;
+use metrics::Metrics;
+use namespace::Namespace;
 use review::Reviewer;
 
 /// Turns the flags that a pod's annotations stand for into settings, as `quorate inject` does. The error has cause and remedy.
@@ -63,18 +70,21 @@ impl Injector {
         let api = ApiServer::connect().await?;
         let keeper = CertificateKeeper::new(api.clone(), self.certificate);
         let tls = TlsAcceptor::from(Arc::new(keeper.server_config()));
+        let metrics = Metrics::new()?;
+        let namespaces: Arc<[Namespace]> =
+            self.namespaces.into_iter().map(|name| Namespace::new(name, api.clone())).collect();
         let router = routes::router(Reviewer {
-            namespaces: self.namespaces,
+            namespaces: Arc::clone(&namespaces),
             traffic_accounts: self.traffic_accounts,
             parse_settings: self.parse_settings,
-            images: Images { api: api.clone(), registries: self.registries, pull_secrets: self.pull_secrets },
-            api,
+            images: Images { api, registries: self.registries, pull_secrets: self.pull_secrets },
+            metrics: metrics.clone(),
         });
         let closing = CancellationToken::new();
         let close_after_stop = async {
             tokio::select! {
                 () = stop => {}
-                () = keeper.run() => {}
+                _ = async { tokio::join!(keeper.run(), survey::run(&namespaces, &metrics)) } => {}
             }
             tracing::info!(delay = ?self.shutdown_delay, "stopping");
             tokio::time::sleep(self.shutdown_delay).await;

@@ -27,7 +27,7 @@ pub struct CachedRegistries {
     slots: Mutex<Slots>,
 }
 
-/// The image, and the digest of the logins for it.
+/// The image, and the digests of the logins for its hosts.
 type Key = (Reference, String);
 /// Locked during a request.
 type Slot = Arc<tokio::sync::Mutex<Option<Entry>>>;
@@ -67,7 +67,9 @@ impl CachedRegistries {
     pub async fn read(&self, image: &str, credentials: &Credentials) -> Result<ImageConfig, Error> {
         let image: Reference = image.parse()?;
         let asked = clock::now().at;
-        let key = (image.clone(), credentials.digest(&image));
+        let logins =
+            self.registries.sources.of(&image)?.iter().map(|source| credentials.digest(source)).collect();
+        let key = (image.clone(), logins);
         let slot = self.slots.lock().unwrap_or_else(PoisonError::into_inner).slot(key);
         let mut entry = slot.lock().await;
         // Callers that have waited for a request share its failure, too. Else each would wait for a timeout of its own.

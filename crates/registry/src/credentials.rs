@@ -134,15 +134,19 @@ fn pattern(address: &str) -> String {
     if path.is_empty() { host.to_owned() } else { format!("{host}/{path}") }
 }
 
-/// The ports are the same, each part of the host matches, and the image's path begins with the pattern's.
+/// The host matches, and the image's path begins with the pattern's.
 fn matches(pattern: &str, image: &Reference) -> bool {
     let (address, path) = pattern.split_once('/').unwrap_or((pattern, ""));
+    matches_host(address, image.registry()) && image.repository().starts_with(path)
+}
+
+/// The ports are the same, and each part of the host's name matches.
+pub(crate) fn matches_host(pattern: &str, registry: &str) -> bool {
     let [(globs, wanted_port), (host, port)] =
-        [address, image.registry()].map(|address| address.split_once(':').unwrap_or((address, "")));
+        [pattern, registry].map(|address| address.split_once(':').unwrap_or((address, "")));
     port == wanted_port
         && globs.split('.').count() == host.split('.').count()
         && globs.split('.').zip(host.split('.')).all(|(glob, part)| matches_glob(glob, part))
-        && image.repository().starts_with(path)
 }
 
 fn matches_glob(glob: &str, text: &str) -> bool {

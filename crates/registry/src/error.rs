@@ -11,6 +11,9 @@ pub enum Error {
     /// The image's name cannot be parsed.
     #[error("the name is not of the form [REGISTRY/]REPOSITORY[:TAG][@DIGEST]")]
     Name,
+    /// The registry is not on the list of those that may be asked.
+    #[error("the registry {0} is not among the allowed ones")]
+    NotAllowed(String),
     /// There is no connection, or it broke.
     #[error("{host} cannot be reached: {cause}")]
     Unreachable {
@@ -70,6 +73,7 @@ impl Error {
             Self::Status { status, .. } => matches!(status, 408 | 429 | 500..),
             Self::Setup(_)
             | Self::Name
+            | Self::NotAllowed(_)
             | Self::NoLogin(_)
             | Self::Denied
             | Self::NotFound

@@ -10,12 +10,14 @@ mod error;
 mod image;
 mod reference;
 mod repository;
+mod sources;
 mod tls;
 mod transport;
 
 use std::path::PathBuf;
 use std::time::Duration;
 
+use quorate_host::clock;
 pub use quorate_inject::ImageConfig;
 
 pub use cache::CachedRegistries;
@@ -24,6 +26,8 @@ pub use error::Error;
 use image::Resolved;
 use reference::Reference;
 use repository::Repository;
+pub use sources::Mirror;
+use sources::Sources;
 use transport::Transport;
 
 /// How registries are reached.
@@ -32,6 +36,10 @@ pub struct RegistrySettings {
     /// Those that are asked by plain HTTP, as `HOST:PORT`, or as `HOST` for all its ports. A registry on this host
     /// needs no entry.
     pub insecure: Vec<String>,
+    /// They are asked in this order, before the registry that an image names.
+    pub mirrors: Vec<Mirror>,
+    /// The only registries that may be asked, as `HOST[:PORT]` with `*` for any part of a name. Empty: all.
+    pub allowed: Vec<String>,
     /// Certificate authorities in PEM, in addition to those of the system.
     pub ca_file: Option<PathBuf>,
     /// For all requests about one image together.
@@ -42,6 +50,7 @@ pub struct RegistrySettings {
 #[derive(Debug)]
 pub struct Registries {
     transport: Transport,
+    sources: Sources,
     timeout: Duration,
 }
 
@@ -52,8 +61,12 @@ impl Registries {
     ///
     /// The file of authorities is unusable.
     pub fn new(settings: RegistrySettings) -> Result<Self, Error> {
-        let RegistrySettings { insecure, ca_file, timeout } = settings;
-        Ok(Self { transport: Transport::new(insecure, ca_file.as_deref())?, timeout })
+        let RegistrySettings { insecure, mirrors, allowed, ca_file, timeout } = settings;
+        Ok(Self {
+            transport: Transport::new(insecure, ca_file.as_deref())?,
+            sources: Sources { mirrors, allowed },
+            timeout,
+        })
     }
 
     /// What all Linux platforms of `image` run. The image is named as in a container.
@@ -65,11 +78,38 @@ impl Registries {
         Ok(self.resolve(&image.parse()?, credentials, None).await?.config)
     }
 
+    /// As containerd, it goes on to the next host after any failure, and reports the first one other than "not found".
     async fn resolve(
         &self,
         image: &Reference,
         credentials: &Credentials,
         known: Option<&Resolved>,
+    ) -> Result<Resolved, Error> {
+        let sources = self.sources.of(image)?;
+        let begun = clock::now().at;
+        let mut failure = Error::NotFound;
+        for (index, source) in sources.iter().enumerate() {
+            // One that hangs leaves time for the others.
+            let left = u32::try_from(sources.len() - index).unwrap_or(u32::MAX);
+            let timeout = self.timeout.saturating_sub(clock::now().at.observer_elapsed(begun)) / left;
+            match self.resolve_at(source, credentials, known, timeout).await {
+                Ok(resolved) => return Ok(resolved),
+                // What is known stays valid if any host has said nothing.
+                Err(error) if failure == Error::NotFound || known.is_some() && error.is_outage() => {
+                    failure = error
+                }
+                Err(_) => {}
+            }
+        }
+        Err(failure)
+    }
+
+    async fn resolve_at(
+        &self,
+        image: &Reference,
+        credentials: &Credentials,
+        known: Option<&Resolved>,
+        timeout: Duration,
     ) -> Result<Resolved, Error> {
         let read = async {
             if let Some(known) = known
@@ -81,6 +121,6 @@ impl Registries {
                 Repository::read_manifest(&self.transport, image, credentials).await?;
             image::resolve(&repository, &manifest, known).await
         };
-        tokio::time::timeout(self.timeout, read).await.unwrap_or(Err(Error::Timeout(self.timeout)))
+        tokio::time::timeout(timeout, read).await.unwrap_or(Err(Error::Timeout(self.timeout)))
     }
 }

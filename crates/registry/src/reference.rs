@@ -19,6 +19,8 @@ pub(crate) struct Reference {
     repository: String,
     tag: String,
     digest: Option<String>,
+    /// The registry that the image names, if this is its name at a mirror.
+    mirrored: Option<String>,
 }
 
 impl Reference {
@@ -33,6 +35,20 @@ impl Reference {
 
     pub(crate) fn digest(&self) -> Option<&str> {
         self.digest.as_deref()
+    }
+
+    pub(crate) fn mirrored(&self) -> Option<&str> {
+        self.mirrored.as_deref()
+    }
+
+    /// Its name at a mirror, whose repositories begin with `path`.
+    pub(crate) fn at_mirror(&self, host: &str, path: &str) -> Self {
+        Self {
+            registry: host.to_owned(),
+            repository: format!("{path}{}", self.repository),
+            mirrored: Some(self.registry.clone()),
+            ..self.clone()
+        }
     }
 
     /// What the registry knows the manifest by. Next to a digest, a tag means nothing.
@@ -68,6 +84,7 @@ impl FromStr for Reference {
             repository,
             tag: tag.to_owned(),
             digest: digest.map(str::to_owned),
+            mirrored: None,
         })
     }
 }

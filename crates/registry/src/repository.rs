@@ -24,6 +24,8 @@ pub(crate) struct Repository<'a> {
     transport: &'a Transport,
     /// Ends in `/v2/NAME/`.
     url: Url,
+    /// The registry for which this one is a mirror.
+    mirrored: Option<String>,
     authorization: Authorization,
 }
 
@@ -59,7 +61,12 @@ impl<'a> Repository<'a> {
         };
         let plain = url("http")?;
         let first = if transport.is_insecure(&plain) { plain.clone() } else { url("https")? };
-        let mut repository = Self { transport, url: first, authorization: Authorization::None };
+        let mut repository = Self {
+            transport,
+            url: first,
+            mirrored: image.mirrored().map(Into::into),
+            authorization: Authorization::None,
+        };
         let path = manifest_path(image);
         let mut response = match repository.request(method, &path).await {
             // As Docker and containerd do.
@@ -107,7 +114,11 @@ impl<'a> Repository<'a> {
     }
 
     async fn request(&self, method: &Method, path: &str) -> Result<Response, Error> {
-        let url = self.url.join(path).or(Err(Error::Name))?;
+        let mut url = self.url.join(path).or(Err(Error::Name))?;
+        // By this containerd lets one mirror serve several registries.
+        if let Some(registry) = &self.mirrored {
+            url.query_pairs_mut().append_pair("ns", registry);
+        }
         let accept = format!("{}, */*", MANIFEST_TYPES.join(", "));
         self.transport.request(method, &url, &accept, |request| self.authorization.apply(request)).await
     }

@@ -56,6 +56,7 @@ impl InjectArguments {
     fn refuse_for_agent(&self, settings: &Settings) -> Result<(), String> {
         let of_candidates = [
             ("--election", self.election.is_some()),
+            ("--shared-election", self.shared_election),
             ("--command", self.command.is_some()),
             ("--readiness leader", settings.readiness == Readiness::Leader),
             ("--traffic leader", settings.traffic == Traffic::Leader),

@@ -37,7 +37,8 @@ fn with_remedy(error: &Error) -> String {
         Error::Certificate { .. } => "Give its authority as --registry-ca FILE, or".to_owned(),
         Error::Name | Error::NotFound => "Correct the name or push the image, or give".to_owned(),
         Error::PlatformsDiffer(..) => "Name the image by the digest of one platform, or give".to_owned(),
-        _ if error.is_outage() => "Try again, or give".to_owned(),
+        Error::NotAllowed(host) => format!("Give --allowed-registry {host}, or"),
+        _ if error.is_outage() => "Try again, name a --registry-mirror, or give".to_owned(),
         _ => "Give".to_owned(),
     };
     format!(

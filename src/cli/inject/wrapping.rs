@@ -26,11 +26,12 @@ const OTHER_OPTIONS_SINCE_0_2: [&str; 8] = [
 ];
 const OPTIONS_SINCE_0_3: [&str; 3] = ["--trials", "--termination-log", "--children-timeout"];
 
-#[derive(Debug, Args)]
+const DEFAULT_IMAGE: &str = concat!("quorate:", env!("CARGO_PKG_VERSION"));
+
+#[derive(Clone, Debug, Args)]
 pub(super) struct WrappingFlags {
-    /// Quorate's image
-    #[arg(long, default_value = concat!("quorate:", env!("CARGO_PKG_VERSION")), value_parser = image)]
-    pub(super) image: String,
+    #[arg(long, help = format!("Quorate's image [default: {DEFAULT_IMAGE}]"), value_parser = image)]
+    image: Option<String>,
     /// Add this Secret to the pods, to pull Quorate's image. May be repeated
     #[arg(long, value_name = "NAME", value_parser = name)]
     pub(super) image_pull_secret: Vec<String>,
@@ -47,6 +48,23 @@ pub(super) struct WrappingFlags {
 }
 
 impl WrappingFlags {
+    pub(super) fn image(&self) -> &str {
+        self.image.as_deref().unwrap_or(DEFAULT_IMAGE)
+    }
+
+    /// Takes from an earlier injection what is not given. Its wrapping belongs to its image.
+    pub(super) fn reuse(&mut self, earlier: &Settings) {
+        if self.image.is_none() && self.wrapping.is_none() && earlier.wrapping == Wrapping::Former {
+            self.wrapping = Some("0.1".into());
+        }
+        self.image.get_or_insert_with(|| earlier.image.clone());
+        self.image_pull_policy = self.image_pull_policy.take().or_else(|| earlier.pull_policy.clone());
+        if self.image_pull_secret.is_empty() {
+            self.image_pull_secret.clone_from(&earlier.pull_secrets);
+        }
+        self.no_trials |= !earlier.allows_trials;
+    }
+
     pub(super) fn wrapping(&self) -> Wrapping {
         if self.former_cause().is_some() {
             Wrapping::Former
@@ -120,6 +138,6 @@ impl WrappingFlags {
     }
 
     fn has_tag(&self, tag: &str) -> bool {
-        self.image.split('@').next().is_some_and(|name| name.ends_with(&format!(":{tag}")))
+        self.image().split('@').next().is_some_and(|name| name.ends_with(&format!(":{tag}")))
     }
 }

@@ -57,8 +57,11 @@ pub(super) fn wrap(
     if container.get("lifecycle").is_some_and(|lifecycle| lifecycle["postStart"].is_object()) {
         report.warn("the postStart hook runs on standbys, too, and ends the container if it fails there");
     }
-    if !work["resources"]["limits"]["cpu"].is_null() {
-        report.warn("the candidate shares the CPU limit of the work: a throttled leader may lose its lease");
+    if [*work, parts.pod].iter().any(|of| !of["resources"]["limits"]["cpu"].is_null()) {
+        report.warn(
+            "the candidate shares the CPU limit of the work: a throttled leader may lose its lease. Remove \
+             resources.limits.cpu",
+        );
     }
     Ok(parts.installer())
 }

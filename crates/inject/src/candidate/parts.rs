@@ -8,15 +8,17 @@ use super::{NAME, agent, leader_label};
 use crate::fields::{self, Object, items};
 use crate::termination::{self, DRAIN_VARIABLE};
 use crate::workload::Workload;
-use crate::{Mode, Readiness, Settings, Traffic, Voters};
+use crate::{Mode, Readiness, Settings, Traffic, Voters, Wrapping};
 
 const POD_IP_FIELD: &str = "status.podIP";
 const SECRETS: &str = "/etc/quorate-secrets";
 pub(super) const PROGRAM_VOLUME: &str = "quorate-program";
 const PROGRAM_DIRECTORY: &str = "/opt/quorate";
 /// For what the candidate remembers when its container restarts.
-const STATE_VOLUME: &str = "quorate-state";
-pub(super) const STATE_DIRECTORY: &str = "/run/quorate-state";
+pub(crate) const STATE_VOLUME: &str = "quorate-state";
+pub(crate) const STATE_DIRECTORY: &str = "/run/quorate-state";
+pub(crate) const CONFIGURATION_VOLUME: &str = "quorate-configuration";
+pub(crate) const SHARED_VARIABLE: &str = "QUORATE_SHARED_ELECTION";
 /// The user of Quorate's image.
 const USER: u32 = 65532;
 
@@ -29,11 +31,6 @@ pub(super) struct Parts<'a> {
     pub(super) work: &'a Value,
     pub(super) port: u16,
     pub(super) election: String,
-}
-
-/// Names are global over all that shares the voters. Kubernetes fills in the namespace, which a manifest may lack.
-fn own_election(workload: &Workload) -> String {
-    format!("$(POD_NAMESPACE)/{workload}")
 }
 
 fn variable(name: &str, value: &str) -> Value {
@@ -56,7 +53,7 @@ impl<'a> Parts<'a> {
         work: &'a Value,
         port: u16,
     ) -> Self {
-        let election = settings.election.clone().unwrap_or_else(|| own_election(workload));
+        let election = settings.election.clone().unwrap_or_else(|| workload.own_election());
         let pod = &workload.template(object)["spec"];
         Self { workload, settings, spec: &object["spec"], pod, work, port, election }
     }
@@ -90,7 +87,7 @@ impl<'a> Parts<'a> {
     }
 
     pub(super) fn workload_name(&self) -> String {
-        own_election(self.workload)
+        self.workload.own_election()
     }
 
     /// `quorate status` in the container sees the candidate's variables, but not its flags.
@@ -132,7 +129,10 @@ impl<'a> Parts<'a> {
         env.push(variable("QUORATE_HTTP_LISTEN", &format!("[::]:{}", self.port)));
         if is_agent || self.election.contains('{') {
             // The metrics of all agents and all ranges would have one name.
-            env.push(variable("QUORATE_METRICS_SET_NAME", &own_election(self.workload)));
+            env.push(variable("QUORATE_METRICS_SET_NAME", &self.workload.own_election()));
+        }
+        if self.settings.is_election_shared && self.settings.wrapping == Wrapping::Current {
+            env.push(variable(SHARED_VARIABLE, "true"));
         }
         if self.settings.traffic == Traffic::Leader {
             env.push(variable(leader_label::SWITCH_VARIABLE, "true"));
@@ -191,7 +191,7 @@ impl<'a> Parts<'a> {
                 secret("auth", json!({"secretName": format!("{full}-voters"), "optional": true}));
             }
             let volume =
-                json!({"name": "quorate-configuration", "configMap": {"name": format!("{full}-injected")}});
+                json!({"name": CONFIGURATION_VOLUME, "configMap": {"name": format!("{full}-injected")}});
             all.push((volume, "/etc/quorate".to_owned()));
         }
         if self.settings.is_supervised() {
@@ -249,8 +249,6 @@ impl<'a> Parts<'a> {
 
     /// A native sidecar: it starts before the work and ends after it, and lets a Job complete.
     pub(super) fn sidecar(&self, options: Vec<Value>) -> Value {
-        // A quota may demand a limit of every container. The candidate never comes near this one.
-        let cpu = (!self.work["resources"]["limits"]["cpu"].is_null()).then_some("1");
         let command = if self.settings.mode == Mode::Agent { "agent" } else { "run" };
         let args = [vec![command.into()], options].concat();
         let fields = [
@@ -261,16 +259,28 @@ impl<'a> Parts<'a> {
             ("args", json!(args)),
             ("env", json!(self.env())),
             ("ports", json!([self.port()])),
-            (
-                "resources",
-                json!({"requests": {"cpu": "20m", "memory": "24Mi"}, "limits": {"cpu": cpu, "memory": "64Mi"}}),
-            ),
+            ("resources", self.sidecar_resources()),
             ("securityContext", self.security()),
             ("volumeMounts", json!(self.mounts())),
         ];
         let all: Object =
             fields.into_iter().chain(self.probes()).map(|(key, value)| (key.into(), value)).collect();
         fields::without_nulls(&all.into())
+    }
+
+    /// It shares what the pod has as a whole. Kubernetes refuses containers that ask for more than that, alone or together.
+    fn sidecar_resources(&self) -> Value {
+        let own = |resource: &str, amount: &'static str| {
+            let is_shared =
+                ["requests", "limits"].iter().any(|key| !self.pod["resources"][key][resource].is_null());
+            (!is_shared).then_some(amount)
+        };
+        // A quota may demand a limit of every container. The candidate never comes near this one.
+        let cpu_limit = own("cpu", "1").filter(|_| !self.work["resources"]["limits"]["cpu"].is_null());
+        json!({
+            "requests": {"cpu": own("cpu", "20m"), "memory": own("memory", "24Mi")},
+            "limits": {"cpu": cpu_limit, "memory": own("memory", "64Mi")},
+        })
     }
 
     /// The restricted Pod Security Standard. It names a user only where the pod's is root: some platforms assign one.

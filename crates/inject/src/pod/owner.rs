@@ -75,6 +75,12 @@ pub(super) fn workload(pod: &Value, owners: &[Value]) -> Result<Workload, String
     Ok(Workload { kind, name: name.into(), namespace: namespace(pod) })
 }
 
+/// How many pods the workload of a `ReplicaSet` is to have. During a rollout the set itself has fewer.
+pub(super) fn desired_replicas(controller: &Value) -> Option<u64> {
+    let keys = ["deployment.kubernetes.io/desired-replicas", "rollout.argoproj.io/desired-replicas"];
+    keys.iter().find_map(|key| controller["metadata"]["annotations"][key].as_str()?.parse().ok())
+}
+
 /// A restore from a backup drops owner references, and a `CronJob` adopts no Jobs.
 fn is_of_cron_job(job: &Value) -> bool {
     let marks = ["batch.kubernetes.io/cronjob-scheduled-timestamp", "cronjob.kubernetes.io/instantiate"];

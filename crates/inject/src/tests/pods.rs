@@ -9,7 +9,8 @@ use super::{deployment, injected, settings, workload};
 use crate::record::ANNOTATION;
 use crate::workload::Workload;
 use crate::{
-    ImageConfig, InjectedPod, Mode, Owner, Pod, Readiness, Settings, Traffic, Wrapping, has_candidate, inject,
+    ImageConfig, InjectedPod, Mode, Neighbours, Owner, Pod, Readiness, Settings, Traffic, Wrapping,
+    has_candidate, inject,
 };
 
 fn owner(object: &Value) -> Value {
@@ -35,6 +36,25 @@ fn pod_of(workload: &Value) -> (Value, Vec<Value>) {
 }
 
 fn admit(pod: &Value, all_owners: &[Value], settings: &Settings) -> Result<InjectedPod, String> {
+    admit_among(&Neighbours::default(), pod, all_owners, settings)
+}
+
+/// What the injector says of a pod of this workload, in a namespace that has these other objects.
+pub(super) fn warnings_of_injector(workload: &Value, others: &[Value], settings: &Settings) -> String {
+    let neighbours = Neighbours {
+        outlines: others.iter().filter_map(Neighbours::outline).collect(),
+        has_all_services: true,
+    };
+    let (pod, owners) = pod_of(workload);
+    admit_among(&neighbours, &pod, &owners, settings).unwrap().warnings.join("\n")
+}
+
+fn admit_among(
+    neighbours: &Neighbours,
+    pod: &Value,
+    all_owners: &[Value],
+    settings: &Settings,
+) -> Result<InjectedPod, String> {
     let without_images = Settings { images: [].into(), ..settings.clone() };
     let mut owners = Vec::new();
     while Owner::next(pod, &owners).is_some() {
@@ -42,7 +62,7 @@ fn admit(pod: &Value, all_owners: &[Value], settings: &Settings) -> Result<Injec
     }
     let pod = Pod::new(pod, &owners, without_images)?;
     let image = pod.needed_image().map(|image| settings.images[&image].clone());
-    pod.inject(image)
+    pod.inject(image, neighbours)
 }
 
 /// Only the filter changes a workload's strategy, and so only its record has the former one.

@@ -2,8 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::{Backend, namespace};
+use super::Backend;
 use crate::fields::{self, items};
+use crate::neighbours::namespace;
 use crate::record::ANNOTATION;
 use crate::{Report, live};
 
@@ -33,7 +34,7 @@ fn account(backend: &Backend) -> &str {
 
 /// The rules are those of deploy/rbac/label.yaml. A subject without a namespace is in that of its binding.
 fn wanted(backend: &Backend) -> Vec<Value> {
-    if backend.label.is_none() {
+    if backend.label().is_none() {
         return Vec::new();
     }
     let name = name(backend);
@@ -88,7 +89,7 @@ pub(super) fn update(object: &mut Value, backends: &[Backend], removes_all: bool
 
 pub(super) fn report(backend: &Backend, report: &mut Report) {
     let name = name(backend);
-    if backend.label.is_some() {
+    if backend.label().is_some() {
         let account = account(backend);
         report.change(format!(
             "role/{name} and its binding let the ServiceAccount {account} list and label pods"
@@ -99,7 +100,7 @@ pub(super) fn report(backend: &Backend, report: &mut Report) {
                  this workload a serviceAccountName of its own",
             );
         }
-    } else if backend.former_label.is_some() {
+    } else if backend.former_label().is_some() {
         report.change(format!(
             "its rights are no longer needed: after the rollout run `kubectl delete role,rolebinding {name}{}`, unless \
              your tool prunes them",

@@ -4,9 +4,10 @@
 
 use serde_json::{Value, json};
 
-use super::{Backend, may_be_same, namespace};
+use super::Backend;
 use crate::candidate::leader_label::LEADER;
 use crate::fields;
+use crate::neighbours::{self, may_be_same, namespace};
 use crate::record::ANNOTATION;
 use crate::workload::{Kind, Workload};
 use crate::{Report, live, rollout};
@@ -45,19 +46,12 @@ pub(super) fn is_marked(object: &Value) -> bool {
 
 /// Whether the Service selects the workload's pods, or their leader.
 fn selects(service: &Value, backend: &Backend) -> bool {
-    let labels = &backend.template()["metadata"]["labels"];
-    let leader_keys = [added_key(service), backend.label.as_deref(), backend.former_label.as_deref()];
-    // Controllers add these to the pods.
-    let is_of_revision = |key: &str| key.ends_with("pod-template-hash");
-    let selector = service["spec"]["selector"].as_object().into_iter().flatten();
-    let mut selector = selector
-        .filter(|(key, value)| {
-            !value.is_null() && !leader_keys.contains(&Some(key.as_str())) && !is_of_revision(key)
-        })
-        .peekable();
-    backend.may_share_namespace(service)
-        && selector.peek().is_some()
-        && selector.all(|(key, value)| labels[key] == *value)
+    neighbours::selects(
+        service,
+        &backend.workload,
+        backend.template(),
+        &[backend.label(), backend.former_label()],
+    )
 }
 
 pub(super) fn update(
@@ -70,14 +64,14 @@ pub(super) fn update(
     if !is_service(object) {
         return;
     }
-    let name = format!("service/{}", fields::name(&object["metadata"]));
+    let name = neighbours::title(object);
     let mut selected = Vec::new();
     for backend in backends.iter_mut().filter(|backend| selects(object, backend)) {
         backend.has_service = true;
         selected.push(&*backend);
     }
     let edited = selected.iter().filter(|backend| backend.report.is_some());
-    let edited = edited.max_by_key(|backend| (backend.label.is_some(), backend.former_label.is_some()));
+    let edited = edited.max_by_key(|backend| (backend.label().is_some(), backend.former_label().is_some()));
     let index = match edited.and_then(|backend| backend.report) {
         Some(index) => index,
         None if selected.is_empty() && removes_all && is_marked(object) => {
@@ -90,7 +84,7 @@ pub(super) fn update(
     let mut service = object.clone();
     restore(&mut service);
     let is_selected_by = |key: &&str| service["spec"]["selector"][key] == LEADER;
-    match selected.iter().find_map(|backend| backend.label.as_deref()) {
+    match selected.iter().find_map(|backend| backend.label()) {
         Some(key) if is_selected_by(&key) => report.change(format!("{name} selects the leader already")),
         Some(key) => {
             if let Some(why) = obstacle(&service, key, &selected, managed) {
@@ -106,7 +100,7 @@ pub(super) fn update(
         None if is_marked(object) => report.change(format!("{name} leads to all pods again")),
         None => {
             if let Some(key) =
-                selected.iter().filter_map(|backend| backend.former_label.as_deref()).find(is_selected_by)
+                selected.iter().filter_map(|backend| backend.former_label()).find(is_selected_by)
             {
                 report.warn(format!(
                     "{name} selects by {key}, which no pod will have: remove that from its selector"
@@ -134,7 +128,7 @@ fn obstacle(
     managed: &[(Option<String>, String)],
 ) -> Option<String> {
     let name = fields::name(&service["metadata"]);
-    if let Some(other) = selected.iter().find(|backend| backend.label.as_deref() != Some(key)) {
+    if let Some(other) = selected.iter().find(|backend| backend.label() != Some(key)) {
         Some(format!("it also selects the pods of {}", other.workload))
     } else if managed
         .iter()
@@ -176,7 +170,7 @@ pub(super) fn report(backend: &Backend, report: &mut Report) {
     let patch = |key: &str, value: Value| {
         format!("kubectl patch service NAME{namespace} -p '{}'", json!({"spec": {"selector": {key: value}}}))
     };
-    match (&backend.label, &backend.former_label) {
+    match (backend.label(), backend.former_label()) {
         (Some(key), _) if !backend.has_service => report.warn(format!(
             "no Service in the input selects its pods. Add {key}: {LEADER} to the selector of yours: `{}`",
             patch(key, LEADER.into())
@@ -189,8 +183,9 @@ pub(super) fn report(backend: &Backend, report: &mut Report) {
         _ => {}
     }
     // The leader takes the label only from pods that a candidate has labelled, so these keep it until they end.
-    if let Some(key) = backend.label.as_ref().filter(|_| backend.label != backend.former_label)
+    if let Some(key) = backend.label().filter(|_| backend.label() != backend.former_label())
         && !backend.workload.is_job()
+        && !backend.was_scaled_down
     {
         let pods = rollout::pod_selector(&backend.object["spec"]).unwrap_or_else(|| "NAME…".into());
         report.warn(format!(

@@ -1,0 +1,229 @@
+//! Reads the settings of an earlier injection from its result, whichever version has made it.
+//!
+//! Nothing is stored for this. The options of the user are those words of the candidate that an injection does not derive.
+
+pub(crate) mod changes;
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use crate::candidate::{self, NAME, RELEASE_LABEL, SHARED_VARIABLE};
+use crate::fields::{self, items};
+use crate::record::Record;
+use crate::workload::Workload;
+use crate::{Mode, Readiness, Report, Settings, Traffic, Voters, Wrapping};
+
+/// The pod of a workload, with its candidate.
+struct Injected<'a> {
+    workload: &'a Workload,
+    template: &'a Value,
+    record: &'a Record,
+}
+
+/// `None` if the workload has no injection, or one that has been changed beyond recognition.
+pub(crate) fn settings(workload: &Workload, object: &Value) -> Option<Settings> {
+    let record = Record::of(workload, object).ok()??;
+    let mut original = object.clone();
+    Record::undo(workload, &mut original).ok()?;
+    let injected = Injected { workload, template: workload.template(object), record: &record };
+    let mut settings = injected.plain_settings()?;
+    let free_port = candidate::choose_port(&workload.template(&original)["spec"], None).ok();
+    settings.port = settings.port.filter(|port| Some(*port) != free_port);
+
+    // The container may have got another image since.
+    if let Some(noted) = &record.image {
+        let image = candidate::needed_image(workload.template(&original), &settings);
+        settings.images.extend(image.map(|name| (name, Ok(noted.config.clone()))));
+    }
+    let words = injected.options();
+    let derived = derived_options(workload, &original, &settings)?;
+    let later_words = words[surely_derived(&words)..].iter();
+    settings.options = later_words.filter(|word| !derived.contains(word)).cloned().collect();
+
+    let is_left_out = |is_meant: fn(&str) -> bool| {
+        let has =
+            |words: &[String]| words.iter().any(|word| is_meant(word.split('=').next().unwrap_or_default()));
+        has(&derived) && !has(&words)
+    };
+    settings.converts_probes = !is_left_out(|flag| flag.ends_with("-probe") || flag.starts_with("--health-"));
+    settings.allows_trials = !(settings.has_trials() && is_left_out(|flag| flag == "--revision"));
+    if settings.has_option("--trust-servers") {
+        settings.trust_servers = None;
+    }
+    Some(settings)
+}
+
+/// The options that the candidate gets if the user gives none.
+fn derived_options(workload: &Workload, original: &Value, settings: &Settings) -> Option<Vec<String>> {
+    let mut object = original.clone();
+    let record = candidate::add(workload, &mut object, settings, &mut Report::about(workload)).ok()?;
+    Some(Injected { workload, template: workload.template(&object), record: &record }.options())
+}
+
+/// How many words at the beginning were derived, whatever has changed in the workload since. They include all that comes
+/// from probes and hooks, in which even the API server makes changes.
+fn surely_derived(words: &[String]) -> usize {
+    const AFTER_THE_CHECK: [&str; 3] = ["--health-interval=", "--health-timeout=", "--health-failures="];
+    let state_directory = format!("--state-dir={}", candidate::STATE_DIRECTORY);
+    let begins_with_check = words.len() > AFTER_THE_CHECK.len()
+        && words[1..].iter().zip(AFTER_THE_CHECK).all(|(word, flag)| word.starts_with(flag));
+    match words.iter().position(|word| *word == state_directory) {
+        Some(index) => index + 1,
+        None if begins_with_check => 1 + AFTER_THE_CHECK.len(),
+        None => 0,
+    }
+}
+
+impl Injected<'_> {
+    fn container(&self, list: &str, name: &str) -> &Value {
+        let found =
+            items(&self.template["spec"][list]).iter().find(|container| fields::name(container) == name);
+        found.unwrap_or(&Value::Null)
+    }
+
+    /// The sidecar, or the init container that brings the program.
+    fn added(&self) -> &Value {
+        self.container("initContainers", NAME)
+    }
+
+    fn mode(&self) -> Mode {
+        if self.record.is_agent() {
+            Mode::Agent
+        } else if self.added()["restartPolicy"] == "Always" {
+            Mode::Sidecar
+        } else {
+            Mode::Exec
+        }
+    }
+
+    /// The container in which the candidate runs.
+    fn candidate(&self) -> &Value {
+        if self.mode() == Mode::Exec {
+            self.container("containers", &self.record.container)
+        } else {
+            self.added()
+        }
+    }
+
+    fn words(&self, key: &str) -> impl Iterator<Item = String> {
+        items(&self.candidate()[key]).iter().filter_map(Value::as_str).map(str::to_owned)
+    }
+
+    fn options(&self) -> Vec<String> {
+        match self.mode() {
+            Mode::Exec => self.words("command").skip(2).take_while(|word| word != "--").collect(),
+            Mode::Sidecar | Mode::Agent => self.words("args").skip(1).collect(),
+        }
+    }
+
+    /// The value of a variable that the injection has added.
+    fn variable(&self, name: &str) -> Option<&str> {
+        let is_added = self.mode() != Mode::Exec || self.record.env.iter().any(|added| added == name);
+        items(&self.candidate()["env"]).iter().find(|one| is_added && fields::name(one) == name)?["value"]
+            .as_str()
+    }
+
+    fn volumes(&self) -> impl Iterator<Item = &Value> {
+        let is_added =
+            |volume: &&Value| self.record.volumes.iter().any(|added| added == fields::name(volume));
+        items(&self.template["spec"]["volumes"]).iter().filter(is_added)
+    }
+
+    /// All that does not show in the options.
+    fn plain_settings(&self) -> Option<Settings> {
+        let Self { record, .. } = self;
+        let mode = self.mode();
+        let image = self.added()["image"].as_str()?;
+        let is_former =
+            mode == Mode::Exec && !record.volumes.iter().any(|name| name == candidate::STATE_VOLUME);
+        let is_command_given = record.former_container.contains_key("command") && record.image.is_none();
+        let command = self.words("command").skip_while(|word| word != "--").skip(1);
+        let is_own_election = record.is_agent() || record.election == self.workload.own_election();
+        Some(Settings {
+            voters: self.voters()?,
+            secrets: self.secrets(),
+            trust_servers: self.variable("QUORATE_TRUST_SERVERS").map(Into::into),
+            image: image.to_owned(),
+            pull_policy: self.added()["imagePullPolicy"]
+                .as_str()
+                .filter(|policy| *policy != default_policy(image))
+                .map(Into::into),
+            pull_secrets: record.pull_secrets.clone(),
+            wrapping: if is_former { Wrapping::Former } else { Wrapping::Current },
+            mode,
+            readiness: if self.variable("QUORATE_READINESS") == Some("leader") {
+                Readiness::Leader
+            } else {
+                Readiness::Candidate
+            },
+            traffic: if record.leader_label.is_some() { Traffic::Leader } else { Traffic::All },
+            election: (!is_own_election).then(|| record.election.clone()),
+            is_election_shared: self.variable(SHARED_VARIABLE).is_some(),
+            replicas: None,
+            containers: self.containers(),
+            command: command.filter(|_| is_command_given).collect(),
+            images: BTreeMap::new(),
+            port: self
+                .variable("QUORATE_HTTP_LISTEN")
+                .and_then(|address| address.rsplit(':').next()?.parse().ok()),
+            converts_probes: true,
+            allows_trials: true,
+            options: Vec::new(),
+            variables: Vec::new(),
+            validate_handler: |_, _| Ok(()),
+        })
+    }
+
+    fn voters(&self) -> Option<Voters> {
+        let Some(configuration) =
+            self.volumes().find(|volume| fields::name(volume) == candidate::CONFIGURATION_VOLUME)
+        else {
+            return Some(Voters::Own(split_voters(self.variable("QUORATE_VOTERS")?)));
+        };
+        let name = self.template["metadata"]["labels"][RELEASE_LABEL].as_str()?.to_owned();
+        let fullname = fields::name(&configuration["configMap"]).strip_suffix("-injected").map(str::to_owned);
+        let usual = Voters::Release { name: name.clone(), fullname: None };
+        Some(if usual.fullname() == fullname { usual } else { Voters::Release { name, fullname } })
+    }
+
+    /// Only the Secret of the bundled voters is optional.
+    fn secrets(&self) -> BTreeMap<String, String> {
+        let own = self.volumes().filter(|volume| volume["secret"]["optional"] != true);
+        own.filter_map(|volume| {
+            let purpose = fields::name(volume).strip_prefix("quorate-")?;
+            Some((purpose.to_owned(), volume["secret"]["secretName"].as_str()?.to_owned()))
+        })
+        .collect()
+    }
+
+    /// Empty if there was no choice, or all are clients of an agent.
+    fn containers(&self) -> Vec<String> {
+        let all: Vec<&str> = items(&self.template["spec"]["containers"]).iter().map(fields::name).collect();
+        let chosen = if self.record.is_agent() {
+            self.record.clients.clone()
+        } else {
+            vec![self.record.container.clone()]
+        };
+        if chosen == all { Vec::new() } else { chosen }
+    }
+}
+
+/// The API server fills this in.
+fn default_policy(image: &str) -> &'static str {
+    let (name, digest) = image.split_once('@').unwrap_or((image, ""));
+    let tag = name.rsplit('/').next().and_then(|last| last.split_once(':')).map(|(_, tag)| tag);
+    if tag == Some("latest") || tag.is_none() && digest.is_empty() { "Always" } else { "IfNotPresent" }
+}
+
+/// The URL of Sentinels or of a cluster has commas, too.
+fn split_voters(list: &str) -> Vec<String> {
+    let mut voters: Vec<String> = Vec::new();
+    for piece in list.split(',') {
+        match voters.last_mut().filter(|_| !piece.contains("://")) {
+            Some(last) => last.extend([",", piece]),
+            None => voters.push(piece.to_owned()),
+        }
+    }
+    voters
+}

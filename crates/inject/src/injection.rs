@@ -1,0 +1,156 @@
+//! One run of the filter: gives each workload its candidate, and checks that the flags fit the input as a whole.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use crate::image::ReadImage;
+use crate::neighbours::Neighbours;
+use crate::record::Record;
+use crate::standbys::{Standbys, Tool};
+use crate::workload::Workload;
+use crate::{
+    Error, Readiness, Report, Settings, SettingsSource, candidate, earlier, labelled, live, replicas, rollout,
+};
+
+pub(crate) struct Injection<'a> {
+    source: &'a dyn SettingsSource,
+    neighbours: &'a Neighbours,
+    /// The containers that `--container` names, and those that have got a candidate or an agent's socket.
+    named_containers: BTreeSet<String>,
+    used_containers: BTreeSet<String>,
+    /// The first workload that has got `--command`, and its image.
+    given_command: Option<(String, Option<Value>)>,
+    /// For each `--election` that is not declared shared, how many workloads have it, and whether one has newly got it.
+    elections: BTreeMap<String, (usize, bool)>,
+}
+
+impl<'a> Injection<'a> {
+    pub(crate) fn new(source: &'a dyn SettingsSource, neighbours: &'a Neighbours) -> Self {
+        Self {
+            source,
+            neighbours,
+            named_containers: BTreeSet::new(),
+            used_containers: BTreeSet::new(),
+            given_command: None,
+            elections: BTreeMap::new(),
+        }
+    }
+
+    pub(crate) fn edit(
+        &mut self,
+        workload: &Workload,
+        object: &mut Value,
+        report: &mut Report,
+    ) -> Result<(), String> {
+        let before = object.clone();
+        let former = Record::undo(workload, object)?;
+        let earlier = earlier::settings(workload, &before);
+        let settings = self.source.settings(earlier.as_ref())?;
+        if former.is_some() && earlier.is_none() {
+            report.warn("the settings of the last injection cannot be read, because its pods were changed: give all of them");
+        }
+        let needed = candidate::needed_image(workload.template(object), &settings);
+        let noted = former.as_ref().and_then(|former| former.image.as_ref());
+        let known =
+            with_noted_image(&settings, noted.filter(|noted| Some(&noted.name) == needed.as_ref()), report);
+        let mut record = candidate::add(workload, object, &known, report)?;
+        labelled::check_annotations(workload.template(object), &record, report)?;
+        replicas::set(workload, &before, object, &settings, former.as_ref(), &mut record, report)?;
+        if settings.readiness == Readiness::Leader {
+            rollout::allow_unready_pods(workload, object, &settings, &mut record, report)?;
+        }
+        record.store(workload, object)?;
+
+        if record.image.is_some() {
+            report.note(
+                "`kubectl set image` keeps this command: if the new image has another, run inject again",
+            );
+        }
+        if let Some((earlier, now)) = earlier.as_ref().zip(earlier::settings(workload, object)) {
+            earlier::changes::report(earlier, &now, report);
+        }
+        if former.is_some()
+            && !rollout::has_revision(workload, &before)
+            && rollout::has_revision(workload, object)
+        {
+            rollout::warn_of_untried_upgrade(&settings, report);
+        }
+        let is_continued = |former: &Record| {
+            (&former.election, former.key_prefix()) == (&record.election, record.key_prefix())
+        };
+        // With former voters, new pods take part in the election of the old ones.
+        if !(settings.has_option("--former-voter") && former.as_ref().is_some_and(is_continued)) {
+            rollout::check_old_pods(workload, &before, &settings, former.as_ref(), &record, report)?;
+        }
+        let standbys = Standbys { workload, object, record: &record, neighbours: self.neighbours };
+        standbys.advise(&settings, Tool::Filter { is_live: live::is_live(&before) }, report);
+
+        let is_command_new = earlier.as_ref().is_none_or(|earlier| earlier.command != settings.command);
+        if record.former_container.contains_key("command") && record.image.is_none() && is_command_new {
+            self.check_command(
+                workload,
+                workload.container(object, &record.container)?.get("image").cloned(),
+            )?;
+        }
+        self.count(&settings, former.as_ref(), record);
+        Ok(())
+    }
+
+    fn check_command(&mut self, workload: &Workload, image: Option<Value>) -> Result<(), String> {
+        let (first, its_image) =
+            self.given_command.get_or_insert_with(|| (workload.to_string(), image.clone()));
+        if *its_image == image {
+            return Ok(());
+        }
+        Err(format!(
+            "it names no command either, but has another image than {first}, and --command fits only one: choose it with \
+             --only KIND/NAME, and run inject again for the other"
+        ))
+    }
+
+    fn count(&mut self, settings: &Settings, former: Option<&Record>, record: Record) {
+        if let Some(name) = settings.election.as_ref().filter(|_| !settings.is_election_shared) {
+            let (workloads, has_newcomer) = self.elections.entry(name.clone()).or_default();
+            *workloads += 1;
+            *has_newcomer |= former.is_none_or(|former| former.election != *name);
+        }
+        self.named_containers.extend(settings.containers.iter().cloned());
+        self.used_containers.extend(record.clients.into_iter().chain([record.container]));
+    }
+
+    pub(crate) fn finish(self) -> Result<(), Error> {
+        if let Some(name) = self.named_containers.difference(&self.used_containers).next() {
+            return Err(Error::Flag(format!(
+                "--container {name}: no workload in the input has this container"
+            )));
+        }
+        match self.elections.values().find(|(workloads, has_newcomer)| *workloads > 1 && *has_newcomer) {
+            Some((workloads, _)) => Err(Error::Flag(format!(
+                "--election would put {workloads} workloads into one election, and only one of them would run: choose one with \
+                 --only KIND/NAME, or give --shared-election if that is meant"
+            ))),
+            None => Ok(()),
+        }
+    }
+}
+
+/// The settings, with what the last injection has read of an image that was not read now.
+fn with_noted_image<'a>(
+    settings: &'a Settings,
+    noted: Option<&ReadImage>,
+    report: &mut Report,
+) -> Cow<'a, Settings> {
+    let Some(ReadImage { name, config }) = noted else { return Cow::Borrowed(settings) };
+    match settings.images.get(name) {
+        Some(Ok(_)) => return Cow::Borrowed(settings),
+        Some(Err(why)) => {
+            report.warn(format!(
+                "the command is that of the last injection, because {name} cannot be read: {why}"
+            ));
+        }
+        None => {}
+    }
+    Cow::Owned(Settings { images: [(name.clone(), Ok(config.clone()))].into(), ..settings.clone() })
+}

@@ -1,0 +1,145 @@
+//! The objects next to a workload that matter to its standbys, and which of them select its pods.
+
+use serde_json::{Value, json};
+
+use crate::fields::{self, items};
+use crate::record::ANNOTATION;
+use crate::workload::Workload;
+use crate::{Error, manifests};
+
+const AUTOSCALER: &str = "HorizontalPodAutoscaler";
+
+/// The Services, monitors, claims and autoscalers of an input, or of a namespace.
+#[derive(Debug, Default)]
+pub struct Neighbours {
+    /// What [`Self::outline`] keeps of each.
+    pub outlines: Vec<Value>,
+    /// No Service exists but those among the outlines.
+    pub has_all_services: bool,
+}
+
+impl Neighbours {
+    /// What the injector has to list, as API group, version and kind. The first is the Service.
+    pub const KINDS: [(&str, &str, &str); 4] = [
+        ("", "v1", "Service"),
+        ("", "v1", "PersistentVolumeClaim"),
+        ("monitoring.coreos.com", "v1", "PodMonitor"),
+        ("monitoring.coreos.com", "v1", "ServiceMonitor"),
+    ];
+
+    pub(crate) fn of(manifests: &str) -> Result<Self, Error> {
+        let mut neighbours = Self::default();
+        manifests::map_objects(manifests, |object| {
+            neighbours.outlines.extend(Self::outline(object));
+            Ok(Vec::new())
+        })?;
+        Ok(neighbours)
+    }
+
+    /// What is needed of an object, if its kind matters.
+    #[must_use]
+    pub fn outline(object: &Value) -> Option<Value> {
+        let kind = kind(object)?;
+        let metadata = &object["metadata"];
+        let metadata = json!({
+            "name": metadata["name"], "namespace": metadata["namespace"], "labels": metadata["labels"],
+            "annotations": {ANNOTATION: metadata["annotations"][ANNOTATION]},
+        });
+        Some(json!({"kind": kind, "metadata": metadata, "spec": object["spec"]}))
+    }
+
+    fn of_kind(&self, kind: &'static str) -> impl Iterator<Item = &Value> {
+        self.outlines.iter().filter(move |object| object["kind"] == kind)
+    }
+
+    /// The Services that select all pods of a workload, or would without what an injection has added.
+    pub(crate) fn services<'a>(
+        &'a self,
+        workload: &'a Workload,
+        template: &'a Value,
+    ) -> impl Iterator<Item = &'a Value> {
+        self.of_kind("Service").filter(move |service| selects(service, workload, template, &[]))
+    }
+
+    pub(crate) fn monitors(&self) -> impl Iterator<Item = &Value> {
+        self.of_kind("PodMonitor").chain(self.of_kind("ServiceMonitor"))
+    }
+
+    pub(crate) fn claim(&self, workload: &Workload, name: &str) -> Option<&Value> {
+        self.of_kind("PersistentVolumeClaim")
+            .find(|claim| fields::name(&claim["metadata"]) == name && may_share_namespace(workload, claim))
+    }
+
+    pub(crate) fn autoscaler(&self, workload: &Workload) -> Option<&Value> {
+        self.of_kind(AUTOSCALER).find(|autoscaler| {
+            let target = &autoscaler["spec"]["scaleTargetRef"];
+            let called = format!("{}/{}", target["kind"].as_str().unwrap_or_default(), fields::name(target));
+            workload.is_called(&called) && may_share_namespace(workload, autoscaler)
+        })
+    }
+}
+
+/// The kind of an object, if it is one that matters here. Other groups have kinds of the same names.
+pub(crate) fn kind(object: &Value) -> Option<&'static str> {
+    let (group, _) = object["apiVersion"].as_str()?.split_once('/').unwrap_or_default();
+    let mut known = Neighbours::KINDS.into_iter().chain([("autoscaling", "v2", AUTOSCALER)]);
+    known.find(|(its, _, kind)| *its == group && object["kind"] == *kind).map(|(.., kind)| kind)
+}
+
+/// As `service/billing`.
+pub(crate) fn title(object: &Value) -> String {
+    format!(
+        "{}/{}",
+        object["kind"].as_str().unwrap_or_default().to_lowercase(),
+        fields::name(&object["metadata"])
+    )
+}
+
+/// Whether a Service selects the pods of a template, apart from the `ignored` labels and one that an injection has added.
+pub(crate) fn selects(
+    service: &Value,
+    workload: &Workload,
+    template: &Value,
+    ignored: &[Option<&str>],
+) -> bool {
+    let labels = &template["metadata"]["labels"];
+    let added = service["metadata"]["annotations"][ANNOTATION].as_str();
+    // Controllers add these to the pods.
+    let is_of_revision = |key: &str| key.ends_with("pod-template-hash");
+    let counts = |key: &str| added != Some(key) && !ignored.contains(&Some(key)) && !is_of_revision(key);
+    let selector = service["spec"]["selector"].as_object().into_iter().flatten();
+    let mut selector = selector.filter(|(key, value)| !value.is_null() && counts(key)).peekable();
+    may_share_namespace(workload, service)
+        && selector.peek().is_some()
+        && selector.all(|(key, value)| labels[key] == *value)
+}
+
+/// An object without a namespace goes wherever it is applied, and a chart may name the namespace in only some.
+fn may_share_namespace(workload: &Workload, object: &Value) -> bool {
+    may_be_same(workload.namespace.as_deref(), namespace(object))
+}
+
+pub(crate) fn namespace(object: &Value) -> Option<&str> {
+    object["metadata"]["namespace"].as_str().filter(|namespace| !namespace.is_empty())
+}
+
+pub(crate) fn may_be_same(namespace: Option<&str>, other: Option<&str>) -> bool {
+    namespace.zip(other).is_none_or(|(namespace, other)| namespace == other)
+}
+
+/// Whether labels match a selector with `matchLabels` and `matchExpressions`. An empty one matches all.
+pub(crate) fn matches(selector: &Value, labels: &Value) -> bool {
+    let holds = |expression: &Value| {
+        let value = &labels[expression["key"].as_str().unwrap_or_default()];
+        let is_listed = items(&expression["values"]).contains(value);
+        match expression["operator"].as_str() {
+            Some("In") => is_listed,
+            Some("NotIn") => !is_listed,
+            Some("Exists") => !value.is_null(),
+            Some("DoesNotExist") => value.is_null(),
+            _ => false,
+        }
+    };
+    let mut wanted = selector["matchLabels"].as_object().into_iter().flatten();
+    wanted.all(|(key, value)| labels[key] == *value) && items(&selector["matchExpressions"]).iter().all(holds)
+}

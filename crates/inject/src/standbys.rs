@@ -1,0 +1,159 @@
+//! What goes wrong once a workload has standbys, or if it has none. The filter and the injector give the same warnings.
+
+pub(crate) mod scrapes;
+mod volumes;
+
+use serde_json::Value;
+
+use crate::candidate::leader_label::LEADER;
+use crate::candidate::{NAME, PROGRAM};
+use crate::fields::{self, items};
+use crate::neighbours::{self, Neighbours};
+use crate::record::Record;
+use crate::workload::Workload;
+use crate::{Readiness, Report, Settings};
+
+/// Who has added the candidate.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Tool {
+    /// `quorate inject`, which can also change the workload and its neighbours.
+    Filter {
+        /// The workload is from a cluster, which may have Services that the input lacks.
+        is_live: bool,
+    },
+    /// The webhook, which changes only pods.
+    Injector,
+}
+
+/// The pods of a workload that has a candidate.
+pub(crate) struct Standbys<'a> {
+    pub(crate) workload: &'a Workload,
+    pub(crate) object: &'a Value,
+    pub(crate) record: &'a Record,
+    pub(crate) neighbours: &'a Neighbours,
+}
+
+impl Standbys<'_> {
+    pub(crate) fn advise(&self, settings: &Settings, tool: Tool, report: &mut Report) {
+        if self.record.is_agent() || self.workload.is_job() {
+            return;
+        }
+        // The standbys may be in another workload or cluster.
+        if !settings.is_election_shared {
+            self.warn_of_one_replica(tool, report);
+        }
+        if self.are_idle() {
+            volumes::warn(self, report);
+        }
+        // With many elections every pod leads some.
+        if self.record.election.contains('{') {
+            return;
+        }
+        // With the label, the filter changes the Services and monitors of its input.
+        let is_mended = self.record.leader_label.is_some() && tool != Tool::Injector;
+        if !is_mended && settings.readiness == Readiness::Candidate {
+            self.warn_of_services(tool, report);
+        }
+        if self.are_idle() {
+            if !is_mended {
+                scrapes::warn_of_monitors(self, report);
+            }
+            scrapes::warn_of_annotation(self, report);
+        }
+    }
+
+    /// Whether the work runs only in the leader's pod.
+    pub(crate) fn are_idle(&self) -> bool {
+        let command = self.work().map_or(&[][..], |work| items(&work["command"]));
+        let mut options = command.iter().filter_map(Value::as_str).take_while(|word| *word != "--");
+        options.next() == Some(PROGRAM) && !options.any(|word| word.split('=').next() == Some("--promote"))
+    }
+
+    fn template(&self) -> &Value {
+        self.workload.template(self.object)
+    }
+
+    fn work(&self) -> Option<&Value> {
+        let mut containers = items(&self.template()["spec"]["containers"]).iter();
+        containers.find(|container| fields::name(container) == self.record.container)
+    }
+
+    /// The container that declares a port, which is given by its name or its number, and that declaration.
+    fn declared_port(&self, port: &Value) -> Option<(&Value, &Value)> {
+        let spec = &self.template()["spec"];
+        let mut containers = items(&spec["initContainers"]).iter().chain(items(&spec["containers"]));
+        let is_it = |declared: &&Value| {
+            !port.is_null() && [&declared["name"], &declared["containerPort"]].contains(&port)
+        };
+        containers.find_map(|container| Some((container, items(&container["ports"]).iter().find(is_it)?)))
+    }
+
+    fn is_candidates_port(&self, port: &Value) -> bool {
+        self.declared_port(port).is_some_and(|(_, declared)| fields::name(declared) == NAME)
+    }
+
+    fn warn_of_one_replica(&self, tool: Tool, report: &mut Report) {
+        if !self.workload.has_replicas() {
+            return;
+        }
+        let autoscaler = self.neighbours.autoscaler(self.workload);
+        let (count, remedy) = match (autoscaler, tool) {
+            (Some(autoscaler), _) => (
+                &autoscaler["spec"]["minReplicas"],
+                format!("set minReplicas: 2 in {}", neighbours::title(autoscaler)),
+            ),
+            (None, Tool::Filter { .. }) => (&self.object["spec"]["replicas"], "give --replicas 2".to_owned()),
+            (None, Tool::Injector) => {
+                (&self.object["spec"]["replicas"], "give the workload 2 replicas".to_owned())
+            }
+        };
+        if count.as_u64().unwrap_or(1) == 1 {
+            report.warn(format!(
+                "with one replica no standby takes over, and the work also stops when the voters fail: {remedy}"
+            ));
+        }
+    }
+
+    fn warn_of_services(&self, tool: Tool, report: &mut Report) {
+        let remedy = match (&self.record.leader_label, tool) {
+            (Some(key), _) => format!("add {key}: {LEADER} to its selector"),
+            (None, Tool::Filter { .. }) => "give --traffic leader".to_owned(),
+            (None, Tool::Injector) => {
+                "give --traffic leader, and let the Service select the leader".to_owned()
+            }
+        };
+        let is_only_for_candidate = |service: &Value| {
+            let ports = items(&service["spec"]["ports"]);
+            !ports.is_empty() && ports.iter().all(|port| self.is_candidates_port(target_port(port)))
+        };
+        // The injector sees a Service as it is.
+        let is_narrowed = |service: &Value| {
+            self.record.leader_label.as_ref().is_some_and(|key| service["spec"]["selector"][key] == LEADER)
+        };
+        let services: Vec<&Value> = self.neighbours.services(self.workload, self.template()).collect();
+        for service in
+            services.iter().filter(|service| !is_only_for_candidate(service) && !is_narrowed(service))
+        {
+            let service = neighbours::title(service);
+            report.warn(format!("standbys are Ready, too, so {service} sends them traffic. If only the leader serves, {remedy}"));
+        }
+        if services.is_empty() && !self.neighbours.has_all_services && self.record.leader_label.is_none() {
+            let text = format!(
+                "standbys are Ready, too, so a Service sends them traffic. If only the leader serves, {remedy}"
+            );
+            let has_ports = self
+                .work()
+                .is_some_and(|work| items(&work["ports"]).iter().any(|port| fields::name(port) != NAME));
+            if has_ports && tool != (Tool::Filter { is_live: false }) {
+                report.warn(text);
+            } else {
+                report.note(text);
+            }
+        }
+    }
+}
+
+/// The port of the pods to which a port of a Service leads.
+fn target_port(port: &Value) -> &Value {
+    port.get("targetPort").filter(|target| !target.is_null()).unwrap_or(&port["port"])
+}

@@ -1,0 +1,101 @@
+//! Scrapes of the work, which fail on a standby for good, and the rule by which Prometheus leaves standbys out.
+
+use serde_json::{Value, json};
+
+use super::{Standbys, target_port};
+use crate::Report;
+use crate::fields::{self, items};
+use crate::neighbours::{self, matches};
+
+const RULE_IN_MANUAL: &str = "the rule in docs/inject.md#scrapes-of-the-work";
+/// What Prometheus calls the annotation that has the record.
+const RECORD_LABEL: &str = "__meta_kubernetes_pod_annotation_quorate_dev_injected";
+
+/// The relabeling that drops each pod whose leader would have the label `key`, and that lacks it.
+pub(crate) fn rule(key: &str) -> Value {
+    let label =
+        format!("__meta_kubernetes_pod_label_{}", key.replace(|one: char| !one.is_ascii_alphanumeric(), "_"));
+    json!({"action": "drop", "sourceLabels": [RECORD_LABEL, label], "regex": format!(r#".*"leaderLabel":"{key}".*;"#)})
+}
+
+pub(crate) fn is_rule(relabeling: &Value) -> bool {
+    relabeling["sourceLabels"][0] == RECORD_LABEL
+}
+
+/// The key of a monitor's `spec` that lists its endpoints.
+pub(crate) fn endpoints_key(monitor: &Value) -> &'static str {
+    if monitor["kind"] == "PodMonitor" { "podMetricsEndpoints" } else { "endpoints" }
+}
+
+/// Whether an endpoint of a monitor scrapes the work in all pods.
+pub(crate) fn scrapes_work(standbys: &Standbys, monitor: &Value, endpoint: &Value) -> bool {
+    let selector = &monitor["spec"]["selector"];
+    if !looks_at(monitor, standbys.workload.namespace.as_deref()) {
+        return false;
+    }
+    if monitor["kind"] == "PodMonitor" {
+        // Prometheus finds a port by its name only if a container declares it.
+        let port = ["port", "portNumber", "targetPort"]
+            .into_iter()
+            .map(|key| &endpoint[key])
+            .find(|port| !port.is_null());
+        return matches(selector, &standbys.template()["metadata"]["labels"])
+            && port.is_none_or(|port| is_of_work(standbys, port) && standbys.declared_port(port).is_some());
+    }
+    let services = standbys.neighbours.services(standbys.workload, standbys.template());
+    let selected = services.filter(|service| matches(selector, &service["metadata"]["labels"]));
+    let ports = selected.flat_map(|service| items(&service["spec"]["ports"]));
+    ports.filter(|port| endpoint["port"].is_null() || port["name"] == endpoint["port"]).any(|port| {
+        is_of_work(
+            standbys,
+            if endpoint["targetPort"].is_null() { target_port(port) } else { &endpoint["targetPort"] },
+        )
+    })
+}
+
+fn looks_at(monitor: &Value, namespace: Option<&str>) -> bool {
+    let selector = &monitor["spec"]["namespaceSelector"];
+    match items(&selector["matchNames"]) {
+        _ if selector["any"] == true => true,
+        [] => neighbours::may_be_same(namespace, neighbours::namespace(monitor)),
+        names => names.iter().any(|name| neighbours::may_be_same(namespace, name.as_str())),
+    }
+}
+
+/// The candidate and the other containers respond in every pod.
+fn is_of_work(standbys: &Standbys, port: &Value) -> bool {
+    !standbys.is_candidates_port(port)
+        && standbys
+            .declared_port(port)
+            .is_none_or(|(container, _)| fields::name(container) == standbys.record.container)
+}
+
+pub(super) fn warn_of_monitors(standbys: &Standbys, report: &mut Report) {
+    let has_label = standbys.record.leader_label.is_some();
+    for monitor in standbys.neighbours.monitors() {
+        let scrapes_standbys = |endpoint: &Value| {
+            scrapes_work(standbys, monitor, endpoint)
+                && !(has_label && items(&endpoint["relabelings"]).iter().any(is_rule))
+        };
+        if items(&monitor["spec"][endpoints_key(monitor)]).iter().any(scrapes_standbys) {
+            let remedy =
+                if has_label { format!("add {RULE_IN_MANUAL}") } else { "give --traffic leader".to_owned() };
+            report.warn(format!(
+                "the scrapes of {} fail on standbys, where the work does not run: {remedy}",
+                neighbours::title(monitor)
+            ));
+        }
+    }
+}
+
+pub(super) fn warn_of_annotation(standbys: &Standbys, report: &mut Report) {
+    let annotations = &standbys.template()["metadata"]["annotations"];
+    let port = annotations["prometheus.io/port"].as_str().and_then(|port| port.trim().parse::<u16>().ok());
+    if annotations["prometheus.io/scrape"] == "true" && is_of_work(standbys, &json!(port)) {
+        let first = if standbys.record.leader_label.is_some() { "" } else { "give --traffic leader, and " };
+        report.warn(format!(
+            "scrapes by the annotation prometheus.io/scrape fail on standbys, where the work does not run: {first}give \
+             Prometheus {RULE_IN_MANUAL}"
+        ));
+    }
+}

@@ -1,0 +1,352 @@
+//! The workload as a whole: its replicas, its volumes, and what sends requests to its standbys.
+
+use serde_json::{Value, json};
+
+use super::pods::warnings_of_injector;
+use super::{injected, pod, refusal, removed, settings, sidecar, workload};
+use crate::fields::items;
+use crate::{Mode, Readiness, Settings, Traffic};
+
+/// Two pods that serve on one port.
+fn server(kind: &str) -> Value {
+    let probe = json!({"tcpSocket": {"port": "web"}});
+    let mut object =
+        workload(kind, &json!({"ports": [{"name": "web", "containerPort": 80}], "readinessProbe": probe}));
+    object["spec"]["template"]["metadata"] = json!({"labels": {"app": "a"}});
+    object["spec"]["template"]["spec"]["serviceAccountName"] = "a".into();
+    object
+}
+
+fn with_exporter(mut object: Value) -> Value {
+    let exporter = json!({
+        "name": "exporter", "ports": [{"name": "exported", "containerPort": 81}], "readinessProbe": {"tcpSocket": {"port": 81}},
+    });
+    object["spec"]["template"]["spec"]["containers"].as_array_mut().unwrap().insert(0, exporter);
+    object["spec"]["template"]["metadata"]["annotations"] =
+        json!({"kubectl.kubernetes.io/default-container": "work"});
+    object
+}
+
+fn neighbour(kind: &str, spec: Value) -> Value {
+    let version = match kind {
+        "HorizontalPodAutoscaler" => "autoscaling/v2",
+        "PodMonitor" | "ServiceMonitor" => "monitoring.coreos.com/v1",
+        _ => "v1",
+    };
+    let mut object =
+        json!({"apiVersion": version, "kind": kind, "metadata": {"name": "n", "labels": {"app": "a"}}});
+    object["spec"] = spec;
+    object
+}
+
+fn service() -> Value {
+    neighbour(
+        "Service",
+        json!({"selector": {"app": "a"}, "ports": [{"name": "http", "port": 8080, "targetPort": "web"}]}),
+    )
+}
+
+fn pod_monitor(ports: &[&str]) -> Value {
+    let selector = json!({"matchExpressions": [{"key": "app", "operator": "In", "values": ["a", "b"]}]});
+    let endpoints: Value = ports.iter().map(|port| json!({"port": port})).collect();
+    neighbour("PodMonitor", json!({"selector": selector, "podMetricsEndpoints": endpoints}))
+}
+
+fn service_monitor() -> Value {
+    let endpoint = json!({"port": "http", "relabelings": [{"action": "labeldrop", "regex": "own"}]});
+    neighbour("ServiceMonitor", json!({"selector": {"matchLabels": {"app": "a"}}, "endpoints": [endpoint]}))
+}
+
+fn to_leader() -> Settings {
+    Settings { traffic: Traffic::Leader, ..settings() }
+}
+
+/// Those of the filter, and those of the injector. The neighbours follow the workload.
+fn warnings(object: &Value, neighbours: &[Value], settings: &Settings) -> [String; 2] {
+    let (_, report) = injected(&[std::slice::from_ref(object), neighbours].concat().into(), settings);
+    let of_filter: Vec<&str> = report.lines().filter(|line| line.contains("warning: ")).collect();
+    [of_filter.join("\n"), warnings_of_injector(object, neighbours, settings)]
+}
+
+#[track_caller]
+fn assert_both_warn(
+    object: &Value,
+    neighbours: &[Value],
+    settings: &Settings,
+    text: &str,
+    is_expected: bool,
+) {
+    for said in warnings(object, neighbours, settings) {
+        assert_eq!(said.contains(text), is_expected, "{text}: {said}");
+    }
+}
+
+#[test]
+fn a_plain_deployment_of_two_pods_gets_no_warning() {
+    assert_eq!(warnings(&server("Deployment"), &[], &settings()), ["", ""]);
+    let mut without_command = server("Deployment");
+    without_command["spec"]["template"]["spec"]["containers"][0]["command"].take();
+    let image = crate::ImageConfig { cmd: vec!["work".into()], ..Default::default() };
+    let settings = Settings { images: [("work:1".to_owned(), Ok(image))].into(), ..settings() };
+    assert_eq!(warnings(&without_command, &[], &settings), ["", ""]);
+}
+
+#[test]
+fn one_replica_is_named_with_its_remedy() {
+    for kind in ["Deployment", "StatefulSet"] {
+        let mut object = server(kind);
+        object["spec"]["replicas"].take();
+        assert_both_warn(&object, &[], &settings(), "no standby takes over", true);
+        assert_both_warn(
+            &object,
+            &[],
+            &Settings { is_election_shared: true, ..settings() },
+            "no standby",
+            false,
+        );
+        assert_eq!(warnings(&object, &[], &Settings { replicas: Some(2), ..settings() })[0], "");
+    }
+    assert_both_warn(&workload("CronJob", &json!({})), &[], &settings(), "no standby", false);
+    let autoscaler =
+        neighbour("HorizontalPodAutoscaler", json!({"scaleTargetRef": {"kind": "Deployment", "name": "a"}}));
+    assert!(
+        warnings(&server("Deployment"), &[autoscaler], &settings())[0]
+            .contains("minReplicas: 2 in horizontalpodautoscaler/n")
+    );
+}
+
+#[test]
+fn replicas_survive_later_runs_and_a_removal_neither_doubles_nor_stops_nor_starts_the_work() {
+    let with = |count: Value, mut object: Value| {
+        object["spec"]["replicas"] = count;
+        crate::fields::without_nulls(&object)
+    };
+    let two = Settings { replicas: Some(2), ..settings() };
+    for former in [json!(1), Value::Null] {
+        let original = with(former, server("Deployment"));
+        let (once, _) = injected(&original, &two);
+        assert_eq!((&once["spec"]["replicas"], &injected(&once, &settings()).0), (&json!(2), &once));
+        let (three, _) = injected(&once, &Settings { replicas: Some(3), ..settings() });
+        assert_eq!(three, with(3.into(), once.clone()), "no rollout");
+        assert_eq!(removed(&three), original);
+        assert_eq!(removed(&with(0.into(), once))["spec"]["replicas"], 0);
+    }
+    let (from_none, report) = injected(&with(0.into(), server("Deployment")), &two);
+    assert!(removed(&from_none)["spec"]["replicas"] == 2 && !report.contains("warning"), "{report}");
+    let (daemons, report) = injected(&workload("DaemonSet", &json!({})), &two);
+    assert!(
+        daemons["spec"]["replicas"].is_null() && report.contains("does not apply to a daemonset"),
+        "{report}"
+    );
+}
+
+#[test]
+fn volumes_that_do_not_follow_the_work_are_named() {
+    let mut object = server("StatefulSet");
+    object["spec"]["template"]["spec"]["containers"][0]["volumeMounts"] = json!([{"name": "data"}]);
+    let mut with_claim = object.clone();
+    object["spec"]["volumeClaimTemplates"] = json!([{"metadata": {"name": "data"}}]);
+    assert_both_warn(&object, &[], &settings(), "each pod has a disk data", true);
+    assert_both_warn(&object, &[], &sidecar(), "each pod has a disk", false);
+
+    with_claim["spec"]["template"]["spec"]["volumes"] =
+        json!([{"name": "data", "persistentVolumeClaim": {"claimName": "n"}}]);
+    assert_both_warn(&with_claim, &[], &settings(), "if the claim n is ReadWriteOnce", true);
+    for (mode, is_named) in [("ReadWriteOnce", true), ("ReadWriteOncePod", true), ("ReadWriteMany", false)] {
+        let claim = neighbour("PersistentVolumeClaim", json!({"accessModes": [mode]}));
+        assert_both_warn(&with_claim, &[claim], &settings(), &format!("the claim n is {mode}, so"), is_named);
+    }
+}
+
+#[test]
+fn the_default_container_is_the_work_unless_another_is_named() {
+    let mut object = with_exporter(server("Deployment"));
+    let wrapped = |object: &Value, settings: &Settings| {
+        let (object, _) = injected(object, settings);
+        items(&pod(&object)["containers"]).iter().position(|container| container["command"][1] == "exec")
+    };
+    assert_eq!(wrapped(&object, &settings()), Some(1));
+    assert_eq!(
+        wrapped(
+            &object,
+            &Settings { containers: vec!["exporter".into()], command: vec!["a".into()], ..settings() }
+        ),
+        Some(0)
+    );
+    object["spec"]["template"]["metadata"]["annotations"]["kubectl.kubernetes.io/default-container"] =
+        "gone".into();
+    assert!(refusal(&object, &settings()).contains("--container NAME"));
+}
+
+#[test]
+fn a_service_is_named_also_if_the_container_declares_no_port() {
+    let mut object = server("Deployment");
+    object["spec"]["template"]["spec"]["containers"][0] = json!({"name": "work", "command": ["work"]});
+    let text = "service/n sends them traffic";
+    assert_both_warn(&object, &[service()], &settings(), text, true);
+    assert_both_warn(
+        &object,
+        &[service()],
+        &Settings { readiness: Readiness::Leader, ..settings() },
+        text,
+        false,
+    );
+    let for_candidates = neighbour(
+        "Service",
+        json!({"selector": {"app": "a"}, "ports": [{"port": 1, "targetPort": "quorate"}]}),
+    );
+    assert_both_warn(&object, &[for_candidates], &settings(), text, false);
+
+    let [of_filter, of_injector] = warnings(&object, &[service()], &to_leader());
+    assert!(
+        !of_filter.contains(text) && of_injector.contains("add quorate.dev/role: leader to its selector"),
+        "{of_injector}"
+    );
+    let mut narrowed = service();
+    narrowed["spec"]["selector"]["quorate.dev/role"] = "leader".into();
+    assert_both_warn(&object, &[narrowed], &to_leader(), text, false);
+}
+
+#[test]
+fn scrapes_of_the_work_are_named_and_those_of_other_ports_are_not() {
+    let mut object = with_exporter(server("Deployment"));
+    let text = "fail on standbys";
+    assert_both_warn(
+        &object,
+        &[pod_monitor(&["web"])],
+        &settings(),
+        "the scrapes of podmonitor/n fail",
+        true,
+    );
+    assert_both_warn(
+        &object,
+        &[service_monitor(), service()],
+        &settings(),
+        "the scrapes of servicemonitor/n fail",
+        true,
+    );
+    assert_both_warn(
+        &object,
+        &[pod_monitor(&["exported", "quorate", "of-others"])],
+        &settings(),
+        text,
+        false,
+    );
+    assert_both_warn(&object, &[pod_monitor(&["web"])], &sidecar(), text, false);
+    for (port, is_named) in [("80", true), ("81", false), ("9797", false)] {
+        let annotations = &mut object["spec"]["template"]["metadata"]["annotations"];
+        annotations["prometheus.io/scrape"] = "true".into();
+        annotations["prometheus.io/port"] = port.into();
+        assert_both_warn(&object, &[], &to_leader(), text, is_named);
+    }
+}
+
+#[test]
+fn with_traffic_to_the_leader_monitors_leave_the_standbys_out_until_that_is_undone() {
+    let input = json!([
+        pod_monitor(&["web", "exported"]),
+        service_monitor(),
+        service(),
+        with_exporter(server("Deployment"))
+    ]);
+    let (once, report) = injected(&input, &to_leader());
+    let endpoints = &once[0]["spec"]["podMetricsEndpoints"];
+    let rule = &endpoints[0]["relabelings"][0];
+    assert!(rule["action"] == "drop" && endpoints[1]["relabelings"].is_null(), "{endpoints}");
+    assert_eq!(once[1]["spec"]["endpoints"][0]["relabelings"][1], *rule);
+    assert!(
+        report.contains("servicemonitor/n scrapes the work of the leader alone")
+            && !report.contains("fail on standbys"),
+        "{report}"
+    );
+
+    assert_eq!(injected(&once, &to_leader()).0, once);
+    assert_eq!(removed(&once), input);
+    assert_eq!(removed(&once[0]), input[0]);
+    assert_eq!(injected(&once, &settings()).0, injected(&input, &settings()).0);
+    let of_injector = warnings_of_injector(&input[3], &items(&once)[..3], &to_leader());
+    assert!(
+        !of_injector.contains("fail on standbys") && !of_injector.contains("sends them traffic"),
+        "{of_injector}"
+    );
+}
+
+#[test]
+fn an_election_without_the_namespace_is_named_unless_it_is_declared_shared() {
+    let mut object = server("Deployment");
+    object["metadata"]["namespace"] = "shop".into();
+    object["spec"]["template"]["metadata"]["namespace"] = "shop".into();
+    let text = "also across namespaces";
+    for (name, is_named) in
+        [("a", true), ("staging/a", true), ("shop/a", false), ("$(POD_NAMESPACE)/a", false)]
+    {
+        let named = Settings { election: Some(name.into()), ..settings() };
+        assert_both_warn(&object, &[], &named, text, is_named);
+        assert_both_warn(&object, &[], &Settings { is_election_shared: true, ..named }, text, false);
+    }
+    let shared = Settings { election: Some("a".into()), is_election_shared: true, ..settings() };
+    let (both, _) = injected(&json!([object, server("StatefulSet")]), &shared);
+    assert_eq!(both.to_string().matches(r#"{"name":"QUORATE_SHARED_ELECTION","value":"true"}"#).count(), 2);
+}
+
+#[test]
+fn a_sidecar_asks_for_nothing_that_the_pod_has_as_a_whole() {
+    let mut object = server("Deployment");
+    object["spec"]["template"]["spec"]["resources"] = json!({"limits": {"memory": "32Mi"}});
+    let resources = pod(&injected(&object, &sidecar()).0)["initContainers"][0]["resources"].clone();
+    assert_eq!(resources, json!({"requests": {"cpu": "20m"}, "limits": {}}));
+}
+
+#[test]
+fn replicas_do_not_multiply_running_pods_that_have_no_candidate() {
+    let mut object = server("Deployment");
+    object["spec"]["strategy"] = json!({"type": "Recreate"});
+    let three = Settings { replicas: Some(3), ..settings() };
+    assert!(injected(&object, &three).1.contains("note: pods that run already"));
+    object["metadata"]["uid"] = "1".into();
+    assert!(
+        refusal(&object, &three).contains("--replicas 0`, wait until they are gone, and give --replicas 3")
+    );
+    assert!(
+        !injected(&object, &Settings { replicas: Some(2), ..settings() }).1.contains("pods that run already")
+    );
+}
+
+#[test]
+fn a_monitor_keeps_the_rule_that_a_workload_outside_of_the_input_needs() {
+    let (once, _) = injected(&json!([pod_monitor(&["web"]), server("StatefulSet")]), &to_leader());
+    assert_eq!(injected(&json!([once[0], server("Deployment")]), &settings()).0[0], once[0]);
+}
+
+#[test]
+fn earlier_settings_are_read_after_a_new_image_and_changed_probes() {
+    let mut object = with_exporter(server("Deployment"));
+    object["spec"]["template"]["spec"]["containers"][1]["command"].take();
+    let image = crate::ImageConfig {
+        cmd: vec!["work".into()],
+        stop_signal: Some("QUIT".into()),
+        ..Default::default()
+    };
+    let images = [("work:1".to_owned(), Ok(image))].into();
+    let options = vec!["--ttl=5s".to_owned()];
+    for (mode, allows_trials) in [(Mode::Exec, true), (Mode::Exec, false), (Mode::Sidecar, true)] {
+        let given = Settings {
+            mode,
+            allows_trials,
+            images: Clone::clone(&images),
+            options: options.clone(),
+            ..settings()
+        };
+        let (mut changed, _) = injected(&object, &given);
+        let containers = &mut changed["spec"]["template"]["spec"]["containers"];
+        containers[1]["image"] = "work:2".into();
+        containers[1]["ports"][0]["containerPort"] = 82.into();
+        containers[0]["readinessProbe"]["timeoutSeconds"] = 1.into();
+        let read = crate::earlier::settings(&crate::Workload::of(&changed).unwrap(), &changed).unwrap();
+        assert_eq!(
+            (&read.options, read.allows_trials, read.converts_probes),
+            (&options, allows_trials, true),
+            "{mode:?}"
+        );
+    }
+}

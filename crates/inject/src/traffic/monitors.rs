@@ -1,0 +1,98 @@
+//! Lets a `PodMonitor` or `ServiceMonitor` leave the standbys out, and undoes that.
+//!
+//! It adds a relabeling and does not narrow the selector, so the monitor goes on scraping the pods of other workloads,
+//! the candidates, and the other containers.
+
+use serde_json::Value;
+
+use super::Backend;
+use crate::fields::{self, items};
+use crate::neighbours::{self, Neighbours};
+use crate::record::ANNOTATION;
+use crate::standbys::Standbys;
+use crate::standbys::scrapes::{endpoints_key, is_rule, rule, scrapes_work};
+use crate::{Report, live};
+
+fn is_monitor(object: &Value) -> bool {
+    matches!(neighbours::kind(object), Some("PodMonitor" | "ServiceMonitor"))
+}
+
+pub(super) fn is_marked(object: &Value) -> bool {
+    is_monitor(object) && object["metadata"]["annotations"][ANNOTATION].is_string()
+}
+
+/// A workload outside of the input may need the rule, so only one that gives up its label takes it away.
+pub(super) fn update(
+    object: &mut Value,
+    backends: &[Backend],
+    neighbours: &Neighbours,
+    removes_all: bool,
+    reports: &mut Vec<Report>,
+) {
+    if !is_monitor(object) {
+        return;
+    }
+    let name = neighbours::title(object);
+    let key = endpoints_key(object);
+    let mut monitor = object.clone();
+    restore(&mut monitor);
+    let mut concerned = None;
+    for backend in backends {
+        let Some(record) = backend.record.as_ref().or(backend.former_record.as_ref()) else { continue };
+        let standbys = Standbys { workload: &backend.workload, object: &backend.object, record, neighbours };
+        for (index, endpoint) in items(&object["spec"][key]).iter().enumerate() {
+            if !scrapes_work(&standbys, object, endpoint) {
+                continue;
+            }
+            if backend.label().or(backend.former_label()).is_some() {
+                concerned = concerned.or(backend.report);
+            }
+            if let Some(label) = backend.label().filter(|_| standbys.are_idle()) {
+                add_rule(&mut monitor, index, label);
+            }
+        }
+    }
+    if fields::without_nulls(&monitor) == fields::without_nulls(object) || concerned.is_none() && !removes_all
+    {
+        return;
+    }
+    let index = concerned.unwrap_or_else(|| {
+        reports.push(Report::about(&name));
+        reports.len() - 1
+    });
+    let whom = if is_marked(&monitor) { "the leader alone" } else { "all pods again" };
+    reports[index].change(format!("{name} scrapes the work of {whom}"));
+    live::strip(&mut monitor);
+    *object = monitor;
+}
+
+fn add_rule(monitor: &mut Value, index: usize, label: &str) {
+    let key = endpoints_key(monitor);
+    let rule = rule(label);
+    let endpoint = &mut monitor["spec"][key][index];
+    if !items(&endpoint["relabelings"]).contains(&rule)
+        && let Some(endpoint) = endpoint.as_object_mut()
+        && fields::append(endpoint, "relabelings", vec![rule]).is_ok()
+        && let Ok(annotations) = fields::mapping(monitor, &["metadata", "annotations"])
+    {
+        annotations.insert(ANNOTATION.into(), "relabelings".into());
+    }
+}
+
+fn restore(monitor: &mut Value) {
+    if !is_marked(monitor) {
+        return;
+    }
+    let path = format!("/spec/{}", endpoints_key(monitor));
+    let endpoints = monitor.pointer_mut(&path).and_then(Value::as_array_mut).into_iter().flatten();
+    for endpoint in endpoints.filter_map(Value::as_object_mut) {
+        let all = endpoint.get("relabelings").map_or(&[][..], items);
+        if all.iter().any(is_rule) {
+            let own: Vec<Value> = all.iter().filter(|one| !is_rule(one)).cloned().collect();
+            fields::replace(endpoint, "relabelings", if own.is_empty() { Value::Null } else { own.into() });
+        }
+    }
+    if let Ok(metadata) = fields::mapping(monitor, &["metadata"]) {
+        fields::remove_named(metadata, "annotations", &[ANNOTATION]);
+    }
+}

@@ -1,0 +1,71 @@
+//! The injector's series for Prometheus. docs/cluster.md lists them.
+
+use prometheus::{IntCounterVec, IntGaugeVec, Opts, Registry, TextEncoder};
+
+/// Prometheus gives each series the injector's own `namespace`.
+const NAMESPACE: &str = "pod_namespace";
+
+/// How a review has ended.
+#[derive(Clone, Copy)]
+pub(crate) enum Outcome {
+    Injected,
+    /// The pod had a candidate already.
+    Unchanged,
+    Refused,
+}
+
+impl Outcome {
+    fn word(self) -> &'static str {
+        match self {
+            Self::Injected => "injected",
+            Self::Unchanged => "unchanged",
+            Self::Refused => "refused",
+        }
+    }
+}
+
+/// Clones share the series.
+#[derive(Clone)]
+pub(crate) struct Metrics {
+    registry: Registry,
+    reviews: IntCounterVec,
+    pub(crate) pods_without_candidate: IntGaugeVec,
+    pub(crate) pods_listed: IntGaugeVec,
+}
+
+impl Metrics {
+    pub(crate) fn new() -> prometheus::Result<Self> {
+        let options = |name: &str, help: &str| Opts::new(format!("quorate_injector_{name}"), help);
+        let metrics = Self {
+            registry: Registry::new(),
+            reviews: IntCounterVec::new(
+                options("reviews_total", "Pods that were sent to the injector"),
+                &["result"],
+            )?,
+            pods_without_candidate: IntGaugeVec::new(
+                options("pods_without_candidate", "Labelled pods that run without a candidate"),
+                &[NAMESPACE, "workload"],
+            )?,
+            pods_listed: IntGaugeVec::new(
+                options("pods_listed", "1 if the last listing of the labelled pods has succeeded"),
+                &[NAMESPACE],
+            )?,
+        };
+        metrics.registry.register(Box::new(metrics.reviews.clone()))?;
+        metrics.registry.register(Box::new(metrics.pods_without_candidate.clone()))?;
+        metrics.registry.register(Box::new(metrics.pods_listed.clone()))?;
+        // Else `increase` would miss the first one.
+        for outcome in [Outcome::Injected, Outcome::Unchanged, Outcome::Refused] {
+            metrics.reviews.with_label_values(&[outcome.word()]).reset();
+        }
+        Ok(metrics)
+    }
+
+    pub(crate) fn count(&self, outcome: Outcome) {
+        self.reviews.with_label_values(&[outcome.word()]).inc();
+    }
+
+    pub(crate) fn text(&self) -> prometheus::Result<String> {
+        TextEncoder::new().encode_to_string(&self.registry.gather())
+    }
+}

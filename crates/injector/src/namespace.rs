@@ -1,0 +1,138 @@
+//! What the injector reads of a namespace that it serves: its labelled pods, and the objects that matter to standbys.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind, ListParams};
+use quorate_inject::{ImageConfig, Neighbours};
+use serde_json::{Value, json};
+
+use crate::api::{self, ApiError, ApiServer};
+use crate::load::RegistryWaits;
+use crate::recent::Recent;
+
+/// Of a list. Only what is needed of a page is kept.
+const PAGE_SIZE: u32 = 100;
+/// The neighbours serve only warnings, for which a pod does not wait long.
+const NEIGHBOURS_TIMEOUT: Duration = Duration::from_secs(2);
+
+pub(crate) struct Namespace {
+    pub(crate) name: String,
+    pub(crate) registry_waits: RegistryWaits,
+    api: ApiServer,
+    pods: Recent<Result<Vec<LabelledPod>, String>>,
+    neighbours: Recent<Neighbours>,
+}
+
+/// A pod that has the label `quorate.dev/inject: enabled`.
+pub(crate) struct LabelledPod {
+    pub(crate) name: String,
+    /// As `deployment/billing`.
+    pub(crate) workload: String,
+    /// The UID of its first owner.
+    pub(crate) owner: Value,
+    /// In RFC 3339.
+    pub(crate) created: String,
+    /// It has not ended, and nothing keeps it from working.
+    pub(crate) lacks_candidate: bool,
+    /// The image from which it has its command.
+    pub(crate) image: Option<(String, ImageConfig)>,
+}
+
+impl Namespace {
+    pub(crate) fn new(name: String, api: ApiServer) -> Self {
+        Self {
+            name,
+            registry_waits: RegistryWaits::default(),
+            api,
+            pods: Recent::default(),
+            neighbours: Recent::default(),
+        }
+    }
+
+    pub(crate) fn objects(&self, (group, version, kind): (&str, &str, &str)) -> Api<DynamicObject> {
+        let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(group, version, kind));
+        Api::namespaced_with(self.api.client.clone(), &self.name, &resource)
+    }
+
+    pub(crate) async fn labelled_pods(&self) -> Arc<Result<Vec<LabelledPod>, String>> {
+        let labelled = ListParams::default().labels("quorate.dev/inject=enabled");
+        let read = async {
+            self.list(("", "v1", "Pod"), labelled, LabelledPod::of).await.map_err(|error| error.message)
+        };
+        self.pods.get(read).await
+    }
+
+    /// Without the kinds that cannot be listed. A cluster may lack those of the Prometheus operator.
+    pub(crate) async fn neighbours(&self) -> Arc<Neighbours> {
+        let list = async |kind| {
+            let listed = tokio::time::timeout(
+                NEIGHBOURS_TIMEOUT,
+                self.list(kind, ListParams::default(), Neighbours::outline),
+            )
+            .await;
+            listed.ok()?.ok()
+        };
+        let read = async {
+            let lists = join_all(Neighbours::KINDS.map(list)).await;
+            let has_all_services = lists[0].is_some();
+            Neighbours { outlines: lists.into_iter().flatten().flatten().collect(), has_all_services }
+        };
+        self.neighbours.get(read).await
+    }
+
+    async fn list<T>(
+        &self,
+        kind: (&str, &str, &str),
+        parameters: ListParams,
+        keep: fn(&Value) -> Option<T>,
+    ) -> Result<Vec<T>, ApiError> {
+        let objects = self.objects(kind);
+        let mut parameters = parameters.limit(PAGE_SIZE);
+        let mut kept = Vec::new();
+        loop {
+            let page = api::send(objects.list(&parameters)).await?;
+            for object in page.items {
+                // The items of a list lack these.
+                let mut object = json!(object);
+                object["apiVersion"] =
+                    if kind.0.is_empty() { kind.1.into() } else { format!("{}/{}", kind.0, kind.1).into() };
+                object["kind"] = kind.2.into();
+                kept.extend(keep(&object));
+            }
+            parameters.continue_token = page.metadata.continue_.filter(|token| !token.is_empty());
+            if parameters.continue_token.is_none() {
+                return Ok(kept);
+            }
+        }
+    }
+}
+
+impl LabelledPod {
+    fn of(pod: &Value) -> Option<Self> {
+        let metadata = &pod["metadata"];
+        let name = metadata["name"].as_str()?;
+        let has_ended = !metadata["deletionTimestamp"].is_null()
+            || matches!(pod["status"]["phase"].as_str(), Some("Succeeded" | "Failed"));
+        Some(Self {
+            name: name.to_owned(),
+            workload: workload(metadata).unwrap_or_else(|| format!("pod/{name}")),
+            owner: metadata["ownerReferences"][0]["uid"].clone(),
+            created: metadata["creationTimestamp"].as_str().unwrap_or_default().to_owned(),
+            lacks_candidate: !has_ended && !quorate_inject::has_candidate(pod),
+            image: quorate_inject::noted_image(pod),
+        })
+    }
+}
+
+/// Only for people, so the Deployment may be guessed from the name of its `ReplicaSet`.
+fn workload(metadata: &Value) -> Option<String> {
+    let owner = &metadata["ownerReferences"][0];
+    let name = owner["name"].as_str()?;
+    let hash = metadata["labels"]["pod-template-hash"].as_str();
+    Some(match hash.and_then(|hash| name.strip_suffix(hash)?.strip_suffix('-')) {
+        Some(deployment) => format!("deployment/{deployment}"),
+        None => format!("{}/{name}", owner["kind"].as_str()?.to_lowercase()),
+    })
+}

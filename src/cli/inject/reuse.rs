@@ -1,0 +1,132 @@
+//! The settings for each workload: those of the flags, and with `--reuse-values` also those of its last injection.
+//!
+//! As in Helm, a list that is given replaces the earlier one. Secrets are merged by their use, and options by their flag.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use quorate_inject::{
+    ImageConfig, Mode, Readiness, Settings, SettingsSource, Traffic, Voters, option_groups,
+};
+
+use super::values::Words;
+use super::{InjectArguments, ModeFlag, ReadinessFlag, TrafficFlag};
+
+/// The options that name a health check. They exclude each other.
+const HEALTH_CHECKS: [&str; 3] = ["--health-http", "--health-tcp", "--health-cmd"];
+const FORMER_VOTER: &str = "--former-voter";
+
+pub(super) struct Source<'a> {
+    arguments: &'a InjectArguments,
+    /// Those of the flags alone. `None` with `--reuse-values`, where the flags need not be complete.
+    given: Option<Settings>,
+    images: BTreeMap<String, Result<ImageConfig, String>>,
+}
+
+impl<'a> Source<'a> {
+    pub(super) fn new(arguments: &'a InjectArguments) -> Result<Self, String> {
+        let given = (!arguments.reuse_values).then(|| arguments.settings()).transpose()?;
+        Ok(Self { arguments, given, images: BTreeMap::new() })
+    }
+
+    pub(super) fn set_images(&mut self, images: BTreeMap<String, Result<ImageConfig, String>>) {
+        match &mut self.given {
+            Some(given) => given.images = images,
+            None => self.images = images,
+        }
+    }
+}
+
+impl SettingsSource for Source<'_> {
+    fn settings(&self, earlier: Option<&Settings>) -> Result<Cow<'_, Settings>, String> {
+        if let Some(given) = &self.given {
+            return Ok(Cow::Borrowed(given));
+        }
+        let mut arguments = self.arguments.clone();
+        match earlier {
+            Some(earlier) => arguments.reuse(earlier),
+            None if arguments.names_voters() => {}
+            None => {
+                return Err("it has no injection whose settings could be reused: give --release or --voter, or choose \
+                            other workloads with --only"
+                    .into());
+            }
+        }
+        Ok(Cow::Owned(Settings { images: self.images.clone(), ..arguments.settings()? }))
+    }
+}
+
+impl InjectArguments {
+    fn names_voters(&self) -> bool {
+        self.release.is_some() || !self.voter.is_empty()
+    }
+
+    fn reuse(&mut self, earlier: &Settings) {
+        self.reuse_voters(earlier);
+        self.reuse_options(earlier);
+        self.wrapping.reuse(earlier);
+        self.mode.get_or_insert(match earlier.mode {
+            Mode::Exec => ModeFlag::Exec,
+            Mode::Sidecar => ModeFlag::Sidecar,
+            Mode::Agent => ModeFlag::Agent,
+        });
+        self.readiness =
+            self.readiness.or((earlier.readiness == Readiness::Leader).then_some(ReadinessFlag::Leader));
+        self.traffic = self.traffic.or((earlier.traffic == Traffic::Leader).then_some(TrafficFlag::Leader));
+        self.election = self.election.take().or_else(|| earlier.election.clone());
+        self.shared_election |= earlier.is_election_shared;
+        self.port = self.port.or(earlier.port);
+        if self.container.is_empty() {
+            self.container.clone_from(&earlier.containers);
+        }
+        if self.command.is_none() && !earlier.command.is_empty() {
+            self.command = Some(Words(earlier.command.clone()));
+        }
+    }
+
+    fn reuse_voters(&mut self, earlier: &Settings) {
+        match &earlier.voters {
+            Voters::Release { name, fullname }
+                if self.voter.is_empty() && self.release.as_ref().is_none_or(|given| given == name) =>
+            {
+                self.release = Some(name.clone());
+                self.fullname = self.fullname.take().or_else(|| fullname.clone());
+            }
+            Voters::Own(voters) if self.release.is_none() => {
+                self.trust_servers = self.trust_servers.take().or_else(|| earlier.trust_servers.clone());
+                // A list that is given now begins or ends a change of voters.
+                if self.voter.is_empty() {
+                    self.voter.clone_from(voters);
+                    if self.former_voter.is_empty() {
+                        self.former_voter = earlier.option_values(FORMER_VOTER).map(Into::into).collect();
+                    }
+                }
+            }
+            // The Secrets belong to the other voters, too.
+            Voters::Release { .. } | Voters::Own(_) => return,
+        }
+        for (purpose, name) in &earlier.secrets {
+            if !self.secret.iter().any(|(given, _)| given == purpose) {
+                self.secret.push((purpose.clone(), name.clone()));
+            }
+        }
+    }
+
+    fn reuse_options(&mut self, earlier: &Settings) {
+        let given: Vec<String> = self.options.iter().flat_map(|Words(words)| words.clone()).collect();
+        let is_given = |flag: &str| option_groups(&given).any(|(given, _)| given == flag);
+        let has_check = self.health_http.is_some()
+            || self.health_cmd.is_some()
+            || HEALTH_CHECKS.into_iter().any(is_given);
+        let is_replaced = |flag: &str| {
+            is_given(flag)
+                || flag == FORMER_VOTER
+                || has_check && HEALTH_CHECKS.contains(&flag)
+                || self.no_health && flag.starts_with("--health-")
+        };
+        let kept = option_groups(&earlier.options).filter(|(flag, _)| !is_replaced(flag));
+        let kept = Words(kept.flat_map(|(_, words)| words.to_vec()).collect());
+        self.options.insert(0, kept);
+        self.no_health |= !earlier.converts_probes && !has_check;
+    }
+}

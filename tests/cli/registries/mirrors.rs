@@ -1,0 +1,52 @@
+//! Mirrors, and the list of allowed registries.
+
+use std::net::TcpListener;
+use std::time::Duration;
+
+use quorate_registry::{Credentials, Registries, RegistrySettings};
+
+use super::mock::{Server, content, status};
+use super::wrapped;
+
+#[test]
+fn mirrors_are_asked_in_their_order_with_the_name_of_the_registry_and_then_the_registry() {
+    let home = tempfile::tempdir().unwrap();
+    let registry = Server::new(|request| content(request, "/of-registry"));
+    let [lacking, limited] = [404, 429].map(|code| Server::new(move |_| status(code, "")));
+    let mirror = Server::new(|request| content(request, "/of-mirror"));
+    let with = |mirrors: &[&Server], more: &[&str]| {
+        let flags: Vec<String> = mirrors
+            .iter()
+            .map(|one| format!("--registry-mirror={}={}/hub", registry.host, one.host))
+            .collect();
+        let flags: Vec<&str> =
+            flags.iter().map(String::as_str).chain(["--insecure-registry=127.0.0.1"]).collect();
+        wrapped(&registry.image(), home.path(), &[&flags, more].concat())
+    };
+    assert_eq!(with(&[&lacking, &limited, &mirror], &[]).unwrap(), ["/of-mirror"]);
+    assert_eq!(
+        mirror.requests()[0].path,
+        format!("/v2/hub/team/work/manifests/1?ns={}", registry.host.replace(':', "%3A"))
+    );
+
+    let only_others = ["--allowed-registry=*.example.internal"];
+    assert!(with(&[], &only_others).unwrap_err().contains("is not among the allowed ones"));
+    assert!(with(&[&lacking, &limited], &only_others).unwrap_err().contains("the status 429"));
+    assert!(registry.requests().is_empty());
+    assert_eq!(with(&[&lacking, &limited], &[]).unwrap(), ["/of-registry"]);
+}
+
+#[tokio::test]
+async fn a_mirror_that_hangs_leaves_time_for_the_registry() {
+    let registry = Server::new(|request| content(request, "/work"));
+    let hanging = TcpListener::bind("127.0.0.1:0").unwrap();
+    let registries = Registries::new(RegistrySettings {
+        insecure: vec!["127.0.0.1".into()],
+        mirrors: vec![format!("*={}", hanging.local_addr().unwrap()).parse().unwrap()],
+        allowed: Vec::new(),
+        ca_file: None,
+        timeout: Duration::from_secs(8),
+    });
+    let config = registries.unwrap().read(&registry.image(), &Credentials::default()).await;
+    assert_eq!(config.unwrap().entrypoint, ["/work"]);
+}

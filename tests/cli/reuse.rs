@@ -1,0 +1,114 @@
+//! A second `quorate inject`: what it says of the settings that change, and `--reuse-values`.
+
+use proptest::prelude::*;
+use proptest::sample::subsequence;
+use proptest::test_runner::RngSeed;
+use serde_json::{Value, json};
+
+use super::inject::{inject, reported};
+
+const OWN_VOTERS: &str =
+    "--voter=a=redis+sentinel://s1:1,s2:2,s3:3/shop|--voter=b=redis://b|--voter=c=redis://c|--secret=login";
+
+fn workload(name: &str, kind: &str) -> Value {
+    let work = json!({"name": "work", "image": name, "livenessProbe": {"httpGet": {"port": 80}}});
+    let template = json!({"spec": {"containers": [work, {"name": "other", "image": "other"}]}});
+    let version = if kind == "Job" { "batch/v1" } else { "apps/v1" };
+    json!({"apiVersion": version, "kind": kind, "metadata": {"name": name}, "spec": {"replicas": 2, "template": template}})
+}
+
+/// The result and the report. The flags are separated by `|`.
+fn injected(object: &Value, flags: &str) -> (Value, String) {
+    let output = inject(object.to_string().as_bytes(), &flags.split('|').collect::<Vec<_>>());
+    assert!(output.status.success(), "{flags}: {}", reported(&output));
+    (serde_json::from_slice(&output.stdout).unwrap(), reported(&output))
+}
+
+#[test]
+fn each_setting_that_is_dropped_or_changed_is_named_and_no_command_line() {
+    let common = "--release=leader|--container=work";
+    let first = format!(
+        "{common}|--command=work hunter2|--image=own/quorate:1|--election=global|--port=9000|\
+         --options=--stop-signal QUIT --health-cmd 'check hunter2' --ttl=5s"
+    );
+    let (once, _) = injected(&workload("billing", "Deployment"), &first);
+    let (_, report) =
+        injected(&once, &format!("{common}|--command=other|--port=9001|--no-trials|--options=--ttl 5s"));
+    let dropped = "warning: this drops --election global, --options '--health-cmd …', --image own/quorate:1, \
+                   --options '--stop-signal QUIT' of the last injection: to keep that, give --reuse-values";
+    for text in [
+        dropped,
+        "--port 9001 replaces --port 9000",
+        "--no-trials is new",
+        "--command replaces",
+        "in another election",
+    ] {
+        assert!(report.contains(text), "{text}: {report}");
+    }
+    assert!(!report.contains("hunter2") && !report.contains("--ttl"), "{report}");
+}
+
+#[test]
+fn given_flags_win_and_each_workload_keeps_its_own_settings() {
+    let first = |name: &str, more: &str| {
+        injected(&workload(name, "Deployment"), &format!("--container=work|--command={name}|{more}")).0
+    };
+    let both = |of_a: &str, of_b: &str| {
+        json!([first("a", &format!("--release=leader|{of_a}")), first("b", &format!("{OWN_VOTERS}|{of_b}"))])
+    };
+    let before = both("--options=--ttl 5s --stop-signal INT|--readiness=leader", "--election=b|--no-trials");
+    let (after, report) = injected(&before, "--reuse-values|--options=--ttl 6s|--readiness=candidate");
+    assert_eq!(
+        after,
+        both("--options=--stop-signal INT --ttl 6s", "--election=b|--no-trials|--options=--ttl 6s"),
+        "{report}"
+    );
+
+    let new = workload("new", "Deployment");
+    let refusal = reported(&inject(new.to_string().as_bytes(), &["--reuse-values"]));
+    assert!(
+        refusal.contains("deployment/new: it has no injection") && refusal.contains("--release"),
+        "{refusal}"
+    );
+    assert_eq!(
+        injected(&new, "--reuse-values|--release=leader|--container=work|--command=new").0,
+        first("new", "--release=leader")
+    );
+}
+
+#[test]
+fn what_the_api_server_fills_in_is_not_a_setting() {
+    let flags = "--release=leader|--container=work|--command=work";
+    let (mut once, _) = injected(&workload("billing", "Deployment"), flags);
+    once["spec"]["template"]["spec"]["initContainers"][0]["imagePullPolicy"] = "IfNotPresent".into();
+    assert!(!injected(&once, flags).1.contains("--image-pull-policy"));
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 40, rng_seed: RngSeed::Fixed(67), failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn reusing_the_settings_changes_nothing(
+        kind in "Deployment|StatefulSet|Job",
+        voters in prop::sample::select(vec![
+            "--release=leader".to_owned(),
+            "--release=leader|--fullname=whole|--secret=tls-1=ca".to_owned(),
+            format!("{OWN_VOTERS}|--trust-servers=data|--former-voter=x=redis://x|--options=--allow-single-voter"),
+        ]),
+        mode in prop::sample::select(vec![
+            "--command=work a", "--command=work|--no-trials", "--command=work|--no-health", "--command=work|--wrapping=0.1",
+            "--command=work|--health-http=http://localhost:80/", "--command=work|--options=--health-interval 1s",
+            "--command=work|--options=--promote up --demote down", "--command=work|--traffic=leader",
+            "--mode=sidecar", "--mode=sidecar|--no-health", "--mode=sidecar|--readiness=leader|--election=a|--shared-election", "--agent",
+        ]),
+        more in subsequence(vec![
+            "--image=own/quorate:1", "--image-pull-policy=Always", "--image-pull-secret=a", "--port=9000", "--options=--ttl 5s",
+        ], 0..=5),
+    ) {
+        let flags = [&[voters.as_str(), "--container=work", mode], more.as_slice()].concat().join("|");
+        let (once, _) = injected(&json!([workload("billing", &kind)]), &flags);
+        let (twice, report) = injected(&once, "--reuse-values");
+        prop_assert_eq!(twice, once);
+        prop_assert!(!report.contains("this drops") && !report.contains(" is new"), "{}", report);
+    }
+}
