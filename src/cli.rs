@@ -12,6 +12,7 @@ mod demo;
 mod exec;
 mod flags;
 mod health_flags;
+mod help;
 mod history;
 mod inject;
 #[cfg(feature = "kubernetes")]
@@ -50,7 +51,7 @@ use quorate_supervisor::guardian::ProcessRole;
 /// Leader election by a majority of independent Redis servers.
 #[derive(Debug, Parser)]
 #[command(name = "quorate", version, about, long_about = LONG_ABOUT, after_help = AFTER_HELP)]
-#[command(disable_help_subcommand = true, arg_required_else_help = true)]
+#[command(arg_required_else_help = true)]
 struct Arguments {
     #[command(subcommand)]
     command: Command,
@@ -66,15 +67,15 @@ protect refuse smaller ones.";
 
 const AFTER_HELP: &str = "\
 Examples:
+  # on each machine: a candidate, or one that runs a command while it leads
+  quorate run --config quorate.yaml
+  quorate exec --config quorate.yaml -- ./worker
+
   # see it work, and break it
   quorate demo
 
   # would it work on these voters?
   quorate check --config quorate.yaml
-
-  # on each machine: a candidate, or one that runs a command while it leads
-  quorate run --config quorate.yaml
-  quorate exec --config quorate.yaml -- ./worker
 
   # hold locks and leaderships for programs in any language
   quorate agent --config quorate.yaml --socket /run/quorate/agent.sock
@@ -133,7 +134,13 @@ pub fn main() -> Exit {
         Some(child) => child.execute(supervision),
         None => match Arguments::try_parse_from(&line) {
             Ok(arguments) => execute(arguments.command, supervision),
-            Err(error) => return print_clap_error(error, &line),
+            // Only now is it worth the time to lay the help out.
+            Err(error) => {
+                return print_clap_error(
+                    help::command().try_get_matches_from(&line).err().unwrap_or(error),
+                    &line,
+                );
+            }
         },
     };
     match ended {
@@ -261,7 +268,9 @@ fn execute(command: Command, supervision: Supervision) -> anyhow::Result<Exit> {
         Command::Injector(arguments) => injector::execute(*arguments),
         Command::Install(arguments) => install::execute(&arguments),
         Command::Completion(arguments) => completion::execute(&arguments, Arguments::command()),
-        Command::Man(arguments) => man::execute(&arguments, Arguments::command()),
+        Command::Man(arguments) => {
+            man::execute(&arguments, Arguments::command().disable_help_subcommand(true))
+        }
         Command::Version(arguments) => version::execute(&arguments),
     }
 }

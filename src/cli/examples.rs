@@ -43,7 +43,7 @@ fn lines(text: &str) -> Vec<String> {
 fn ours(line: &str) -> Option<&str> {
     let line = BEFORE.iter().find_map(|before| line.strip_prefix(before)).unwrap_or(line);
     // Two blanks begin a column with an explanation.
-    let ends = [" |", " > ", " # ", "  ", ")", " &", ";"];
+    let ends = [" |", " > ", " >/", " 2>", " # ", "  ", ")", " &", ";"];
     let end = ends.iter().filter_map(|end| line.find(end)).min().unwrap_or(line.len());
     line.starts_with("quorate ").then(|| &line[..end])
 }
@@ -57,7 +57,7 @@ fn check(place: &str, line: &str) {
 
 #[test]
 fn every_command_shows_examples_and_each_is_understood() {
-    let mut root = Arguments::command();
+    let mut root = Arguments::command().disable_help_subcommand(true);
     root.build();
     for command in std::iter::once(&root).chain(root.get_subcommands()) {
         let name = command.get_name();

@@ -12,6 +12,9 @@ use quorate_config::keys::{
 use quorate_config::{Flags, LIST, duration};
 use quorate_host::files;
 
+/// The argument that names the election by its position.
+pub(super) const NAME: &str = "name";
+
 /// Flags of all commands that need a configuration.
 #[derive(Debug)]
 pub(super) struct ConfigFlags(pub(super) Flags);
@@ -26,7 +29,11 @@ impl ConfigFlags {
 
 impl Args for ConfigFlags {
     fn augment_args(command: Command) -> Command {
-        let file = Arg::new("config").long("config").value_name("FILE").value_parser(value_parser!(PathBuf));
+        let file = Arg::new("config")
+            .short('c')
+            .long("config")
+            .value_name("FILE")
+            .value_parser(value_parser!(PathBuf));
         let default = "$QUORATE_CONFIG, else /etc/quorate/quorate.yaml if it is there";
         command
             .next_help_heading("Configuration (stronger than QUORATE_* and the file)")
@@ -43,7 +50,8 @@ impl FromArgMatches for ConfigFlags {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, Error> {
         let flags = KEYS.iter().filter(|key| key.flag.is_some() && !VOTER_LISTS.contains(&key.path));
         let given = |key: &'static Key| {
-            let texts: Vec<_> = matches.get_many::<String>(key.path)?.cloned().collect();
+            let by_position = || matches.try_get_many(NAME).ok().flatten().filter(|_| key.path == ELECTION);
+            let texts: Vec<_> = matches.get_many::<String>(key.path).or_else(by_position)?.cloned().collect();
             Some((key, texts.join(LIST)))
         };
         Ok(Self(Flags {
@@ -78,6 +86,11 @@ fn argument(key: &Key) -> Option<Arg> {
         _ => argument.allow_hyphen_values(key.value == "DURATION"),
     };
     Some(argument.help(help).hide([HARD_FENCE, SOCKET, SOCKET_MODE].contains(&key.path)))
+}
+
+/// For commands whose only object is an election. It does not go with the flag `rival`.
+pub(super) fn election_name(rival: &'static str) -> Arg {
+    Arg::new(NAME).value_name("ELECTION").conflicts_with_all([ELECTION, rival]).help("The same as --election")
 }
 
 /// For commands that only poll voters: they accept a candidate's flags, but their help shows only those they read.

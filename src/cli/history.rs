@@ -10,7 +10,7 @@ use quorate_proto::Term;
 use quorate_runtime::steering::gap_text;
 use quorate_runtime::{JobEnd, Tenure};
 
-use super::flags::{ConfigFlags, of_asking};
+use super::flags::{ConfigFlags, election_name, of_asking};
 use super::output::OutputFormat;
 use super::style::{Mark, Paint};
 use super::{Exit, block_on, output, warned};
@@ -18,6 +18,7 @@ use super::{Exit, block_on, output, warned};
 /// Show who led, from when to when, and why it ended
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, mut_args = of_asking)]
+#[command(arg = election_name("all"))]
 pub(super) struct HistoryArguments {
     /// All elections of the key prefix
     #[arg(long)]

@@ -9,7 +9,7 @@ use quorate_admin::wording::{leader_with_term, some_of};
 use quorate_config::{Config, Loaded, duration};
 use quorate_runtime::{Leader, printable};
 
-use super::flags::{ConfigFlags, of_asking};
+use super::flags::{ConfigFlags, election_name, of_asking};
 use super::output::OutputFormat;
 use super::{Exit, block_on, output, warned};
 
@@ -37,6 +37,7 @@ pub(super) struct ResumeArguments {
 
 #[derive(Debug, Args)]
 #[command(mut_args = of_asking)]
+#[command(arg = election_name("all"))]
 pub(super) struct CommonArguments {
     /// All elections of the key prefix
     #[arg(long)]

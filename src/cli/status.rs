@@ -21,7 +21,7 @@ use quorate_host::clock;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::MissedTickBehavior;
 
-use super::flags::{ConfigFlags, of_asking};
+use super::flags::{ConfigFlags, election_name, of_asking};
 use super::output::{Reader, TableFormat};
 use super::style::Paint;
 use super::{Exit, block_on, output, warned};
@@ -29,6 +29,7 @@ use super::{Exit, block_on, output, warned};
 /// Ask the voters who leads; needs no running agent
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, mut_args = of_asking)]
+#[command(arg = election_name("all"))]
 pub(super) struct StatusArguments {
     /// List all elections of the key prefix, and the locks that are held
     #[arg(long, conflicts_with = "watch")]
@@ -49,7 +50,7 @@ Examples:
   quorate status --config quorate.yaml
 
   # the same without a file
-  quorate status --election orders-writer \\
+  quorate status orders-writer \\
     --voter a=redis://redis-a \\
     --voter b=redis://redis-b \\
     --voter c=redis://redis-c

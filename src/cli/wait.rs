@@ -11,12 +11,13 @@ use tokio::sync::Notify;
 use tokio::time::MissedTickBehavior;
 
 use super::flags::time;
-use super::flags::{ConfigFlags, of_asking};
+use super::flags::{ConfigFlags, election_name, of_asking};
 use super::{Exit, block_on, output, warned};
 
 /// Wait until somebody leads, as the voters see it; the answer is true for an instant only
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, mut_args = of_asking, mut_arg("identity", |argument| argument.hide(false)))]
+#[command(arg = election_name("voters_back"))]
 pub(super) struct WaitArguments {
     /// Wait for this leader [default: anybody]
     #[arg(long, value_name = "IDENTITY", conflicts_with = "myself", value_parser = clap::builder::NonEmptyStringValueParser::new())]

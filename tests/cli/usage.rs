@@ -61,16 +61,47 @@ fn help_of_every_command_shows_examples_and_ends_well() {
     }
     let help = quorate(&["--help"]);
     assert!(out(&help).contains("64 configuration refused"));
-    let listed = out(&help).split("Commands:\n").nth(1).unwrap().split("\n\n").next().unwrap();
+    let listed = out(&help).split("Options:\n").next().unwrap();
     let mut listed: Vec<&str> = listed
         .lines()
-        .filter(|line| !line.starts_with("   "))
+        .filter(|line| line.starts_with("  ") && !line.starts_with("   "))
         .filter_map(|line| line.split_whitespace().next())
         .collect();
     let mut commands = COMMANDS;
     listed.sort_unstable();
     commands.sort_unstable();
     assert_eq!(listed, commands, "a command that no test knows");
+}
+
+#[test]
+fn the_short_help_fits_two_screens_and_the_command_help_shows_all() {
+    for command in COMMANDS {
+        let short = quorate(&[command, "-h"]);
+        assert!(out(&short).lines().count() <= 50 && out(&short).contains("Examples:"), "{}", out(&short));
+        assert_eq!(quorate(&["help", command]), quorate(&[command, "--help"]), "{command}");
+    }
+    for help in ["-h", "--help"] {
+        let output = quorate(&["exec", help]);
+        let flags = out(&output).split_whitespace().filter(|word| word.starts_with("--") && word.len() > 2);
+        assert_eq!(flags.take(3).collect::<Vec<_>>(), ["--config", "--election", "--voter"]);
+    }
+    assert!(out(&quorate(&["-h"])).contains("Elect a leader:\n  run "));
+}
+
+#[test]
+fn what_people_type_is_accepted() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, "keyPrefix: typed").unwrap();
+    let flags = ["run", "--print-config", "-c", file.path().to_str().unwrap(), "--listen", ":8080"];
+    let printed = quorate(&[flags.as_slice(), &NOWHERE].concat());
+    assert!(out(&printed).contains("typed") && out(&printed).contains("[::]:8080"), "{printed:?}");
+
+    let by_position = quorate(&[&["status", "billing"], &NOWHERE[2..]].concat());
+    assert!(out(&by_position).starts_with("election   billing\n"), "{by_position:?}");
+    for command in ["status", "history", "pause", "resume", "wait"] {
+        let output = quorate(&[command, "billing", "--election", "orders"]);
+        assert!(String::from_utf8_lossy(&output.stderr).contains("cannot be used with"), "{output:?}");
+    }
 }
 
 #[test]
