@@ -62,6 +62,10 @@ injector:
     pullSecrets: []
     ## @param injector.registry.insecure [array] Registries that it asks by plain HTTP, as `HOST:PORT`
     insecure: []
+    ## @param injector.registry.mirrors [array] Mirrors that it asks first, in this order, as the nodes or a webhook that rewrites images do: `["docker.io=mirror.example.internal/hub"]`. `*` stands for any registry
+    mirrors: []
+    ## @param injector.registry.allowed [array] The only registries that it asks besides the mirrors: `[ghcr.io, "*.example.internal"]`. Empty: all
+    allowed: []
     ## @param injector.registry.caConfigMap A ConfigMap whose key `ca.crt` has more authorities for registries
     caConfigMap: ""
   policy:
@@ -76,7 +80,7 @@ injector:
   port: 10250
   ## @param injector.hostNetwork For API servers that cannot reach Pods. The kubelet has the default port, so set `injector.port`, too
   hostNetwork: false
-  ## @param injector.ingressFrom [array] Peers that the network policy admits, such as the `ipBlock` of the API servers. Empty: all
+  ## @param injector.ingressFrom [array] Peers that the network policy admits, such as the `ipBlock` of the API servers, and Prometheus. Empty: all
   ingressFrom: []
   ## @param injector.resources Empty: it requests 20m and 32Mi, and is limited to 256Mi
   resources: {}
@@ -150,7 +154,7 @@ extraArgs: []
 
 ## @section Voters
 
-## @param voters The independent Redis servers: 3, 5, 7 or 9 of `{name, url, auth, tls, sentinelAuth}`. A `redis+sentinel://` or `redis+cluster://` URL is one voter; required unless `bundledVoters.enabled`
+## @param voters The independent Redis servers: 3, 5, 7 or 9 of `{name, url, auth, tls, sentinelAuth}`. A `redis+sentinel://` or `redis+cluster://` URL is one voter. Empty: see `bundledVoters.enabled`
 ## `auth: {existingSecret, username, passwordKey, previousPasswordKey}` and `tls: {existingSecret, serverName}` of a voter
 ## override the common ones. `sentinelAuth: {existingSecret, username, passwordKey}` is the login at its Sentinels.
 ## `qualifiedUrl` is the same server as `namespaces` reach it, if its `url` does not lead there from them.
@@ -202,8 +206,8 @@ tls:
 ## @section Bundled voters
 
 bundledVoters:
-  ## @param bundledVoters.enabled Run the voters as a StatefulSet of independent servers next to the candidates
-  enabled: false
+  ## @param bundledVoters.enabled Run the voters as a StatefulSet of independent servers next to the candidates. `auto`: if there are no `voters`, the chart can see the cluster, and the release is new or has bundled voters already
+  enabled: auto
   ## @param bundledVoters.replicas 3 or 5
   replicas: 3
   ## @param bundledVoters.formerReplicas To change the voters while candidates run: how many bundled ones they have had. Their Pods stay until this is 0 again, also with `enabled: false`
@@ -520,7 +524,7 @@ prometheusRule:
   alertLabels: {}
   ## @param prometheusRule.alertAnnotations More annotations on every alert
   alertAnnotations: {}
-  ## @param prometheusRule.injected Whether the alerts cover the Pods of `quorate inject`, each election by itself: `true`, `false`, or `auto` for a release with `replicas=0`, `namespaces` or the injector
+  ## @param prometheusRule.injected Whether the alerts cover the Pods of `quorate inject`, each election by itself. `auto` leaves the alerts about voters to the release's own candidates, unless it has `replicas=0`, `namespaces` or the injector; `true` never does; `false` leaves those Pods out
   injected: auto
   ## @param prometheusRule.alerts By alert, without the prefix: `LeaseChurn: {threshold: 6, window: 30m}`. Also `enabled`, `for`, `severity`, `labels` and `annotations`
   alerts: {}

@@ -11,9 +11,10 @@ use serde_json::{Value, json};
 use super::harness::{BUNDLED_VOTERS, chart, in_the_box, object, package, template, tool};
 use super::hosts;
 
-/// The rules of an election `l`, with what else is set.
+/// The rules of an election `l` alone, with what else is set.
 pub fn spec(more: &[&str]) -> Value {
-    let arguments = [&["--set", "prometheusRule.enabled=true", "--set", "election=l"], more].concat();
+    let arguments =
+        [&["--set=prometheusRule.enabled=true,prometheusRule.injected=false,election=l"], more].concat();
     object(&in_the_box("helm-4", &arguments), "PrometheusRule", "")["spec"].clone()
 }
 
@@ -71,11 +72,20 @@ fn promtool_runs_the_cases_of_a_set() {
     assert_tested_by("alerts-several.yaml", &spec(&SEVERAL));
 }
 
-pub const INJECTED: [&str; 4] = ["--set", "replicas=0", "--namespace", "n"];
+pub const INJECTED: [&str; 4] = ["--set", "replicas=0,prometheusRule.injected=auto", "--namespace", "n"];
 
 #[test]
 fn promtool_runs_the_cases_of_injected_pods() {
     assert_tested_by("alerts-injected.yaml", &spec(&INJECTED));
+}
+
+#[test]
+fn a_release_with_candidates_covers_injected_pods_and_keeps_its_own_alerts() {
+    let both = spec(&["--set=prometheusRule.injected=auto"]);
+    assert_eq!(both["groups"][0], spec(&[])["groups"][0]);
+    let of_injected = json!({"groups": [both["groups"][1]]});
+    assert!(alert(&of_injected, "LeaseChurn")["expr"].as_str().unwrap().contains("quorate_dev_release"));
+    assert!(alerts(&of_injected).iter().all(|alert| alert["alert"] != "QuorateVoterAmnesia"));
 }
 
 #[test]
@@ -212,7 +222,7 @@ fn monitors_take_relabelings() {
 #[test]
 fn every_alert_has_a_runbook() {
     let manual = fs::read_to_string(package().join("docs/troubleshooting.md")).unwrap();
-    for alert in [spec(&[]), hosts::rules()].iter().flat_map(alerts) {
+    for alert in [spec(&["--set=injector.enabled=true"]), hosts::rules()].iter().flat_map(alerts) {
         let heading = format!("\n### {}\n", alert["alert"].as_str().unwrap());
         assert!(manual.contains(&heading), "docs/troubleshooting.md has no{heading}");
     }

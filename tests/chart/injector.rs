@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::alerts::assert_cases;
 use super::harness::{BUNDLED_VOTERS, HELMS, chart, in_the_box, object, rendered, template, validate};
 
 const ENABLED: &str = "--set=injector.enabled=true,replicas=0,namespaces={shop,billing}";
@@ -60,9 +61,15 @@ fn rendered_twice_for_argo_cd_it_gives_the_same_valid_bytes() {
 #[test]
 fn it_has_the_rights_that_security_md_lists() {
     let in_each = |right: &str| ["billing", "shop", "space"].map(|namespace| format!("{namespace}: {right}"));
-    let mut expected =
-        [in_each("get jobs"), in_each("get rollouts"), in_each("get replicasets,statefulsets,daemonsets")]
-            .concat();
+    let mut expected = [
+        "get jobs",
+        "get rollouts",
+        "get replicasets,statefulsets,daemonsets",
+        "list pods,services,persistentvolumeclaims",
+        "list podmonitors,servicemonitors",
+    ]
+    .map(in_each)
+    .concat();
     expected
         .push("cluster: get,patch mutatingwebhookconfigurations 0-release-quorate.space.quorate.dev".into());
     expected.push("space: get,patch secrets release-quorate-injector".into());
@@ -111,4 +118,43 @@ fn values_with_which_no_labelled_pod_would_start_are_refused() {
                 .unwrap_err();
         assert!(refusal.contains(remedy), "{refusal}");
     }
+}
+
+#[test]
+fn aks_leaves_its_webhook_alone() {
+    for more in [&[][..], &["--set=injector.certManager.enabled=true"]] {
+        let all = with_injector(more);
+        let annotations = &object(&all, "MutatingWebhookConfiguration", "")["metadata"]["annotations"];
+        assert_eq!(
+            (&annotations["admissions.enforcer/disabled"], annotations.as_object().unwrap().len()),
+            (&json!("true"), 1 + more.len())
+        );
+    }
+}
+
+#[test]
+fn each_kind_of_monitor_scrapes_it() {
+    for (value, kind, endpoints, scraped) in [
+        ("podMonitor", "PodMonitor", "podMetricsEndpoints", "Deployment"),
+        ("serviceMonitor", "ServiceMonitor", "endpoints", "Service"),
+    ] {
+        let all = with_injector(&[&format!("--set={value}.enabled=true")]);
+        let monitor = &object(&all, kind, "-injector")["spec"];
+        let scraped = object(&all, scraped, "-injector");
+        let labels = &scraped.pointer("/spec/template").unwrap_or(scraped)["metadata"]["labels"];
+        assert!(
+            monitor["selector"]["matchLabels"]
+                .as_object()
+                .unwrap()
+                .iter()
+                .all(|(key, value)| labels[key] == *value)
+        );
+        assert_eq!([&monitor[endpoints][0]["port"], &monitor[endpoints][0]["scheme"]], ["https"; 2]);
+    }
+}
+
+#[test]
+fn pods_without_a_candidate_fire_one_alert_in_their_namespace() {
+    let all = with_injector(&["--set=prometheusRule.enabled=true"]);
+    assert_cases(include_str!("alerts-injector.yaml"), &object(&all, "PrometheusRule", "")["spec"]);
 }

@@ -10,6 +10,7 @@ mod asking;
 mod churn_model;
 mod configuration;
 mod dashboard;
+mod defaults;
 mod documents;
 mod drift;
 mod examples;

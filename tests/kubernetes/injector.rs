@@ -2,7 +2,9 @@
 
 mod admission;
 mod certificates;
+mod images;
 mod installation;
+mod warnings;
 
 use std::process::Command;
 
@@ -17,7 +19,7 @@ use installation::{Installation, bare_pod, is_injected, template, with_input};
 
 fn workload(kind: &str, name: &str) -> Value {
     let mut template = template(name);
-    let (api_version, spec) = if kind.ends_with("Job") {
+    let (api_version, mut spec) = if kind.ends_with("Job") {
         template["spec"]["restartPolicy"] = "Never".into();
         let job = json!({"template": template});
         let cron = json!({"schedule": "0 0 1 1 *", "suspend": true, "jobTemplate": {"spec": job}});
@@ -28,6 +30,9 @@ fn workload(kind: &str, name: &str) -> Value {
             json!({"selector": {"matchLabels": {"app": name}}, "minReadySeconds": 7, "template": template}),
         )
     };
+    if ["Deployment", "StatefulSet"].contains(&kind) {
+        spec["replicas"] = 2.into();
+    }
     json!({"apiVersion": api_version, "kind": kind, "metadata": {"name": name}, "spec": spec})
 }
 

@@ -1,7 +1,7 @@
 # The alerts. `threshold`, `window`, `for` and `severity` are defaults that prometheusRule.alerts replaces.
 #
 # forTtls      wait for at least so many ttls
-# needs        left out unless the release has `pods`, `standbys`, or `agents`
+# needs        left out unless the release has `pods`, `standbys`, `agents`, or the `injector`
 # ofVoters     it is about the voters, so it fires once for all elections that share them, and keeps only these labels
 # uncounted    a further condition where the chart does not know the number of candidates
 # figure       the name and expression of a series that is recorded, with its threshold, for the alert and the dashboard
@@ -477,3 +477,14 @@
     # A target that does not respond has only the labels that its configuration gives it.
     expr: max by (namespace, service) (up{$scope}) == 0
     description: No candidate of {{ $labels.namespace }}/{{ $labels.service }} can be scraped, so no other alert can fire for it.
+- alert: PodWithoutCandidate
+  # Each replica of the injector counts the same pods. The alert goes to the namespace of those.
+  expr: |
+    max by (namespace, workload) (
+      label_replace(quorate_injector_pods_without_candidate{$scope}, "namespace", "$1", "pod_namespace", "(.*)")
+    ) > 0
+  for: 2m
+  severity: critical
+  needs: injector
+  summary: Pods that are to be a singleton run without a candidate.
+  description: '{{ $labels.workload }} in {{ $labels.namespace }} has the label quorate.dev/inject, but {{ $value }} of its pods have no candidate, so they all work.'

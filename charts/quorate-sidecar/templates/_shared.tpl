@@ -993,7 +993,8 @@ them has the alerts about voters for all `voters.scopes`, and the others are `wi
     {{- /* It compares the leaders with the number of names, and the agents of a release may have different names. */}}
     {{- $isMisled := and $group.isAgent (eq $rule.alert "SplitBrain") }}
     {{- $lacksAgents := and (eq (default "" $rule.needs) "agents") (not (and $isSet (or $group.isAgent $isOnHosts))) }}
-    {{- $isLeftOut := or $lacksAgents (and (hasKey $rule "ofVoters") $group.withoutVoters) }}
+    {{- $isOfOtherGroup := ne (eq (default "" $rule.needs) "injector") (eq $group.variant "injector") }}
+    {{- $isLeftOut := or $lacksAgents $isOfOtherGroup (and (hasKey $rule "ofVoters") $group.withoutVoters) }}
     {{- $isEnabled := dig "enabled" (and (not $isMisled) (or (not $group.replicas) (ge (int $group.replicas) $least))) $own }}
     {{- if and $isEnabled (not $isLeftOut) }}
     {{- include "quorate-sidecar.rule" (list $values $rule $group) | trim | nindent 4 }}
@@ -1001,7 +1002,7 @@ them has the alerts about voters for all `voters.scopes`, and the others are `wi
     {{- end }}
 {{- end -}}
 
-{{/* The alerts of the release's election or set, and those of the pods that `quorate inject` made its candidates. */}}
+{{/* The alerts of the release's election or set, of the pods that `quorate inject` made its candidates, and of its injector. */}}
 {{- define "quorate-sidecar.ruleGroups" -}}
 {{- $values := .Values.prometheusRule -}}
 {{- $rules := .Files.Get "files/alerts.yaml" | fromYamlArray -}}
@@ -1016,12 +1017,24 @@ them has the alerts about voters for all `voters.scopes`, and the others are `wi
 {{- $injected := dig "injected" "auto" $values | toString -}}
 {{- $served := include "quorate-sidecar.namespaces" . | fromJsonArray -}}
 {{- $isShared := gt (len $served) 1 -}}
-{{- if or (eq $injected "true") (and (eq $injected "auto") (or (eq $replicas "0") $isShared (.Values.injector).enabled)) -}}
+{{- $isForInjected := or (eq $injected "true") (eq $replicas "0") $isShared (.Values.injector).enabled -}}
+{{- /* The library chart serves no injected pods. */ -}}
+{{- if and (ne $injected "false") (or $isForInjected (hasKey .Values "bundledVoters")) -}}
 {{- $scope := printf `namespace%s"%s",quorate_dev_release="%s",election!="%s"` (ternary "=~" "=" $isShared) (join "|" $served) .Release.Name $matched -}}
+{{- $group := dict "name" (printf "quorate-injected.%s" .Release.Name) "scope" $scope
+      "labels" (dict "quorate_dev_release" .Release.Name) "variant" "injected" "replicas" "" -}}
+{{- if $isForInjected -}}
 {{- $first := set (first $groups) "withoutVoters" true -}}
-{{- $voters := dict "scopes" (list $first.scope $scope) "by" list "labels" (dict "namespace" .Release.Namespace) -}}
-{{- $groups = append $groups (dict "name" (printf "quorate-injected.%s" .Release.Name) "scope" $scope "voters" $voters
-      "labels" (dict "quorate_dev_release" .Release.Name) "variant" "injected" "replicas" "") -}}
+{{- $_ := set $group "voters" (dict "scopes" (list $first.scope $scope) "by" list "labels" (dict "namespace" .Release.Namespace)) -}}
+{{- else -}}
+{{- /* The release's own candidates watch the voters. */ -}}
+{{- $_ := set $group "withoutVoters" true -}}
+{{- end -}}
+{{- $groups = append $groups $group -}}
+{{- end -}}
+{{- if and (.Values.injector).enabled (dig "PodWithoutCandidate" "enabled" true $values.alerts) -}}
+{{- $groups = append $groups (dict "name" (printf "quorate-injector.%s" .Release.Name) "scope" (printf `pod_namespace=~"%s"` (join "|" $served))
+      "labels" (dict "quorate_dev_release" .Release.Name) "variant" "injector" "replicas" "") -}}
 {{- end -}}
 {{- range $index, $group := $groups }}
 {{- $_ := set $group "ttl" (include "quorate-sidecar.ttl" $ | int64) }}

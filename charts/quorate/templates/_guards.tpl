@@ -2,9 +2,12 @@
 could not correct. Other mistakes are left to values.schema.json, to the API server, and to the candidates. */}}
 {{- define "quorate.guards" -}}
 {{- $bundled := .Values.bundledVoters -}}
-{{- if not (or $bundled.enabled .Values.voters) -}}
-{{- fail "quorate: no voters: name 3, 5, 7 or 9 independent Redis servers in voters, or set bundledVoters.enabled=true" -}}
-{{- else if and $bundled.enabled .Values.voters -}}
+{{- $isBundled := include "quorate.isBundled" . -}}
+{{- if not (or $isBundled .Values.voters) -}}
+{{- $cause := "" -}}
+{{- if eq (toString $bundled.enabled) "auto" }}{{ $cause = printf ". That is not the default here, because %s" (include "quorate.whyNotBundled" .) }}{{ end -}}
+{{- fail (print "quorate: no voters: name 3, 5, 7 or 9 independent Redis servers in voters, or set bundledVoters.enabled=true" $cause) -}}
+{{- else if and $isBundled .Values.voters -}}
 {{- fail "quorate: voters and bundledVoters.enabled are both given: use the bundled voters, or name your own" -}}
 {{- else if and (include "quorate.bundledPods" .) .Values.renderedOnly (not $bundled.existingSecret) -}}
 {{- fail "quorate: renderedOnly=true, and the bundled voters would get new passwords each time the chart is rendered: make a Secret with the keys password and previousPassword, and name it in bundledVoters.existingSecret" -}}

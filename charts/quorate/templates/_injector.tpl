@@ -72,6 +72,8 @@ matchExpressions:
 {{- $words = append $words "--no-registry" -}}
 {{- else -}}
 {{- range include "quorate.listed" $registry.insecure | fromJsonArray }}{{ $words = append $words (print "--insecure-registry=" .) }}{{ end -}}
+{{- range include "quorate.listed" $registry.mirrors | fromJsonArray }}{{ $words = append $words (print "--registry-mirror=" .) }}{{ end -}}
+{{- range include "quorate.listed" $registry.allowed | fromJsonArray }}{{ $words = append $words (print "--allowed-registry=" .) }}{{ end -}}
 {{- if $registry.caConfigMap }}{{ $words = append $words "--registry-ca=/etc/quorate-registry/ca.crt" }}{{ end -}}
 {{- end -}}
 {{- toJson $words -}}
@@ -87,5 +89,7 @@ matchExpressions:
 {{- fail (printf "quorate: injector.enabled=true, and the image 0.1.0 has no injector, so no labelled Pod would start: take the image %s" .Chart.AppVersion) -}}
 {{- else if and (include "quorate.hasInjector" .) .Values.injector.hostNetwork (eq (include "quorate.injectorPort" .) "10250") -}}
 {{- fail "quorate: injector.hostNetwork=true, and the kubelet has the port 10250 on each node: set injector.port" -}}
+{{- else if and (include "quorate.hasInjector" .) (eq (toString .Values.image.tag) "0.2.0") (or (.Values.injector.registry).mirrors (.Values.injector.registry).allowed) -}}
+{{- fail (printf "quorate: the injector of the image 0.2.0 would not start with injector.registry.mirrors or allowed: take the image %s" .Chart.AppVersion) -}}
 {{- end -}}
 {{- end -}}

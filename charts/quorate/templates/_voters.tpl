@@ -1,6 +1,6 @@
 {{/* The voters, your own or the bundled ones, as one list. Returns YAML. */}}
 {{- define "quorate.voters" -}}
-{{- if .Values.bundledVoters.enabled -}}
+{{- if include "quorate.isBundled" . -}}
 {{- include "quorate.bundledList" (list . .Values.bundledVoters.replicas) -}}
 {{- else -}}
 {{- .Values.voters | toYaml -}}
@@ -36,13 +36,13 @@ manifests are applied, if they have the cluster's search domains. */}}
 
 {{/* Not empty if a list has servers of your own. `auth` is then theirs. */}}
 {{- define "quorate.hasOwnVoters" -}}
-{{- if or (not .Values.bundledVoters.enabled) .Values.formerVoters }}true{{ end -}}
+{{- if or (not (include "quorate.isBundled" .)) .Values.formerVoters }}true{{ end -}}
 {{- end -}}
 
 {{/* How many bundled voters run, for both lists; empty if none does. */}}
 {{- define "quorate.bundledPods" -}}
 {{- $bundled := .Values.bundledVoters -}}
-{{- with max (ternary $bundled.replicas 0 $bundled.enabled) (default 0 $bundled.formerReplicas) }}{{ . }}{{ end -}}
+{{- with max (include "quorate.isBundled" . | empty | ternary 0 $bundled.replicas) (default 0 $bundled.formerReplicas) }}{{ . }}{{ end -}}
 {{- end -}}
 
 {{/* Which password of the bundled voters it is, the first being 0. Of the chart's own Secret never an earlier one than there

@@ -34,7 +34,53 @@ spec:
         dyn(variables.spec.updateStrategy.?rollingUpdate.?maxUnavailable.orValue('100%')) != '100%' :
         request.kind.kind == 'StatefulSet' &&
         (variables.spec.podManagementPolicy != 'Parallel' || variables.spec.updateStrategy.type != 'OnDelete')
+    # Of the pod template, and in an update also of the former one.
+    - name: metadata
+      expression: >-
+        (oldObject == null ? [dyn(object)] : [dyn(object), dyn(oldObject)]).map(one,
+        (request.kind.kind == 'CronJob' ? one.spec.jobTemplate.spec : one.spec).template.?metadata.orValue({}))
+    # For each of those the election that the filter has written, or that the injector will give. Empty if there is none.
+    - name: elections
+      expression: >-
+        variables.metadata.map(one, [one.?labels.orValue({}), one.?annotations.orValue({})]).map(marks,
+        'quorate.dev/injected' in marks[1] ?
+        string(marks[1]['quorate.dev/injected']).find('"election":"[^"]*').replace('"election":"', '') :
+        marks[0][?'quorate.dev/inject'].orValue('') != 'enabled' ||
+        string(marks[1][?'quorate.dev/agent'].orValue('')).trim().lowerAscii() == 'true' ||
+        string(marks[1][?'quorate.dev/mode'].orValue('')).trim() == 'agent' ? '' :
+        string(marks[1][?'quorate.dev/election'].orValue('')).trim() != '' ? string(marks[1]['quorate.dev/election']).trim() :
+        '$(POD_NAMESPACE)/' + request.kind.kind.lowerAscii() + '/' + request.name
+        ).map(name, name.replace('$(POD_NAMESPACE)', request.namespace))
+    # The filter has its own warnings.
+    - name: needsAdvice
+      expression: >-
+        variables.elections[0] != '' && !('quorate.dev/injected' in variables.annotations) &&
+        string(variables.annotations[?'quorate.dev/shared-election'].orValue('')).trim().lowerAscii() != 'true'
+    # A Deployment scales its old pods first, whatever its strategy.
+    - name: keepsOldPods
+      expression: >-
+        oldObject != null &&
+        (variables.spec.?strategy.?type.orValue('') != 'Recreate' || variables.spec.replicas > dyn(oldObject).spec.replicas) &&
+        [dyn(oldObject).?status.orValue({})].exists(status, status.?replicas.orValue(0) > 0 ||
+        status.?currentNumberScheduled.orValue(0) > 0 || request.kind.kind == 'CronJob' && has(status.active))
   validations:
+    {{- if not (include "quorate.isFor02" .) }}
+    # `warn_of_sharing` in crates/inject/src/candidate.rs has the same rule.
+    - expression: >-
+        !variables.needsAdvice || variables.elections[0].startsWith(request.namespace + '/') ||
+        ['quorate.dev/election', 'quorate.dev/options'].exists(key, string(variables.annotations[?key].orValue('')).contains('$(POD_NAMESPACE)'))
+      messageExpression: >-
+        'all workloads that name the election ' + variables.elections[0] + ' have one leader, also across namespaces. If that is ' +
+        'meant, add the annotation quorate.dev/shared-election: "true". Otherwise name it $(POD_NAMESPACE)/' + variables.elections[0]
+    {{- end }}
+    - expression: "!variables.keepsOldPods || variables.elections[0] in ['', variables.elections[1]]"
+      messageExpression: >-
+        'the pods that run ' + (variables.elections[1] == '' ? 'have no candidate' : 'are in the election ' + variables.elections[1]) +
+        ', so during this rollout they work on, next to the new leader. To avoid that, first scale the workload to 0, and wait ' +
+        'until its pods are gone'
+    - expression: "!variables.needsAdvice || variables.spec.?replicas.orValue(0) != 1"
+      message: >-
+        with one replica no standby takes over, and the work also stops when the voters fail: give this workload 2 replicas
     - expression: variables.isLabelled || !variables.isMarkedElsewhere || 'quorate.dev/injected' in variables.annotations
       message: >-
         all pods of this workload will work at once: quorate.dev/inject: enabled has to be among the labels of its pod template

@@ -66,6 +66,8 @@ rules:
   - {apiGroups: [apps], resources: [replicasets, statefulsets, daemonsets], verbs: [get]}
   - {apiGroups: [batch], resources: [jobs], verbs: [get]}
   - {apiGroups: [argoproj.io], resources: [rollouts], verbs: [get]}
+  - {apiGroups: [""], resources: [pods, services, persistentvolumeclaims], verbs: [list]}
+  - {apiGroups: [monitoring.coreos.com], resources: [podmonitors, servicemonitors], verbs: [list]}
   {{- if $pullSecrets }}
   - {apiGroups: [""], resources: [secrets], {{ if not (has "*" $pullSecrets) }}resourceNames: {{ toJson $pullSecrets }}, {{ end }}verbs: [get]}
   {{- end }}

@@ -5,10 +5,12 @@ kind: MutatingWebhookConfiguration
 metadata:
   name: {{ include "quorate.webhookName" . }}
   labels: {{- include "quorate.injectorLabels" . | nindent 4 }}
-  {{- if (.Values.injector.certManager).enabled }}
   annotations:
+    # Else AKS adds terms to the namespaceSelector, and each later upgrade by Helm 4 ends in a conflict about that field.
+    admissions.enforcer/disabled: "true"
+    {{- if (.Values.injector.certManager).enabled }}
     cert-manager.io/inject-ca-from: {{ .Release.Namespace }}/{{ $name }}
-  {{- end }}
+    {{- end }}
 webhooks:
   - name: injector.quorate.dev
     admissionReviewVersions: [v1]

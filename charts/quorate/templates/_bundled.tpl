@@ -1,0 +1,59 @@
+{{/* Whether the voters are bundled. `auto` must never start a second set of voters because somebody has forgotten their values. */}}
+
+{{/* Not empty if they are. */}}
+{{- define "quorate.isBundled" -}}
+{{- $enabled := toString .Values.bundledVoters.enabled -}}
+{{- if or (eq $enabled "true") (and (eq $enabled "auto") (not .Values.voters) (not (include "quorate.whyNotBundled" .))) }}true{{ end -}}
+{{- end -}}
+
+{{/* Why `auto` does not bring bundled voters to a release that names no voters; empty if it does. The cluster is asked once. */}}
+{{- define "quorate.whyNotBundled" -}}
+{{- if not (hasKey . "quorate.dev/why-not-bundled") -}}
+{{- $_ := set . "quorate.dev/why-not-bundled" (include "quorate.obstacleToBundled" .) -}}
+{{- end -}}
+{{- get . "quorate.dev/why-not-bundled" -}}
+{{- end -}}
+
+{{- define "quorate.obstacleToBundled" -}}
+{{- $namespace := .Release.Namespace -}}
+{{- $full := include "quorate.fullname" . -}}
+{{- $served := include "quorate.namespaces" . | fromJsonArray -}}
+{{- $installed := lookup "v1" "ConfigMap" $namespace $full | dig "metadata" "annotations" dict -}}
+{{- /* Only `helm lint` renders a release that is neither installed nor upgraded. */ -}}
+{{- if and (eq .Release.Name "test-release") (not .Release.IsInstall) (not .Release.IsUpgrade) -}}
+{{- /* Without a cluster `lookup` gives nothing, and with one at least an empty list. */ -}}
+{{- else if or .Values.renderedOnly (not (or $installed (lookup "v1" "ConfigMap" $namespace ""))) -}}
+the chart cannot see the cluster
+{{- else if $installed -}}
+{{- /* During a change of voters the new list is the last. */ -}}
+{{- $present := get $installed "quorate.dev/voters" | splitList " > " | last -}}
+{{- if contains (printf "//%s-0.%s-voters.%s.svc:" (include "quorate.voterName" .) $full $namespace) $present -}}
+{{- $former := append (get $installed "quorate.dev/namespaces" | splitList " ") $namespace -}}
+{{- range $former }}{{ $served = without $served . }}{{ end -}}
+{{- include "quorate.podOfEarlierRelease" (list . $served) -}}
+{{- else -}}
+the release has voters of your own
+{{- end -}}
+{{- else if or .Values.formerVoters .Values.auth.existingSecret .Values.tls.existingSecret -}}
+other values are for voters of your own
+{{- else if not .Release.IsInstall -}}
+this is an upgrade, and the release has no bundled voters
+{{- else -}}
+{{- include "quorate.podOfEarlierRelease" (list . $served) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Names an injected Pod that has outlived an uninstall, and may lead on other voters. Takes the root, and the namespaces that the
+release does not serve yet. */}}
+{{- define "quorate.podOfEarlierRelease" -}}
+{{- $root := first . -}}
+{{- $found := "" -}}
+{{- range $space := last . -}}
+{{- range (include "quorate.seenIn" (list $root $space) | fromJson).pods -}}
+{{- if and (eq (dig "labels" "quorate.dev/release" "" .metadata) $root.Release.Name) (eq (toString .status.phase) "Running") -}}
+{{- $found = printf "the Pod %s/%s still has the voters of an earlier release of this name" $space .metadata.name -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- $found -}}
+{{- end -}}

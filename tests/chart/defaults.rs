@@ -1,0 +1,51 @@
+//! The chart without values, and values that have no effect. `tests/cluster/first_steps.rs` installs it so.
+
+use quorate_testkit::process::said;
+
+use super::harness::{BUNDLED_VOTERS, HELMS, chart, library, tool};
+
+#[test]
+fn lint_is_quiet_and_nothing_else_gets_voters_without_a_cluster() {
+    for helm in HELMS {
+        for chart in [chart(), library()] {
+            let output = tool(helm).args(["lint", "--strict"]).arg(&chart).output().unwrap();
+            let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+            assert_eq!(
+                printed,
+                format!("==> Linting {}\n\n1 chart(s) linted, 0 chart(s) failed\n", chart.display())
+            );
+        }
+        // With the name that `lint` gives a release.
+        let output = tool(helm).args(["template", "test-release"]).arg(chart()).output().unwrap();
+        let refusal = String::from_utf8(output.stderr).unwrap();
+        assert!(
+            refusal.contains("set bundledVoters.enabled=true") && refusal.contains("cannot see the cluster"),
+            "{refusal}"
+        );
+    }
+}
+
+#[test]
+fn the_notes_name_each_value_without_effect_and_its_remedy() {
+    let warnings = |values: &str| {
+        let install = ["install", "release", "--dry-run=client", "--set", values];
+        let printed = said(tool("helm-4").args(install).args(BUNDLED_VOTERS).arg(chart()));
+        let (_, notes) = printed.split_once("NOTES:").unwrap();
+        notes.lines().filter(|line| line.contains("no effect")).collect::<Vec<_>>().join("\n")
+    };
+    for (values, remedy) in [
+        ("replicas=0,readiness=leader", "the flag --readiness leader"),
+        ("replicas=0,gates.podLabel.enabled=true", "the flag --traffic leader"),
+        ("replicas=0,gates.events.enabled=true", "QUORATE_GATES_"),
+        ("prometheusRule.enabled=true", "set podMonitor.enabled=true"),
+        ("injector.registry.allowed={ghcr.io}", "set injector.enabled=true"),
+    ] {
+        let said = warnings(values);
+        assert!(said.contains(remedy) && said.lines().count() == 1, "{values}: {said}");
+    }
+    for values in
+        ["replicas=0", "readiness=leader", "prometheusRule.enabled=true,serviceMonitor.enabled=true"]
+    {
+        assert_eq!(warnings(values), "", "{values}");
+    }
+}

@@ -1,0 +1,130 @@
+//! What the injector and the policy say of a workload as a whole, and of pods that have slipped past them.
+
+use std::process::Command;
+
+use quorate_testkit::candidate::eventually;
+use quorate_testkit::process::said;
+use serde_json::{Value, json};
+
+use super::installation::{Installation, bare_pod, with_input};
+use super::workload;
+
+fn with_annotations(mut object: Value, annotations: Value) -> Value {
+    object["spec"]["template"]["metadata"]["annotations"] = annotations;
+    object
+}
+
+/// What kubectl prints on standard error in a dry run of `create` or `replace`.
+fn warnings(installation: &Installation, verb: &str, object: &Value) -> String {
+    let output = with_input(
+        &mut installation.command(&[verb, "--filename=-", "--dry-run=server"]),
+        &object.to_string(),
+    );
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stderr).unwrap()
+}
+
+#[test]
+fn kubectl_warns_of_one_replica_and_of_an_election_that_is_shared_or_changed_by_accident() {
+    let installation = Installation::new("elections", &[]);
+    let _replica = installation.start(&[]);
+    let plain = workload("Deployment", "a");
+    let named = |name: &str| with_annotations(plain.clone(), json!({"quorate.dev/election": name}));
+    let created = |object: &Value| warnings(&installation, "create", object);
+    eventually("the policy is in force", || {
+        created(&named("a")).contains("Otherwise name it $(POD_NAMESPACE)/a")
+    });
+    let declared = with_annotations(
+        plain.clone(),
+        json!({"quorate.dev/election": "a", "quorate.dev/shared-election": "true"}),
+    );
+    for object in
+        [&plain, &declared, &named("$(POD_NAMESPACE)/a"), &named(&format!("{}/a", installation.space.name))]
+    {
+        assert_eq!(created(object), "", "{object}");
+    }
+    let mut alone = plain.clone();
+    alone["spec"]["replicas"] = 1.into();
+    assert!(created(&alone).contains("no standby takes over"));
+
+    let mut unlabelled = workload("Deployment", "b");
+    unlabelled["spec"]["template"]["metadata"]["labels"] = json!({"app": "b"});
+    for object in [&plain, &unlabelled] {
+        installation.create(object).unwrap();
+        let name = object["metadata"]["name"].as_str().unwrap();
+        eventually("it has pods", || installation.get(&["deployment", name])["status"]["replicas"] == 2);
+    }
+    let replaced = |object: &Value| warnings(&installation, "replace", object);
+    let mut other = named("$(POD_NAMESPACE)/other");
+    assert!(
+        replaced(&other)
+            .contains(&format!("are in the election {}/deployment/a, so", installation.space.name))
+    );
+    assert!(replaced(&workload("Deployment", "b")).contains("the pods that run have no candidate"));
+    let mut filter = Command::new(env!("CARGO_BIN_EXE_quorate"));
+    let filtered = with_input(filter.args(["inject", "--release=leader"]), &plain.to_string()).stdout;
+    other["spec"]["strategy"] = json!({"type": "Recreate"});
+    for object in [serde_json::from_slice(&filtered).unwrap(), named("$(POD_NAMESPACE)/deployment/a"), other]
+    {
+        assert_eq!(replaced(&object), "", "{object}");
+    }
+    assert!(installation.await_pod("app=a")["metadata"]["annotations"]["quorate.dev/warnings"].is_null());
+}
+
+#[test]
+fn a_pod_names_the_service_and_the_claim_that_do_not_suit_standbys() {
+    let installation = Installation::new("neighbours", &[]);
+    let _replica = installation.start(&[]);
+    let service = json!({"selector": {"app": "bare"}, "ports": [{"port": 80}]});
+    let claim = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}});
+    for (kind, spec) in [("Service", service), ("PersistentVolumeClaim", claim)] {
+        installation
+            .create(&json!({"apiVersion": "v1", "kind": kind, "metadata": {"name": "own"}, "spec": spec}))
+            .unwrap();
+    }
+    let mut pod = bare_pod("$(POD_NAMESPACE)/own");
+    pod["spec"]["volumes"] = json!([{"name": "data", "persistentVolumeClaim": {"claimName": "own"}}]);
+    eventually("both are named", || {
+        let said = warnings(&installation, "create", &pod);
+        said.contains("service/own sends them traffic") && said.contains(": the claim own is ReadWriteOnce")
+    });
+}
+
+#[test]
+fn a_sidecar_fits_into_the_resources_of_its_pod() {
+    let installation = Installation::new("resources", &[]);
+    let _replica = installation.start(&[]);
+    let mut pod = bare_pod("own");
+    pod["metadata"]["annotations"]["quorate.dev/mode"] = "sidecar".into();
+    let amounts = json!({"cpu": "100m", "memory": "32Mi"});
+    pod["spec"]["resources"] = json!({"requests": amounts, "limits": amounts});
+    pod["spec"]["containers"][0]["resources"] = pod["spec"]["resources"].clone();
+    assert_eq!(installation.try_pod(&pod).unwrap()["spec"]["resources"]["limits"], amounts);
+}
+
+#[test]
+fn labelled_pods_from_before_the_installation_are_logged_and_counted() {
+    let installation = Installation::new("early", &[]);
+    // Neither the webhook nor the policy sees a label that is added later.
+    let mut early = workload("Deployment", "early");
+    early["spec"]["template"]["metadata"]["labels"] = json!({"app": "early"});
+    installation.create(&early).unwrap();
+    eventually("it has pods", || installation.get(&["deployment/early"])["status"]["replicas"] == 2);
+    installation.kubectl(&["label", "pods", "--selector=app=early", "quorate.dev/inject=enabled"]).unwrap();
+
+    let replica = installation.start(&[]);
+    let name = installation.await_pod("app=early")["metadata"]["name"].as_str().unwrap().to_owned();
+    eventually("the pods are named", || replica.log().contains(&name));
+    let url = format!("https://{}/metrics", installation.address());
+    let metrics = said(Command::new("curl").args(["--silent", "--insecure", "--noproxy", "*", &url]));
+    let namespace = &installation.space.name;
+    for line in [
+        format!(
+            r#"quorate_injector_pods_without_candidate{{pod_namespace="{namespace}",workload="deployment/early"}} 2"#
+        ),
+        format!(r#"quorate_injector_pods_listed{{pod_namespace="{namespace}"}} 1"#),
+        r#"quorate_injector_reviews_total{result="refused"} 0"#.to_owned(),
+    ] {
+        assert!(metrics.contains(&line), "{line}: {metrics}");
+    }
+}
