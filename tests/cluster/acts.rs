@@ -46,6 +46,14 @@ impl Acts<'_> {
         last.unwrap()
     }
 
+    /// No pod without a candidate has acted after the first leader.
+    pub fn assert_old_pods_have_stopped_first(&self) {
+        self.after(0);
+        let mut terms: Vec<u64> = self.all().into_iter().map(|(term, _)| term).collect();
+        terms.dedup();
+        assert!(terms[0] == 0 && terms.is_sorted(), "{terms:?}");
+    }
+
     /// Each had a term, and none came after one of a later term. Returns the number of terms.
     pub fn assert_one_at_a_time(&self) -> usize {
         let mut turns = self.all();

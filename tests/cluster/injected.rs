@@ -32,7 +32,7 @@ fn make_singleton(terminal: &Terminal, space: &Space) {
     terminal.compare(&Shown::on("kubernetes.md", "voters"), space);
     let inject = Shown::on("kubernetes.md", "inject");
     inject.assert_is(
-        &terminal.run(&format!("exec 2>&1; {}", inject.commands())).replace(&space.name, "default"),
+        &terminal.run(&format!("exec 2>&1; set -e; {}", inject.commands())).replace(&space.name, "default"),
     );
     terminal.follow("kubectl rollout status deployment/billing");
     until_old_pods_are_gone(space, BILLING);
@@ -55,8 +55,12 @@ fn by_the_page_a_deployment_becomes_a_singleton_and_its_churn_is_an_alert() {
     acts.until_three_act_without_a_term();
     let template = || space.get(&["deployment/billing"])["spec"]["template"].clone();
     let original = template();
+    let strategy = || space.get(&["deployment/billing"])["spec"]["strategy"].clone();
+    let original_strategy = strategy();
 
     make_singleton(&terminal, &space);
+    acts.assert_old_pods_have_stopped_first();
+    assert_eq!(strategy(), original_strategy);
     acts.forget();
     terminal.follow("prometheusRule.enabled=true");
     let prometheus = Prometheus::start(&space, "leader-quorate", "leader-quorate-injected");
@@ -95,6 +99,8 @@ fn by_the_page_a_deployment_becomes_a_singleton_and_its_churn_is_an_alert() {
         assert!(kills <= 15, "no alert: {:?}", prometheus.query("quorate:lease_churn"));
         acts.kill("parent");
     }
+    let alert = prometheus.described(CHURN, &format!("{}/deployment/billing", space.name));
+    Shown::on("../README.md", "churn").assert_is(&alert.replace(&space.name, "default"));
     eventually("the alert fires for the crash loop", 2 * TEST_TIMEOUT, || has_churn("crashing"));
 
     let leaders = acts.assert_one_at_a_time();

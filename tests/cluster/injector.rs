@@ -81,7 +81,7 @@ fn by_the_page_one_release_makes_singletons_of_labelled_workloads_in_two_namespa
     terminal.compare(&Shown::on("cluster.md", "installed"), &release);
     terminal.follow("patch deployment billing");
     terminal.compare(&Shown::on("cluster.md", "status"), &billing);
-    until_old_pods_are_gone(&billing, "app=billing");
+    acts.assert_old_pods_have_stopped_first();
     acts.forget();
 
     shop_is_refused_until_its_registry_can_be_read(&terminal, &shop, &registry);

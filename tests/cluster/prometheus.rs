@@ -81,18 +81,20 @@ pub struct Prometheus<'a> {
 
 impl<'a> Prometheus<'a> {
     pub fn start(space: &'a Space, rules: &str, monitor: &str) -> Self {
+        Self::with_rules(space, &space.get(&["prometheusrule", rules])["spec"], monitor)
+    }
+
+    pub fn with_rules(space: &'a Space, rules: &Value, monitor: &str) -> Self {
         let folder = tempfile::tempdir().unwrap();
+        let monitor = space.get(&["podmonitor", monitor])["spec"].clone();
+        let targets = json!([{"files": ["targets.json"], "refresh_interval": "1s"}]);
         let configuration = json!({
             "global": {"scrape_interval": "2s", "scrape_timeout": "2s", "evaluation_interval": "5s"},
             "rule_files": ["rules.yaml"],
-            "scrape_configs": [{"job_name": "pods", "file_sd_configs": [{"files": ["targets.json"], "refresh_interval": "1s"}]}],
+            "scrape_configs": [{"job_name": "pods", "file_sd_configs": targets, "relabel_configs": relabelings(&monitor)}],
         });
         fs::write(folder.path().join("prometheus.yml"), configuration.to_string()).unwrap();
-        fs::write(
-            folder.path().join("rules.yaml"),
-            space.get(&["prometheusrule", rules])["spec"].to_string(),
-        )
-        .unwrap();
+        fs::write(folder.path().join("rules.yaml"), rules.to_string()).unwrap();
         let mut command = Command::new("sh");
         command.args(["-c", "exec \"$0\" \"$@\" 2>&1"]).arg(package().join(".tools/chart/bin/prometheus"));
         command.args([
@@ -102,13 +104,7 @@ impl<'a> Prometheus<'a> {
         ]);
         let server = Listening::start(command.current_dir(folder.path()));
         let proxy = Listening::start(&mut space.kubectl(&["proxy", "--port=0"]));
-        let prometheus = Self {
-            space,
-            monitor: space.get(&["podmonitor", monitor])["spec"].clone(),
-            server,
-            proxy,
-            folder,
-        };
+        let prometheus = Self { space, monitor, server, proxy, folder };
         prometheus.discover();
         prometheus
     }
@@ -128,7 +124,15 @@ impl<'a> Prometheus<'a> {
             let path = format!("/api/v1/namespaces/{space}/pods/{pod_name}:{port}/proxy{path}");
             let mut labels =
                 json!({"__metrics_path__": path, "namespace": space, "pod": pod_name, "instance": pod_name});
-            for key in self.monitor["podTargetLabels"].as_array().unwrap().iter().filter_map(Value::as_str) {
+            for (kind, key) in [("label", "labels"), ("annotation", "annotations")] {
+                for (name, value) in pod["metadata"][key].as_object().into_iter().flatten() {
+                    labels[format!("__meta_kubernetes_pod_{kind}_{}", name.replace(['.', '/', '-'], "_"))] =
+                        value.clone();
+                }
+            }
+            for key in
+                self.monitor["podTargetLabels"].as_array().into_iter().flatten().filter_map(Value::as_str)
+            {
                 labels[key.replace(['.', '/'], "_")] = pod["metadata"]["labels"][key].clone();
             }
             json!({"targets": [self.proxy.address], "labels": labels})
@@ -146,10 +150,31 @@ impl<'a> Prometheus<'a> {
         response["data"]["result"].as_array().cloned().unwrap_or_default()
     }
 
+    pub fn relabelings(&self) -> Value {
+        relabelings(&self.monitor)
+    }
+
+    /// The name and the description of this alert for an election.
+    pub fn described(&self, alert: &str, election: &str) -> String {
+        let response: Value = self.server.get("/api/v1/alerts").unwrap().parse().unwrap();
+        let is_it =
+            |one: &&Value| one["labels"]["alertname"] == alert && one["labels"]["election"] == election;
+        let found = response["data"]["alerts"].as_array().unwrap().iter().find(is_it).unwrap();
+        format!("{alert}: {}", found["annotations"]["description"].as_str().unwrap())
+    }
+
     /// The elections for which this alert fires.
     pub fn firing(&self, alert: &str) -> Vec<String> {
         let all = self.query("ALERTS").into_iter().map(|series| series["metric"].clone());
         let firing = all.filter(|labels| labels["alertname"] == alert && labels["alertstate"] == "firing");
         firing.map(|labels| labels["election"].as_str().unwrap().to_owned()).collect()
     }
+}
+
+/// Those of a monitor, as the operator writes them for Prometheus.
+fn relabelings(monitor: &Value) -> Value {
+    let all = monitor["podMetricsEndpoints"][0]
+        .get("relabelings")
+        .map_or_else(|| "[]".to_owned(), Value::to_string);
+    all.replace("sourceLabels", "source_labels").parse().unwrap()
 }

@@ -153,3 +153,29 @@ fn the_example_of_the_readme_hands_over() {
         shown.assert_becomes(|| fs::read_to_string(machine.path("history")).unwrap_or_default());
     });
 }
+
+#[test]
+#[ignore = "takes long"]
+fn the_first_example_of_the_readme_elects_and_steps_down() {
+    on_own_host(|| {
+        let machine = Machine::new();
+        fs::remove_file("/etc/quorate/quorate.yaml").unwrap();
+        // The example shows the bodies of responses with 503.
+        fs::remove_file(machine.path(".curlrc")).unwrap();
+        let elected = Shown::on("../README.md", "elected");
+        let stepped_down = Shown::on("../README.md", "stepped-down");
+        // `show` is repeated, because a stall may outlast the sleeps.
+        let script = format!(
+            "{}until [ -e go-on ]; do show >next; mv next elected; sleep 0.2; done\n\
+             {}while :; do show >next; mv next stepped-down; sleep 0.2; done",
+            elected.commands(),
+            stepped_down.commands()
+        );
+        let line = r#"exec unshare --pid --fork --kill-child --mount-proc bash -c "$SCRIPT""#;
+        let _terminal = machine.start(machine.shell(line).env("SCRIPT", script));
+        let read = |name| fs::read_to_string(machine.path(name)).unwrap_or_default();
+        elected.assert_becomes(|| read("elected"));
+        fs::write(machine.path("go-on"), "").unwrap();
+        stepped_down.assert_becomes(|| read("stepped-down"));
+    });
+}

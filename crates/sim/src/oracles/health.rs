@@ -73,7 +73,9 @@ pub(super) fn may_lack_spare(history: &History, name: &str, window: &Span) -> bo
     let tenures = history.tenures_of(name).map(|tenure| (tenure.process, &tenure.span));
     let watches = waits.chain(tenures).map(|(process, span)| history.while_alive(process, span));
     let last_whole_watch = watches
-        .filter_map(|watch| watch.end.min(window.start).checked_sub(WATCH).filter(|&from| watch.start <= from))
+        .filter_map(|watch| {
+            watch.end.min(window.start).checked_sub(WATCH).filter(|&from| watch.start <= from)
+        })
         .max();
     let unwatched = last_whole_watch.unwrap_or_default()..window.end;
     !is_calm(history, window) && has_unclean_exit(history, &unwatched, window.end)

@@ -1,0 +1,53 @@
+//! What a new user does first: the README's example on a chart without values, and the kustomization.
+
+use quorate_testkit::manual::Shown;
+use quorate_testkit::process::outcome;
+use serde_json::Value;
+
+use super::documented::Terminal;
+use super::kubernetes::{Space, TEST_TIMEOUT, eventually};
+
+#[test]
+fn by_the_readme_a_chart_without_values_gates_a_worker_and_never_starts_a_second_set_of_voters() {
+    let space = Space::new("readme");
+    let terminal = Terminal::new(&space);
+    let shown = Shown::on("../README.md", "gated");
+    // The nodes have Quorate's image already, and cannot pull that of the example.
+    let (_, commands) = shown.commands().split_once('\n').unwrap();
+    terminal.run(&format!("set -e\n{}", commands.replace("busybox", "quorate.test/redis:7.0")));
+    terminal.compare(&shown, &space);
+    let voters = || space.get(&["statefulset/leader-quorate-voter"])["spec"].clone();
+    let installed: Value = voters();
+    terminal.run("helm upgrade leader charts/quorate");
+    assert_eq!(voters(), installed);
+    terminal.run("helm upgrade leader charts/quorate --dry-run=server --set bundledVoters.replicas=5,bundledVoters.formerReplicas=3");
+
+    let refusal = |line: &str| {
+        let refusal = outcome(terminal.command(line).output().unwrap()).unwrap_err();
+        assert!(refusal.contains("set bundledVoters.enabled=true"), "{refusal}");
+        refusal
+    };
+    terminal.run("helm install own charts/quorate --values deploy/values/own-voters.yaml --set replicas=0");
+    assert!(
+        refusal("helm upgrade own charts/quorate --reset-values")
+            .contains("the release has voters of your own")
+    );
+    terminal.run(
+        "helm uninstall own && kubectl label pods --selector app=billing --overwrite quorate.dev/release=own",
+    );
+    assert!(
+        refusal("helm install own charts/quorate").contains("still has the voters of an earlier release")
+    );
+}
+
+#[test]
+fn by_its_page_the_kustomization_elects_a_leader() {
+    let space = Space::new("kustomized");
+    let terminal = Terminal::new(&space).at_page("../deploy/README.md");
+    terminal.follow("--kustomize");
+    let status = terminal.block_with("--kustomize").lines().last().unwrap().to_owned();
+    eventually("one leads", TEST_TIMEOUT, || {
+        outcome(terminal.command(&status).output().unwrap())
+            .is_ok_and(|text| text.contains("\nleader     quorate-"))
+    });
+}

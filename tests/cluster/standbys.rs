@@ -1,0 +1,49 @@
+//! With `--traffic leader`, neither a Service nor a real Prometheus reaches a standby.
+
+use quorate_testkit::manual::blocks;
+use serde_json::{Value, json};
+
+use super::documented::Terminal;
+use super::injected::OWN_VOTERS;
+use super::kubernetes::{TEST_TIMEOUT, eventually, name};
+use super::prometheus::{self, Prometheus};
+use super::work::with_voters;
+
+#[test]
+fn the_service_and_the_scrapes_follow_the_leader() {
+    let space = with_voters("standbys");
+    let terminal = Terminal::new(&space);
+    prometheus::define_kinds(&space);
+    terminal.run(&format!(
+        "quorate inject {OWN_VOTERS} --replicas 2 --traffic leader tests/cluster/standbys.yaml | kubectl apply -f - \
+         && kubectl rollout status deployment/server"
+    ));
+    let prometheus = Prometheus::with_rules(&space, &json!({"groups": []}), "server");
+    let for_annotations: Value = serde_yaml::from_str(&blocks("inject.md", "yaml")[0]).unwrap();
+    assert_eq!(prometheus.relabelings(), for_annotations, "the manual has the same rule");
+
+    let await_leader = |former: &str| {
+        let mut leader = String::new();
+        eventually("only the leader gets requests", TEST_TIMEOUT, || {
+            prometheus.discover();
+            leader = space.pods("quorate.dev/role=leader").iter().map(name).collect();
+            let up: Vec<Value> = prometheus
+                .query("up")
+                .iter()
+                .map(|one| json!([one["metric"]["pod"], one["value"][1]]))
+                .collect();
+            let endpoints = [
+                "get",
+                "endpointslices",
+                "--selector=kubernetes.io/service-name=server",
+                "--output=jsonpath={..targetRef.name}",
+            ];
+            leader != former && up == [json!([leader, "1"])] && space.said(&endpoints) == leader
+        });
+        leader
+    };
+    let first = await_leader("");
+    space.said(&["exec", &first, "--", "/opt/quorate/quorate", "resign"]);
+    await_leader(&first);
+    assert_eq!(space.pods("app=server").len(), 2);
+}
