@@ -110,9 +110,11 @@ fn without_a_list_it_serves_its_own_namespace_and_needs_no_other_value() {
 
 #[test]
 fn values_with_which_no_labelled_pod_would_start_are_refused() {
-    for (value, remedy) in
-        [("image.tag=0.1.0", "take the image"), ("injector.hostNetwork=true", "set injector.port")]
-    {
+    for (value, remedy) in [
+        ("image.tag=0.1.0", "take the image"),
+        ("injector.hostNetwork=true", "set injector.port"),
+        ("injector.registry.mirrors={mirror.test}", "write REGISTRY=HOST"),
+    ] {
         let refusal =
             template("helm-4", &chart(), &[&BUNDLED_VOTERS[..], &[ENABLED, "--set", value]].concat())
                 .unwrap_err();

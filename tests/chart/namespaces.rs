@@ -121,7 +121,10 @@ fn monitors_and_alerts_cover_the_namespaces() {
     let query = r#"count by (namespace) (ALERTS{alertname="QuorateNoLeader",alertstate="firing"})"#;
     let check = json!({"expr": query, "eval_time": "3m", "exp_samples": firing});
     let case = json!({"interval": "1m", "input_series": leaderless, "promql_expr_test": [check]});
-    assert_cases(&json!({"rule_files": ["rules.yaml"], "tests": [case]}).to_string(), &spec(&[LISTED]));
+    assert_cases(
+        &json!({"rule_files": ["rules.yaml"], "tests": [case]}).to_string(),
+        &spec(&[LISTED, "--set=prometheusRule.injected=auto"]),
+    );
 }
 
 #[test]

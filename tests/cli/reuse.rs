@@ -40,7 +40,7 @@ fn each_setting_that_is_dropped_or_changed_is_named_and_no_command_line() {
         dropped,
         "--port 9001 replaces --port 9000",
         "--no-trials is new",
-        "--command replaces",
+        "--command has another value",
         "in another election",
     ] {
         assert!(report.contains(text), "{text}: {report}");
@@ -61,6 +61,10 @@ fn given_flags_win_and_each_workload_keeps_its_own_settings() {
     assert_eq!(
         after,
         both("--options=--stop-signal INT --ttl 6s", "--election=b|--no-trials|--options=--ttl 6s"),
+        "{report}"
+    );
+    assert!(
+        report.contains("--readiness leader is no longer given") && !report.contains("this drops"),
         "{report}"
     );
 

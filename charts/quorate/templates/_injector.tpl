@@ -92,4 +92,10 @@ matchExpressions:
 {{- else if and (include "quorate.hasInjector" .) (eq (toString .Values.image.tag) "0.2.0") (or (.Values.injector.registry).mirrors (.Values.injector.registry).allowed) -}}
 {{- fail (printf "quorate: the injector of the image 0.2.0 would not start with injector.registry.mirrors or allowed: take the image %s" .Chart.AppVersion) -}}
 {{- end -}}
+{{- $registry := include "quorate.hasInjector" . | empty | ternary dict (default dict (.Values.injector).registry) -}}
+{{- range include "quorate.listed" $registry.mirrors | fromJsonArray -}}
+{{- if not (regexMatch `^(https://)?[^=/]+/?=(https://)?[^=/:]+(:[0-9]+)?(/[^=]*)?$` .) -}}
+{{- fail (printf "quorate: injector.registry.mirrors has %q: write REGISTRY=HOST[:PORT][/PATH]. List a mirror without TLS in injector.registry.insecure, too" .) -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}

@@ -7,14 +7,14 @@
   (list (eq $values.readiness "leader") "readiness=leader" "give `quorate inject` the flag --readiness leader, or labelled Pods the annotation quorate.dev/readiness: leader")
   (list $values.gates.podLabel.enabled "gates.podLabel" "give `quorate inject` the flag --traffic leader, or labelled Pods the annotation quorate.dev/traffic: leader")
   (list (include "quorate.hasGate" (dict "Values" (dict "gates" (omit $values.gates "podLabel")))) "gates" "set replicas, or give your Pods the variables QUORATE_GATES_… and the rights in deploy/rbac")
+  (list (ne (default "ClusterIP" $values.service.type) "ClusterIP") "service.type" "give your workload a Service of its own")
   (list (eq $values.mode "exec") "mode=exec" "set replicas to run the work")
   (list $values.elections "elections" "set replicas, or give `quorate inject` the flag --election")
   (list (or (include "quorate.watchdog" .) $values.extraArgs) "watchdog or extraArgs" "give `quorate inject` the flag --options") -}}
 {{- range $ofCandidates -}}
 {{- if first . }}{{ $found = append $found (printf "%s has no effect with replicas=0, and none on injected Pods: %s" (index . 1) (last .)) }}{{ end -}}
 {{- end -}}
-{{- end -}}
-{{- if and (ne (default "ClusterIP" $values.service.type) "ClusterIP") (not (include "quorate.hasLeaderService" .)) -}}
+{{- else if and (ne (default "ClusterIP" $values.service.type) "ClusterIP") (not (include "quorate.hasLeaderService" .)) -}}
 {{- $found = append $found "service.type has no effect, because no Service leads to the leader: set gates.podLabel.enabled=true" -}}
 {{- end -}}
 {{- if not (or $values.podMonitor.enabled $values.serviceMonitor.enabled) -}}

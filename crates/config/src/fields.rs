@@ -83,7 +83,7 @@ fn listen(validator: &mut Validator<'_>) -> Option<SocketAddr> {
     let text = validator.text("http.listen").map_or(DEFAULT_LISTEN, |entry| entry.value.as_str());
     let parsed = listen_address(text);
     if parsed.is_err() {
-        let remedy = "write [::]:9797 for all addresses, 127.0.0.1:9797 for this host alone; port 0 lets the kernel choose";
+        let remedy = "write :9797 or [::]:9797 for all addresses, 127.0.0.1:9797 for this host alone; port 0 lets the kernel choose";
         validator.refuse("http.listen", "must be an IP address with a port from 0 to 65535", remedy);
     }
     parsed.ok()

@@ -90,7 +90,8 @@ fn add_candidate(
     record.election.clone_from(&parts.election);
     let election =
         record.election.replace("$(POD_NAMESPACE)", workload.namespace.as_deref().unwrap_or("NAMESPACE"));
-    report.change(format!("election {election}, on {}", record.voters));
+    let shared = if parts.settings.is_election_shared { ", which others may share" } else { "" };
+    report.change(format!("election {election}{shared}, on {}", record.voters));
     warn_of_sharing(parts, record, report);
 
     let container = workload.container(object, fields::name(work))?;
@@ -117,7 +118,8 @@ fn warn_of_sharing(parts: &Parts, record: &Record, report: &mut Report) {
     if !has_namespace && !parts.settings.is_election_shared {
         report.warn(format!(
             "all workloads that name the election {name} on these voters have one leader, also across namespaces. If \
-             that is meant, give --shared-election. Otherwise name it '$(POD_NAMESPACE)/{name}'"
+             that is meant, give --shared-election. Otherwise name it '$(POD_NAMESPACE)/{}'",
+            name.trim_start_matches('/')
         ));
     }
 }

@@ -221,7 +221,7 @@ fn split_voters(list: &str) -> Vec<String> {
     let mut voters: Vec<String> = Vec::new();
     for piece in list.split(',') {
         match voters.last_mut().filter(|_| !piece.contains("://")) {
-            Some(last) => last.extend([",", piece]),
+            Some(voter) => voter.extend([",", piece]),
             None => voters.push(piece.to_owned()),
         }
     }

@@ -69,7 +69,7 @@ impl<'a> Injection<'a> {
             );
         }
         if let Some((earlier, now)) = earlier.as_ref().zip(earlier::settings(workload, object)) {
-            earlier::changes::report(earlier, &now, report);
+            earlier::changes::report(earlier, &now, self.source.reuses(), report);
         }
         if former.is_some()
             && !rollout::has_revision(workload, &before)
@@ -84,24 +84,22 @@ impl<'a> Injection<'a> {
         if !(settings.has_option("--former-voter") && former.as_ref().is_some_and(is_continued)) {
             rollout::check_old_pods(workload, &before, &settings, former.as_ref(), &record, report)?;
         }
-        let standbys = Standbys { workload, object, record: &record, neighbours: self.neighbours };
+        let services = &self.neighbours.services(workload, object);
+        let standbys = Standbys { workload, object, record: &record, neighbours: self.neighbours, services };
         standbys.advise(&settings, Tool::Filter { is_live: live::is_live(&before) }, report);
 
         let is_command_new = earlier.as_ref().is_none_or(|earlier| earlier.command != settings.command);
         if record.former_container.contains_key("command") && record.image.is_none() && is_command_new {
-            self.check_command(
-                workload,
-                workload.container(object, &record.container)?.get("image").cloned(),
-            )?;
+            self.check_command(workload, workload.container(object, &record.container)?.get("image"))?;
         }
         self.count(&settings, former.as_ref(), record);
         Ok(())
     }
 
-    fn check_command(&mut self, workload: &Workload, image: Option<Value>) -> Result<(), String> {
+    fn check_command(&mut self, workload: &Workload, image: Option<&Value>) -> Result<(), String> {
         let (first, its_image) =
-            self.given_command.get_or_insert_with(|| (workload.to_string(), image.clone()));
-        if *its_image == image {
+            self.given_command.get_or_insert_with(|| (workload.to_string(), image.cloned()));
+        if its_image.as_ref() == image {
             return Ok(());
         }
         Err(format!(

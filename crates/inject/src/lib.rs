@@ -145,7 +145,7 @@ pub fn remove(manifests: &str, only: &[String]) -> Result<Output, Error> {
                 report.warn(if workload.is_for_injector(object) {
                     "all pods will work at once again, unless the injector serves their label quorate.dev/inject"
                 } else {
-                    "all pods will work at once again"
+                    "all pods will work at once again: if only one may, scale the workload to 0 first, and to 1 afterwards"
                 });
             }
             None => report.change("left alone: nothing was injected"),

@@ -53,12 +53,10 @@ impl Neighbours {
     }
 
     /// The Services that select all pods of a workload, or would without what an injection has added.
-    pub(crate) fn services<'a>(
-        &'a self,
-        workload: &'a Workload,
-        template: &'a Value,
-    ) -> impl Iterator<Item = &'a Value> {
-        self.of_kind("Service").filter(move |service| selects(service, workload, template, &[]))
+    pub(crate) fn services(&self, workload: &Workload, object: &Value) -> Vec<&Value> {
+        self.of_kind("Service")
+            .filter(|service| selects(service, workload, workload.template(object), &[]))
+            .collect()
     }
 
     pub(crate) fn monitors(&self) -> impl Iterator<Item = &Value> {

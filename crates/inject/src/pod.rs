@@ -130,7 +130,8 @@ impl<'a> Pod<'a> {
             rollout::warn_of_needed_strategy(&workload, &settings, &mut report);
         }
         record.store(&workload, &mut stand_in)?;
-        Standbys { workload: &workload, object: &stand_in, record: &record, neighbours }.advise(
+        let services = &neighbours.services(&workload, &stand_in);
+        Standbys { workload: &workload, object: &stand_in, record: &record, neighbours, services }.advise(
             &settings,
             Tool::Injector,
             &mut report,

@@ -41,7 +41,7 @@ pub(crate) fn finish_removal(before: &Value, object: &mut Value, record: &Record
     match record.former_spec.get(KEY) {
         Some(_) if before["spec"][KEY] == 0 => object["spec"][KEY] = 0.into(),
         Some(former) => {
-            report.change(format!("{KEY}: {}, as before --replicas", former.as_u64().unwrap_or(1)))
+            report.change(format!("{KEY}: {}, as before --replicas", former.as_u64().unwrap_or(1)));
         }
         None => {}
     }

@@ -152,16 +152,17 @@ pub(crate) fn check_old_pods(
     let spec = &before["spec"];
     let named = workload.for_kubectl();
     let replicas = spec["replicas"].as_u64().unwrap_or(1);
+    let is_stopped = replicas == 0 && before["status"]["replicas"].as_u64().unwrap_or(0) == 0;
     let wanted = settings.replicas.filter(|_| workload.has_replicas()).map(u64::from);
     // A Deployment scales its old pods first, whatever its strategy.
     let adds_old_pods = wanted.is_some_and(|wanted| wanted > replicas);
     let remedy = match workload.kind {
         Kind::Job | Kind::Pod => return Ok(()),
-        // Pods that are ending do not show in the workload.
-        _ if replicas == 0 => {
-            report.note("it is scaled to 0: start new pods only when the old ones are gone");
+        _ if is_stopped => {
+            report.note("it is scaled to 0. Pods that are still ending do not show here, so wait for those if you have not");
             return Ok(());
         }
+        _ if replicas == 0 => "wait until they are gone".to_owned(),
         _ if spec["strategy"]["type"] == "Recreate" && !adds_old_pods => return Ok(()),
         Kind::Deployment | Kind::StatefulSet | Kind::Rollout => format!(
             "first run `kubectl scale {named} --replicas 0`, wait until they are gone, and give --replicas {}",
@@ -173,13 +174,12 @@ pub(crate) fn check_old_pods(
     if adds_old_pods && former.is_none() && live::is_live(before) {
         return Err(format!("{old}, and with --replicas more pods would work at once than do now: {remedy}"));
     }
-    let text = format!(
-        "{old}: during this rollout the old pods work on, next to the new leader. To avoid that, {remedy}"
-    );
+    let consequence =
+        format!("during this rollout the old pods work on, next to the new leader. To avoid that, {remedy}");
     if former.is_some() || live::is_live(before) {
-        report.warn(text);
+        report.warn(format!("{old}: {consequence}"));
     } else {
-        report.note(text);
+        report.note(format!("if it is deployed already, {consequence}"));
     }
     Ok(())
 }

@@ -62,6 +62,11 @@ pub trait SettingsSource {
     ///
     /// With cause and remedy, if there are no valid settings for it.
     fn settings(&self, earlier: Option<&Settings>) -> Result<Cow<'_, Settings>, String>;
+
+    /// Whether it keeps earlier settings, so that none is dropped by mistake.
+    fn reuses(&self) -> bool {
+        false
+    }
 }
 
 /// Which version's manifests are written.

@@ -31,6 +31,8 @@ pub(crate) struct Standbys<'a> {
     pub(crate) object: &'a Value,
     pub(crate) record: &'a Record,
     pub(crate) neighbours: &'a Neighbours,
+    /// Those of [`Neighbours::services`].
+    pub(crate) services: &'a [&'a Value],
 }
 
 impl Standbys<'_> {
@@ -50,12 +52,12 @@ impl Standbys<'_> {
             return;
         }
         // With the label, the filter changes the Services and monitors of its input.
-        let is_mended = self.record.leader_label.is_some() && tool != Tool::Injector;
-        if !is_mended && settings.readiness == Readiness::Candidate {
+        let has_fixed_them = self.record.leader_label.is_some() && tool != Tool::Injector;
+        if !has_fixed_them && settings.readiness == Readiness::Candidate {
             self.warn_of_services(tool, report);
         }
         if self.are_idle() {
-            if !is_mended {
+            if !has_fixed_them {
                 scrapes::warn_of_monitors(self, report);
             }
             scrapes::warn_of_annotation(self, report);
@@ -100,7 +102,11 @@ impl Standbys<'_> {
         let (count, remedy) = match (autoscaler, tool) {
             (Some(autoscaler), _) => (
                 &autoscaler["spec"]["minReplicas"],
-                format!("set minReplicas: 2 in {}", neighbours::title(autoscaler)),
+                format!("let {} keep at least 2 replicas", neighbours::title(autoscaler)),
+            ),
+            (None, Tool::Filter { is_live: true }) => (
+                &self.object["spec"]["replicas"],
+                "once no pod without a candidate runs, give --replicas 2".to_owned(),
             ),
             (None, Tool::Filter { .. }) => (&self.object["spec"]["replicas"], "give --replicas 2".to_owned()),
             (None, Tool::Injector) => {
@@ -130,7 +136,7 @@ impl Standbys<'_> {
         let is_narrowed = |service: &Value| {
             self.record.leader_label.as_ref().is_some_and(|key| service["spec"]["selector"][key] == LEADER)
         };
-        let services: Vec<&Value> = self.neighbours.services(self.workload, self.template()).collect();
+        let Self { services, .. } = self;
         for service in
             services.iter().filter(|service| !is_only_for_candidate(service) && !is_narrowed(service))
         {
@@ -139,7 +145,7 @@ impl Standbys<'_> {
         }
         if services.is_empty() && !self.neighbours.has_all_services && self.record.leader_label.is_none() {
             let text = format!(
-                "standbys are Ready, too, so a Service sends them traffic. If only the leader serves, {remedy}"
+                "standbys are Ready, too. If a Service leads to these pods and only the leader serves, {remedy}"
             );
             let has_ports = self
                 .work()

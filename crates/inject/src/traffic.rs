@@ -13,7 +13,7 @@ use serde_json::Value;
 use crate::neighbours::Neighbours;
 use crate::record::Record;
 use crate::workload::Workload;
-use crate::{Error, Report, manifests};
+use crate::{Error, Report, live, manifests};
 
 /// What the first pass has seen.
 #[derive(Default)]
@@ -35,8 +35,10 @@ struct Backend {
     record: Option<Record>,
     /// The same before the first pass.
     former_record: Option<Record>,
-    /// It had no pods before the first pass.
+    /// It was scaled to 0 before the first pass.
     was_scaled_down: bool,
+    /// It is from a cluster.
+    is_live: bool,
     /// The index of its report, if it was not left alone.
     report: Option<usize>,
     /// Whether a Service in the input selects its pods.
@@ -57,6 +59,7 @@ impl Surroundings {
         self.backends.push(Backend {
             record: record(after),
             former_record: record(before),
+            is_live: live::is_live(before),
             was_scaled_down: before["spec"]["replicas"] == 0,
             workload,
             object: after.clone(),
@@ -82,6 +85,11 @@ impl Surroundings {
         if !self.backends.iter().any(has_label) && self.rights.is_empty() && !self.has_marked_object {
             return Ok(text);
         }
+        let selecting: Vec<_> = self
+            .backends
+            .iter()
+            .map(|backend| neighbours.services(&backend.workload, &backend.object))
+            .collect();
         let mut workloads = 0;
         let text = manifests::map_objects(&text, |object| {
             if Workload::of(object).is_some() {
@@ -89,7 +97,7 @@ impl Surroundings {
                 return Ok(rights::missing(&self.backends[workloads - 1], &self.rights));
             }
             services::update(object, &mut self.backends, &self.managed_services, removes_all, reports);
-            monitors::update(object, &self.backends, neighbours, removes_all, reports);
+            monitors::update(object, &self.backends, &selecting, neighbours, removes_all, reports);
             rights::update(object, &self.backends, removes_all, reports);
             Ok(Vec::new())
         })?;

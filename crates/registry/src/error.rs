@@ -12,7 +12,7 @@ pub enum Error {
     #[error("the name is not of the form [REGISTRY/]REPOSITORY[:TAG][@DIGEST]")]
     Name,
     /// The registry is not on the list of those that may be asked.
-    #[error("the registry {0} is not among the allowed ones")]
+    #[error("the registry {0} is not among the allowed ones, and no mirror has the image")]
     NotAllowed(String),
     /// There is no connection, or it broke.
     #[error("{host} cannot be reached: {cause}")]

@@ -96,10 +96,13 @@ impl Registries {
                 Ok(resolved) => return Ok(resolved),
                 // What is known stays valid if any host has said nothing.
                 Err(error) if failure == Error::NotFound || known.is_some() && error.is_outage() => {
-                    failure = error
+                    failure = error;
                 }
                 Err(_) => {}
             }
+        }
+        if failure == Error::NotFound && !sources.contains(image) {
+            return Err(Error::NotAllowed(image.registry().to_owned()));
         }
         Err(failure)
     }

@@ -27,7 +27,7 @@ impl FromStr for Mirror {
         let text = text.to_lowercase();
         let (registry, place) = text.split_once('=').ok_or(FORM)?;
         if place.trim().starts_with("http://") {
-            return Err("leave http:// out, and list the mirror as an insecure registry");
+            return Err("leave http:// out, and give the mirror as --insecure-registry, too");
         }
         let [registry, place] =
             [registry, place].map(|part| part.trim().trim_start_matches("https://").trim_end_matches('/'));

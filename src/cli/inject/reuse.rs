@@ -52,7 +52,17 @@ impl SettingsSource for Source<'_> {
                     .into());
             }
         }
-        Ok(Cow::Owned(Settings { images: self.images.clone(), ..arguments.settings()? }))
+        let settings = arguments.settings().map_err(|problem| match earlier {
+            Some(_) => format!(
+                "{problem}. If that comes from the last injection, give all flags instead of --reuse-values"
+            ),
+            None => problem,
+        })?;
+        Ok(Cow::Owned(Settings { images: self.images.clone(), ..settings }))
+    }
+
+    fn reuses(&self) -> bool {
+        self.arguments.reuse_values
     }
 }
 

@@ -7,6 +7,7 @@ use crate::{Mode, Readiness, Report, Settings, Traffic, Voters, Wrapping};
 
 /// What the images that `inject` takes by default begin with.
 const DEFAULT_IMAGE: &str = "quorate:";
+const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// A setting that is not the default.
 struct Given {
@@ -15,25 +16,38 @@ struct Given {
     shown: String,
 }
 
-pub(crate) fn report(earlier: &Settings, now: &Settings, report: &mut Report) {
+pub(crate) fn report(earlier: &Settings, now: &Settings, is_reused: bool, report: &mut Report) {
     let before = listed(earlier);
     let mut after = listed(now);
-    let loses_image = now.image.starts_with(DEFAULT_IMAGE) && !earlier.image.starts_with(DEFAULT_IMAGE);
     let mut dropped = Vec::new();
     for (flag, old) in before {
+        // An upgrade, or a move to other voters, is meant to end these.
+        let is_meant =
+            is_reused || ["--wrapping", "--release", "--voter", "--former-voter"].contains(&flag.as_str());
+        let loses_own_image = flag == "--image"
+            && now.image.starts_with(DEFAULT_IMAGE)
+            && !earlier.image.starts_with(DEFAULT_IMAGE);
         match after.remove(&flag) {
             Some(new) if new.value == old.value => {}
-            Some(new) if !(flag == "--image" && loses_image) => {
-                report.change(format!("{} replaces {}", new.shown, old.shown))
-            }
-            // An upgrade, or a move to other voters, is meant to end these.
-            None if ["--wrapping", "--release", "--voter", "--former-voter"].contains(&flag.as_str()) => {
-                report.change(format!("{} is no longer given", old.shown));
-            }
-            Some(_) | None => dropped.push(old.shown),
+            Some(_) if loses_own_image && !is_meant => dropped.push(old.shown),
+            Some(new) if new.shown == old.shown => report.change(format!("{} has another value", new.shown)),
+            Some(new) => report.change(format!("{} replaces {}", new.shown, old.shown)),
+            None if is_meant => report.change(format!("{} is no longer given", old.shown)),
+            None => dropped.push(old.shown),
         }
     }
-    after.into_values().for_each(|new| report.change(format!("{} is new", new.shown)));
+    if is_reused
+        && now.image == earlier.image
+        && now.image.strip_prefix(DEFAULT_IMAGE).is_some_and(|tag| tag != VERSION)
+    {
+        report.note(format!(
+            "it keeps the image {}: to upgrade, give --image {DEFAULT_IMAGE}{VERSION}",
+            now.image
+        ));
+    }
+    for new in after.into_values() {
+        report.change(format!("{} is new", new.shown));
+    }
     if !dropped.is_empty() {
         report.warn(format!(
             "this drops {} of the last injection: to keep that, give --reuse-values",
@@ -44,11 +58,12 @@ pub(crate) fn report(earlier: &Settings, now: &Settings, report: &mut Report) {
 
 /// By the flag.
 fn listed(settings: &Settings) -> BTreeMap<String, Given> {
-    let list = |values: &[String]| (!values.is_empty()).then(|| values.join(","));
+    let list =
+        |flag: &str, values: &[String]| (!values.is_empty()).then(|| values.join(&format!(" {flag} ")));
     let word = |is_given: bool, word: &str| is_given.then(|| word.to_owned());
     let (release, fullname, voters) = match &settings.voters {
         Voters::Release { name, fullname } => (Some(name.clone()), fullname.clone(), None),
-        Voters::Own(voters) => (None, None, list(voters)),
+        Voters::Own(voters) => (None, None, list("--voter", voters)),
     };
     let secrets: Vec<String> =
         settings.secrets.iter().map(|(purpose, name)| format!("{purpose}={name}")).collect();
@@ -56,11 +71,11 @@ fn listed(settings: &Settings) -> BTreeMap<String, Given> {
         ("--release", release),
         ("--fullname", fullname),
         ("--voter", voters),
-        ("--secret", list(&secrets)),
+        ("--secret", list("--secret", &secrets)),
         ("--trust-servers", settings.trust_servers.clone()),
         ("--image", Some(settings.image.clone())),
         ("--image-pull-policy", settings.pull_policy.clone()),
-        ("--image-pull-secret", list(&settings.pull_secrets)),
+        ("--image-pull-secret", list("--image-pull-secret", &settings.pull_secrets)),
         ("--wrapping", word(settings.wrapping == Wrapping::Former, "0.1")),
         (
             "--mode",
@@ -70,8 +85,8 @@ fn listed(settings: &Settings) -> BTreeMap<String, Given> {
         ("--traffic", word(settings.traffic == Traffic::Leader, "leader")),
         ("--election", settings.election.clone()),
         ("--shared-election", word(settings.is_election_shared, "")),
-        ("--container", list(&settings.containers)),
-        ("--command", list(&settings.command)),
+        ("--container", list("--container", &settings.containers)),
+        ("--command", list("--command", &settings.command)),
         ("--port", settings.port.map(|port| port.to_string())),
         ("--no-health", word(!settings.converts_probes, "")),
         ("--no-trials", word(!settings.allows_trials, "")),

@@ -34,16 +34,18 @@ pub(crate) fn scrapes_work(standbys: &Standbys, monitor: &Value, endpoint: &Valu
         return false;
     }
     if monitor["kind"] == "PodMonitor" {
-        // Prometheus finds a port by its name only if a container declares it.
+        // A name that no container declares is for the pods of other workloads.
         let port = ["port", "portNumber", "targetPort"]
             .into_iter()
             .map(|key| &endpoint[key])
             .find(|port| !port.is_null());
         return matches(selector, &standbys.template()["metadata"]["labels"])
-            && port.is_none_or(|port| is_of_work(standbys, port) && standbys.declared_port(port).is_some());
+            && port.is_none_or(|port| {
+                is_of_work(standbys, port) && (port.is_number() || standbys.declared_port(port).is_some())
+            });
     }
-    let services = standbys.neighbours.services(standbys.workload, standbys.template());
-    let selected = services.filter(|service| matches(selector, &service["metadata"]["labels"]));
+    let selected =
+        standbys.services.iter().filter(|service| matches(selector, &service["metadata"]["labels"]));
     let ports = selected.flat_map(|service| items(&service["spec"]["ports"]));
     ports.filter(|port| endpoint["port"].is_null() || port["name"] == endpoint["port"]).any(|port| {
         is_of_work(

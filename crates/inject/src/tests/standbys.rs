@@ -111,7 +111,7 @@ fn one_replica_is_named_with_its_remedy() {
         neighbour("HorizontalPodAutoscaler", json!({"scaleTargetRef": {"kind": "Deployment", "name": "a"}}));
     assert!(
         warnings(&server("Deployment"), &[autoscaler], &settings())[0]
-            .contains("minReplicas: 2 in horizontalpodautoscaler/n")
+            .contains("let horizontalpodautoscaler/n keep at least 2")
     );
 }
 
@@ -302,7 +302,7 @@ fn replicas_do_not_multiply_running_pods_that_have_no_candidate() {
     let mut object = server("Deployment");
     object["spec"]["strategy"] = json!({"type": "Recreate"});
     let three = Settings { replicas: Some(3), ..settings() };
-    assert!(injected(&object, &three).1.contains("note: pods that run already"));
+    assert!(injected(&object, &three).1.contains("note: if it is deployed already"));
     object["metadata"]["uid"] = "1".into();
     assert!(
         refusal(&object, &three).contains("--replicas 0`, wait until they are gone, and give --replicas 3")
@@ -310,6 +310,9 @@ fn replicas_do_not_multiply_running_pods_that_have_no_candidate() {
     assert!(
         !injected(&object, &Settings { replicas: Some(2), ..settings() }).1.contains("pods that run already")
     );
+    object["spec"]["replicas"] = 0.into();
+    object["status"] = json!({"replicas": 1});
+    assert!(refusal(&object, &three).ends_with("wait until they are gone"));
 }
 
 #[test]

@@ -21,10 +21,12 @@ pub(super) fn is_marked(object: &Value) -> bool {
     is_monitor(object) && object["metadata"]["annotations"][ANNOTATION].is_string()
 }
 
-/// A workload outside of the input may need the rule, so only one that gives up its label takes it away.
+/// A workload outside of the input may need the rule, so only one that gives up its label takes it away. `services`
+/// has those of each backend.
 pub(super) fn update(
     object: &mut Value,
     backends: &[Backend],
+    services: &[Vec<&Value>],
     neighbours: &Neighbours,
     removes_all: bool,
     reports: &mut Vec<Report>,
@@ -37,9 +39,10 @@ pub(super) fn update(
     let mut monitor = object.clone();
     restore(&mut monitor);
     let mut concerned = None;
-    for backend in backends {
+    for (backend, services) in backends.iter().zip(services) {
         let Some(record) = backend.record.as_ref().or(backend.former_record.as_ref()) else { continue };
-        let standbys = Standbys { workload: &backend.workload, object: &backend.object, record, neighbours };
+        let standbys =
+            Standbys { workload: &backend.workload, object: &backend.object, record, neighbours, services };
         for (index, endpoint) in items(&object["spec"][key]).iter().enumerate() {
             if !scrapes_work(&standbys, object, endpoint) {
                 continue;

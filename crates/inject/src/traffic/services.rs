@@ -188,9 +188,10 @@ pub(super) fn report(backend: &Backend, report: &mut Report) {
         && !backend.was_scaled_down
     {
         let pods = rollout::pod_selector(&backend.object["spec"]).unwrap_or_else(|| "NAME…".into());
-        report.warn(format!(
-            "pods that run already lack the label, so the Service leads nowhere until a new pod leads. To keep their \
+        let text = format!(
+            "if pods run already, they lack the label, so the Service leads nowhere until a new pod leads. To keep their \
              traffic until they are replaced, first run `kubectl label pods {pods}{namespace} {key}={LEADER}`"
-        ));
+        );
+        if backend.is_live || backend.former_record.is_some() { report.warn(text) } else { report.note(text) }
     }
 }
