@@ -42,7 +42,7 @@ struct OwedRelease {
 
 impl Voter {
     /// Repeats a release in the background until it is acknowledged: for `ttl`, and after that while the program has this
-    /// voter. The result tells of the acknowledgement, and may be dropped.
+    /// voter. The result reports the acknowledgement, and may be dropped.
     ///
     /// Must be called inside a tokio runtime.
     #[must_use]

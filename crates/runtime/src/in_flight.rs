@@ -179,7 +179,7 @@ impl InFlight {
         }
     }
 
-    /// Leaves a release that has not reached its voter to the process. The result tells of its acknowledgement.
+    /// Leaves a release that has not reached its voter to the process. The result reports its acknowledgement.
     pub(super) fn repeat_if_missed(
         &self,
         CompletedRequest { sent, reply }: &CompletedRequest,

@@ -7,7 +7,7 @@ fn run_on_five(script: impl AsyncFnOnce(&Arc<World>)) {
 }
 
 /// Ends the leader so often, and starts its host's next candidate. Returns the longest time without a leader.
-async fn longest_handover(world: &Arc<World>, count: usize) -> Duration {
+async fn max_handover(world: &Arc<World>, count: usize) -> Duration {
     for _ in 0..count {
         let leader = *holders(world).last().unwrap();
         Fault::Shutdown(leader).inject(world, MS);
@@ -25,7 +25,7 @@ async fn longest_handover(world: &Arc<World>, count: usize) -> Duration {
 fn of_ten_handovers_among_three_standbys_none_waits_for_the_ttl() {
     run_on_five(async |world| {
         leader_and_standbys(world, 3).await;
-        let longest = longest_handover(world, 10).await;
+        let longest = max_handover(world, 10).await;
         assert!(longest < SECOND / 2, "{longest:?}");
     });
 }
@@ -36,7 +36,7 @@ fn elections_with_a_hung_voter_do_not_wait_for_it() {
     run_on_five(async |world| {
         leader_and_standbys(world, 1).await;
         break_links(world, links(None, 4), LinkFault::RequestsHeld, NEVER);
-        let longest = longest_handover(world, 5).await;
+        let longest = max_handover(world, 5).await;
         assert!(longest < 100 * MS, "{longest:?}");
     });
 }
