@@ -181,7 +181,7 @@ fn a_slow_command_is_not_repeated_without_a_pause_while_the_work_starts() {
     let file = folder.path().join("begun");
     let line = format!("cut -d ' ' -f 1 /proc/uptime >>{}; sleep 1; false", file.display());
     let probe = json!({"exec": {"command": ["sh", "-c", line]}, "periodSeconds": 4, "timeoutSeconds": 60, "failureThreshold": 60});
-    let _agent = probed(&stage, "--startup-probe", probe);
+    let _agent = stage.exec("one", &["--startup-probe", &probe.to_string()], WORK);
     let begun = || {
         std::fs::read_to_string(&file)
             .unwrap_or_default()
