@@ -95,6 +95,8 @@ pub(crate) struct Release {
 pub(crate) struct Exit {
     pub(crate) at: Duration,
     pub(crate) is_killed: bool,
+    /// A task was ready and has not run, so what it had to write is lost.
+    pub(crate) has_late_task: bool,
 }
 
 /// A process wants a name.

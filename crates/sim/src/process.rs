@@ -61,6 +61,8 @@ struct State {
     /// The end of the last turn that a task has been given.
     busy_until: Duration,
     stalled_until: Duration,
+    /// When the last of the turns that come late begins.
+    late_until: Duration,
     tasks: usize,
     turns: u64,
 }
@@ -91,6 +93,7 @@ impl Process {
             read_at: now,
             busy_until: now,
             stalled_until: now,
+            late_until: Duration::ZERO,
             tasks: 0,
             turns: 0,
         });
@@ -127,11 +130,21 @@ impl Process {
         state.stalled_until = state.stalled_until.max(until);
     }
 
+    /// Whether one of its tasks is waiting for a turn that comes late.
+    pub(crate) fn has_late_task(&self) -> bool {
+        self.state.lock().unwrap().late_until > time::now()
+    }
+
     fn reserve_turn(&self) -> Duration {
         let mut state = self.state.lock().unwrap();
         let turn = state.busy_until.max(state.stalled_until).max(time::now());
         state.busy_until = turn + self.host.turn;
-        if state.rng.u32(..LATE_TURNS) == 0 { turn + time::draw_ms(&mut state.rng, 1..20) } else { turn }
+        if state.rng.u32(..LATE_TURNS) != 0 {
+            return turn;
+        }
+        let late_turn = turn + time::draw_ms(&mut state.rng, 1..20);
+        state.late_until = state.late_until.max(late_turn);
+        late_turn
     }
 }
 

@@ -161,7 +161,8 @@ impl World {
         process.ended.cancel();
         self.network.close_all_of(process.number);
         self.processes.lock().unwrap().remove(&process.number);
-        self.history().exits.insert(process.number, Exit { at: time::now(), is_killed });
+        let exit = Exit { at: time::now(), is_killed, has_late_task: process.has_late_task() };
+        self.history().exits.insert(process.number, exit);
     }
 
     pub(crate) async fn connect(self: Arc<Self>, route: Route) -> io::Result<Box<dyn Stream>> {

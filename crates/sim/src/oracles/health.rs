@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::faults::Fault;
-use crate::history::History;
+use crate::history::{Exit, History};
 use crate::network::LinkFault;
 use crate::time::{Span, TTL, overlap};
 
@@ -62,7 +62,10 @@ pub(super) fn ends_a_process(history: &History, span: &Span, is_meant: impl Fn(u
 pub(super) fn has_unclean_exit(history: &History, span: &Span, later: Duration) -> bool {
     let mut exits = history.exits.values().filter(|exit| span.contains(&exit.at));
     let mut drops = history.voters_dropped.iter().filter(|&at| span.contains(at));
-    exits.any(|exit| exit.is_killed || may_miss_release(history, exit.at, later))
+    // A program that exits once a majority has its release does not wait until the others are written.
+    let may_lose_release =
+        |exit: &Exit| exit.has_late_task && !is_calm(history, &(exit.at..later.max(exit.at)));
+    exits.any(|exit| exit.is_killed || may_lose_release(exit) || may_miss_release(history, exit.at, later))
         || drops.any(|&at| may_miss_release(history, at, later))
 }
 
