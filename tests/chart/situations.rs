@@ -68,7 +68,7 @@ fn chart_rules() -> Vec<(Way, Place, Value)> {
     let sidecar = objects(&Consumer::new("helm-4").rendered("helm-4", &agent));
     vec![
         (Way::Run, Place::Release, spec(&[own])),
-        (Way::Exec, Place::Injected, spec(&["--set=replicas=0"])),
+        (Way::Exec, Place::Injected, spec(&["--set=replicas=0,prometheusRule.injected=auto"])),
         (Way::Set, Place::Release, spec(&[own, r#"--set-json=elections=["work-{0..1}"]"#])),
         (Way::Agent, Place::Release, object(&sidecar, "PrometheusRule", "")["spec"].clone()),
     ]
