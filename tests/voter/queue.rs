@@ -77,6 +77,8 @@ on_real_and_simulated! {
         tokio::time::sleep(Duration::from_millis(150)).await;
         assert_eq!(visit(c, QueueVisit::Wait).await, QueuePlace { ahead: 2, check_in: None });
         rig.release(1).await;
+        let held_elsewhere = visit(c, QueueVisit::WaitForHolder).await;
+        assert_eq!(held_elsewhere, QueuePlace { ahead: 2, check_in: None });
         let place = visit(c, QueueVisit::Wait).await;
         assert!(place.ahead == 2 && is_called(a).await, "it may have missed its call");
         tokio::time::sleep(place.check_in.unwrap() + Duration::from_millis(10)).await;

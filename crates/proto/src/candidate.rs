@@ -177,6 +177,12 @@ impl Candidate {
         self.role() == Role::Electing
     }
 
+    /// Whether a notification has reported a release that no observation has shown yet.
+    #[must_use]
+    pub fn has_notified_release(&self) -> bool {
+        self.voters.iter().any(|tracked| tracked.notified_release().is_some())
+    }
+
     /// Whether an operator has to act before this candidate takes part again. Only `handle` changes this.
     #[must_use]
     pub fn is_halted(&self) -> bool {

@@ -1,8 +1,8 @@
 -- The queue of those who wait for a lock. It decides who asks, never who holds, so the server's clock will do.
 -- KEYS: the queue, the lease key, and the memory, which is named only so that a sharded server refuses the ordinary keys.
 -- ARGV: what to do, the caller's ticket, and how the channels of tickets begin.
---   look: wait, but only if others wait or the lease is held. wait: enter, or check on the first. stay: keep the queue from
---   expiring. leave.
+--   look: wait, but only if others wait or the lease is held. wait: enter, or check on the first. held: wait, and the caller
+--   has seen the lease held at other voters. stay: keep the queue from expiring. leave.
 -- The queue is a time and the tickets in their order, each after a blank. The time is when a waiter first saw the lease free
 -- although the first one had its turn; else 0.
 -- Answers how many are ahead of the caller (-1: it need not wait), and in how many ms to check on the first (0: as usual).
@@ -31,7 +31,7 @@ local function publish(ticket, suffix)
 end
 
 local function is_free()
-  return redis.call('PTTL', KEYS[2]) == -2
+  return ACTION ~= 'held' and redis.call('PTTL', KEYS[2]) == -2
 end
 
 -- Gives the first its turn, or reminds it. The tickets of a process that has ended go at once.
@@ -74,7 +74,7 @@ if ACTION == 'leave' and at then
   end
 elseif ACTION == 'look' and tickets == '' and is_free() then
   return {-1, 0}
-elseif ACTION == 'look' or ACTION == 'wait' then
+elseif ACTION == 'look' or ACTION == 'wait' or ACTION == 'held' then
   if not at and #tickets < MAX_WAITERS * WIDTH then
     tickets = tickets .. TICKET
   end

@@ -18,6 +18,8 @@ pub enum QueueVisit {
     Peek,
     /// Enters unless it has, and passes over a first waiter that does not take the free lease.
     Wait,
+    /// As [`Self::Wait`], but the lease counts as held. The holder need not have this voter.
+    WaitForHolder,
     /// Keeps the queue from expiring.
     Stay,
     /// Leaves. If it was the first, the next one is called.
@@ -74,6 +76,7 @@ impl Ticket {
         let action = match visit {
             QueueVisit::Peek => "look",
             QueueVisit::Wait => "wait",
+            QueueVisit::WaitForHolder => "held",
             QueueVisit::Stay => "stay",
             QueueVisit::Leave => "leave",
         };

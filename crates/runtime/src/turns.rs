@@ -5,7 +5,7 @@
 
 use std::hash::BuildHasher;
 use std::pin::pin;
-use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -100,6 +100,8 @@ pub(crate) struct Turns {
     stop_waiting: CancellationToken,
     /// Since when all polls have shown the lease free, and with which term.
     idle: Option<(Moment, Term)>,
+    /// Shared with the waiter: as far as the candidate knows, another one holds the lease.
+    is_held: Arc<AtomicBool>,
     has_begun: bool,
     /// Others are or were ahead in the queue.
     pub(crate) has_met_others: bool,
@@ -114,6 +116,7 @@ impl Turns {
             update: None,
             stop_waiting: CancellationToken::new(),
             idle: None,
+            is_held: Arc::default(),
             has_begun: false,
             has_met_others: false,
         }
@@ -151,6 +154,11 @@ impl Turns {
         }
     }
 
+    /// While another candidate holds the lease, the first waiter is not passed over for leaving it untaken.
+    pub(crate) fn record_other_holder(&self, is_held: bool) {
+        self.is_held.store(is_held, Ordering::Relaxed);
+    }
+
     pub(crate) fn is_awaited(&self) -> bool {
         self.update.is_some()
     }
@@ -185,7 +193,10 @@ impl Turns {
         let releases = self.releases.clone();
         (self.stop_waiting, self.idle) = (left.child_token(), None);
         let stop_waiting = self.stop_waiting.clone();
-        task::spawn(Waiter { queues, releases, update, stop_waiting, left: left.clone() }.run(visit));
+        let is_held = Arc::clone(&self.is_held);
+        task::spawn(
+            Waiter { queues, releases, update, is_held, stop_waiting, left: left.clone() }.run(visit),
+        );
         (self.waiter, self.update) = (Some(left.drop_guard()), Some(receiver));
         Event::Queued
     }
@@ -196,6 +207,7 @@ struct Waiter {
     queues: Arc<Queues>,
     releases: ReleaseListener,
     update: watch::Sender<QueueUpdate>,
+    is_held: Arc<AtomicBool>,
     /// Also cancelled with `left`.
     stop_waiting: CancellationToken,
     left: CancellationToken,
@@ -239,7 +251,9 @@ impl Waiter {
             if !self.has_to_check(ticket, place).await {
                 break;
             }
-            visited = ticket.visit(QueueVisit::Wait, timeout).await?;
+            let is_held = self.is_held.load(Ordering::Relaxed);
+            let visit = if is_held { QueueVisit::WaitForHolder } else { QueueVisit::Wait };
+            visited = ticket.visit(visit, timeout).await?;
         }
         if visited.is_none() {
             self.report(QueueUpdate::NoQueue);

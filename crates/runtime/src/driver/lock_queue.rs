@@ -50,6 +50,7 @@ impl Queueing {
             Interest::Wants if turns.is_awaited() => {
                 let term =
                     observations(core).map(|shown| shown.term).max().filter(|_| !reporter.handle.is_taken());
+                turns.record_other_holder(reporter.handle.is_taken() && !core.has_notified_release());
                 // So long that a further poll has confirmed it.
                 turns.record_free(term, core.settings().timing.standby_interval * 3 / 2);
                 None

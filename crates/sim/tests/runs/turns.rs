@@ -123,3 +123,33 @@ fn a_lease_key_at_the_voter_of_the_queue_alone_does_not_hide_a_stalled_or_killed
         });
     }
 }
+
+#[test]
+fn waiters_keep_their_order_if_the_holder_lacks_the_voter_of_the_queue() {
+    run(async |world| {
+        break_links(world, links(0, 0), LinkFault::Reset, NEVER);
+        let holder = holder_and_waiters(world, 1, 7).await;
+        sleep(2 * SECOND).await;
+        let queue = world.redis(0, &["GET", "quorate:{orders}:queue"]);
+        assert_eq!(queue.matches(' ').count(), 7, "each has kept its place: {queue}");
+        holder.shutdown.cancel();
+        sleep(2 * SECOND).await;
+        let waiters: Vec<_> = holders(world).into_iter().filter(|&host| host != 0).collect();
+        assert_eq!(waiters, [1, 2, 3, 4, 5, 6, 7]);
+    });
+}
+
+/// A first waiter that is stalled costs a check and the grace, however lately the next one has polled.
+#[test]
+fn a_stalled_waiter_is_passed_over_soon_after_the_release() {
+    for later in 0..8 {
+        run(async |world| {
+            let holder = holder_and_waiters(world, 1, 2).await;
+            Fault::Stall(1).inject(world, NEVER);
+            sleep(later * 100 * MS).await;
+            holder.shutdown.cancel();
+            sleep(400 * MS).await;
+            assert!(holders(world).contains(&2), "{later}");
+        });
+    }
+}
