@@ -113,7 +113,7 @@ tar --extract --gunzip --file "$(echo "$dist"/quorate-*-linux-*.tar.gz)" --strip
 chroot "$root" /opt/bin/quorate version
 
 # Each command has its page of the manual, and shells complete its name, in the package and in the archive.
-commands=$("$root/opt/bin/quorate" --help | sed -n '/^Commands:/,/^$/ s/^  \([a-z]\+\) .*/\1/p')
+commands=$("$root/opt/bin/quorate" --help | sed -n '/^Usage:/,/^Options:/ s/^  \([a-z-]\+\) .*/\1/p')
 [ "$(wc -w <<<"$commands")" -gt 10 ] || die "the help names few commands: $commands"
 for share in "$root/usr/share" "$root/opt/share"; do
     for file in quorate/alerts.yaml quorate/dashboard.json doc/quorate/docs/README.md; do
