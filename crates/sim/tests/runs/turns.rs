@@ -31,6 +31,11 @@ async fn holder_and_waiters(world: &Arc<World>, limit: usize, waiters: usize) ->
         take_once(&process, lock(&process, &voters).limit(limit)).await;
     });
     sleep(JOINED).await;
+    start_waiters(world, waiters).await;
+    holder
+}
+
+async fn start_waiters(world: &Arc<World>, waiters: usize) {
     for host in 1..=waiters {
         world.start(host, async |process| {
             let voters = connect(&process);
@@ -39,7 +44,6 @@ async fn holder_and_waiters(world: &Arc<World>, limit: usize, waiters: usize) ->
         });
         sleep(SECOND / 2).await;
     }
-    holder
 }
 
 #[test]
@@ -144,7 +148,16 @@ fn waiters_keep_their_order_if_the_holder_lacks_the_voter_of_the_queue() {
 fn a_stalled_waiter_is_passed_over_soon_after_the_release() {
     for later in 0..8 {
         run(async |world| {
-            let holder = holder_and_waiters(world, 1, 2).await;
+            // It does not queue again: as a newcomer it would pass over the first itself.
+            let holder = world.start(0, async |process| {
+                let voters = connect(&process);
+                let held = lock(&process, &voters).take().await.unwrap();
+                process.shutdown.cancelled().await;
+                held.release().await;
+                sleep(NEVER).await;
+            });
+            sleep(JOINED).await;
+            start_waiters(world, 2).await;
             Fault::Stall(1).inject(world, NEVER);
             sleep(later * 100 * MS).await;
             holder.shutdown.cancel();
