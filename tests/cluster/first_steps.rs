@@ -12,10 +12,17 @@ fn by_the_readme_a_chart_without_values_gates_a_worker_and_never_starts_a_second
     let space = Space::new("readme");
     let terminal = Terminal::new(&space);
     let shown = Shown::on("../README.md", "gated");
-    // The nodes have Quorate's image already, and cannot pull that of the example.
+    // The nodes have Quorate's image already, and cannot pull that of the example. Theirs has no `date`.
     let (_, commands) = shown.commands().split_once('\n').unwrap();
-    terminal.run(&format!("set -e\n{}", commands.replace("busybox", "quorate.test/redis:7.0")));
+    let commands =
+        commands.replace("busybox", "quorate.test/redis:7.0").replace("while date", "while echo billed");
+    terminal.run(&format!("set -e\n{commands}"));
     terminal.compare(&shown, &space);
+    let logs = || space.said(&["logs", "--selector=app=billing", "--tail=-1"]);
+    eventually("the work goes on", TEST_TIMEOUT, || {
+        logs().lines().filter(|&line| line == "billed").count() > 2
+    });
+    assert!(!logs().contains("command ended"), "{}", logs());
     let voters = || space.get(&["statefulset/leader-quorate-voter"])["spec"].clone();
     let installed: Value = voters();
     terminal.run("helm upgrade leader charts/quorate");
