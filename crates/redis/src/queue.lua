@@ -31,7 +31,7 @@ local function publish(ticket, suffix)
 end
 
 local function is_free()
-  return ACTION ~= 'held' and redis.call('PTTL', KEYS[2]) == -2
+  return redis.call('PTTL', KEYS[2]) == -2
 end
 
 -- Gives the first its turn, or reminds it. The tickets of a process that has ended go at once.
@@ -43,8 +43,12 @@ end
 
 -- Passes over a first that does not take the free lease: it is stopped, or cut off from other voters. It may still ask.
 local function check_on_first(has_waited)
-  if not is_free() then
-    since = 0
+  local is_held_here = not is_free()
+  if is_held_here or ACTION == 'held' then
+    -- Those behind the second hear of no release, so what they have seen may be over.
+    if is_held_here or second() == TICKET then
+      since = 0
+    end
     -- The first may have been killed right after this voter's grant.
     if has_waited then
       call_first()

@@ -138,9 +138,9 @@ impl Turns {
         (slot.load(Ordering::Relaxed) == hash).then(|| self.enter(QueueVisit::Peek))
     }
 
-    /// Enters the queue unless it has. Returns the event for the core.
+    /// Enters the queue behind another holder, unless it has. Returns the event for the core.
     pub(crate) fn wait(&mut self) -> Option<Event> {
-        self.waiter.is_none().then(|| self.enter(QueueVisit::Wait))
+        self.waiter.is_none().then(|| self.enter(QueueVisit::WaitForHolder))
     }
 
     /// Records the latest term if the polls show the lease free. A waiter takes the turn once that has stayed the same

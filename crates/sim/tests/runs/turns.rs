@@ -37,13 +37,17 @@ async fn holder_and_waiters(world: &Arc<World>, limit: usize, waiters: usize) ->
 
 async fn start_waiters(world: &Arc<World>, waiters: usize) {
     for host in 1..=waiters {
-        world.start(host, async |process| {
-            let voters = connect(&process);
-            take_once(&process, lock(&process, &voters)).await;
-            sleep(NEVER).await;
-        });
+        start_waiter(world, host);
         sleep(SECOND / 2).await;
     }
+}
+
+fn start_waiter(world: &Arc<World>, host: usize) {
+    world.start(host, async |process| {
+        let voters = connect(&process);
+        take_once(&process, lock(&process, &voters)).await;
+        sleep(NEVER).await;
+    });
 }
 
 #[test]
@@ -143,10 +147,31 @@ fn waiters_keep_their_order_if_the_holder_lacks_the_voter_of_the_queue() {
     });
 }
 
-/// A first waiter that is stalled costs a check and the grace, however lately the next one has polled.
+#[test]
+fn a_newcomer_does_not_pass_over_the_first_waiter_if_the_holder_lacks_the_voter_of_the_queue() {
+    for patience in 1..8 {
+        run(async |world| {
+            break_links(world, links(0, 0), LinkFault::Reset, NEVER);
+            holder_and_waiters(world, 1, 1).await;
+            // It gives up before it checks on the first waiter again.
+            world.start(2, async move |process| {
+                let voters = connect(&process);
+                timeout(patience * 30 * MS, lock(&process, &voters).take()).await.unwrap_err();
+                sleep(NEVER).await;
+            });
+            sleep(SECOND).await;
+            start_waiter(world, 3);
+            sleep(SECOND).await;
+            let queue = world.redis(0, &["GET", "quorate:{orders}:queue"]);
+            assert_eq!(queue.matches(' ').count(), 2, "{patience}: each has kept its place: {queue}");
+        });
+    }
+}
+
+/// A first waiter that is stalled costs a check and the grace, however lately the others have polled.
 #[test]
 fn a_stalled_waiter_is_passed_over_soon_after_the_release() {
-    for later in 0..8 {
+    for (waiters, later) in [2, 7].into_iter().flat_map(|waiters| (0..8).map(move |later| (waiters, later))) {
         run(async |world| {
             // It does not queue again: as a newcomer it would pass over the first itself.
             let holder = world.start(0, async |process| {
@@ -157,12 +182,12 @@ fn a_stalled_waiter_is_passed_over_soon_after_the_release() {
                 sleep(NEVER).await;
             });
             sleep(JOINED).await;
-            start_waiters(world, 2).await;
+            start_waiters(world, waiters).await;
             Fault::Stall(1).inject(world, NEVER);
             sleep(later * 100 * MS).await;
             holder.shutdown.cancel();
             sleep(400 * MS).await;
-            assert!(holders(world).contains(&2), "{later}");
+            assert!(holders(world).contains(&2), "{waiters} waiters, {later}");
         });
     }
 }
