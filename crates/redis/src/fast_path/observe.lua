@@ -26,7 +26,8 @@ end
 
 local function with_holder(text, lease_key)
   local version, term, ttl, holder, who_at = match(text, '^(%d+) 0 (%d+) (%d+) quorate(:%x+) ()')
-  if not version then
+  -- No ttl has more than six digits, unless the record is damaged.
+  if not version or #ttl > 6 then
     return
   end
   local lease = call('GET', lease_key)

@@ -1,6 +1,7 @@
 //! The simulated voter on real sockets and real clocks, so that tests/voter can compare it with Redis.
 //!
-//! It starts as `redis-server` does. Of the configuration, it reads `port`, `unixsocket` and `dir`.
+//! It starts as `redis-server` does. Of the configuration, it reads `port`, `unixsocket` and `dir`. It handles each
+//! request with and without the script's fast path, and panics if the responses or the stored bytes differ.
 
 use std::path::Path;
 use std::sync::{Arc, Mutex};
@@ -52,7 +53,8 @@ pub fn run(configuration: &Path) -> io::Result<()> {
 
 fn restored() -> Voter {
     let mut rng = Rng::with_seed(quorate_host::clock::now().wall_us);
-    let voter = Voter { wall_clock: || UNIX_EPOCH.elapsed().unwrap(), ..Voter::new(&mut rng) };
+    let mut voter = Voter { wall_clock: || UNIX_EPOCH.elapsed().unwrap(), ..Voter::new(&mut rng) };
+    voter.scripts.compares = true;
     let mut commands = fs::read(SNAPSHOT).unwrap_or_default();
     while let Some(words) = resp::take_command(&mut commands) {
         voter.server.lock().unwrap().keyspace.run(&lower_case(&words[0]), &words[1..]).unwrap();
