@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use futures_util::future::join_all;
 use quorate_library::{Lock, Voters};
+use quorate_redis::slot_name;
 use tokio::time::{sleep, timeout};
 
 use super::{NAME, Waiting, connect, work};
@@ -39,7 +40,7 @@ async fn take_turns(process: &Arc<Process>, voters: &Voters, limit: usize) {
         let cancel_after = if rng.u8(..4) == 0 { draw_ms(&mut rng, 1..3000) } else { NEVER };
         let taking =
             timeout(cancel_after, voters.lock(NAME).identity(process.identity()).limit(limit).take());
-        let waiting = Waiting::new(process, NAME);
+        let waiting: Vec<_> = (0..limit).map(|slot| Waiting::new(process, &slot_name(NAME, slot))).collect();
         let Some(taken) = process.shutdown.run_until_cancelled(taking).await else { return };
         drop(waiting);
         if let Ok(lock) = taken {
