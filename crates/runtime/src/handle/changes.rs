@@ -44,6 +44,8 @@ impl ElectionHandle {
         let claim = Claim::new(term, now.at, now.wall_us, until, self.shared.candidate_info.margins);
         self.shared.claim.store(Some(Arc::new(claim)));
         observations.begin_role(now);
+        // After a release notification, no poll has shown the end of the former leader.
+        (observations.observed, observations.leader_since) = (None, None);
         self.publish(&mut observations, now, ElectionEventKind::Elected, Some(term), Some(why.word()));
         drop(observations);
         self.notify_deadlines();

@@ -96,6 +96,27 @@ fn a_lower_priority_hands_over_a_name_that_it_has_won_while_the_names_differed()
     });
 }
 
+/// No poll has shown the name free in between, so the higher priority is the last leader that it has seen.
+#[test]
+fn a_lower_priority_hands_over_a_name_that_it_has_won_at_a_notification_while_the_names_differed() {
+    let names = |names: &[&str]| names.iter().map(ToString::to_string).collect::<Vec<_>>();
+    run(async |world| {
+        let files = [(); 2].map(|()| watch::Sender::new(names(&[NAME, "other", "old"])));
+        for (host, priority) in [(0, 100), (1, 0)] {
+            world.start(host, |process| elections::set_member(process, priority, files[host].subscribe()));
+            sleep(JOINED).await;
+        }
+        files[1].send_replace(names(&[NAME, "other"]));
+        sleep(SECOND / 2).await;
+        files[0].send_replace(names(&[NAME]));
+        sleep(4 * SECOND).await;
+        assert_eq!(holders(world), [0, 0, 0, 1]);
+        files[0].send_replace(names(&[NAME, "other"]));
+        sleep(TTL).await;
+        assert_eq!(holders(world), [0, 0, 0, 1, 0]);
+    });
+}
+
 #[test]
 fn a_lower_priority_keeps_the_names_that_it_has_won_while_the_higher_one_was_stopped() {
     run(async |world| {
