@@ -12,10 +12,9 @@ use super::voter::PollResult;
 /// A ballot, and what it holds.
 pub(super) struct LeaseHolder {
     pub(super) ballot: Ballot,
-    pub(super) term: Term,
     pub(super) ttl: Option<Duration>,
-    /// The voters that have it in their record.
-    voters: VoterSet,
+    /// The voters that have it in their record, and the term that each stores.
+    terms: Vec<(VoterIndex, Term)>,
     /// The remaining time of its lease keys.
     left: Vec<(VoterIndex, Duration)>,
     /// Its voters that have another client's key in place of the lease key, which hides whether it holds them.
@@ -25,6 +24,10 @@ pub(super) struct LeaseHolder {
 }
 
 impl LeaseHolder {
+    fn voters(&self) -> VoterSet {
+        self.terms.iter().map(|(voter, _)| *voter).collect()
+    }
+
     /// The voters at which its lease key is alive.
     pub(super) fn held(&self) -> VoterSet {
         self.left.iter().map(|(voter, _)| *voter).collect()
@@ -37,9 +40,18 @@ impl LeaseHolder {
         list.at_quorum(left)
     }
 
-    pub(super) fn leader(&self) -> LeaderReport {
+    /// The largest term that a quorum has reached, as candidates see it; without a quorum, the smallest.
+    ///
+    /// A grant that came too late for the election may have an earlier term, and an adopted voter a later one.
+    pub(super) fn term(&self, list: VoterList) -> Term {
+        let terms = self.terms.iter().copied();
+        let reached = list.at_quorum_by_key(terms.clone(), |&term| Reverse(term));
+        reached.or_else(|| terms.map(|(_, term)| term).min()).unwrap_or_default()
+    }
+
+    pub(super) fn leader(&self, list: VoterList) -> LeaderReport {
         let since = self.who.since.clone();
-        LeaderReport { leader: self.who.clone().leading(self.term), since }
+        LeaderReport { leader: self.who.clone().leading(self.term(list)), since }
     }
 }
 
@@ -58,9 +70,8 @@ pub(super) fn holdings(polls: &[PollResult], members: VoterSet) -> Vec<LeaseHold
             let who = HolderInfo::default();
             holdings.push(LeaseHolder {
                 ballot,
-                term: Term::MAX,
                 ttl: None,
-                voters: VoterSet::EMPTY,
+                terms: vec![],
                 left: vec![],
                 hidden: VoterSet::EMPTY,
                 is_released: false,
@@ -69,10 +80,8 @@ pub(super) fn holdings(polls: &[PollResult], members: VoterSet) -> Vec<LeaseHold
             holdings.len() - 1
         });
         let Some(holding) = holdings.get_mut(index) else { continue };
-        // An adopted voter may store a later term, of a failed attempt. Voters that elected the leader store its term.
-        holding.term = holding.term.min(observation.term);
         holding.ttl = holding.ttl.max(observation.ttl);
-        holding.voters.insert(voter);
+        holding.terms.push((voter, observation.term));
         holding.is_released |= observation.seen.released;
         match observation.key {
             _ if observation.seen.released => {}
@@ -108,7 +117,7 @@ pub(super) fn state(
         State::Released
     } else if !held.is_empty() {
         State::Electing
-    } else if list.is_quorum(holding.voters.with(unread)) {
+    } else if list.is_quorum(holding.voters().with(unread)) {
         State::Expired
     } else {
         // A minority that missed a release.

@@ -37,7 +37,7 @@ pub enum State {
     NoQuorum,
 }
 
-/// What the holder wrote about itself, and the largest term that its voters store.
+/// What the holder wrote about itself, and its term.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct LeaderReport {
     /// Its identity, address and term.
@@ -188,12 +188,12 @@ impl Report {
         // A voter that cannot be read, or has a replica in its place, may still hold the lease.
         let unread = those(|one| matches!(one, Condition::Silent | Condition::Replica));
         let holding = holdings(polls, members).into_iter().max_by_key(|holding| {
-            (list.is_quorum(holding.held()), holding.term, holding.held().with(holding.hidden).len())
+            (list.is_quorum(holding.held()), holding.term(list), holding.held().with(holding.hidden).len())
         });
         let state = state(holding.as_ref(), list, answering, unread);
         let is_leading = state == State::Leading;
         let held = holding.as_ref().map_or(VoterSet::EMPTY, LeaseHolder::held);
-        let strongest = holding.as_ref().map(LeaseHolder::leader);
+        let strongest = holding.as_ref().map(|holding| holding.leader(list));
         let leader = strongest.clone().filter(|_| is_leading);
         let ballot = holding.as_ref().map(|holding| holding.ballot).filter(|_| is_leading);
         let classified = polls.iter().zip(&conditions).enumerate();

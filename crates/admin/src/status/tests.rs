@@ -16,6 +16,16 @@ fn a_ballot_that_holds_a_quorum_leads_until_the_qth_largest_ttl_left() {
     assert_eq!((report.margin.may_fail, report.margin.spare, report.voters_held), (Some(1), Some(1), 3));
 }
 
+/// A grant that came too late for the election may have an earlier term, and an adopted voter a later one.
+#[test]
+fn the_term_is_the_leaders_if_one_voter_stores_another() {
+    for term in [100, 102] {
+        let report =
+            observed(&[Observation { term, ..held(1, 1, 9_000) }, held(2, 1, 9_000), held(3, 1, 9_000)]);
+        assert_eq!(report.term, Some(101), "{term}");
+    }
+}
+
 #[test]
 fn a_dead_voter_costs_margin_and_two_of_three_cost_the_verdict() {
     let one_left =
