@@ -169,7 +169,7 @@ inline adopt(c, v, is_high) { take(c, v); store(v, is_high); acks(c) = 0; forget
               (PROMISE == ONE_LEADS || role[c] == verifying || aim(c) && !proved[c]) -> \
        printf("%c confirms candidate %d\n", 'a' + v, c); take(c, v); PUT(acks(c), v); store(v, IS_PICKED(c)); tidy() }
 
-/* Rule 7. Its second way relies on the leader's clock (safety.md, limits): a deposed leader does not use it. */
+/* Rule 7. Its last way relies on the leader's clock (safety.md, limits): a deposed leader does not use it. */
 #define LACKS(c) (role[c] == leading && ASKS(view[c], v) && !IN(held(c), v))
 #define MAY_ADOPT(c) (LACKS(c) && ANSWERS(c))
 #define ADOPTS(c) \
@@ -179,6 +179,8 @@ inline adopt(c, v, is_high) { take(c, v); store(v, is_high); acks(c) = 0; forget
   :: d_step { MAY_ADOPT(c) && proved[c] && IN(aim(c), v) -> \
        printf("candidate %d adopts %c\n", c, 'a' + v); PUT_IF(adopted, v, HAS_NO_DATA); \
        adopt(c, v, 0); tidy() } \
+  :: d_step { MAY_ADOPT(c) && PROMISE == TERMS_GROW && !IN(high, v) && !HAS_NO_DATA -> \
+       printf("candidate %d adopts %c, which has no later term\n", c, 'a' + v); adopt(c, v, 0); tidy() } \
   :: d_step { MAY_ADOPT(c) && HAS_NO_DATA && MAY_RESET(view[c], v) && picked != ELECTED -> \
        printf("candidate %d adopts %c with the outside floor\n", c, 'a' + v); PUT(adopted, v); \
        adopt(c, v, (picked > 0)); tidy() }

@@ -87,6 +87,7 @@
 #define TERM_IN_REST 18
 #define LOST_FOR_PIN 19
 #define LOST_FOR_NOTIFIED 20
+#define TERM_FOR_ADOPT 21
 #ifndef WITHOUT
 #define WITHOUT 0
 #endif
@@ -350,7 +351,9 @@ proctype Link(byte c, v) {
   /* Rule 7. `lead` makes the request an adopt when a round is complete. */
   STEP(MAY_ADOPT)
     printf("%d sees that it lacks %c, and sends confirms\n", c, NAME); send(to_adopt); begin_round() END
-  /* The second way relies on the leader's clock. */
+  STEP(MAY_ADOPT && (V.record || IS_FREE) && (V.term <= C.term || !RULE(TERM_FOR_ADOPT)))
+    printf("%d sends an adopt to %c, which has no later term\n", c, NAME); send(as_adopt) END
+  /* The last way relies on the leader's clock. */
   STEP(MAY_ADOPT && !V.record && (TIMED && !V.has_floor || !RULE(FRESH_CONFIRMS)))
     printf("%d sends an adopt to %c without confirms\n", c, NAME); send(as_adopt) END
   STEP(IS(late) && C.request == as_adopt && IS_SAME && (V.record != held || IS_WATCHED_OUT))

@@ -67,6 +67,9 @@ impl Rules {
                 let AttemptState { target, term, .. } = state.attempts[attempt];
                 self.send_adopt(state, attempt, usize::from(target) - 1, term);
             }
+            Step::SendsAdoptAtOnce(attempt, voter) => {
+                self.send_adopt(state, attempt, voter, state.attempts[attempt].term);
+            }
             Step::SendsAdoptWithFloor(attempt, voter) => {
                 let floor = self.largest_term(state) + 1;
                 self.send_adopt(state, attempt, voter, floor);

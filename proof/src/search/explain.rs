@@ -106,6 +106,9 @@ fn words(rules: &Rules, before: &State, step: Step, after: &State) -> String {
             let target = name(usize::from(before.attempts[attempt].target) - 1);
             format!("leader {} sends {target} an adopt", letter(attempt))
         }
+        Step::SendsAdoptAtOnce(attempt, voter) => {
+            format!("leader {} sends an adopt to {}, which has no later term", letter(attempt), name(voter))
+        }
         Step::SendsAdoptWithFloor(attempt, voter) => {
             format!("leader {} sends {} an adopt with a floor", letter(attempt), name(voter))
         }

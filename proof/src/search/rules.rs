@@ -45,6 +45,8 @@ pub(super) enum Step {
     LeaderSeesAndConfirms(AttemptIndex, usize, usize),
     Renews(AttemptIndex),
     SendsAdopt(AttemptIndex),
+    /// To a voter that has its data, and no later term.
+    SendsAdoptAtOnce(AttemptIndex, usize),
     SendsAdoptWithFloor(AttemptIndex, usize),
     AdoptArrives(AttemptIndex, usize),
 }
@@ -217,6 +219,9 @@ impl Rules {
                 && (is_joining || self.is_eligible(state, other, attempt))
             {
                 steps.push(Step::SendsAdopt(attempt));
+            }
+            if !is_joining && self.view(state, other).term <= now.term {
+                steps.push(Step::SendsAdoptAtOnce(attempt, other));
             }
             // Not by a leader whose clock has stopped: that is a stated limit.
             if is_joining && now.believes {
