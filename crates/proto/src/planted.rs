@@ -58,6 +58,8 @@ bugs! {
     NoQuarantine,
     /// Adopting without fresh confirms.
     AdoptWithoutConfirms,
+    /// Adopting a voter with a later term at once.
+    AdoptOverLaterTerm,
     /// A floor above the terms of one election only.
     FloorOfOneElection,
     /// The same instance after each amnesia.

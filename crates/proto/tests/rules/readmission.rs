@@ -1,6 +1,6 @@
 //! Rule 7.
 
-use quorate_proto::{Bug, Cooldown, Event, GrantTerm, Mutation, Operation, ReleasedRecord, Standing};
+use quorate_proto::{Bug, Cooldown, Event, GrantTerm, Mutation, Operation, ReleasedRecord, Standing, Term};
 
 use super::lab::{Lab, Link, ONE_WAY, TTL};
 use super::only_with;
@@ -97,6 +97,38 @@ fn a_candidate_that_is_elected_by_a_bare_quorum_makes_sure_of_the_rest_before_it
     lab.cut_for_all([0], Link::Cut);
     lab.pass(2 * TTL);
     assert_eq!((lab.leads(1), lab.terms(1).len(), lab.held_by(1)), (true, 1, 2));
+}
+
+/// A leader of three voters that has the second, and has lost the first for good. The third is free, and stores this term.
+fn bare_quorum_without_its_first_voter(planted: Mutation, term: fn(Term) -> Term) -> Lab {
+    let mut lab = Lab::with_standby(3, planted);
+    let Some(holder) = lab.observe(2).seen.holder else { panic!("nobody leads") };
+    lab.cut_for_all([2], Link::Cut);
+    lab.resign(0, Cooldown::ForGood);
+    lab.pass_until(TTL / 5, |lab| lab.leads(1));
+    assert_eq!((lab.leads(1), lab.held_by(1)), (true, 2));
+    lab.cut_for_all([0], Link::Cut);
+    lab.ask_directly(2, Operation::Confirm { ballot: holder, term: term(lab.terms(1)[0]), ttl: TTL });
+    lab.ask_directly(2, Operation::Release { ballot: holder });
+    lab.cut_for_all([2], Link::Up);
+    lab
+}
+
+#[test]
+fn a_leader_that_has_lost_one_of_a_bare_quorum_adopts_a_voter_without_a_later_term() {
+    let mut lab = bare_quorum_without_its_first_voter(Mutation::none(), |term| term - 1);
+    lab.pass(2 * TTL);
+    assert_eq!((lab.leads(1), lab.terms(1).len()), (true, 1));
+}
+
+/// That term may be the one of a newer leadership, which a leader with a stopped clock would not notice otherwise.
+#[test]
+fn a_voter_with_a_later_term_is_not_adopted_without_fresh_confirms() {
+    only_with(Bug::AdoptOverLaterTerm, |planted| {
+        let mut lab = bare_quorum_without_its_first_voter(planted, |term| term + 1);
+        lab.pass(TTL / 2);
+        lab.observe(2).seen.holder == lab.observe(1).seen.holder
+    });
 }
 
 /// The driver releases the remaining voters a little later, one after the other.

@@ -1,6 +1,6 @@
 //! Grants for the voters that an attempt did not need. They compare what was known when it won, so to a voter they are
-//! requests that the network has delayed. Unlike an adopt they need no confirms, which a bare quorum cannot give once
-//! one of its voters is dead.
+//! requests that the network has delayed. Unlike an adopt they need neither a poll nor confirms, which a bare quorum
+//! cannot give once one of its voters is dead.
 
 use std::time::Duration;
 

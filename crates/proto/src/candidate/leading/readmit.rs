@@ -12,7 +12,7 @@ use crate::candidate::wake::Wake;
 use crate::candidate::{floor, inert, list_change};
 use crate::event::VoterIndex;
 use crate::planted::Bug;
-use crate::record::{Standing, Term};
+use crate::record::{Observation, Standing, Term};
 use crate::time::Moment;
 use crate::voter_set::VoterSet;
 
@@ -91,7 +91,7 @@ fn remedy(cx: &Context<'_>, lease: &OwnLease, voter: VoterIndex) -> Option<Remed
         Standing::Member => eligible(cx.voters, voter, now)?,
         Standing::Joining => GrantBasis::of(watch.observation.seen),
     };
-    if is_confirmed {
+    if is_confirmed || has_no_later_term(cx, lease, &watch.observation) {
         return may_adopt.then_some(Remedy::Adopt(basis, lease.term()));
     }
     let takes_outside_floor = watch.observation.standing == Standing::Joining
@@ -103,6 +103,12 @@ fn remedy(cx: &Context<'_>, lease: &OwnLease, voter: VoterIndex) -> Option<Remed
     } else {
         Remedy::ConfirmAfter(watch.since)
     })
+}
+
+/// Whether the voter shows that it has elected no newer leader. That would have left a larger term, or floor.
+fn has_no_later_term(cx: &Context<'_>, lease: &OwnLease, shown: &Observation) -> bool {
+    shown.standing == Standing::Member
+        && (shown.term <= lease.term() || cx.planted().has(Bug::AdoptOverLaterTerm))
 }
 
 /// Whether the leader holds a quorum of voters to which no confirm is under way.
