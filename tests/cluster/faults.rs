@@ -31,6 +31,25 @@ fn number_of(node: &str) -> &'static str {
     if node == "node-1" { "1" } else { "2" }
 }
 
+/// Waits until the next test can have pods on both nodes.
+///
+/// After an outage of the API server the controllers may find a node's heartbeat too old, and taint it. Its kubelet
+/// needs up to a minute to notice that. A node that is Ready therefore counts only after a new heartbeat.
+fn await_nodes(space: &Space) {
+    let heartbeat =
+        |node: &str| space.get(&["lease", node, "--namespace=kube-node-lease"])["spec"]["renewTime"].clone();
+    for node in ["node-1", "node-2"] {
+        let former = heartbeat(node);
+        eventually("a new heartbeat", TEST_TIMEOUT, || heartbeat(node) != former);
+        eventually("the node takes pods again", TEST_TIMEOUT, || {
+            let node = space.get(&["node", node]);
+            let is_ready = |condition: &Value| condition["type"] == "Ready" && condition["status"] == "True";
+            node["status"]["conditions"].as_array().unwrap().iter().any(is_ready)
+                && node["spec"]["taints"].is_null()
+        });
+    }
+}
+
 #[test]
 fn an_api_server_that_is_stopped_is_not_noticed() {
     let Some(ours) = Ours::alone_or_not_tested("the API server stopped") else { return };
@@ -60,6 +79,7 @@ fn an_api_server_that_is_stopped_is_not_noticed() {
     });
     never_noticed(&onlookers.end());
     eventually("it is shown as before", TEST_TIMEOUT, is_shown);
+    await_nodes(&space);
 }
 
 #[test]
@@ -75,7 +95,7 @@ fn a_kubelet_that_is_stopped_is_not_noticed() {
     ours.run(&["stop", &part]);
     said(kubectl().args(["wait", "--for=condition=Ready=Unknown", "node", &node, "--timeout=5m"]));
     drop(undo);
-    said(kubectl().args(["wait", "--for=condition=Ready", "node", &node, "--timeout=5m"]));
+    await_nodes(&space);
     never_noticed(&onlookers.end());
 }
 
@@ -104,7 +124,7 @@ fn the_leader_of_a_node_that_is_cut_off_stops_before_the_next_one_leads() {
     });
     std::thread::sleep(TTL);
     drop(undo);
-    said(kubectl().args(["wait", "--for=condition=Ready", "node/node-2", "--timeout=5m"]));
+    await_nodes(&space);
     let leaders = onlookers.end();
     let [before, after, ..] = &leaders[..] else { panic!("{leaders:?}") };
     println!(
