@@ -6,7 +6,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::try_join;
+use futures_util::future::{FutureExt, try_join};
 use quorate_host::{clock, task};
 use quorate_proto::{ListVersion, Moment, Operation, ServerUse, VoterRequest, VoterResponse};
 
@@ -82,16 +82,17 @@ impl Call<'_> {
     async fn send(&mut self, voter: &Voter, who: &str) -> Outcome {
         let Self { began, timeout, .. } = *self;
         let open = voter.shared().healthy_connection();
-        let connection = match open.filter(|connection| connection.is_prepared_for(&self.request.operation)) {
-            Some(connection) => Arc::clone(&self.connection.insert((connection, began)).0),
+        let open = open.filter(|connection| connection.is_prepared_for(&self.request.operation));
+        let (connection, sent) = match open {
+            Some(connection) => (Arc::clone(&self.connection.insert((connection, began)).0), None),
             None => match timeout::within(began, timeout, Box::pin(self.prepare(voter)).as_mut(), || None)
                 .await?
             {
-                Ok(connection) => connection,
+                Ok(prepared) => prepared,
                 Err(error) => return Ok(Err(error)),
             },
         };
-        let pending = connection.send_request(self.scoped_request(who), timeout);
+        let pending = sent.unwrap_or_else(|| connection.send_request(self.scoped_request(who), timeout));
         let is_queued = matches!(pending, PendingReply::Waiting(_));
         let wait_in_queue = || is_queued.then(|| connection.wait_in_queue(began, timeout))?;
         let shared = voter.shared();
@@ -104,14 +105,31 @@ impl Call<'_> {
         Ok(outcome.map(|(response, ())| response))
     }
 
-    /// Connects, and does what has to come before the operation.
-    async fn prepare(&mut self, voter: &Voter) -> Result<Arc<VoterConnection>, VoterError> {
+    /// Connects, and does what has to come before the operation. Also returns the request if that connection has it already.
+    async fn prepare(
+        &mut self,
+        voter: &Voter,
+    ) -> Result<(Arc<VoterConnection>, Option<PendingReply>), VoterError> {
         self.release_on_suspect(&voter.shared());
+        let early = self.confirm_on_suspect(&voter.shared());
         let connection = voter.connection(self.timeout).await?;
         self.connection = Some((Arc::clone(&connection), clock::now().at));
         let may_be_unused = !lock(&voter.shared().known).has_seen_floor;
         self.is_server_used = connection.prepare(&self.request.operation, may_be_unused).await?;
-        Ok(connection)
+        let sent = early.filter(|(suspect, _)| Arc::ptr_eq(suspect, &connection)).map(|(_, sent)| sent);
+        Ok((connection, sent))
+    }
+
+    /// The connection may only have become slow. To wait for its sign of life first would cost a renewal a second round trip.
+    /// After a silence as long as the timeout nothing is sent, so that confirms do not pile up at a server that hangs.
+    fn confirm_on_suspect(&self, shared: &ConnectedVoter) -> Option<(Arc<VoterConnection>, PendingReply)> {
+        let is_confirm = matches!(self.request.operation, Operation::Confirm { .. });
+        let suspect = shared.connected().filter(|open| {
+            is_confirm && open.liveness.suspect_for().is_some_and(|silence| silence < self.timeout)
+        })?;
+        let mut pending = suspect.send_request(self.scoped_request(""), self.timeout);
+        // The first poll sends it.
+        (&mut pending).now_or_never().is_none().then_some((suspect, pending))
     }
 
     /// A stalled server reads it later, when this process may have ended. A second release does no harm.

@@ -14,6 +14,18 @@ fn responses_that_come_after_the_voter_timeout_still_renew() {
 }
 
 #[test]
+fn the_lease_is_kept_if_a_renewal_is_the_first_request_that_is_slow() {
+    assert_no_loss(&run(async |world| {
+        leader_and_standbys(world, 0).await;
+        sleep(TTL).await;
+        world.network.next_request(links(0, 0), "confirm").await;
+        sleep(1900 * MS).await;
+        break_links(world, Links::ALL, LinkFault::Slow(995 * MS), NEVER);
+        sleep(2 * TTL).await;
+    }));
+}
+
+#[test]
 fn a_renewal_that_waits_on_a_dead_connection_moves_to_a_new_one() {
     assert_no_loss(&run(async |world| {
         leader_and_standbys(world, 0).await;
