@@ -27,7 +27,7 @@ byte sets[SETS];
 #define floored sets[0]          /* has a floor */
 #define adopted sets[1]          /* its age does not matter: it got a record from a leader, or an age by rule C4 */
 #define high sets[2]             /* its floor or record is at least M */
-#define hidden_floor sets[3]     /* without FLOOR_OVER_RECORD only: it has a record that is not high */
+#define hidden_floor sets[3]     /* TERMS_GROW only: it has a record that is not high, and a poll shows only that */
 #define too_late sets[3]         /* LEDGER only: it lost its data after the leader's round was sent */
 #define target sets[4]           /* rule 11: the voter that is to get a floor, in the instance seen */
 #define polled sets[5]           /* rule 11: those that have shown a floor since */
@@ -141,7 +141,7 @@ inline unaim(c, v) { DROP(aim(c), v); proved[c] = proved[c] && aim(c) }
 inline take(c, v) { PUT(held(c), v); DROP(held(1 - c), v); unaim(0, v); unaim(1, v) }
 inline store(v, is_high) {
   PUT_IF(high, v, is_high);
-#if WITHOUT == FLOOR_OVER_RECORD
+#if PROMISE == TERMS_GROW && (EARLIER || WITHOUT == FLOOR_OVER_RECORD)
   if :: is_high -> DROP(hidden_floor, v) :: else -> PUT_IF(hidden_floor, v, !IN(high, v)) fi
 #endif
 }
@@ -158,7 +158,7 @@ inline adopt(c, v, is_high) { take(c, v); store(v, is_high); acks(c) = 0; forget
 /* Other attempts that get a high term are left out: they keep the promise, and only spread high numbers. */
 #define GRANTS(c) \
   :: d_step { role[c] == granting && ANSWERS(c) && HELPS(held(c), FOR_LEASES(view[c]), v) && ELIGIBLE(c, v) && \
-              (IS_PICKED(c) || !IN(high & ~hidden_floor, v)) -> \
+              (IS_PICKED(c) || !IN(high, v) || WITHOUT == FLOOR_OVER_RECORD && IN(hidden_floor, v)) -> \
        printf("%c grants to candidate %d\n", 'a' + v, c); take(c, v); store(v, 0); tidy() }
 
 /* For ONE_LEADS a leader may adopt an eligible voter without proof, in the step that confirms it. */
@@ -179,7 +179,7 @@ inline adopt(c, v, is_high) { take(c, v); store(v, is_high); acks(c) = 0; forget
   :: d_step { MAY_ADOPT(c) && proved[c] && IN(aim(c), v) -> \
        printf("candidate %d adopts %c\n", c, 'a' + v); PUT_IF(adopted, v, HAS_NO_DATA); \
        adopt(c, v, 0); tidy() } \
-  :: d_step { MAY_ADOPT(c) && PROMISE == TERMS_GROW && !IN(high, v) && !HAS_NO_DATA -> \
+  :: d_step { MAY_ADOPT(c) && PROMISE == TERMS_GROW && !IN(high & ~hidden_floor, v) && !HAS_NO_DATA -> \
        printf("candidate %d adopts %c, which has no later term\n", c, 'a' + v); adopt(c, v, 0); tidy() } \
   :: d_step { MAY_ADOPT(c) && HAS_NO_DATA && MAY_RESET(view[c], v) && picked != ELECTED -> \
        printf("candidate %d adopts %c with the outside floor\n", c, 'a' + v); PUT(adopted, v); \

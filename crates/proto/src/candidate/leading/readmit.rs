@@ -105,7 +105,8 @@ fn remedy(cx: &Context<'_>, lease: &OwnLease, voter: VoterIndex) -> Option<Remed
     })
 }
 
-/// Whether the voter shows that it has elected no newer leader. That would have left a larger term, or floor.
+/// Whether the voter shows that it has elected no newer leader. That would have left a larger term in its record,
+/// or in what it shows in place of a record that is gone.
 fn has_no_later_term(cx: &Context<'_>, lease: &OwnLease, shown: &Observation) -> bool {
     shown.standing == Standing::Member
         && (shown.term <= lease.term() || cx.planted().has(Bug::AdoptOverLaterTerm))
