@@ -67,7 +67,7 @@ fn a_candidate_that_knows_the_voters_leads_a_new_name_within_two_round_trips_and
 fn a_lock_outlasts_voters_that_die_right_after_they_granted_it() {
     for voters in [3, 5] {
         let mut lab = Lab::with_leader(voters, 2, Mutation::none());
-        // After other locks a poll shows another version than the expected one, so an adopt needs new confirms.
+        // After other locks a poll shows another version than the expected one.
         let [other, _] = other_names();
         (0..voters).for_each(|voter| come_and_go(&mut lab, &other, voter));
         lab.start_expecting_free(1, "new");

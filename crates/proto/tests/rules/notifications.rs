@@ -82,7 +82,7 @@ fn a_notification_about_what_has_been_seen_already_predicts_nothing() {
     assert_eq!(lab.count_asked(since, |_, _, op| matches!(op, Operation::Grant { .. })), 0);
 }
 
-/// A leader adopts a voter only over a version that it received itself before q fresh confirms (rule 7).
+/// A leader adopts a voter only over a version that it received itself (rule 7).
 #[test]
 fn a_leader_adopts_nothing_on_the_word_of_a_notification() {
     let mut lab = Lab::with_standby(5, Mutation::none());

@@ -90,6 +90,8 @@ fn a_candidate_that_is_elected_by_a_bare_quorum_makes_sure_of_the_rest_before_it
     lab.resign(0, Cooldown::ForGood);
     lab.pass_until(TTL / 10, |lab| lab.leads(1));
     assert_eq!((lab.leads(1), lab.held_by(1)), (true, 2));
+    // With a later term, the adopt needs fresh confirms.
+    lab.ask_directly(2, Operation::Confirm { ballot: holder, term: lab.terms(1)[0] + 1, ttl: TTL });
     lab.ask_directly(2, Operation::Release { ballot: holder });
     let released = Some(ReleasedRecord { holder, version: lab.observe(2).seen.version });
     lab.send_event(1, Event::ReleaseNotification { voter: 2, released });
