@@ -81,6 +81,23 @@ fn given_flags_win_and_each_workload_keeps_its_own_settings() {
 }
 
 #[test]
+fn the_command_of_one_container_is_not_given_to_another() {
+    let (once, _) =
+        injected(&workload("billing", "Deployment"), "--release=leader|--container=work|--command=work");
+    let output = inject(once.to_string().as_bytes(), &["--reuse-values", "--container=other"]);
+    assert!(!output.status.success() && reported(&output).contains("--command"), "{}", reported(&output));
+}
+
+#[test]
+fn a_renamed_copy_does_not_pass_for_the_original() {
+    let (mut copy, _) =
+        injected(&workload("billing", "Deployment"), "--release=leader|--container=work|--command=work");
+    copy["metadata"]["name"] = "copy".into();
+    let (copy, _) = injected(&copy, "--reuse-values");
+    assert!(copy.to_string().contains("--workload=$(POD_NAMESPACE)/deployment/copy"), "{copy}");
+}
+
+#[test]
 fn what_the_api_server_fills_in_is_not_a_setting() {
     let flags = "--release=leader|--container=work|--command=work";
     let (mut once, _) = injected(&workload("billing", "Deployment"), flags);

@@ -39,7 +39,10 @@ pub(crate) fn settings(workload: &Workload, object: &Value) -> Option<Settings> 
     let words = injected.options();
     let derived = derived_options(workload, &original, &settings)?;
     let later_words = words[surely_derived(&words)..].iter();
-    settings.options = later_words.filter(|word| !derived.contains(word)).cloned().collect();
+    // The workload may have got another name since.
+    let former_name = format!("--workload={}", record.election);
+    settings.options =
+        later_words.filter(|word| !derived.contains(word) && **word != former_name).cloned().collect();
 
     let is_left_out = |is_meant: fn(&str) -> bool| {
         let has =

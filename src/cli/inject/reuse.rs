@@ -89,7 +89,8 @@ impl InjectArguments {
         if self.container.is_empty() {
             self.container.clone_from(&earlier.containers);
         }
-        if self.command.is_none() && !earlier.command.is_empty() {
+        let is_same_container = earlier.containers.is_empty() || self.container == earlier.containers;
+        if self.command.is_none() && is_same_container && !earlier.command.is_empty() {
             self.command = Some(Words(earlier.command.clone()));
         }
     }
