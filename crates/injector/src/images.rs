@@ -40,6 +40,14 @@ pub(crate) struct Images {
     pub(crate) pull_secrets: PullSecrets,
 }
 
+/// Why the registries give no command, with the remedy.
+enum ReadError {
+    /// The image cannot be read.
+    Unread(String),
+    /// It was read, so what another pod has from its tag is out of date.
+    Unfit(String),
+}
+
 impl Images {
     /// The error has cause and remedy. A warning says if the answer is that of another pod.
     pub(crate) async fn find<'a>(
@@ -53,11 +61,15 @@ impl Images {
         let read = if turn.begin_wait(&namespace.registry_waits) {
             self.read(&namespace.name, pod, image).await
         } else {
-            Err(format!(
+            Err(ReadError::Unread(format!(
                 "too many pods of this namespace wait for registries. Wait for those, or give {GIVE_COMMAND}"
-            ))
+            )))
         };
-        let Err(problem) = read else { return read };
+        let problem = match read {
+            Ok(config) => return Ok(config),
+            Err(ReadError::Unfit(problem)) => return Err(problem),
+            Err(ReadError::Unread(problem)) => problem,
+        };
         let Some((sibling, config)) = of_sibling(namespace, pod, image).await else { return Err(problem) };
         warnings.push(format!(
             "the command is that of the pod {sibling}, because {image} cannot be read: {problem}"
@@ -66,11 +78,10 @@ impl Images {
     }
 
     /// The error also says which of the pod's pull secrets were not used.
-    async fn read(&self, namespace: &str, pod: &Value, image: &str) -> Result<ImageConfig, String> {
-        let registries = self
-            .registries
-            .as_ref()
-            .ok_or_else(|| format!("the value injector.registry.enabled is false. Give {GIVE_COMMAND}"))?;
+    async fn read(&self, namespace: &str, pod: &Value, image: &str) -> Result<ImageConfig, ReadError> {
+        let registries = self.registries.as_ref().ok_or_else(|| {
+            ReadError::Unread(format!("the value injector.registry.enabled is false. Give {GIVE_COMMAND}"))
+        })?;
         let mut credentials = Credentials::default();
         let mut unused = Vec::new();
         let references = pod["spec"]["imagePullSecrets"].as_array().into_iter().flatten();
@@ -81,10 +92,13 @@ impl Images {
                 unused.push(format!("; the pull secret {name} was not used, because {cause}"));
             }
         }
-        registries
-            .read(image, &credentials)
-            .await
-            .map_err(|error| format!("{error}{}. {} {GIVE_COMMAND}", unused.concat(), remedy(&error)))
+        registries.read(image, &credentials).await.map_err(|error| {
+            let problem = format!("{error}{}. {} {GIVE_COMMAND}", unused.concat(), remedy(&error));
+            match error {
+                Error::NotForLinux | Error::PlatformsDiffer(..) => ReadError::Unfit(problem),
+                _ => ReadError::Unread(problem),
+            }
+        })
     }
 
     async fn add_login(

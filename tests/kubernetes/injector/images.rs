@@ -50,6 +50,41 @@ fn the_command_comes_from_a_mirror_and_after_a_restart_without_that_from_a_sibli
     assert!(refusal.contains("injector.registry.mirrors"), "{refusal}");
 }
 
+#[test]
+fn a_sibling_gives_the_command_of_a_deleted_tag_but_not_of_one_that_has_moved() {
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    let port = ReservedPort::new().unwrap();
+    let empty_registry = || {
+        runtime.block_on(Registry::start(RegistryOptions {
+            address: Some(port.address()),
+            ..RegistryOptions::default()
+        }))
+    };
+    let image = |program: &str| Image::new(json!({"Entrypoint": [program]}));
+    let pod = |name: &str| pod_with(&format!("{}/shop:{name}", port.address()));
+    let installation = Installation::new("tags", &[]);
+    let registry = empty_registry();
+    let replica = installation.start(&[]);
+    for tag in ["deleted", "moved"] {
+        registry.push(&format!("shop:{tag}"), &image("/shop"));
+        let mut sibling = pod(tag);
+        sibling["metadata"]["name"] = tag.into();
+        installation.create(&sibling).unwrap();
+    }
+    drop((registry, replica));
+
+    let registry = empty_registry();
+    registry.push_index("shop:moved", &[image("/one"), image("/other").on("linux/arm64")]);
+    let _replica = installation.start(&[]);
+    let admitted = installation.try_pod(&pod("deleted")).unwrap().to_string();
+    assert!(
+        admitted.contains(r#""--","/shop"]"#) && admitted.contains("does not have the image"),
+        "{admitted}"
+    );
+    let refusal = installation.try_pod(&pod("moved")).unwrap_err();
+    assert!(refusal.contains("the digest of one platform"), "{refusal}");
+}
+
 /// The reviews go to the injector directly, because the API server would send them only as fast as kubectl starts.
 #[test]
 fn pods_that_wait_for_a_hung_registry_leave_their_turns_to_others() {
