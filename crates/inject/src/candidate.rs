@@ -118,7 +118,8 @@ fn warn_of_sharing(parts: &Parts, record: &Record, report: &mut Report) {
     if !has_namespace && !parts.settings.is_election_shared {
         report.warn(format!(
             "all workloads that name the election {name} on these voters have one leader, also across namespaces. If \
-             that is meant, give --shared-election. Otherwise name it '$(POD_NAMESPACE)/{}'",
+             that is meant, give --shared-election. Otherwise name it '$(POD_NAMESPACE)/{}', after you have stopped \
+             any pods that run",
             name.trim_start_matches('/')
         ));
     }

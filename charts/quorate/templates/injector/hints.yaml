@@ -71,7 +71,8 @@ spec:
         ['quorate.dev/election', 'quorate.dev/options'].exists(key, string(variables.annotations[?key].orValue('')).contains('$(POD_NAMESPACE)'))
       messageExpression: >-
         'all workloads that name the election ' + variables.elections[0] + ' have one leader, also across namespaces. If that is ' +
-        'meant, add the annotation quorate.dev/shared-election: "true". Otherwise name it $(POD_NAMESPACE)/' + variables.elections[0]
+        'meant, add the annotation quorate.dev/shared-election: "true". Otherwise name it $(POD_NAMESPACE)/' + variables.elections[0] +
+        ', after you have stopped any pods that run'
     {{- end }}
     - expression: "!variables.keepsOldPods || variables.elections[0] in ['', variables.elections[1]]"
       messageExpression: >-
