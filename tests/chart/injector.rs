@@ -114,6 +114,8 @@ fn values_with_which_no_labelled_pod_would_start_are_refused() {
         ("image.tag=0.1.0", "take the image"),
         ("injector.hostNetwork=true", "set injector.port"),
         ("injector.registry.mirrors={mirror.test}", "write REGISTRY=HOST"),
+        ("injector.registry.mirrors={docker.io=mirror}", "a dot or a port"),
+        ("injector.registry.allowed={registry.test/team}", "without a path"),
     ] {
         let refusal =
             template("helm-4", &chart(), &[&BUNDLED_VOTERS[..], &[ENABLED, "--set", value]].concat())

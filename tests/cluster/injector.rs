@@ -98,6 +98,11 @@ fn by_the_page_one_release_makes_singletons_of_labelled_workloads_in_two_namespa
     page_and_notes_list_all_elections(&terminal);
     terminal.compare(&Shown::on("cluster.md", "all"), &billing);
 
+    let mut without_values =
+        terminal.command("helm upgrade leader charts/quorate -n quorate --set replicas=0");
+    let refusal = words(&without_values.output().unwrap());
+    assert!(refusal.contains("would remove the injector"), "{refusal}");
+
     terminal.run("kubectl -n quorate scale deployment/leader-quorate-injector --replicas=0");
     eventually("no injector is left", TEST_TIMEOUT, || {
         release.get(&["pods", "--selector=app.kubernetes.io/component=injector"])["items"] == json!([])

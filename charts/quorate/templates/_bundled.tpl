@@ -27,14 +27,16 @@ the chart cannot see the cluster
 {{- else if $installed -}}
 {{- /* During a change of voters the new list is the last. */ -}}
 {{- $present := get $installed "quorate.dev/voters" | splitList " > " | last -}}
-{{- if contains (printf "//%s-0.%s-voters.%s.svc:" (include "quorate.voterName" .) $full $namespace) $present -}}
+{{- if not (contains (printf "//%s-0.%s-voters.%s.svc:" (include "quorate.voterName" .) $full $namespace) $present) -}}
+the release has voters of your own
+{{- else if and (not (include "quorate.hasInjector" .)) (lookup "v1" "Service" $namespace (include "quorate.injectorName" .)) -}}
+this upgrade would remove the injector. If you have forgotten the values of the release, give --reuse-values instead
+{{- else -}}
 {{- $former := append (get $installed "quorate.dev/namespaces" | splitList " ") $namespace -}}
 {{- range $former }}{{ $served = without $served . }}{{ end -}}
 {{- include "quorate.podOfEarlierRelease" (list . $served) -}}
-{{- else -}}
-the release has voters of your own
 {{- end -}}
-{{- else if or .Values.formerVoters .Values.auth.existingSecret .Values.tls.existingSecret -}}
+{{- else if or .Values.formerVoters .Values.cluster .Values.auth.existingSecret .Values.tls.existingSecret -}}
 other values are for voters of your own
 {{- else if not .Release.IsInstall -}}
 this is an upgrade, and the release has no bundled voters
@@ -50,7 +52,7 @@ release does not serve yet. */}}
 {{- $found := "" -}}
 {{- range $space := last . -}}
 {{- range (include "quorate.seenIn" (list $root $space) | fromJson).pods -}}
-{{- if and (eq (dig "labels" "quorate.dev/release" "" .metadata) $root.Release.Name) (eq (toString .status.phase) "Running") -}}
+{{- if and (eq (dig "labels" "quorate.dev/release" "" .metadata) $root.Release.Name) (not (has (toString .status.phase) (list "Succeeded" "Failed"))) -}}
 {{- $found = printf "the Pod %s/%s still has the voters of an earlier release of this name" $space .metadata.name -}}
 {{- end -}}
 {{- end -}}

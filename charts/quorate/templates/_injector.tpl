@@ -93,9 +93,16 @@ matchExpressions:
 {{- fail (printf "quorate: the injector of the image 0.2.0 would not start with injector.registry.mirrors or allowed: take the image %s" .Chart.AppVersion) -}}
 {{- end -}}
 {{- $registry := include "quorate.hasInjector" . | empty | ternary dict (default dict (.Values.injector).registry) -}}
+{{- range include "quorate.listed" $registry.allowed | fromJsonArray -}}
+{{- if not (regexMatch `(?i)^(https?://)?[\w.*-]+(:[0-9]+)?/*$` (trim .)) -}}
+{{- fail (printf "quorate: injector.registry.allowed has %q: write HOST[:PORT], without a path" .) -}}
+{{- end -}}
+{{- end -}}
+{{- /* As in the name of an image, a host has a dot or a port. */ -}}
+{{- $host := `(https://)?(localhost|[\w.-]+:[0-9]+|[\w-]+\.[\w.-]+)` -}}
 {{- range include "quorate.listed" $registry.mirrors | fromJsonArray -}}
-{{- if not (regexMatch `^(https://)?[^=/]+/?=(https://)?[^=/:]+(:[0-9]+)?(/[^=]*)?$` .) -}}
-{{- fail (printf "quorate: injector.registry.mirrors has %q: write REGISTRY=HOST[:PORT][/PATH]. List a mirror without TLS in injector.registry.insecure, too" .) -}}
+{{- if not (regexMatch (printf `(?i)^(\*|_default|%s/?) *= *%s(/[\w./-]*)?$` $host $host) (trim .)) -}}
+{{- fail (printf "quorate: injector.registry.mirrors has %q: write REGISTRY=HOST[:PORT][/PATH], with a dot or a port in each host. List a mirror without TLS in injector.registry.insecure, too" .) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
