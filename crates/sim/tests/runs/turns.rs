@@ -149,21 +149,21 @@ fn waiters_keep_their_order_if_the_holder_lacks_the_voter_of_the_queue() {
 
 #[test]
 fn a_newcomer_does_not_pass_over_the_first_waiter_if_the_holder_lacks_the_voter_of_the_queue() {
-    for patience in 1..8 {
+    for max_wait in 1..8 {
         run(async |world| {
             break_links(world, links(0, 0), LinkFault::Reset, NEVER);
             holder_and_waiters(world, 1, 1).await;
             // It gives up before it checks on the first waiter again.
             world.start(2, async move |process| {
                 let voters = connect(&process);
-                timeout(patience * 30 * MS, lock(&process, &voters).take()).await.unwrap_err();
+                timeout(max_wait * 30 * MS, lock(&process, &voters).take()).await.unwrap_err();
                 sleep(NEVER).await;
             });
             sleep(SECOND).await;
             start_waiter(world, 3);
             sleep(SECOND).await;
             let queue = world.redis(0, &["GET", "quorate:{orders}:queue"]);
-            assert_eq!(queue.matches(' ').count(), 2, "{patience}: each has kept its place: {queue}");
+            assert_eq!(queue.matches(' ').count(), 2, "{max_wait}: each has kept its place: {queue}");
         });
     }
 }
