@@ -54,7 +54,7 @@ pub(crate) fn allow_unready_pods(
     }
     report.warn(
         "only one pod is ever Ready: `kubectl rollout status` and `helm --wait` may time out, and a \
-         PodDisruptionBudget for these pods blocks drains",
+         PodDisruptionBudget for these pods blocks drains. If that matters, give --traffic leader instead",
     );
     let spec = fields::mapping(object, &["spec"])?;
     for (key, value) in changes {

@@ -49,7 +49,10 @@ fn kubectl_warns_of_one_replica_and_of_an_election_that_is_shared_or_changed_by_
 
     let mut unlabelled = workload("Deployment", "b");
     unlabelled["spec"]["template"]["metadata"]["labels"] = json!({"app": "b"});
-    for object in [&plain, &unlabelled] {
+    let with_options = |options: &str| {
+        with_annotations(workload("Deployment", "c"), json!({"quorate.dev/options": options}))
+    };
+    for object in [&plain, &unlabelled, &with_options("--key-prefix one")] {
         installation.create(object).unwrap();
         let name = object["metadata"]["name"].as_str().unwrap();
         eventually("it has pods", || installation.get(&["deployment", name])["status"]["replicas"] == 2);
@@ -61,6 +64,10 @@ fn kubectl_warns_of_one_replica_and_of_an_election_that_is_shared_or_changed_by_
             .contains(&format!("are in the election {}/deployment/a, so", installation.space.name))
     );
     assert!(replaced(&workload("Deployment", "b")).contains("the pods that run have no candidate"));
+    for options in ["--key-prefix other", "--ttl 9s"] {
+        assert!(replaced(&with_options(options)).contains("have another key prefix"), "{options}");
+    }
+    assert_eq!(replaced(&with_options("--key-prefix='one' --ttl 9s")), "");
     let mut filter = Command::new(env!("CARGO_BIN_EXE_quorate"));
     let filtered = with_input(filter.args(["inject", "--release=leader"]), &plain.to_string()).stdout;
     other["spec"]["strategy"] = json!({"type": "Recreate"});

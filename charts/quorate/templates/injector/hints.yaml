@@ -51,6 +51,14 @@ spec:
         string(marks[1][?'quorate.dev/election'].orValue('')).trim() != '' ? string(marks[1]['quorate.dev/election']).trim() :
         '$(POD_NAMESPACE)/' + request.kind.kind.lowerAscii() + '/' + request.name
         ).map(name, name.replace('$(POD_NAMESPACE)', request.namespace))
+    # The same for the key prefix. Empty if the options give none.
+    - name: keyPrefixes
+      expression: >-
+        variables.metadata.map(one, one.?annotations.orValue({})).map(marks,
+        'quorate.dev/injected' in marks ?
+        string(marks['quorate.dev/injected']).find('with the key prefix [^"]*') :
+        string(marks[?'quorate.dev/options'].orValue('')).replace('"', '').replace("'", '').find(r'--key-prefix[=\s]+\S+')
+        ).map(words, words.find(r'[^=\s]+$'))
     # The filter has its own warnings.
     - name: needsAdvice
       expression: >-
@@ -74,9 +82,12 @@ spec:
         'meant, add the annotation quorate.dev/shared-election: "true". Otherwise name it $(POD_NAMESPACE)/' + variables.elections[0] +
         ', after you have stopped any pods that run'
     {{- end }}
-    - expression: "!variables.keepsOldPods || variables.elections[0] in ['', variables.elections[1]]"
+    - expression: >-
+        !variables.keepsOldPods || variables.elections[0] == '' ||
+        variables.elections[0] == variables.elections[1] && variables.keyPrefixes[0] == variables.keyPrefixes[1]
       messageExpression: >-
-        'the pods that run ' + (variables.elections[1] == '' ? 'have no candidate' : 'are in the election ' + variables.elections[1]) +
+        'the pods that run ' + (variables.elections[1] == '' ? 'have no candidate' :
+        variables.elections[0] == variables.elections[1] ? 'have another key prefix' : 'are in the election ' + variables.elections[1]) +
         ', so during this rollout they work on, next to the new leader. To avoid that, first scale the workload to 0, and wait ' +
         'until its pods are gone'
     - expression: "!variables.needsAdvice || variables.spec.?replicas.orValue(0) != 1"
