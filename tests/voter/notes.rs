@@ -125,6 +125,24 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
+    async fn a_request_is_not_replaced_by_an_earlier_one(version) {
+        let rig = Rig::new(version);
+        let keys = [rig.scope.notes(NotesAbout::Prefix, "present").with_retention(Retention::Requests)];
+        let [earlier, later] = [r#"{"number":1800000000000001}"#, r#"{"number":1800000000000002}"#];
+        for (stored, given, kept) in [
+            (later, earlier, later),
+            (earlier, later, later),
+            ("damaged", earlier, earlier),
+            (r#"{"number":1e30}"#, earlier, earlier),
+        ] {
+            let notes = ["", stored, given].map(|text| note("pause", text, Duration::from_hours(1)));
+            let read = rig.voter.notes(&keys, &notes, None, TEST_TIMEOUT).await.unwrap();
+            assert_eq!(read[0][0].text, kept, "{given} after {stored}");
+        }
+    }
+}
+
+on_real_and_simulated! {
     async fn the_history_has_the_newest_hundred_and_the_last_of_each_election(version) {
         let rig = Rig::new(version);
         let entry = |term: usize, election: &str| note(&format!("{term} {election}"), "x", Duration::from_hours(1));

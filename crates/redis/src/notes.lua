@@ -48,6 +48,24 @@ local function has_ended(request)
     and (fields.wish == cjson.null or request[3] - (tonumber(fields.outlives_ms) or 0) <= now)
 end
 
+-- nil if the request has no number that can be compared exactly.
+local function number_of(text)
+  local is_readable, fields = pcall(cjson.decode, text)
+  local number = is_readable and type(fields) == 'table' and fields.number
+  return type(number) == 'number' and number < 2 ^ 53 and number or nil
+end
+
+-- Candidates copy the requests that a voter has lacked, and such a copy may arrive after the next request.
+local function is_outdated(requests, name, text)
+  for _, request in ipairs(requests) do
+    if request[1] == name then
+      local stored, given = number_of(request[2]), number_of(text)
+      return stored and given and given < stored
+    end
+  end
+  return false
+end
+
 -- Which notes stay, for each `Retention` of notes.rs. Each gets them with the newest first.
 local retain = {}
 
@@ -106,7 +124,9 @@ local kinds, at = {}, 3
 for index, key in ipairs(KEYS) do
   local notes, count = read(key), tonumber(ARGV[at + 1])
   for name = at + 2, at + 1 + 3 * count, 3 do
-    notes = written(notes, ARGV[name], ARGV[name + 1], tonumber(ARGV[name + 2]))
+    if ARGV[at] ~= 'requests' or not is_outdated(notes, ARGV[name], ARGV[name + 1]) then
+      notes = written(notes, ARGV[name], ARGV[name + 1], tonumber(ARGV[name + 2]))
+    end
   end
   if count > 0 then
     notes = retain[ARGV[at]](notes)

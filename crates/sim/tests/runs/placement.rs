@@ -27,6 +27,31 @@ fn a_switchover_survives_a_failed_first_attempt() {
     });
 }
 
+/// A candidate gives a voter the requests that it lacked at the last read. That write may arrive much later.
+#[test]
+fn a_late_copy_of_an_ended_request_does_not_replace_the_next_one() {
+    run(async |world| {
+        let stored = || world.redis(0, &["GET", "quorate:memory:notes:wishes"]);
+        leader_and_standbys(world, 0).await;
+        command(world, |process| operator::pause(process, 6 * TTL)).await;
+        command(world, operator::resume).await;
+        sleep(SECOND).await;
+        break_links(world, links(0, 2), LinkFault::ResponsesHeld, NEVER);
+        world.redis(0, &["DEL", "quorate:memory:notes:wishes"]);
+        world.redis(0, &["PUBLISH", "quorate:{}:hint", "notes"]);
+        // The copy follows when the silent voter has timed out.
+        sleep(100 * MS).await;
+        break_links(world, links(0, 0), LinkFault::RequestsHeld, SECOND);
+        sleep(600 * MS).await;
+        world.start(OPERATOR, |process| operator::pause(process, 6 * TTL));
+        sleep(200 * MS).await;
+        for _ in 0..1000 {
+            assert!(stored().contains(r#"wish\":{"#), "{}", stored());
+            sleep(MS).await;
+        }
+    });
+}
+
 #[test]
 fn a_new_name_goes_to_the_highest_priority_whichever_site_reads_it_first() {
     // Only after a long delay the other site stands in.
