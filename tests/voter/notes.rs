@@ -129,7 +129,10 @@ on_real_and_simulated! {
         let rig = Rig::new(version);
         let keys = [rig.scope.notes(NotesAbout::Prefix, "present").with_retention(Retention::Requests)];
         let [earlier, later] = [r#"{"number":1800000000000001}"#, r#"{"number":1800000000000002}"#];
+        let [end, request] = [r#"{"number":7,"wish":null}"#, r#"{"number":7,"wish":{}}"#];
         for (stored, given, kept) in [
+            (request, end, request),
+            (end, request, request),
             (later, earlier, later),
             (earlier, later, later),
             ("damaged", earlier, earlier),

@@ -193,7 +193,8 @@ impl VoterError {
     }
 
     /// With the problem of this case, in place of that of the kind.
-    pub(super) fn with_problem(self, problem: &str) -> Self {
+    #[must_use]
+    pub fn with_problem(self, problem: &str) -> Self {
         Self { problem: Some(problem.into()), ..self }
     }
 

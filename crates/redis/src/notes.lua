@@ -48,19 +48,23 @@ local function has_ended(request)
     and (fields.wish == cjson.null or request[3] - (tonumber(fields.outlives_ms) or 0) <= now)
 end
 
--- nil if the request has no number that can be compared exactly.
+-- nil if the request has no number that can be compared exactly. Then whether it only ends the one before.
 local function number_of(text)
   local is_readable, fields = pcall(cjson.decode, text)
   local number = is_readable and type(fields) == 'table' and fields.number
-  return type(number) == 'number' and number < 2 ^ 53 and number or nil
+  if type(number) == 'number' and number < 2 ^ 53 then
+    return number, fields.wish == cjson.null
+  end
 end
 
 -- Candidates copy the requests that a voter has lacked, and such a copy may arrive after the next request.
 local function is_outdated(requests, name, text)
   for _, request in ipairs(requests) do
     if request[1] == name then
-      local stored, given = number_of(request[2]), number_of(text)
-      return stored and given and given < stored
+      local stored, is_stored_end = number_of(request[2])
+      local given, is_given_end = number_of(text)
+      -- From a host whose clock is behind, a request has the same number as the end of the one before.
+      return stored and given and (given < stored or given == stored and is_given_end and not is_stored_end)
     end
   end
   return false

@@ -303,7 +303,12 @@ impl NoteStore {
     pub async fn publish(&self, note: &Note) -> Vec<(String, VoterError)> {
         let written = self.exchange_with_all(&[NoteKind::Requests], slice::from_ref(note), true).await;
         let names = self.places.iter().map(|place| place.voter.name().to_owned());
-        names.zip(written).filter_map(|(name, written)| Some((name, written.err()?))).collect()
+        let failure = |written: Kinds| match written {
+            Ok(kinds) => OperatorRequests::is_overruled(note, &kinds.concat())
+                .then(|| VoterError::new(VoterErrorKind::Other).with_problem("has a newer request")),
+            Err(error) => Some(error),
+        };
+        names.zip(written).filter_map(|(name, written)| Some((name, failure(written)?))).collect()
     }
 
     /// Names this set in the list of sets, where commands look for the candidates of one of its elections.

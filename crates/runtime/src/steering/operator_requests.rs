@@ -138,6 +138,16 @@ impl OperatorRequests {
             .is_some_and(|known| notes.iter().any(|note| note.name == name && note.text == known.text))
     }
 
+    /// Whether `note` was to end a request, and a voter has a newer one in force among its notes instead.
+    pub(super) fn is_overruled(note: &Note, stored: &[Note]) -> bool {
+        let has_request = |notes: &[Note]| {
+            let mut requests = Self::default();
+            requests.learn(Moment::default(), notes);
+            requests.is_in_force(&note.name, Moment::default())
+        };
+        !has_request(std::slice::from_ref(note)) && has_request(stored)
+    }
+
     /// Whether the election would be paused after these notes were added.
     pub(super) fn is_paused_with(&self, notes: &[Note], election: &str, now: Moment) -> bool {
         let names = [pause_of(None), pause_of(Some(election))];

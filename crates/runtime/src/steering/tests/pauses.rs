@@ -152,3 +152,17 @@ fn a_leader_without_a_current_roster_hands_over_after_the_full_notice_of_a_pause
     assert!(!leader.hands_over(Leader::MAX_NOTICE - 1, 2));
     assert!(leader.hands_over(Leader::MAX_NOTICE + 1, 2));
 }
+
+#[test]
+fn the_end_of_a_pause_fails_if_a_newer_pause_has_overtaken_it() {
+    let servers = Servers::experienced(3, TTL);
+    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
+        let node = node(&servers.urls());
+        let note_store = note_store(&node, TEST_TIMEOUT);
+        let end = || OperatorRequests::default().to_resume(clock::now(), Some("orders"));
+        let overtaken = end();
+        publish_pause(&node).await;
+        assert_eq!(note_store.publish(&overtaken).await.len(), 3);
+        assert!(note_store.publish(&end()).await.is_empty());
+    });
+}
