@@ -18,7 +18,7 @@ async fn try_to_write(
     note: Option<&Note>,
 ) -> Result<Vec<Vec<Note>>, VoterError> {
     let notes = note.map_or(&[][..], std::slice::from_ref);
-    rig.voter.notes(&[rig.scope.notes(info, "present")], notes, None, TEST_TIMEOUT).await
+    rig.voter.notes(&[rig.scope.notes(info, "present")], notes, TEST_TIMEOUT).await
 }
 
 async fn write(rig: &Rig, info: NotesAbout, note: Option<&Note>) -> Vec<(String, String)> {
@@ -89,25 +89,26 @@ on_real_and_simulated! {
         let minute = Duration::from_mins(1);
         let (listener, mut heard) = tokio::sync::mpsc::channel(4);
         let other = [rig.scope.notes(NotesAbout::Prefix, "other")];
-        rig.voter.notes(&other, &[note("x", "1", minute)], None, TEST_TIMEOUT).await.unwrap();
+        rig.voter.notes(&other, &[note("x", "1", minute)], TEST_TIMEOUT).await.unwrap();
         let changes = rig.scope.for_prefix();
         rig.voter.listen(&changes, listener).unwrap().await;
-        let kinds = [rig.scope.notes(NotesAbout::Election, "present"), rig.scope.notes(NotesAbout::Prefix, "other")];
+        let hint = rig.scope.hint(Some("billing"), quorate_redis::Audience::Prefix);
+        let kinds = [rig.scope.notes(NotesAbout::Election, "present").with_hint(Some(hint)), rig.scope.notes(NotesAbout::Prefix, "other")];
         let written = [note("a", "one", minute), note("b", "two", minute), note("a", "three", minute)];
-        let read = rig.voter.notes(&kinds, &written, Some(&changes), TEST_TIMEOUT).await.unwrap();
+        let read = rig.voter.notes(&kinds, &written, TEST_TIMEOUT).await.unwrap();
         let read: Vec<_> = read
             .iter()
             .map(|notes| notes.iter().map(|note| (note.name.as_str(), note.text.as_str())).collect::<Vec<_>>())
             .collect();
         assert_eq!(read, [vec![("a", "three"), ("b", "two")], vec![("x", "1")]]);
-        assert_eq!(tokio::time::timeout(TEST_TIMEOUT, heard.recv()).await.unwrap().unwrap().released, None);
+        assert_eq!(tokio::time::timeout(TEST_TIMEOUT, heard.recv()).await.unwrap().unwrap().topic.as_deref(), Some("billing"));
     }
 }
 
 /// Writes these notes in their order, and returns the names that the voter keeps.
 async fn retained(rig: &Rig, retention: Retention, notes: &[Note]) -> Vec<String> {
     let key = rig.scope.notes(NotesAbout::Prefix, "present").with_retention(retention);
-    let kept = rig.voter.notes(&[key], notes, None, TEST_TIMEOUT).await.unwrap().remove(0);
+    let kept = rig.voter.notes(&[key], notes, TEST_TIMEOUT).await.unwrap().remove(0);
     kept.into_iter().map(|note| note.name).collect()
 }
 
@@ -139,7 +140,7 @@ on_real_and_simulated! {
             (r#"{"number":1e30}"#, earlier, earlier),
         ] {
             let notes = ["", stored, given].map(|text| note("pause", text, Duration::from_hours(1)));
-            let read = rig.voter.notes(&keys, &notes, None, TEST_TIMEOUT).await.unwrap();
+            let read = rig.voter.notes(&keys, &notes, TEST_TIMEOUT).await.unwrap();
             assert_eq!(read[0][0].text, kept, "{given} after {stored}");
         }
     }

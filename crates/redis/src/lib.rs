@@ -11,6 +11,7 @@ mod error;
 mod file_reader;
 mod format_1;
 mod group;
+mod hint;
 mod inspection;
 mod kind;
 mod lanes;
@@ -57,6 +58,7 @@ use self::transport::Route;
 pub use self::admin::{Fingerprint, KeyedNames, Listeners, Removal, Survey, SurveyedKey, SurveyedRecord};
 pub use self::error::{VoterError, VoterErrorKind};
 pub use self::group::{GroupSurvey, MemberInfo};
+pub use self::hint::{Audience, Hint};
 pub use self::inspection::{Backend, Inspection};
 pub use self::lanes::Lane;
 pub use self::naming::{

@@ -1,8 +1,8 @@
 -- Notes decide nothing about who may lead, so the server's clock may end them.
--- KEYS: each has the notes of one kind. ARGV: how many of a kind are kept at most; a channel on which listeners are notified
--- ('': nobody is); then for each key its retention, how many notes are written, and of each its name, its text ('' removes it) and
+-- KEYS: each has the notes of one kind. ARGV: how many of a kind are kept at most; then for each key its retention, the channel
+-- and the message of a hint ('': there is none), how many notes are written, and of each its name, its text ('' removes it) and
 -- for how many ms it lasts. Answers the notes of each kind in their stored order: name, text and what is left in ms of each.
-local MAX_NOTES, CHANNEL = tonumber(ARGV[1]), ARGV[2]
+local MAX_NOTES = tonumber(ARGV[1])
 -- At least as many ended requests as there can be others. Every candidate reads them all, once per ttl.
 local MAX_REQUESTS = 200
 -- About 125 kB, which a candidate reads after each change of its leader.
@@ -22,13 +22,13 @@ local function read(key)
   return present
 end
 
-local function written(notes, name, text, lasts)
+local function written(notes, given)
   local kept = {}
-  if text ~= '' then
-    kept[1] = {name, text, now + lasts}
+  if given.text ~= '' then
+    kept[1] = {given.name, given.text, given.ends}
   end
   for _, note in ipairs(notes) do
-    if note[1] ~= name then
+    if note[1] ~= given.name then
       kept[#kept + 1] = note
     end
   end
@@ -124,23 +124,42 @@ local function store(key, notes)
   end
 end
 
-local kinds, at = {}, 3
-for index, key in ipairs(KEYS) do
-  local notes, count = read(key), tonumber(ARGV[at + 1])
-  for name = at + 2, at + 1 + 3 * count, 3 do
-    if ARGV[at] ~= 'requests' or not is_outdated(notes, ARGV[name], ARGV[name + 1]) then
-      notes = written(notes, ARGV[name], ARGV[name + 1], tonumber(ARGV[name + 2]))
+local taken = 1
+local function argument()
+  taken = taken + 1
+  return ARGV[taken]
+end
+
+local function exchange(key, retention, given)
+  local notes = read(key)
+  for _, note in ipairs(given) do
+    if retention ~= 'requests' or not is_outdated(notes, note.name, note.text) then
+      notes = written(notes, note)
     end
   end
-  if count > 0 then
-    notes = retain[ARGV[at]](notes)
+  if #given > 0 then
+    notes = retain[retention](notes)
     store(key, notes)
   end
-  kinds[index], at = notes, at + 2 + 3 * count
+  return notes
 end
-if CHANNEL ~= '' then
-  -- Without the right to the channel they look later.
-  redis.pcall('PUBLISH', CHANNEL, 'notes')
+
+local kinds = {}
+for index, key in ipairs(KEYS) do
+  local retention = argument()
+  local channel = argument()
+  local message = argument()
+  local given = {}
+  for number = 1, tonumber(argument()) do
+    local name = argument()
+    local text = argument()
+    given[number] = {name = name, text = text, ends = now + tonumber(argument())}
+  end
+  kinds[index] = exchange(key, retention, given)
+  if channel ~= '' then
+    -- Without the right to the channel they look later.
+    redis.pcall('PUBLISH', channel, message)
+  end
 end
 
 local answer = {}

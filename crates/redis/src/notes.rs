@@ -11,6 +11,7 @@ use quorate_proto::Instance;
 
 use super::Voter;
 use super::error::{VoterError, VoterErrorKind};
+use super::hint::Hint;
 use super::scope::{Keys, Scope};
 
 /// The longest text of a note, in bytes.
@@ -44,11 +45,12 @@ pub enum NotesAbout {
     Prefix,
 }
 
-/// The key of the notes of one kind.
+/// The key of the notes of one kind, and how a request treats it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct NotesKey {
     name: String,
     retention: Retention,
+    hint: Option<Hint>,
 }
 
 /// Which notes of a kind a voter keeps when there are more than [`MAX_NOTES`]. Earlier versions always keep the first
@@ -66,13 +68,19 @@ pub enum Retention {
 
 impl NotesKey {
     fn new(name: String) -> Self {
-        Self { name, retention: Retention::Newest }
+        Self { name, retention: Retention::Newest, hint: None }
     }
 
     /// The same key, whose writes apply this retention.
     #[must_use]
     pub fn with_retention(self, retention: Retention) -> Self {
         Self { retention, ..self }
+    }
+
+    /// The same key, whose requests publish this hint.
+    #[must_use]
+    pub fn with_hint(self, hint: Option<Hint>) -> Self {
+        Self { hint, ..self }
     }
 }
 
@@ -111,11 +119,10 @@ impl Scope {
     }
 }
 
-/// How many notes are kept, how long they may be, and the channel to notify.
-struct WriteRequest<'a> {
+/// How many notes are kept, and how long they may be.
+struct Limits {
     max: usize,
     longest: usize,
-    channel: &'a str,
 }
 
 impl Voter {
@@ -126,7 +133,7 @@ impl Voter {
     }
 
     /// Writes notes of the first of these kinds if any are given, and returns all notes of each kind, newest first, in
-    /// one request. Listeners of the scope `notify` are notified.
+    /// one request.
     ///
     /// # Errors
     ///
@@ -135,12 +142,11 @@ impl Voter {
         &self,
         kinds: &[NotesKey],
         notes: &[Note],
-        notify: Option<&Scope>,
         timeout: Duration,
     ) -> Result<Vec<Vec<Note>>, VoterError> {
         let written = std::iter::once(notes).chain(std::iter::repeat(&[][..]));
         let writes: Vec<_> = kinds.iter().zip(written).collect();
-        self.exchange_notes(&writes, notify, timeout).await
+        self.exchange_notes(&writes, timeout).await
     }
 
     /// As [`notes`](Self::notes), with notes to write for each key. The keys are handled in their order.
@@ -151,11 +157,9 @@ impl Voter {
     pub async fn exchange_notes(
         &self,
         writes: &[(&NotesKey, &[Note])],
-        notify: Option<&Scope>,
         timeout: Duration,
     ) -> Result<Vec<Vec<Note>>, VoterError> {
-        let channel = notify.map_or("", Scope::notification_channel);
-        self.write(writes, WriteRequest { max: MAX_NOTES, longest: MAX_NOTE_BYTES, channel }, timeout).await
+        self.write(writes, Limits { max: MAX_NOTES, longest: MAX_NOTE_BYTES }, timeout).await
     }
 
     /// Announces a member of a group if one is given, and returns all members. A group may have more members than there
@@ -173,14 +177,14 @@ impl Voter {
     ) -> Result<Vec<Note>, VoterError> {
         let key = NotesKey::new(format!("{}:members:{group}", scope.memory_key()));
         let notes = member.map_or(&[][..], std::slice::from_ref);
-        let writing = WriteRequest { max: MAX_MEMBERS, longest: MAX_MEMBER_BYTES, channel: "" };
-        Ok(self.write(&[(&key, notes)], writing, timeout).await?.pop().unwrap_or_default())
+        let limits = Limits { max: MAX_MEMBERS, longest: MAX_MEMBER_BYTES };
+        Ok(self.write(&[(&key, notes)], limits, timeout).await?.pop().unwrap_or_default())
     }
 
     async fn write(
         &self,
         writes: &[(&NotesKey, &[Note])],
-        WriteRequest { max, longest, channel }: WriteRequest<'_>,
+        Limits { max, longest }: Limits,
         timeout: Duration,
     ) -> Result<Vec<Vec<Note>>, VoterError> {
         let is_unfit =
@@ -190,10 +194,9 @@ impl Voter {
             return Err(VoterError::with(VoterErrorKind::Other, limits));
         }
         let keys: Vec<_> = writes.iter().map(|(key, _)| key.name.as_str()).collect();
-        let writes: Vec<_> = writes.iter().map(|(key, notes)| arguments(key.retention, notes)).collect();
-        let common = [max.to_string(), channel.to_owned()];
+        let writes: Vec<_> = writes.iter().map(|(key, notes)| arguments(key, notes)).collect();
         let kinds = self
-            .with_connection(timeout, async |connection| connection.note(&keys, &common, &writes).await)
+            .with_connection(timeout, async |connection| connection.note(&keys, max, &writes).await)
             .await?;
         let read = |note: &[String]| {
             let [name, text, left] = note else { return None };
@@ -206,12 +209,14 @@ impl Voter {
 }
 
 /// The script's arguments that write these notes to one key.
-fn arguments(retention: Retention, notes: &[Note]) -> Vec<String> {
-    let retention = match retention {
+fn arguments(key: &NotesKey, notes: &[Note]) -> Vec<String> {
+    let retention = match key.retention {
         Retention::Newest => "newest",
         Retention::Requests => "requests",
         Retention::History => "history",
     };
     let fields = |note: &Note| [note.name.clone(), note.text.clone(), note.left.as_millis().to_string()];
-    [retention.to_owned(), notes.len().to_string()].into_iter().chain(notes.iter().flat_map(fields)).collect()
+    let Hint { channel, message } = key.hint.clone().unwrap_or_default();
+    let head = [retention.to_owned(), channel, message, notes.len().to_string()];
+    head.into_iter().chain(notes.iter().flat_map(fields)).collect()
 }

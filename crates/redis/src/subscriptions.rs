@@ -16,7 +16,7 @@ use tokio::sync::{mpsc, watch};
 
 use super::error::{VoterError, VoterErrorKind};
 use super::redis::VoterConnection;
-use super::{ConnectedVoter, Scope, Voter, lock};
+use super::{ConnectedVoter, Scope, Voter, hint, lock};
 
 /// The most channels in one command. Requests wait for its confirmations, which take up to 500 bytes each.
 const MAX_BATCH_SIZE: usize = 500;
@@ -31,6 +31,8 @@ pub struct Notification {
     pub voter: Arc<str>,
     /// What was released; `None` if the message does not say.
     pub released: Option<ReleasedRecord>,
+    /// The election or set that a [`Hint`](crate::Hint) names.
+    pub topic: Option<Box<str>>,
 }
 
 impl Notification {
@@ -39,7 +41,7 @@ impl Notification {
     pub fn unknown(scope: &Scope) -> Self {
         let election = Arc::clone(&scope.keys.election);
         let voter = Arc::clone(&scope.voter);
-        Self { election, voter, released: None }
+        Self { election, voter, released: None, topic: None }
     }
 }
 
@@ -101,12 +103,16 @@ impl ConnectedVoter {
             let Some(shared) = shared.upgrade() else { return };
             let message = std::str::from_utf8(message).unwrap_or_default();
             shared.call(message);
+            let channel = std::str::from_utf8(channel).unwrap_or_default();
+            let (of_prefix, topic) = hint::parse(channel, message).unzip();
+            let released: Option<ReleasedRecord> = message.parse().ok();
             let listeners = lock(&shared.listeners);
-            let of_it = std::str::from_utf8(channel).ok().and_then(|channel| listeners.get(channel));
+            let of_it = listeners.get(of_prefix.as_deref().unwrap_or(channel));
             for (notification, listener) in of_it.into_iter().flatten() {
+                let notification =
+                    Notification { released, topic: topic.map(Box::from), ..notification.clone() };
                 // A full listener wakes up anyway, and a closed one belongs to an election that has ended.
-                let released: Option<ReleasedRecord> = message.parse().ok();
-                let _ = listener.try_send(Box::new(Notification { released, ..notification.clone() }));
+                let _ = listener.try_send(Box::new(notification));
             }
         }
     }

@@ -40,9 +40,9 @@ async fn notes_of_several_kinds_stay_when_a_database_becomes_sharded() {
     let rig = Rig::new(Version::Redis70);
     let kinds = [NotesAbout::Prefix, NotesAbout::Election].map(|about| rig.scope.notes(about, "wishes"));
     let note = |name: &str| [Note { name: name.into(), text: "text".into(), left: Duration::from_hours(1) }];
-    rig.voter.notes(&kinds[1..], &note("before"), None, TEST_TIMEOUT).await.unwrap();
+    rig.voter.notes(&kinds[1..], &note("before"), TEST_TIMEOUT).await.unwrap();
     let rig = sharded(rig);
-    let read = rig.voter.notes(&kinds, &note("after"), None, TEST_TIMEOUT).await.unwrap();
+    let read = rig.voter.notes(&kinds, &note("after"), TEST_TIMEOUT).await.unwrap();
     let names: Vec<Vec<_>> = read.iter().map(|notes| notes.iter().map(|note| &note.name).collect()).collect();
     assert_eq!(names, [["after"], ["before"]]);
 }

@@ -131,7 +131,7 @@ async fn a_dead_connection_is_replaced_while_requests_with_long_timeouts_hang_on
     address.forget_connections();
     let _hanging: Vec<_> = (0..10).map(|_| keep_polling(&voter, ENDLESS)).collect();
     let key = scope().notes(NotesAbout::Prefix, "wishes");
-    let read = async |timeout| voter.notes(std::slice::from_ref(&key), &[], None, timeout).await;
+    let read = async |timeout| voter.notes(std::slice::from_ref(&key), &[], timeout).await;
     tokio::select! {
         biased;
         _ = read(ENDLESS) => unreachable!("its connection is dead"),

@@ -29,14 +29,15 @@ impl VoterConnection {
     pub(crate) async fn note(
         &self,
         keys: &[&str],
-        common: &[String; 2],
+        max_notes: usize,
         writes: &[Vec<String>],
     ) -> Result<Vec<Vec<String>>, VoterError> {
         let fields = |kind| match kind {
             Value::Array(values) => values.into_iter().map(super::text).collect(),
             _ => None,
         };
-        let kinds: Option<_> = self.run_notes(keys, common, writes).await?.into_iter().map(fields).collect();
+        let kinds: Option<_> =
+            self.run_notes(keys, max_notes, writes).await?.into_iter().map(fields).collect();
         kinds.ok_or_else(|| VoterError::new(VoterErrorKind::Malformed))
     }
 
@@ -44,25 +45,22 @@ impl VoterConnection {
     async fn run_notes(
         &self,
         keys: &[&str],
-        common: &[String; 2],
+        max_notes: usize,
         writes: &[Vec<String>],
     ) -> Result<Vec<Value>, VoterError> {
-        let call = async |keys: &[&str], common: &[String; 2], writes: &[Vec<String>]| {
-            let arguments: Vec<_> = common.iter().chain(writes.iter().flatten()).cloned().collect();
+        let call = async |keys: &[&str], writes: &[Vec<String>]| {
+            let arguments: Vec<_> = [max_notes.to_string()].into_iter().chain(writes.concat()).collect();
             self.evaluate(&NOTES, &self.call_of(&NOTES, keys, &arguments, KeyLayout::Ordinary)).await
         };
         if self.layout() == KeyLayout::Ordinary {
-            let reply = call(keys, common, writes).await?;
+            let reply = call(keys, writes).await?;
             if !self.finds_sharding(&reply) {
                 return self.values(reply);
             }
         }
-        // The first command notifies, and each one that writes: it has more than the retention and the number of notes.
-        let quiet = [common[0].clone(), String::new()];
         let mut calls = Vec::new();
-        for (index, (key, write)) in keys.chunks(1).zip(writes.chunks(1)).enumerate() {
-            let notifies = index == 0 || write[0].len() > 2;
-            calls.push(call(key, if notifies { common } else { &quiet }, write));
+        for (key, write) in keys.chunks(1).zip(writes.chunks(1)) {
+            calls.push(call(key, write));
         }
         let kinds = try_join_all(calls).await?.into_iter().map(|reply| self.values(reply));
         Ok(kinds.collect::<Result<Vec<_>, _>>()?.concat())

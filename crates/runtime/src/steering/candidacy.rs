@@ -11,12 +11,12 @@ use std::time::Duration;
 use futures_util::future::{BoxFuture, FutureExt, OptionFuture};
 use quorate_host::clock;
 use quorate_proto::Moment;
-use quorate_redis::Note;
+use quorate_redis::{Audience, Note};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use self::view::VoterView;
 use super::change_log::ChangeLog;
-use super::known_requests::{KnownRequests, NewRequests};
+use super::known_requests::{KnownRequests, Topics};
 use super::local_candidate::LocalCandidate;
 use super::note_store::{Announcement, NoteStore, NotesRead};
 use super::notice::NOTICE;
@@ -53,6 +53,8 @@ pub(super) struct Steering {
     pending_actions: PendingActions,
     /// The status of this candidate has changed since its last note.
     is_note_outdated: bool,
+    /// Who got a hint with the present read.
+    called: Option<Audience>,
     /// Cancelled by its tombstone.
     unlisted: CancellationToken,
     /// Tells the elections that nobody steers them any more.
@@ -94,6 +96,7 @@ impl Steering {
             view: VoterView::default(),
             pending_actions: PendingActions::default(),
             is_note_outdated: false,
+            called: None,
             unlisted: CancellationToken::new(),
             note_store,
             switcher,
@@ -176,12 +179,27 @@ impl Steering {
     }
 
     /// Notes requests that the read of another candidacy has brought. Returns whether they concern this one.
-    pub(super) fn on_requests(&mut self, new: &NewRequests) -> bool {
+    pub(super) fn on_requests(&mut self, new: &Topics) -> bool {
         let is_concerned = self.entries.are_concerned_by(new);
         if is_concerned {
             self.view.outdate_roster();
         }
         is_concerned
+    }
+
+    /// Whether hints name its list of candidates, or one of its elections.
+    pub(super) fn is_called_by(&self, hinted: &Topics) -> bool {
+        hinted.names(self.note_store.topic()) || self.entries.are_concerned_by(hinted)
+    }
+
+    /// Whether another candidate may be of version 0.2.0 or earlier.
+    pub(super) fn has_earlier_rival(&self) -> bool {
+        self.view.roster.may_have_earlier_version()
+    }
+
+    /// The smallest audience that has all its rivals.
+    pub(super) fn audience(&self) -> Audience {
+        if self.is_set() || self.has_earlier_rival() { Audience::Prefix } else { Audience::Election }
     }
 
     /// Updates the status that this candidate shares with the others. Returns whether it has changed.
@@ -284,8 +302,8 @@ impl Steering {
     ) -> Option<BoxFuture<'static, ()>> {
         self.refresh(requests, now);
         if let Some(left_store) = self.left_store.take() {
-            let tombstone = left_store.announcement(Some(self.local.candidate.tombstone()));
-            let mut unlisting = left_store.announce(tombstone.into_iter().collect(), false);
+            let tombstone = left_store.announcement(Some(self.local.candidate.tombstone()), None);
+            let mut unlisting = left_store.announce(tombstone.into_iter().collect());
             let leaving = self.leave_members(*left_store);
             let removing = async move {
                 tokio::join!(unlisting.all(), leaving);
@@ -296,8 +314,8 @@ impl Steering {
         Some(self.work.as_mut()?.save()?.boxed())
     }
 
-    /// Returns its next note, and whether the others have to be notified.
-    pub(super) fn begin_read(&mut self, now: Moment) -> (Option<Announcement>, bool) {
+    /// Returns its next note, with a hint if the others have to be notified.
+    pub(super) fn begin_read(&mut self, now: Moment) -> Option<Announcement> {
         if let Some(work) = &mut self.work {
             self.pending_actions.calls |= work.take_update();
             self.wanted_move = work.take_move().map(Box::new);
@@ -305,11 +323,8 @@ impl Steering {
         self.is_note_outdated = false;
         self.view.begin_read(now, first_read_limit(&self.note_store));
         let note = self.local.note(self.record_lifetime());
-        let announcement = self.note_store.announcement(Some(note));
-        (
-            announcement.map(|one| one.until(self.unlisted.clone())),
-            std::mem::take(&mut self.pending_actions.calls),
-        )
+        self.called = std::mem::take(&mut self.pending_actions.calls).then(|| self.audience());
+        Some(self.note_store.announcement(Some(note), self.called)?.until(self.unlisted.clone()))
     }
 
     /// Takes in what a quorum shows, which silent voters must not delay. Returns the further requests of a set.
@@ -351,6 +366,8 @@ impl Steering {
         }
         self.view.learn(now.at, read, index, &self.directory);
         self.view.end_read();
+        // The list has shown a rival that has not understood the hint.
+        self.pending_actions.calls |= self.called == Some(Audience::Election) && self.has_earlier_rival();
         self.view.log_refusal(read, index, election, log);
         self.decide(requests, now.at, log);
         let mut notes = Vec::new();
@@ -372,15 +389,15 @@ impl Steering {
         Some(self.work.as_mut()?.save()?.boxed())
     }
 
-    /// Returns what removes its note, or a last note with news about its revision, and whether to notify the others.
-    pub(super) fn tombstone(&mut self) -> (Option<Announcement>, bool) {
+    /// Returns what removes its note, or a last note with news about its revision and a hint.
+    pub(super) fn tombstone(&mut self) -> Option<Announcement> {
         self.unlisted.cancel();
         // The others may not have read a verdict that was published a moment ago.
         let has_update = self.work.as_deref_mut().is_some_and(WorkSteering::take_update)
             || self.local.candidate.revision.as_ref().is_some_and(RevisionNote::has_own_report);
         let note =
             if has_update { self.local.last_note(LAST_NOTE_TTL) } else { self.local.candidate.tombstone() };
-        (self.note_store.announcement(Some(note)), has_update)
+        self.note_store.announcement(Some(note), has_update.then(|| self.audience()))
     }
 
     /// What removes it from the members of its set.

@@ -16,23 +16,18 @@ pub(super) struct KnownRequests {
     named: BTreeSet<String>,
 }
 
-/// What the requests are about that were not known before a read.
+/// What hints are about, or the requests that were not known before a read.
 #[derive(Default)]
-pub(super) struct NewRequests {
+pub(super) struct Topics {
     is_for_all: bool,
     named: BTreeSet<String>,
 }
 
 impl KnownRequests {
-    pub(super) fn learn<'a>(
-        &mut self,
-        now: Moment,
-        responses: impl Iterator<Item = &'a [Note]>,
-    ) -> NewRequests {
-        let mut new = NewRequests::default();
+    pub(super) fn learn<'a>(&mut self, now: Moment, responses: impl Iterator<Item = &'a [Note]>) -> Topics {
+        let mut new = Topics::default();
         for election in responses.flat_map(|notes| self.all.learn(now, notes)) {
-            new.is_for_all |= election.is_none();
-            new.named.extend(election.map(str::to_owned));
+            new.add(election);
         }
         self.pause_of_all = self.all.pause_of_all(now);
         self.named = self.all.named_elections(now).into_iter().map(str::to_owned).collect();
@@ -54,7 +49,15 @@ impl KnownRequests {
     }
 }
 
-impl NewRequests {
+impl Topics {
+    pub(super) const ALL: Self = Self { is_for_all: true, named: BTreeSet::new() };
+
+    /// Adds an election or a set. `None` concerns all.
+    pub(super) fn add(&mut self, topic: Option<&str>) {
+        self.is_for_all |= topic.is_none();
+        self.named.extend(topic.map(str::to_owned));
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         !self.is_for_all && self.named.is_empty()
     }

@@ -8,7 +8,7 @@ use quorate_proto::balance::MemberId;
 use quorate_redis::Note;
 
 use super::placement::{SteeringEntries, SteeringEntry};
-use super::roster::CandidateStatus;
+use super::roster::{CandidateStatus, NOTES_VERSION};
 use crate::CooldownCause;
 use crate::candidate_info::CandidateInfo;
 use crate::handle::ElectionHandle;
@@ -72,6 +72,7 @@ impl LocalCandidate {
                 address,
                 owner: info.owner.clone(),
                 priority,
+                notes_version: NOTES_VERSION,
                 has_former_voters: !info.voters.list().former().is_empty(),
                 ..CandidateStatus::default()
             },

@@ -13,13 +13,15 @@ use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_host::clock;
 use quorate_proto::VoterList;
 use quorate_redis::{
-    Note, NotesAbout, NotesKey, Notification, Retention, Scope, VoterError, VoterErrorKind, VoterLists,
+    Audience, Note, NotesAbout, NotesKey, Notification, Retention, Scope, VoterError, VoterErrorKind,
+    VoterLists,
 };
 use ring::digest::{Context, SHA256};
 use tokio::sync::mpsc;
 
 pub use self::bulk_read::{BulkReader, ListedSet};
 pub(super) use self::quorum_read::{Announcement, NotesRead, Reading};
+use super::history::election_of;
 use super::local_candidate;
 use super::operator_requests::OperatorRequests;
 use super::roster::{CandidateStatus, ranked};
@@ -165,7 +167,7 @@ impl NoteStore {
         self.list().is_quorum(self.asked().filter(has_taken).map(|(number, _)| number).collect())
     }
 
-    /// Subscribes to notifications of operator requests. If the listener is full, it is about to read the notes anyway.
+    /// Subscribes to hints. Those for a full listener are dropped.
     pub(super) fn listen(&self, listener: &mpsc::Sender<Box<Notification>>) {
         for (_, place) in self.asked() {
             place.voter.listen(&place.changes(), listener.clone());
@@ -179,24 +181,35 @@ impl NoteStore {
         }
     }
 
-    /// Reads the candidates and the operator requests, by one request to each voter. If it `calls`, all candidates are
-    /// notified to write their notes and do the same.
-    pub(super) fn read_all(&self, calls: bool) -> Reading {
-        self.announce(self.announcement(None).into_iter().collect(), calls)
+    /// How hints name this list of candidates.
+    pub(super) fn topic(&self) -> &str {
+        match (&self.only, self.places.first()) {
+            (Some(only), _) if !self.is_several => only,
+            (_, Some(place)) if !self.is_several => place.scope.election(),
+            _ => &self.set,
+        }
     }
 
-    /// What writes this note to the list of candidates, and reads that list. `None` without voters.
-    pub(super) fn announcement(&self, note: Option<Note>) -> Option<Announcement> {
+    /// Reads the candidates and the operator requests, by one request to each voter. If it `calls`, these candidates are
+    /// notified to write their notes and do the same.
+    pub(super) fn read_all(&self, calls: bool) -> Reading {
+        self.announce(self.announcement(None, calls.then_some(Audience::Prefix)).into_iter().collect())
+    }
+
+    /// What writes this note to the list of candidates, reads that list, and may send a hint. `None` without voters.
+    pub(super) fn announcement(&self, note: Option<Note>, calls: Option<Audience>) -> Option<Announcement> {
+        let place = self.places.first()?;
+        let hint = calls.map(|audience| place.scope.hint(Some(self.topic()), audience));
         Some(Announcement {
-            list: self.key(self.places.first()?, NoteKind::Candidates),
+            list: self.key(place, NoteKind::Candidates).with_hint(hint),
             note,
             withdrawn: None,
         })
     }
 
     /// As [`Self::read_all`], for any lists of candidates of the key prefix.
-    pub(super) fn announce(&self, announcements: Vec<Announcement>, calls: bool) -> Reading {
-        Reading::start(self, announcements, calls)
+    pub(super) fn announce(&self, announcements: Vec<Announcement>) -> Reading {
+        Reading::start(self, announcements)
     }
 
     /// Reads the operator requests alone, and writes nothing. Returns whether a quorum of voters could be read.
@@ -216,7 +229,7 @@ impl NoteStore {
         voter: usize,
         notes: &[Note],
     ) -> Result<Vec<Note>, VoterError> {
-        match self.exchange_at(&self.places[voter], &[NoteKind::Requests], notes, false).await {
+        match self.exchange_at(&self.places[voter], &[NoteKind::Requests], notes).await {
             Err(error) if error.kind == VoterErrorKind::NoPerm => Ok(Vec::new()),
             kinds => Ok(kinds?.pop().unwrap_or_default()),
         }
@@ -296,12 +309,23 @@ impl NoteStore {
     }
 
     async fn give(&self, place: &ScopedVoter, kind: NoteKind, notes: Vec<Note>) {
-        let _ = self.exchange_at(place, &[kind], &notes, false).await;
+        let _ = self.exchange_at(place, &[kind], &notes).await;
     }
 
     /// Writes an operator request to all voters, and notifies the candidates. Returns the voters that failed, and why.
     pub async fn publish(&self, note: &Note) -> Vec<(String, VoterError)> {
-        let written = self.exchange_with_all(&[NoteKind::Requests], slice::from_ref(note), true).await;
+        self.publish_to(note, Audience::Prefix).await
+    }
+
+    /// The same with a hint for this audience.
+    pub(super) async fn publish_to(&self, note: &Note, audience: Audience) -> Vec<(String, VoterError)> {
+        let write = async |place: &ScopedVoter| {
+            let hint = place.scope.hint(election_of(note), audience);
+            let key = self.key(place, NoteKind::Requests).with_hint(Some(hint));
+            place.voter.notes(&[key], slice::from_ref(note), self.timeout).await
+        };
+        let requests = self.asked().map(|(_, place)| (place, write(place))).collect();
+        let written = ask_all(requests, Result::is_ok).await.into_iter().map(Result::flatten);
         let names = self.places.iter().map(|place| place.voter.name().to_owned());
         let failure = |written: Kinds| match written {
             Ok(kinds) => OperatorRequests::is_overruled(note, &kinds.concat())
@@ -354,7 +378,7 @@ impl NoteStore {
         let kinds = [NoteKind::History(bucket)];
         let mut pending = FuturesUnordered::new();
         for (number, place) in self.asked() {
-            let exchange = self.exchange_at(place, &kinds, notes, false);
+            let exchange = self.exchange_at(place, &kinds, notes);
             pending.push(async move { Some((number, exchange.await.ok()?.pop()?)) });
         }
         let mut responses = Vec::new();
@@ -375,26 +399,15 @@ impl NoteStore {
     /// Writes notes of the first kind, and returns all notes of each kind, voter by voter. Retired voters come
     /// last, so to leave them out changes no number.
     async fn exchange(&self, kinds: &[NoteKind], notes: &[Note]) -> Vec<Kinds> {
-        self.exchange_with_all(kinds, notes, false).await
-    }
-
-    async fn exchange_with_all(&self, kinds: &[NoteKind], notes: &[Note], calls: bool) -> Vec<Kinds> {
         let requests =
-            self.asked().map(|(_, place)| (place, self.exchange_at(place, kinds, notes, calls))).collect();
+            self.asked().map(|(_, place)| (place, self.exchange_at(place, kinds, notes))).collect();
         ask_all(requests, Result::is_ok).await.into_iter().map(Result::flatten).collect()
     }
 
-    /// The same at one voter. If it `calls`, all candidates of the key prefix are notified.
-    async fn exchange_at(
-        &self,
-        place: &ScopedVoter,
-        kinds: &[NoteKind],
-        notes: &[Note],
-        calls: bool,
-    ) -> Kinds {
+    /// The same at one voter.
+    async fn exchange_at(&self, place: &ScopedVoter, kinds: &[NoteKind], notes: &[Note]) -> Kinds {
         let kinds: Vec<NotesKey> = kinds.iter().map(|kind| self.key(place, *kind)).collect();
-        let changes = calls.then(|| place.changes());
-        place.voter.notes(&kinds, notes, changes.as_ref(), self.timeout).await
+        place.voter.notes(&kinds, notes, self.timeout).await
     }
 
     fn key(&self, place: &ScopedVoter, kind: NoteKind) -> NotesKey {

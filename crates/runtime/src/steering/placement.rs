@@ -11,7 +11,7 @@ use quorate_proto::{Moment, Term};
 use super::EntryId;
 use super::change_log::{self, ChangeLog};
 use super::handover::{Handover, MAX_HANDOVERS};
-use super::known_requests::{KnownRequests, NewRequests};
+use super::known_requests::{KnownRequests, Topics};
 use super::notice::Notice;
 use super::operator_requests::{Pause, Switchover, SwitchoverCause};
 use super::retries::Retries;
@@ -214,7 +214,7 @@ impl SteeringEntries {
     }
 
     /// Whether one of these requests is about one of the elections.
-    pub(super) fn are_concerned_by(&self, new: &NewRequests) -> bool {
+    pub(super) fn are_concerned_by(&self, new: &Topics) -> bool {
         new.is_for_all() || self.all.keys().any(|id| new.names(&id.election))
     }
 

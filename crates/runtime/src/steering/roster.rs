@@ -15,6 +15,9 @@ use super::work_note::{Listing, WorkNote};
 use crate::WorkState;
 use crate::events::{Leader, printable};
 
+/// What this version writes as [`CandidateStatus::notes_version`].
+pub(super) const NOTES_VERSION: u8 = 1;
+
 /// The status that a candidate shares with the others.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -46,6 +49,9 @@ pub struct CandidateStatus {
     /// It has `formerVoters`, and so goes on during a change of voters.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_former_voters: bool,
+    /// From 1 on, it understands hints on the channel of its election. Up to version 0.2.0 it is 0.
+    #[serde(default)]
+    pub notes_version: u8,
     /// The state of its work. `None`: it has no command, or is of an earlier version.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "crate::steering::unknown::as_missing")]
@@ -159,6 +165,11 @@ impl Roster {
     /// Whether there are so many candidates that voters may drop the notes of some.
     pub(super) fn is_full(&self) -> bool {
         self.0.len() >= MAX_NOTES
+    }
+
+    /// Whether a candidate may be of version 0.2.0 or earlier.
+    pub(super) fn may_have_earlier_version(&self) -> bool {
+        self.is_full() || self.0.iter().any(|(candidate, _)| candidate.notes_version == 0)
     }
 
     /// How many notes a candidate had written, if it is known.

@@ -15,13 +15,14 @@ use futures_util::future::{BoxFuture, FutureExt, join_all};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_host::clock;
 use quorate_proto::Moment;
-use quorate_redis::{Note, Notification};
+use quorate_redis::{Audience, Note, Notification};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{sleep, timeout};
 
 use self::candidacies::Candidacies;
 use super::candidacy::Steering;
 use super::history_recorder::Recorder;
+use super::known_requests::Topics;
 use super::note_store::{NoteStore, NotesRead, Reading};
 use super::pacing::{self, DEBOUNCE, TICK};
 use super::rebalancer::MembersRead;
@@ -35,6 +36,8 @@ const MAX_BATCHES: usize = 4;
 const MAX_TOMBSTONE_WAIT: Duration = Duration::from_secs(1);
 /// How many commands are taken before the task looks at its timers and jobs again.
 const MAX_COMMANDS: usize = 1024;
+/// How many hints may wait. With more, all candidacies read.
+const MAX_HINTS: usize = 4096;
 
 /// The number of a candidacy in its scheduler.
 pub(super) type CandidacyId = u64;
@@ -72,7 +75,9 @@ struct Scheduler {
     batches: usize,
     /// When to read the operator requests even if no candidacy is due.
     requests_due: Option<Duration>,
-    /// When all candidacies answer a notification with a new note.
+    /// The topics of hints, and when the candidacies that they name answer with a new note.
+    hinted: Option<(Duration, Topics)>,
+    /// When all candidacies do, after a hint without a topic.
     round_due: Option<Duration>,
     last_round: Duration,
     next_tick: Duration,
@@ -85,7 +90,7 @@ pub(super) async fn run(
     commands: mpsc::UnboundedReceiver<Command>,
 ) {
     let (recorder, recording) = Recorder::new(note_store.clone());
-    let (listener, notifications) = mpsc::channel(1);
+    let (listener, notifications) = mpsc::channel(MAX_HINTS);
     note_store.listen(&listener);
     let scheduler = Scheduler {
         note_store: note_store.clone(),
@@ -96,6 +101,7 @@ pub(super) async fn run(
         tombstone_window: Arc::new(Semaphore::new(MAX_BATCHES)),
         batches: 0,
         requests_due: None,
+        hinted: None,
         round_due: None,
         last_round: Duration::ZERO,
         next_tick: uptime(clock::now().at) + TICK,
@@ -122,7 +128,10 @@ impl Scheduler {
             let idle = self.next_due().saturating_sub(uptime(clock::now().at));
             tokio::select! {
                 biased;
-                Some(_) = notifications.recv() => self.on_notification(),
+                Some(hint) = notifications.recv() => {
+                    let may_have_missed = notifications.len() + 1 >= MAX_HINTS;
+                    self.on_hint(hint.topic.as_deref().filter(|_| !may_have_missed));
+                }
                 () = self.pause_check.found() => self.read_requests_at(uptime(clock::now().at) + DEBOUNCE),
                 Some(done) = self.jobs.next() => self.on_done(done),
                 Some(()) = self.tombstones.next() => {}
@@ -145,7 +154,8 @@ impl Scheduler {
     fn next_due(&self) -> Duration {
         let reads = [self.candidacies.next_read(), self.requests_due];
         let reads = reads.into_iter().filter(|_| self.batches < MAX_BATCHES);
-        let all = reads.chain([self.candidacies.next_check(), self.round_due]).flatten();
+        let answers_due = self.hinted.as_ref().map(|(due, _)| *due);
+        let all = reads.chain([self.candidacies.next_check(), answers_due, self.round_due]).flatten();
         all.fold(self.next_tick, Duration::min)
     }
 
@@ -159,7 +169,13 @@ impl Scheduler {
         self.candidacies.run_checks(now);
         if self.round_due.take_if(|due| *due <= instant).is_some() {
             self.last_round = instant;
-            self.candidacies.read_all(instant);
+            self.candidacies.answer(&Topics::ALL, instant);
+        }
+        if let Some((_, topics)) = self.hinted.take_if(|(due, _)| *due <= instant)
+            && self.candidacies.answer(&topics, instant)
+        {
+            // Their own reads may have to wait for a silent voter, or behind others.
+            self.read_requests_at(instant);
         }
         let is_due = |due: Option<Duration>| due.is_some_and(|due| due <= instant);
         while self.batches < MAX_BATCHES
@@ -187,9 +203,13 @@ impl Scheduler {
         goes_on
     }
 
-    /// The requests are read at once. The notes of all candidacies follow as soon as the voters can bear that.
-    fn on_notification(&mut self) {
+    fn on_hint(&mut self, topic: Option<&str>) {
         let settled = uptime(clock::now().at) + DEBOUNCE;
+        if topic.is_some() {
+            let (_, topics) = self.hinted.get_or_insert_with(|| (settled, Topics::default()));
+            return topics.add(topic);
+        }
+        // The requests are read at once. The notes of all candidacies follow as soon as the voters can bear that.
         self.read_requests_at(settled);
         self.round_due.get_or_insert(settled.max(self.last_round + pacing::read_gap(self.candidacies.len())));
     }
@@ -202,7 +222,6 @@ impl Scheduler {
     fn send_batch(&mut self, now: Moment) {
         let mut readers = Vec::new();
         let mut announcements = Vec::new();
-        let mut calls = false;
         let mut voter_timeout = None;
         while readers.len() < MAX_BATCH
             && let Some(id) = self.candidacies.take_due_reader(uptime(now))
@@ -214,10 +233,8 @@ impl Scheduler {
                 continue;
             }
             self.candidacies.with(id, |steering, _, _| {
-                let (announcement, has_update) = steering.begin_read(now);
                 readers.push(id);
-                announcements.extend(announcement);
-                calls |= has_update;
+                announcements.extend(steering.begin_read(now));
                 voter_timeout = voter_timeout.max(Some(steering.voter_timeout()));
             });
         }
@@ -225,7 +242,7 @@ impl Scheduler {
             return;
         }
         let voter_timeout = voter_timeout.unwrap_or(self.note_store.timeout());
-        let mut reading = self.note_store.clone().with_timeout(voter_timeout).announce(announcements, calls);
+        let mut reading = self.note_store.clone().with_timeout(voter_timeout).announce(announcements);
         self.batches += 1;
         self.jobs.push(Box::pin(async move {
             reading.quorum().await;
@@ -318,10 +335,12 @@ impl Scheduler {
     fn publish(&mut self, id: CandidacyId, notes: Vec<Note>) {
         self.candidacies.learn([notes.as_slice()].into_iter(), &[id]);
         self.candidacies.with(id, |steering, requests, log| steering.decide(requests, clock::now().at, log));
+        let audience =
+            self.candidacies.with(id, |steering, _, _| steering.audience()).unwrap_or(Audience::Prefix);
         for note in notes {
             let note_store = self.note_store.clone();
             self.jobs.push(Box::pin(async move {
-                note_store.publish(&note).await;
+                note_store.publish_to(&note, audience).await;
                 Done::Written
             }));
         }
@@ -331,9 +350,8 @@ impl Scheduler {
     fn write_tombstones(&mut self, mut ended: Vec<Steering>) {
         let requests = &self.candidacies.requests;
         let saving: Vec<_> = ended.iter_mut().filter_map(|steering| steering.prepare_end(requests)).collect();
-        let (tombstones, calls): (Vec<_>, Vec<_>) = ended.iter_mut().map(Steering::tombstone).unzip();
-        let tombstones = tombstones.into_iter().flatten().collect();
-        let mut unlisting = self.note_store.announce(tombstones, calls.contains(&true));
+        let mut unlisting =
+            self.note_store.announce(ended.iter_mut().filter_map(Steering::tombstone).collect());
         let leaving: Vec<_> = ended.iter().map(Steering::leave_set).collect();
         let window = Arc::clone(&self.tombstone_window);
         let removing = async move {

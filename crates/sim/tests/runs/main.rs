@@ -4,6 +4,7 @@
 
 mod asking;
 mod blocked_log;
+mod bystanders;
 mod cancelled;
 mod driver;
 mod events;

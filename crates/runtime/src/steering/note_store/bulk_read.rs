@@ -111,7 +111,7 @@ impl<'a> BulkReader<'a> {
             let mut lists = Vec::with_capacity(items.len());
             for batch in items.chunks(per_request) {
                 let keys: Vec<_> = batch.iter().map(|item| key(place, item)).collect();
-                let Ok(more) = place.voter.notes(&keys, &[], None, store.timeout).await else { break };
+                let Ok(more) = place.voter.notes(&keys, &[], store.timeout).await else { break };
                 lists.extend(more);
             }
             (number, lists)

@@ -10,7 +10,7 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, join, join_all};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_proto::{ListStage, VoterSet};
-use quorate_redis::{Note, NotesKey, Scope, Voter, VoterError, VoterErrorKind, VoterLists};
+use quorate_redis::{Note, NotesKey, Voter, VoterError, VoterErrorKind, VoterLists};
 use tokio_util::sync::CancellationToken;
 
 use super::{NoteKind, NoteStore};
@@ -67,7 +67,6 @@ struct ListRead {
 struct Request {
     voter: Voter,
     requests_key: NotesKey,
-    notified: Option<Scope>,
     timeout: Duration,
 }
 
@@ -80,14 +79,13 @@ struct Response {
 }
 
 impl Reading {
-    pub(super) fn start(store: &NoteStore, announcements: Vec<Announcement>, calls: bool) -> Self {
+    pub(super) fn start(store: &NoteStore, announcements: Vec<Announcement>) -> Self {
         let lists = announcements.iter().map(|_| ListRead::default()).collect();
         let announcements: Arc<[Announcement]> = announcements.into();
         let responses = store.asked().map(|(number, place)| {
             let request = Request {
                 voter: place.voter.clone(),
                 requests_key: store.key(place, NoteKind::Requests),
-                notified: calls.then(|| place.changes()),
                 timeout: store.timeout,
             };
             let announcements = Arc::clone(&announcements);
@@ -177,8 +175,7 @@ impl Response {
 impl Request {
     /// If the voter refuses the request, each part is sent alone: the user may lack the right to the keys of one election.
     async fn send(&self, announcements: &[Announcement]) -> Response {
-        let notified = self.notified.as_ref();
-        let together = self.send_together(announcements, notified).await;
+        let together = self.send_together(announcements).await;
         if announcements.is_empty() || !together.requests.as_ref().is_err_and(VoterError::is_refusal) {
             return together;
         }
@@ -186,18 +183,17 @@ impl Request {
             if announcements.len() == 1 {
                 return vec![together];
             }
-            let parts: Vec<_> =
-                announcements.chunks(1).map(|one| self.send_together(one, notified)).collect();
+            let parts: Vec<_> = announcements.chunks(1).map(|one| self.send_together(one)).collect();
             join_all(parts).await
         };
-        let (parts, alone) = join(lists, self.send_together(&[], None)).await;
+        let (parts, alone) = join(lists, self.send_together(&[])).await;
         Response::of_parts(parts, alone.requests)
     }
 
-    async fn send_together(&self, announcements: &[Announcement], notified: Option<&Scope>) -> Response {
+    async fn send_together(&self, announcements: &[Announcement]) -> Response {
         let mut writes: Vec<_> = announcements.iter().map(|one| (&one.list, one.notes())).collect();
         writes.push((&self.requests_key, &[]));
-        match self.voter.exchange_notes(&writes, notified, self.timeout).await {
+        match self.voter.exchange_notes(&writes, self.timeout).await {
             Ok(mut kinds) => {
                 let requests = Ok(kinds.pop().unwrap_or_default());
                 Response { lists: kinds.into_iter().map(Ok).collect(), requests, is_split: false }

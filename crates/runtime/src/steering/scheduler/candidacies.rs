@@ -14,7 +14,7 @@ use crate::steering::Change;
 use crate::steering::candidacy::{Need, Steering};
 use crate::steering::change_log::ChangeLog;
 use crate::steering::history_recorder::{Recorded, Recorder};
-use crate::steering::known_requests::KnownRequests;
+use crate::steering::known_requests::{KnownRequests, Topics};
 use crate::steering::note_store::Bucket;
 use crate::steering::pacing::{self, DEBOUNCE};
 
@@ -135,12 +135,15 @@ impl Candidacies {
         }
     }
 
-    /// Makes all candidacies write a new note, which tells the others that they run and know the requests.
-    pub(super) fn read_all(&mut self, now: Duration) {
-        let all: Vec<_> = self.entries.keys().copied().collect();
-        for id in all {
+    /// Makes those that hints name write a new note, which tells the others that they run and know the requests.
+    /// Returns whether there are any.
+    pub(super) fn answer(&mut self, hinted: &Topics, now: Duration) -> bool {
+        let called = self.entries.iter().filter(|(_, entry)| entry.steering.is_called_by(hinted));
+        let called: Vec<_> = called.map(|(id, _)| *id).collect();
+        for &id in &called {
             self.read_at(id, now);
         }
+        !called.is_empty()
     }
 
     pub(super) fn read_at(&mut self, id: CandidacyId, instant: Duration) {

@@ -1,0 +1,63 @@
+//! What happens in one election costs the candidates of others nothing.
+
+use super::rollouts::{GOOD, installed};
+use super::*;
+use quorate_sim::workloads::rollouts::Strategy;
+
+const BYSTANDER: usize = 5;
+const REQUESTS: &str = "quorate:memory:notes:wishes";
+const CHANNEL_OF_PREFIX: &str = "quorate:{}:hint";
+
+async fn start_bystander(world: &Arc<World>) {
+    world.start(BYSTANDER, async |process| {
+        let mut election = Election::builder("other").start(&connect(&process)).unwrap();
+        let _leadership = election.campaign().await.unwrap();
+        sleep(100 * TTL).await;
+    });
+    sleep(SECOND).await;
+}
+
+/// Whether the bystander reads the requests during an event, which has to end before its next regular read.
+async fn wakes_bystander(world: &Arc<World>, event: impl Future) -> bool {
+    let next_read = || world.network.next_request(links(BYSTANDER, 0), REQUESTS);
+    next_read().await;
+    sleep(100 * MS).await;
+    let read = next_read();
+    event.await;
+    timeout(SECOND, read).await.is_ok()
+}
+
+#[test]
+fn only_hints_for_all_and_for_its_own_election_wake_a_candidate() {
+    run(async |world| {
+        leader_and_standbys(world, 1).await;
+        start_bystander(world).await;
+        assert!(!wakes_bystander(world, command(world, |process| operator::switch_over(process, 1))).await);
+        assert!(!wakes_bystander(world, command(world, |process| operator::pause(process, 6 * TTL))).await);
+        assert!(!wakes_bystander(world, command(world, operator::resume)).await);
+        for message in ["notes", "notes other"] {
+            let hint = async { world.redis(0, &["PUBLISH", CHANNEL_OF_PREFIX, message]) };
+            assert!(wakes_bystander(world, hint).await, "{message}");
+        }
+    });
+}
+
+#[test]
+fn a_rollout_sends_hints_to_all_only_next_to_a_candidate_of_an_earlier_version() {
+    for has_earlier in [false, true] {
+        run(async |world| {
+            let mut deployment = installed(world, 1, Strategy::Default).await;
+            if has_earlier {
+                let list = r#"[["1","{\"identity\":\"earlier\"}",9999999999999]]"#;
+                world.redis(0, &["SET", "quorate:{orders}:notes:candidates", list]);
+            }
+            let hint = world
+                .network
+                .next_request(Links::ALL, &format!("{CHANNEL_OF_PREFIX}\r\n$12\r\nnotes orders"));
+            deployment.roll_out(GOOD);
+            deployment.run(2 * TTL).await;
+            assert!(deployment.is_rolled_out());
+            assert_eq!(timeout(MS, hint).await.is_ok(), has_earlier);
+        });
+    }
+}
