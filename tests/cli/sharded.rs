@@ -79,7 +79,9 @@ fn elections_and_the_commands_of_operators_work() {
     eventually("the standby leads", || standby.leads());
     standby.crash();
     service.succeeds(&["reset", "--yes"]);
-    for key in ["quorate:memory", "quorate:memory:notes:history", "quorate:memory:notes:wishes", LEASE] {
+    for key in
+        ["quorate:memory", "quorate:memory:notes:history:singles", "quorate:memory:notes:wishes", LEASE]
+    {
         assert!(!service.has(key), "{key}");
     }
 }

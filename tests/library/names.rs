@@ -16,7 +16,7 @@ use crate::{TTL, VOTER_TIMEOUT, block_on, candidate, connect, elected, soon};
 fn is_clean(server: &LocalServer) -> bool {
     let fields = server.command(&["HKEYS", "quorate:memory"]).unwrap();
     let keys = server.command(&["KEYS", "*"]).unwrap();
-    keys.lines().all(|key| ["quorate:memory", "quorate:memory:notes:history"].contains(&key))
+    keys.lines().all(|key| ["quorate:memory", "quorate:memory:notes:history:singles"].contains(&key))
         && fields.lines().all(|field| field.starts_with(':'))
 }
 

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use quorate_redis::{
-    MAX_MEMBER_BYTES, MAX_NOTE_BYTES, MAX_NOTES, Note, NotesAbout, Retention, VoterError, VoterErrorKind,
+    MAX_MEMBER_BYTES, MAX_NOTE_BYTES, MAX_NOTES, Note, NotesAbout, Retention, Selection, VoterError,
+    VoterErrorKind,
 };
 use quorate_testkit::on_real_and_simulated;
 use quorate_testkit::{Rig, TEST_TIMEOUT, eventually};
@@ -162,5 +163,50 @@ on_real_and_simulated! {
         assert_eq!(kept.len(), 500);
         assert_eq!(kept[..100], names(&many[600..]));
         assert_eq!(kept[494..], names(&nightly[6..]), "each election has as many, or one more");
+    }
+}
+
+async fn by_election(rig: &Rig, selection: Selection, notes: &[Note]) -> Vec<String> {
+    let key = rig.scope.notes(NotesAbout::Prefix, "present").with_retention(Retention::ByElection);
+    let read = rig.voter.notes(&[key.with_selection(selection)], notes, TEST_TIMEOUT).await.unwrap();
+    read.concat().into_iter().map(|note| note.name).collect()
+}
+
+fn tenures(election: &str, terms: impl IntoIterator<Item = usize>) -> Vec<Note> {
+    terms.into_iter().map(|term| note(&format!("{term} {election}"), "x", Duration::from_hours(1))).collect()
+}
+
+fn only(election: &str, latest: usize) -> Selection {
+    Selection::Elections { names: [election.to_owned()].into(), latest }
+}
+
+on_real_and_simulated! {
+    async fn a_read_of_the_history_returns_the_largest_terms_of_the_selected_elections(version) {
+        let rig = Rig::new(version);
+        let notes = [tenures("a b", [9, 100, 10]), tenures("7", 0..120)].concat();
+        assert_eq!(by_election(&rig, only("a b", 2), &notes).await, ["100 a b", "10 a b"]);
+        assert_eq!(by_election(&rig, only("7", 500), &[]).await.last().unwrap(), "20 7");
+        assert!(rig.redis(&["PTTL", "quorate:memory:notes:present"]).parse::<i64>().unwrap() > 0);
+
+        let list = rig.scope.notes(NotesAbout::Prefix, "list").with_retention(Retention::History);
+        let read = rig.voter.notes(&[list.with_selection(only("a b", 10))], &notes, TEST_TIMEOUT).await.unwrap();
+        assert_eq!(read[0].len(), 3);
+    }
+}
+
+on_real_and_simulated! {
+    async fn in_a_full_group_the_largest_history_shrinks_first_and_then_the_oldest(version) {
+        let rig = Rig::new(version);
+        let in_group_0 = |name: &String| name.bytes().fold(0, |hash, byte| (hash * 131 + u32::from(byte)) % 1_000_003) % 64 == 0;
+        let names: Vec<_> = (0..10_000).map(|number| format!("job-{number}")).filter(in_group_0).take(30).collect();
+        let count = async |index: usize| by_election(&rig, only(&names[index], 100), &[]).await.len();
+        for (index, name) in names.iter().enumerate() {
+            let group = by_election(&rig, Selection::Group(0), &tenures(name, 0..if index == 0 { 10 } else { 20 })).await;
+            assert_eq!(group.len(), (10 + 20 * index).min(256));
+            if index == 24 {
+                assert_eq!((count(0).await, count(1).await), (10, 10));
+            }
+        }
+        assert_eq!((count(0).await, count(29).await), (0, 10));
     }
 }

@@ -66,8 +66,8 @@ pub use self::naming::{
     object_name, slot_name, without_slot,
 };
 pub use self::notes::{
-    MAX_MEMBER_BYTES, MAX_MEMBERS, MAX_NOTE_BYTES, MAX_NOTE_TTL, MAX_NOTES, Note, NotesAbout, NotesKey,
-    Retention,
+    ELECTION_GROUPS, MAX_MEMBER_BYTES, MAX_MEMBERS, MAX_NOTE_BYTES, MAX_NOTE_TTL, MAX_NOTES, Note,
+    NotesAbout, NotesKey, Retention, Selection,
 };
 pub use self::queue::{QueuePlace, QueueVisit, Ticket};
 pub use self::redis::operations_script;

@@ -1,18 +1,23 @@
 -- Notes decide nothing about who may lead, so the server's clock may end them.
--- KEYS: each has the notes of one kind. ARGV: how many of a kind are kept at most; then for each key its retention, the channel
--- and the message of a hint ('': there is none), how many notes are written, and of each its name, its text ('' removes it) and
--- for how many ms it lasts. Answers the notes of each kind in their stored order: name, text and what is left in ms of each.
+-- KEYS: each has the notes of one kind. ARGV: how many of a kind are kept at most; then for each key its retention, its
+-- selection, the channel and the message of a hint ('': there is none), how many notes are written, and of each its name, its
+-- text ('' removes it) and for how many ms it lasts.
+-- Answers the selected notes of each kind in their stored order: name, text and what is left in ms of each.
 local MAX_NOTES = tonumber(ARGV[1])
 -- At least as many ended requests as there can be others. Every candidate reads them all, once per ttl.
 local MAX_REQUESTS = 200
--- About 125 kB, which a candidate reads after each change of its leader.
+-- As version 0.2.0 keeps the history of single elections.
 local MAX_HISTORY, MAX_PER_ELECTION = 500, 10
 
 local time = redis.call('TIME')
 local now = tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)
 
-local function read(key)
-  local is_readable, notes = pcall(cjson.decode, redis.call('GET', key) or '[]')
+local function election_of(name)
+  return string.match(name, ' (.*)') or ''
+end
+
+local function unexpired(stored)
+  local is_readable, notes = pcall(cjson.decode, stored or '[]')
   local present = {}
   for _, note in ipairs(is_readable and notes or {}) do
     if note[3] > now then
@@ -93,7 +98,7 @@ end
 function retain.history(notes)
   local counts, ranks = {}, {}
   for index, note in ipairs(notes) do
-    local election = string.match(note[1], ' (.*)') or ''
+    local election = election_of(note[1])
     counts[election] = (counts[election] or 0) + 1
     ranks[index] = index <= MAX_NOTES and 0 or counts[election]
   end
@@ -130,8 +135,35 @@ local function argument()
   return ARGV[taken]
 end
 
-local function exchange(key, retention, given)
-  local notes = read(key)
+-- A `Selection` of notes.rs.
+local function selection_of(text)
+  local latest, names = string.match(text, '^latest (%d+)(.*)')
+  if not latest then
+    return {group = string.match(text, '^group (%d+)')}
+  end
+  local elections = {}
+  for name in string.gmatch(names, '[^\n]+') do
+    elections[#elections + 1] = name
+  end
+  return {elections = elections, latest = tonumber(latest)}
+end
+
+local function about(elections, notes)
+  local is_wanted, selected = {}, {}
+  for _, election in ipairs(elections) do
+    is_wanted[election] = true
+  end
+  for _, note in ipairs(notes) do
+    selected[#selected + 1] = is_wanted[election_of(note[1])] and note or nil
+  end
+  return selected
+end
+
+local function exchange(key, retention, selection, given)
+  if retention == 'by election' then
+    return include('history', now, MAX_NOTES, MAX_PER_ELECTION, unexpired, written, election_of)(key, selection, given)
+  end
+  local notes = unexpired(redis.call('GET', key))
   for _, note in ipairs(given) do
     if retention ~= 'requests' or not is_outdated(notes, note.name, note.text) then
       notes = written(notes, note)
@@ -141,12 +173,13 @@ local function exchange(key, retention, given)
     notes = retain[retention](notes)
     store(key, notes)
   end
-  return notes
+  return selection.elections and about(selection.elections, notes) or notes
 end
 
 local kinds = {}
 for index, key in ipairs(KEYS) do
   local retention = argument()
+  local selection = selection_of(argument())
   local channel = argument()
   local message = argument()
   local given = {}
@@ -155,7 +188,7 @@ for index, key in ipairs(KEYS) do
     local text = argument()
     given[number] = {name = name, text = text, ends = now + tonumber(argument())}
   end
-  kinds[index] = exchange(key, retention, given)
+  kinds[index] = exchange(key, retention, selection, given)
   if channel ~= '' then
     -- Without the right to the channel they look later.
     redis.pcall('PUBLISH', channel, message)

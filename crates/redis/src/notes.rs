@@ -24,6 +24,8 @@ pub const MAX_MEMBERS: usize = 2000;
 pub const MAX_MEMBER_BYTES: usize = 50;
 /// The longest time after which a note may expire.
 pub const MAX_NOTE_TTL: Duration = Duration::from_hours(24 * 366);
+/// Into how many groups the elections of [`Retention::ByElection`] are divided.
+pub const ELECTION_GROUPS: u8 = 64;
 
 /// A short text at a voter.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,7 +52,24 @@ pub enum NotesAbout {
 pub struct NotesKey {
     name: String,
     retention: Retention,
+    selection: Selection,
     hint: Option<Hint>,
+}
+
+/// Which notes of a kind a voter returns.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Selection {
+    /// All; but none of [`Retention::ByElection`], which may be megabytes.
+    All,
+    /// Those named `TERM ELECTION` for these elections.
+    Elections {
+        /// The names of the elections.
+        names: Arc<[String]>,
+        /// How many of each are enough.
+        latest: usize,
+    },
+    /// Those of one of the [`ELECTION_GROUPS`].
+    Group(u8),
 }
 
 /// Which notes of a kind a voter keeps when there are more than [`MAX_NOTES`]. Earlier versions always keep the first
@@ -64,17 +83,25 @@ pub enum Retention {
     Requests,
     /// Notes named `TERM ELECTION`: the newest [`MAX_NOTES`], and the last ten of each election, up to 500 in all.
     History,
+    /// Such notes, stored apart for each election: its last [`MAX_NOTES`], or ten if its group needs the room.
+    ByElection,
 }
 
 impl NotesKey {
     fn new(name: String) -> Self {
-        Self { name, retention: Retention::Newest, hint: None }
+        Self { name, retention: Retention::Newest, selection: Selection::All, hint: None }
     }
 
     /// The same key, whose writes apply this retention.
     #[must_use]
     pub fn with_retention(self, retention: Retention) -> Self {
         Self { retention, ..self }
+    }
+
+    /// The same key, whose requests return these notes.
+    #[must_use]
+    pub fn with_selection(self, selection: Selection) -> Self {
+        Self { selection, ..self }
     }
 
     /// The same key, whose requests publish this hint.
@@ -214,9 +241,15 @@ fn arguments(key: &NotesKey, notes: &[Note]) -> Vec<String> {
         Retention::Newest => "newest",
         Retention::Requests => "requests",
         Retention::History => "history",
+        Retention::ByElection => "by election",
+    };
+    let selection = match &key.selection {
+        Selection::All => String::new(),
+        Selection::Elections { names, latest } => format!("latest {latest}\n{}", names.join("\n")),
+        Selection::Group(number) => format!("group {number}"),
     };
     let fields = |note: &Note| [note.name.clone(), note.text.clone(), note.left.as_millis().to_string()];
     let Hint { channel, message } = key.hint.clone().unwrap_or_default();
-    let head = [retention.to_owned(), channel, message, notes.len().to_string()];
+    let head = [retention.to_owned(), selection, channel, message, notes.len().to_string()];
     head.into_iter().chain(notes.iter().flat_map(fields)).collect()
 }

@@ -13,7 +13,8 @@ use crate::http::browser::Browser;
 /// Long enough that nobody loses the lease on a busy machine: each hands it over.
 const TTL: Duration = Duration::from_secs(20);
 const MAX_TENURES: usize = 100;
-const KEY: &str = "quorate:memory:notes:history";
+const KEY: &str = "quorate:memory:notes:history:singles";
+const EARLIER_KEY: &str = "quorate:memory:notes:history";
 /// Each of them leads once in about a second, the shortest time that `POST /resign` takes.
 const CANDIDATES: usize = 8;
 
@@ -82,14 +83,14 @@ fn becomes_complete(what: &str, led: &[Led], history: impl Fn() -> Value) {
 
 /// The names of the notes at a voter.
 fn kept(server: &LocalServer) -> BTreeSet<String> {
-    let notes = server.command(&["GET", KEY]).unwrap();
+    let notes = server.command(&["HGET", KEY, "=orders"]).unwrap();
     let notes: Vec<Value> = serde_json::from_str(&notes).unwrap_or_default();
     notes.iter().map(|note| note[0].as_str().unwrap().to_owned()).collect()
 }
 
 #[test]
 #[ignore = "takes long"]
-fn a_voter_that_has_dropped_a_leadership_before_an_older_one_gets_it_in_place_of_that_one() {
+fn the_leader_takes_over_the_last_hundred_that_an_earlier_version_has_stored_in_any_order() {
     let voters = Voters::experienced(3, TTL);
     let note = |term: usize| {
         let at = format!("2026-01-02T03:04:05.{term:03}Z");
@@ -99,7 +100,7 @@ fn a_voter_that_has_dropped_a_leadership_before_an_older_one_gets_it_in_place_of
     // The last written comes first. At two voters the second leader wrote before the first.
     for (server, oldest) in voters.servers.iter().zip([[2, 1], [1, 2], [1, 2]]) {
         let notes: Value = (3..=MAX_TENURES).rev().chain(oldest).map(note).collect();
-        server.command(&["SET", KEY, &notes.to_string()]).unwrap();
+        server.command(&["SET", EARLIER_KEY, &notes.to_string()]).unwrap();
     }
     let agents = [Launch::new("agent", voters.urls(), TTL).start()];
     let (_, term) = next(&agents, &[]);

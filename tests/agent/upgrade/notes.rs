@@ -1,4 +1,4 @@
-//! The program of commit a473ba2 keeps the first hundred requests when it writes one, and this one keeps more.
+//! Pauses and the history next to released programs, which store them in other ways.
 
 use std::path::Path;
 use std::process::Command;
@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use super::harness::{LONG_TTL, Program, with_releases};
 
+/// The program of commit a473ba2 keeps the first hundred requests when it writes one, and this one keeps more.
 fn each_program_keeps_the_pauses_and_reads_the_history_of_the_other(release: Program) {
     let Some(old) = release.built() else { return };
     let new = Path::new(env!("CARGO_BIN_EXE_quorate"));
@@ -45,3 +46,22 @@ fn each_program_keeps_the_pauses_and_reads_the_history_of_the_other(release: Pro
     assert_eq!(run(new, &["resume", "--election=orders"])["leader"]["identity"], "old");
 }
 with_releases!(each_program_keeps_the_pauses_and_reads_the_history_of_the_other, of_a473ba2: Version01);
+
+fn rivals_of_two_versions_switch_over_and_show_each_others_leaderships(release: Program) {
+    let Some(old) = release.built() else { return };
+    let voters = Voters::experienced(3, LONG_TTL);
+    let earlier = Launch::new("old", voters.urls(), LONG_TTL).by(old).start();
+    eventually("it leads", || earlier.leads());
+    let later = Launch::new("new", voters.urls(), LONG_TTL).start();
+    for to in ["--to=new", "--to=old"] {
+        let mut switchover = quorate(&["switchover", "--election=orders", to], voters.urls());
+        eventually(to, || switchover.output().unwrap().status.success());
+    }
+    for agent in [&earlier, &later] {
+        eventually("it shows all three", || {
+            let status = agent.status();
+            status["history"].as_array().unwrap().iter().map(|one| &one["identity"]).eq(["old", "new", "old"])
+        });
+    }
+}
+with_releases!(rivals_of_two_versions_switch_over_and_show_each_others_leaderships);

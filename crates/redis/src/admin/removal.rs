@@ -53,7 +53,7 @@ impl Voter {
     /// server they are in other slots than the memory.
     async fn remove_notes(&self, scope: &Scope, timeout: Duration) -> Result<(), VoterError> {
         let of_sets = (0..HISTORY_BUCKETS).map(|bucket| format!("history:{bucket}"));
-        let kinds = of_sets.chain(["history", "wishes"].map(str::to_owned));
+        let kinds = of_sets.chain(["history", "history:singles", "wishes"].map(str::to_owned));
         let keys: Vec<_> = kinds.map(|kind| format!("{}:notes:{kind}", scope.memory_key())).collect();
         self.with_connection(timeout, async |connection| connection.delete(&keys).await).await
     }

@@ -48,7 +48,7 @@ pub(super) static OPERATIONS: LazyLock<Script> = script!(
 pub(crate) static SURVEY: LazyLock<Script> = script!("survey", includes "admin", "format_1");
 pub(crate) static REMOVE: LazyLock<Script> = script!("remove", includes "admin", "format_1");
 pub(crate) static PROBE: LazyLock<Script> = script!("probe");
-pub(super) static NOTES: LazyLock<Script> = script!("notes");
+pub(super) static NOTES: LazyLock<Script> = script!("notes", includes "history");
 pub(super) static QUEUE: LazyLock<Script> = script!("queue");
 
 /// The script that handles requests, without flags and for the default `trustServers`. For tests that read or change it.

@@ -7,9 +7,9 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use futures_util::stream::{self, StreamExt};
 use quorate_host::clock;
-use quorate_redis::{MAX_SLOTS, Note, slot_name};
+use quorate_redis::{MAX_NOTES, MAX_SLOTS, Note, slot_name};
 
-use super::history::{Tenure, election_of, gathered, merged, reconcile_gaps};
+use super::history::{Tenure, gathered, merged, reconcile_gaps};
 use super::history_recorder::{MAX_CONCURRENT_BUCKETS, READ_DELAY};
 use super::note_store::{Bucket, NoteStore};
 use super::retention::in_order;
@@ -22,10 +22,8 @@ const FAILURE_SHOWN_US: u64 = 300_000_000;
 
 /// The latest leaderships of an election, oldest first. `None` if no quorum of voters responds.
 pub async fn read(note_store: &NoteStore, election: &str) -> Option<Vec<Tenure>> {
-    let buckets = [Bucket::Singles, Bucket::for_set(election)];
-    let mut history = merged(&[note_store.read_buckets(&buckets).await?]);
-    history.retain(|tenure| tenure.election == election);
-    Some(history)
+    let note_store = note_store.selecting([election.to_owned()], MAX_NOTES);
+    Some(merged(&[note_store.read_buckets(&Bucket::of(election)).await?]))
 }
 
 /// The same for all slots of a name, or for the whole key prefix, once a leader that has just ended has had the time to
@@ -50,18 +48,19 @@ pub async fn read_last_failure(note_store: &NoteStore, election: &str) -> Option
 }
 
 async fn read_slots(note_store: &NoteStore, name: Option<&str>) -> Option<Vec<Tenure>> {
-    let slots: Option<BTreeSet<_>> =
-        name.map(|name| (0..MAX_SLOTS).map(|slot| slot_name(name, slot)).collect());
-    let mut buckets: Vec<_> = Bucket::all().collect();
-    if let Some(slots) = &slots {
-        let used: BTreeSet<_> = slots.iter().map(|slot| Bucket::for_set(slot)).collect();
-        buckets.retain(|bucket| *bucket == Bucket::Singles || used.contains(bucket));
-    }
+    let (note_store, buckets): (_, BTreeSet<_>) = match name {
+        Some(name) => {
+            let slots = (0..MAX_SLOTS).map(|slot| slot_name(name, slot));
+            (
+                note_store.selecting(slots.clone(), MAX_NOTES),
+                slots.flat_map(|slot| Bucket::of(&slot)).collect(),
+            )
+        }
+        None => (note_store.clone(), Bucket::all().collect()),
+    };
+    let buckets = Vec::from_iter(buckets);
     let reads = buckets.chunks(BUCKETS_PER_REQUEST).map(|buckets| note_store.read_buckets(buckets));
-    let mut notes = join_all(reads).await.into_iter().collect::<Option<Vec<_>>>()?.concat();
-    if let Some(slots) = &slots {
-        notes.retain(|note| election_of(note).is_some_and(|election| slots.contains(election)));
-    }
+    let notes = join_all(reads).await.into_iter().collect::<Option<Vec<_>>>()?.concat();
     let mut history = merged(&[notes]);
     reconcile_gaps(&mut history);
     Some(history)
@@ -81,20 +80,20 @@ pub async fn replicate(note_store: &NoteStore) {
     join_all(Bucket::all().map(copy)).await;
 }
 
-/// The notes about these elections in the bucket of each that is not `own`. Which of the two a process writes depends on
-/// how many campaigns it has.
+/// The notes about these elections in the buckets other than `own`. Which one a process writes depends on its version, and
+/// on how many campaigns it has.
 pub(super) async fn read_elsewhere(
     note_store: &NoteStore,
     own: Bucket,
     elections: BTreeSet<String>,
+    latest: usize,
     grace: Duration,
 ) -> Vec<Note> {
-    let other =
-        |election: &String| if own == Bucket::Singles { Bucket::for_set(election) } else { Bucket::Singles };
-    let buckets: BTreeSet<_> = elections.iter().map(other).collect();
+    let mut buckets: BTreeSet<_> = elections.iter().flat_map(|election| Bucket::of(election)).collect();
+    buckets.remove(&own);
+    let note_store = note_store.selecting(elections, latest);
     let reads: Vec<_> =
         buckets.into_iter().map(|bucket| note_store.history_within(bucket, &[], grace)).collect();
     let responses: Vec<_> = stream::iter(reads).buffer_unordered(MAX_CONCURRENT_BUCKETS).concat().await;
-    let notes = responses.into_iter().flat_map(|(_, notes)| notes);
-    notes.filter(|note| election_of(note).is_some_and(|name| elections.contains(name))).collect()
+    responses.into_iter().flat_map(|(_, notes)| notes).collect()
 }

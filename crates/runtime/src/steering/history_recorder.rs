@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::iter::from_fn;
 use std::time::Duration;
 
+use futures_util::future::{OptionFuture, join};
 use futures_util::stream::{self, StreamExt};
 use quorate_host::clock;
 use quorate_proto::{Moment, Term};
@@ -24,8 +25,8 @@ const WRITE_DELAY: Duration = Duration::from_millis(300);
 /// The same for candidates that only read: the leaders have written by then.
 pub(super) const READ_DELAY: Duration = Duration::from_secs(1);
 /// How many times a candidate reads after a change while leaders have yet to write: one on a busy host is late, and one
-/// that has crashed, or is of an earlier version, never writes.
-const MAX_REREADS: u32 = 20;
+/// that has crashed, or is of an earlier version, never writes. Each wait is a [`READ_DELAY`] longer than the one before.
+const MAX_REREADS: u32 = 6;
 /// The same for a bucket of sets, in which some leader has nearly always crashed.
 const MAX_REREADS_OF_SETS: u32 = 2;
 /// All members of a set read after each change, so for each of so many they wait once more.
@@ -43,6 +44,8 @@ const PAUSED_RESYNC_INTERVAL: Duration = Duration::from_secs(15);
 
 /// How many leaderships are kept of each election of a set, so that one that churns does not push out the others.
 const MAX_PER_ELECTION: usize = 10;
+/// How many leaderships the single elections of a process read together, unless each would have fewer than that.
+const MAX_READ_OF_SINGLES: usize = 500;
 /// How many buckets are read or written at a time.
 pub(super) const MAX_CONCURRENT_BUCKETS: usize = 8;
 
@@ -52,6 +55,8 @@ pub(super) enum Recorded {
     Event(Bucket, ElectionHandle, Box<ElectionEvent>),
     /// How many processes share a set.
     Members(usize),
+    /// A single election has a candidate that reads only [`Bucket::Earlier`].
+    EarlierRival,
     Left(Bucket, ElectionHandle),
 }
 
@@ -158,7 +163,7 @@ impl Buckets {
 
     fn ingest(&mut self, recorded: Recorded) {
         match recorded {
-            Recorded::Joined(bucket, handle) => self.all.entry(bucket).or_default().add(handle),
+            Recorded::Joined(bucket, handle) => self.all.entry(bucket).or_default().add(bucket, handle),
             Recorded::Event(bucket, handle, event) => {
                 self.last_event = clock::now().at;
                 self.all.entry(bucket).or_default().on_event(&handle, &event);
@@ -169,6 +174,7 @@ impl Buckets {
                     .values_mut()
                     .for_each(|bucket| bucket.further_delay = READ_DELAY.saturating_mul(slowness));
             }
+            Recorded::EarlierRival => self.all.entry(Bucket::Singles).or_default().has_earlier_rival = true,
             Recorded::Left(bucket, handle) => self.all.entry(bucket).or_default().remove(&handle),
         }
     }
@@ -197,8 +203,12 @@ struct BucketRecorder {
     unwritten: Vec<Tenure>,
     /// The notes that voters have had about these elections, even if they have lost them.
     known: Vec<Note>,
-    /// The notes about them that other processes have written to another bucket. They are shown, but not repaired.
+    /// The notes about them that other processes have written to another bucket.
     elsewhere: Vec<Note>,
+    /// The single elections whose past has not been looked for there.
+    unsearched: BTreeSet<String>,
+    /// Such a rival would read its whole list again and again while that lacks the leader.
+    has_earlier_rival: bool,
     /// Reads since the last change.
     reads: u32,
     due: Option<Moment>,
@@ -211,8 +221,12 @@ impl BucketRecorder {
         self.due.is_some_and(|due| due.is_at_or_before(now))
     }
 
-    fn add(&mut self, handle: ElectionHandle) {
-        self.elections.entry(handle.candidate_info().election.clone()).or_default().push(handle);
+    fn add(&mut self, bucket: Bucket, handle: ElectionHandle) {
+        let election = handle.candidate_info().election.clone();
+        if bucket == Bucket::Singles {
+            self.unsearched.insert(election.clone());
+        }
+        self.elections.entry(election).or_default().push(handle);
         self.changed();
     }
 
@@ -222,6 +236,7 @@ impl BucketRecorder {
         handles.retain(|other| !other.is(handle));
         if handles.is_empty() {
             self.elections.remove(election);
+            self.unsearched.remove(election);
             // A task that was dropped has reported no end.
             self.leads.retain(|(led, _), _| led != election);
         }
@@ -286,8 +301,8 @@ impl BucketRecorder {
 
     /// Writes new notes, reads those of others, and notes when to do so again, if at all.
     async fn write(&mut self, note_store: &NoteStore, bucket: Bucket, grace: Duration) {
-        let notes: Vec<_> = self.unwritten.iter().map(Tenure::note).collect();
-        let responses = note_store.history_within(bucket, &notes, grace).await;
+        let latest = self.latest(bucket);
+        let responses = self.exchange(note_store, bucket, grace).await;
         if !note_store.is_quorum(&responses) {
             self.due = Some(clock::now().at.plus(RETRY_INTERVAL));
             return;
@@ -298,16 +313,14 @@ impl BucketRecorder {
         let mut history = gathered(
             all.filter(|note| election_of(note).is_some_and(|name| self.elections.contains_key(name))),
         );
-        let surplus =
-            take_excess(&mut history, if bucket == Bucket::Singles { MAX_NOTES } else { MAX_PER_ELECTION });
+        let surplus = take_excess(&mut history, latest);
         self.known = history.iter().map(Tenure::note).collect();
         let split = self.maybe_split(&history);
         if !split.is_empty() {
-            let read = read_elsewhere(note_store, bucket, split, grace).await;
-            let ours = |note: &&Note| election_of(note).is_some_and(|name| self.elections.contains_key(name));
-            let mut elsewhere = gathered(read.iter().chain(&self.elsewhere).filter(ours));
-            take_excess(&mut elsewhere, MAX_PER_ELECTION);
-            self.elsewhere = elsewhere.iter().map(Tenure::note).collect();
+            let read = read_elsewhere(note_store, bucket, split, latest, grace).await;
+            self.add_from_elsewhere(bucket, &read);
+        }
+        if !self.elsewhere.is_empty() {
             history = gathered(self.known.iter().chain(&self.elsewhere));
         }
         // Leaderships that a full bucket has dropped never appear.
@@ -321,8 +334,11 @@ impl BucketRecorder {
             !self.leads.is_empty() || self.elections.values().flatten().any(ElectionHandle::is_paused);
         let review =
             is_keeper.then_some(if self.leads.is_empty() { PAUSED_RESYNC_INTERVAL } else { RESYNC_INTERVAL });
-        let wait =
-            if is_late || !elected.is_empty() { Some(READ_DELAY + self.further_delay) } else { review };
+        let wait = if is_late || !elected.is_empty() {
+            Some(READ_DELAY * self.reads + self.further_delay)
+        } else {
+            review
+        };
         // After an election the leader before may be writing down its end, which must stay. The next call follows soon.
         if is_keeper && elected.is_empty() {
             note_store
@@ -334,14 +350,56 @@ impl BucketRecorder {
         self.due = wait.map(|wait| clock::now().at.plus(wait));
     }
 
-    /// The elections that may have notes in another bucket: they had some, or this history lacks their leader.
+    /// How many leaderships of each election it keeps.
+    fn latest(&self, bucket: Bucket) -> usize {
+        let share = MAX_READ_OF_SINGLES / self.elections.len().max(1);
+        if bucket == Bucket::Singles { share.clamp(MAX_PER_ELECTION, MAX_NOTES) } else { MAX_PER_ELECTION }
+    }
+
+    /// Writes the unwritten notes, and returns those of each voter that responds.
+    async fn exchange(
+        &self,
+        note_store: &NoteStore,
+        bucket: Bucket,
+        grace: Duration,
+    ) -> Vec<(usize, Vec<Note>)> {
+        let notes: Vec<_> = self.unwritten.iter().map(Tenure::note).collect();
+        if bucket != Bucket::Singles {
+            return note_store.history_within(bucket, &notes, grace).await;
+        }
+        let note_store = note_store.selecting(self.elections.keys().cloned(), self.latest(bucket));
+        let write = |bucket| note_store.history_within(bucket, &notes, grace);
+        let for_rival = (self.has_earlier_rival && !notes.is_empty()).then(|| write(Bucket::Earlier));
+        join(write(bucket), OptionFuture::from(for_rival)).await.0
+    }
+
+    fn add_from_elsewhere(&mut self, bucket: Bucket, read: &[Note]) {
+        let latest_of = |one: &[Note], other: &[Note]| -> Vec<Note> {
+            let ours = |note: &&Note| election_of(note).is_some_and(|name| self.elections.contains_key(name));
+            let mut tenures = gathered(one.iter().chain(other).filter(ours));
+            take_excess(&mut tenures, self.latest(bucket));
+            tenures.iter().map(Tenure::note).collect()
+        };
+        let mut elsewhere = latest_of(read, &self.elsewhere);
+        if bucket == Bucket::Singles {
+            // Nobody else restores what an earlier version has stored.
+            self.known = latest_of(&self.known, &elsewhere);
+            elsewhere.retain(|note| self.known.iter().any(|known| known.name == note.name));
+        }
+        self.elsewhere = elsewhere;
+        self.unsearched.clear();
+    }
+
+    /// The elections that may have news in another bucket: they are new, had some there and have changed, or this history
+    /// lacks their leader.
     fn maybe_split(&self, history: &[Tenure]) -> BTreeSet<String> {
         let now = clock::now().at;
         let recorded: BTreeSet<_> = history.iter().map(|tenure| (&tenure.election, tenure.term)).collect();
         let had_notes: BTreeSet<_> = self.elsewhere.iter().filter_map(election_of).collect();
         let split = self.elections.iter().filter(|(election, handles)| {
             let mut leaders = handles.iter().filter(|one| !one.holds(now)).filter_map(|one| one.leader(now));
-            had_notes.contains(election.as_str())
+            self.unsearched.contains(*election)
+                || self.reads <= MAX_REREADS && had_notes.contains(election.as_str())
                 || leaders.any(|leader| !recorded.contains(&(*election, leader.term)))
         });
         split.map(|(election, _)| election.clone()).collect()

@@ -1,5 +1,6 @@
 //! Notes at the voters: each voter has a copy of every note, and the newest counts.
 
+mod bucket;
 mod bulk_read;
 mod quorum_read;
 
@@ -13,12 +14,13 @@ use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_host::clock;
 use quorate_proto::VoterList;
 use quorate_redis::{
-    Audience, Note, NotesAbout, NotesKey, Notification, Retention, Scope, VoterError, VoterErrorKind,
-    VoterLists,
+    Audience, Note, NotesAbout, NotesKey, Notification, Retention, Scope, Selection, VoterError,
+    VoterErrorKind, VoterLists,
 };
 use ring::digest::{Context, SHA256};
 use tokio::sync::mpsc;
 
+pub(super) use self::bucket::Bucket;
 pub use self::bulk_read::{BulkReader, ListedSet};
 pub(super) use self::quorum_read::{Announcement, NotesRead, Reading};
 use super::history::election_of;
@@ -42,30 +44,8 @@ enum NoteKind {
     History(Bucket),
 }
 
-/// One of the lists in which voters keep the history of a key prefix.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Bucket {
-    /// That of single elections.
-    Singles,
-    /// One of [`SET_BUCKETS`] for the elections of sets, by their names. Thousands of them are written by a few
-    /// requests, and do not push out the history of single elections.
-    Sets(u8),
-}
-
 /// The kind of the notes about the candidates of a single election.
 const CANDIDATES: &str = "candidates";
-/// How many buckets there are for the elections of sets.
-const SET_BUCKETS: u8 = 64;
-
-impl Bucket {
-    pub(super) fn for_set(election: &str) -> Self {
-        Self::Sets(ring::digest::digest(&SHA256, election.as_bytes()).as_ref()[0] % SET_BUCKETS)
-    }
-
-    pub(super) fn all() -> impl Iterator<Item = Self> {
-        (0..SET_BUCKETS).map(Self::Sets).chain([Self::Singles])
-    }
-}
 
 /// The notes of one election or of a set, at all voters. Clones share the voters.
 #[derive(Clone)]
@@ -77,6 +57,8 @@ pub struct NoteStore {
     is_several: bool,
     /// The election of a set of one. `None`: that of the voters' scopes.
     only: Option<String>,
+    /// Whose history is read.
+    selection: Selection,
     timeout: Duration,
 }
 
@@ -98,11 +80,24 @@ impl NoteStore {
     /// The notes of one election at these voters. `timeout` is the limit for each request.
     #[must_use]
     pub fn new(voters: Vec<ScopedVoter>, timeout: Duration) -> Self {
-        Self { places: voters.into(), set: String::new(), is_several: false, only: None, timeout }
+        Self {
+            places: voters.into(),
+            set: String::new(),
+            is_several: false,
+            only: None,
+            selection: Selection::All,
+            timeout,
+        }
     }
 
     pub(super) fn with_timeout(self, timeout: Duration) -> Self {
         Self { timeout, ..self }
+    }
+
+    /// The same, but of the history it reads only these elections, and may stop after the `latest` notes of each.
+    pub(super) fn selecting(&self, elections: impl IntoIterator<Item = String>, latest: usize) -> Self {
+        let selection = Selection::Elections { names: elections.into_iter().collect(), latest };
+        Self { selection, ..self.clone() }
     }
 
     /// The notes of the candidates that name these elections.
@@ -244,7 +239,7 @@ impl NoteStore {
     /// The voters whose notes cannot be read, and why.
     pub async fn unreadable(&self) -> Vec<(String, VoterError)> {
         let read = self
-            .exchange(&[NoteKind::Requests, NoteKind::Candidates, NoteKind::History(Bucket::Singles)], &[])
+            .exchange(&[NoteKind::Requests, NoteKind::Candidates, NoteKind::History(Bucket::Earlier)], &[])
             .await;
         let names = self.places.iter().map(|place| place.voter.name().to_owned());
         names.zip(read).filter_map(|(name, read)| Some((name, read.err()?))).collect()
@@ -418,10 +413,7 @@ impl NoteStore {
             (NoteKind::Candidates, Some(only)) => place.scope.notes_of(only, CANDIDATES),
             (NoteKind::Candidates, None) => place.scope.notes(NotesAbout::Election, CANDIDATES),
             (NoteKind::Sets, _) => of_prefix("sets"),
-            (NoteKind::History(Bucket::Singles), _) => {
-                of_prefix("history").with_retention(Retention::History)
-            }
-            (NoteKind::History(Bucket::Sets(number)), _) => of_prefix(&format!("history:{number}")),
+            (NoteKind::History(bucket), _) => bucket.key(&place.scope, &self.selection),
         }
     }
 }

@@ -49,7 +49,8 @@ pub struct CandidateStatus {
     /// It has `formerVoters`, and so goes on during a change of voters.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_former_voters: bool,
-    /// From 1 on, it understands hints on the channel of its election. Up to version 0.2.0 it is 0.
+    /// From 1 on, it understands hints on the channel of its election, and reads the history that is stored by
+    /// election. Up to version 0.2.0 it is 0.
     #[serde(default)]
     pub notes_version: u8,
     /// The state of its work. `None`: it has no command, or is of an earlier version.

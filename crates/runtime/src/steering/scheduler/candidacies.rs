@@ -172,6 +172,9 @@ impl Candidacies {
         }
         entry.read = ReadState::Idle(uptime(now));
         entry.checked = uptime(now);
+        if entry.is_in_singles && entry.steering.has_earlier_rival() {
+            self.recorder.record(Recorded::EarlierRival);
+        }
         if let Some(members) = entry.steering.members() {
             self.recorder.record(Recorded::Members(members));
         }

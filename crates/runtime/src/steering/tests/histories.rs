@@ -58,5 +58,10 @@ async fn a_standby_shows_a_leadership_that_is_recorded_in_the_other_bucket() {
         eventually("it shows the leadership", || shows_tenure(&handle)).await;
     };
     let of_sets = Bucket::for_set("orders");
-    tokio::join!(shows(of_sets, Bucket::Singles), shows(Bucket::Singles, of_sets));
+    tokio::join!(
+        shows(of_sets, Bucket::Singles),
+        shows(Bucket::Singles, of_sets),
+        shows(Bucket::Earlier, Bucket::Singles),
+        shows(Bucket::Earlier, of_sets)
+    );
 }
