@@ -28,8 +28,9 @@ local function store(key, field, list, count)
   end
   if #list > 0 then
     redis.call('HSET', key, field, cjson.encode(list))
-  else
-    redis.call('HDEL', key, field)
+  elseif type(redis.pcall('HDEL', key, field)) == 'table' then
+    -- The user lacks the right to clear up.
+    redis.call('HSET', key, field, '[]')
   end
 end
 
@@ -60,13 +61,20 @@ local function make_room(key, election, count)
       total = total + entry.count
     end
   end
+  local shrunk, is_shrunk = {}, {}
   for _ = MAX_PER_GROUP + 1, total do
     local entry = next_to_shrink(entries)
     entry.count = entry.count - 1
-    store(key, '=' .. entry.election, read(key, entry.election), entry.count)
+    if not is_shrunk[entry] then
+      is_shrunk[entry] = true
+      shrunk[#shrunk + 1] = entry
+    end
     if entry.count == 0 then
       entries[#entries] = nil
     end
+  end
+  for _, entry in ipairs(shrunk) do
+    store(key, '=' .. entry.election, read(key, entry.election), entry.count)
   end
   store(key, group, entries, #entries)
 end

@@ -11,12 +11,14 @@ use quorate_redis::{MAX_NOTES, MAX_SLOTS, Note, slot_name};
 
 use super::history::{Tenure, gathered, merged, reconcile_gaps};
 use super::history_recorder::{MAX_CONCURRENT_BUCKETS, READ_DELAY};
-use super::note_store::{Bucket, NoteStore};
+use super::note_store::{Bucket, BulkReader, NoteStore};
 use super::retention::in_order;
 use crate::events::rfc3339;
 
 /// How many buckets one request reads. A full one takes a server about half a millisecond.
 const BUCKETS_PER_REQUEST: usize = 8;
+/// Up to 3 MB, which have to arrive within one timeout. A silent voter costs a timeout for each of the four parts.
+const BUCKETS_COPIED_AT_ONCE: usize = 33;
 /// For how long a failure is shown once another leadership has followed, in microseconds: five minutes, as on the page.
 const FAILURE_SHOWN_US: u64 = 300_000_000;
 
@@ -48,20 +50,18 @@ pub async fn read_last_failure(note_store: &NoteStore, election: &str) -> Option
 }
 
 async fn read_slots(note_store: &NoteStore, name: Option<&str>) -> Option<Vec<Tenure>> {
-    let (note_store, buckets): (_, BTreeSet<_>) = match name {
-        Some(name) => {
-            let slots = (0..MAX_SLOTS).map(|slot| slot_name(name, slot));
-            (
-                note_store.selecting(slots.clone(), MAX_NOTES),
-                slots.flat_map(|slot| Bucket::of(&slot)).collect(),
-            )
-        }
-        None => (note_store.clone(), Bucket::all().collect()),
+    let notes = if let Some(name) = name {
+        let slots = (0..MAX_SLOTS).map(|slot| slot_name(name, slot));
+        let note_store = note_store.selecting(slots.clone(), MAX_NOTES);
+        let buckets = Vec::from_iter(slots.flat_map(|slot| Bucket::of(&slot)).collect::<BTreeSet<_>>());
+        let reads = buckets.chunks(BUCKETS_PER_REQUEST).map(|buckets| note_store.read_buckets(buckets));
+        join_all(reads).await.into_iter().collect::<Option<Vec<_>>>()?
+    } else {
+        let mut reader = BulkReader::new(note_store, note_store.list().asked());
+        let notes = reader.history().await;
+        reader.has_quorum().then_some(notes)?
     };
-    let buckets = Vec::from_iter(buckets);
-    let reads = buckets.chunks(BUCKETS_PER_REQUEST).map(|buckets| note_store.read_buckets(buckets));
-    let notes = join_all(reads).await.into_iter().collect::<Option<Vec<_>>>()?.concat();
-    let mut history = merged(&[notes]);
+    let mut history = merged(&notes);
     reconcile_gaps(&mut history);
     Some(history)
 }
@@ -76,24 +76,26 @@ pub async fn replicate(note_store: &NoteStore) {
         let all: Vec<_> = all.iter().map(Tenure::note).collect();
         note_store.replicate_history(bucket, &responses, |notes| in_order(&all, notes)).await;
     };
-    // All at once, so that a silent voter costs one timeout.
-    join_all(Bucket::all().map(copy)).await;
+    for buckets in Bucket::all().collect::<Vec<_>>().chunks(BUCKETS_COPIED_AT_ONCE) {
+        join_all(buckets.iter().copied().map(copy)).await;
+    }
 }
 
 /// The notes about these elections in the buckets other than `own`. Which one a process writes depends on its version, and
-/// on how many campaigns it has.
+/// on how many campaigns it has. `None` if no quorum responds.
 pub(super) async fn read_elsewhere(
     note_store: &NoteStore,
     own: Bucket,
     elections: BTreeSet<String>,
     latest: usize,
     grace: Duration,
-) -> Vec<Note> {
+) -> Option<Vec<Note>> {
     let mut buckets: BTreeSet<_> = elections.iter().flat_map(|election| Bucket::of(election)).collect();
     buckets.remove(&own);
     let note_store = note_store.selecting(elections, latest);
     let reads: Vec<_> =
         buckets.into_iter().map(|bucket| note_store.history_within(bucket, &[], grace)).collect();
-    let responses: Vec<_> = stream::iter(reads).buffer_unordered(MAX_CONCURRENT_BUCKETS).concat().await;
-    responses.into_iter().flat_map(|(_, notes)| notes).collect()
+    let responses: Vec<_> = stream::iter(reads).buffer_unordered(MAX_CONCURRENT_BUCKETS).collect().await;
+    let is_complete = responses.iter().all(|of_bucket| note_store.is_quorum(of_bucket));
+    is_complete.then(|| responses.into_iter().flatten().flat_map(|(_, notes)| notes).collect())
 }

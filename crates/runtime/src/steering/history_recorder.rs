@@ -174,7 +174,7 @@ impl Buckets {
                     .values_mut()
                     .for_each(|bucket| bucket.further_delay = READ_DELAY.saturating_mul(slowness));
             }
-            Recorded::EarlierRival => self.all.entry(Bucket::Singles).or_default().has_earlier_rival = true,
+            Recorded::EarlierRival => self.all.entry(Bucket::Singles).or_default().meet_earlier_rival(),
             Recorded::Left(bucket, handle) => self.all.entry(bucket).or_default().remove(&handle),
         }
     }
@@ -203,6 +203,8 @@ struct BucketRecorder {
     unwritten: Vec<Tenure>,
     /// The notes that voters have had about these elections, even if they have lost them.
     known: Vec<Note>,
+    /// The names of those that no voter had at the last repair.
+    restored: BTreeSet<String>,
     /// The notes about them that other processes have written to another bucket.
     elsewhere: Vec<Note>,
     /// The single elections whose past has not been looked for there.
@@ -239,6 +241,13 @@ impl BucketRecorder {
             self.unsearched.remove(election);
             // A task that was dropped has reported no end.
             self.leads.retain(|(led, _), _| led != election);
+        }
+    }
+
+    fn meet_earlier_rival(&mut self) {
+        if !std::mem::replace(&mut self.has_earlier_rival, true) {
+            self.leads.clone().into_values().for_each(|tenure| self.queue(tenure));
+            self.changed();
         }
     }
 
@@ -309,15 +318,21 @@ impl BucketRecorder {
         }
         let mut elected = std::mem::take(&mut self.unwritten);
         elected.retain(|tenure| tenure.to.is_none());
+        let stored: BTreeSet<_> =
+            responses.iter().flat_map(|(_, notes)| notes).map(|note| &note.name).collect();
+        if bucket == Bucket::Singles {
+            self.forget_settled(&stored);
+        }
         let all = responses.iter().flat_map(|(_, notes)| notes).chain(&self.known);
         let mut history = gathered(
             all.filter(|note| election_of(note).is_some_and(|name| self.elections.contains_key(name))),
         );
-        let surplus = take_excess(&mut history, latest);
+        let surplus = take_excess(&mut history, latest, bucket.room());
         self.known = history.iter().map(Tenure::note).collect();
         let split = self.maybe_split(&history);
-        if !split.is_empty() {
-            let read = read_elsewhere(note_store, bucket, split, latest, grace).await;
+        if !split.is_empty()
+            && let Some(read) = read_elsewhere(note_store, bucket, split, latest, grace).await
+        {
             self.add_from_elsewhere(bucket, &read);
         }
         if !self.elsewhere.is_empty() {
@@ -342,8 +357,16 @@ impl BucketRecorder {
         // After an election the leader before may be writing down its end, which must stay. The next call follows soon.
         if is_keeper && elected.is_empty() {
             note_store
-                .replicate_history(bucket, &responses, |notes| repairs(&self.known, &surplus, notes))
+                .replicate_history(bucket, &responses, |notes| {
+                    repairs(&self.known, &surplus, notes, bucket.room())
+                })
                 .await;
+            self.restored = self
+                .known
+                .iter()
+                .filter(|note| !stored.contains(&note.name))
+                .map(|note| note.name.clone())
+                .collect();
         } else if bucket != Bucket::Singles {
             note_store.replicate_history(bucket, &responses, |notes| removals(&surplus, notes)).await;
         }
@@ -373,11 +396,31 @@ impl BucketRecorder {
         join(write(bucket), OptionFuture::from(for_rival)).await.0
     }
 
+    /// Forgets what needs no further request, given the names of the notes that voters have in [`Bucket::Singles`].
+    fn forget_settled(&mut self, stored: &BTreeSet<&String>) {
+        // What they have not kept after a repair has no room.
+        let restored = std::mem::take(&mut self.restored);
+        let has_room = |note: &Note| stored.contains(&note.name) || !restored.contains(&note.name);
+        self.known.retain(has_room);
+        self.elsewhere.retain(has_room);
+        if self.has_earlier_rival {
+            return;
+        }
+        self.elsewhere.retain(|note| !stored.contains(&note.name));
+        // A leader before this process has copied the past.
+        let own: BTreeSet<_> = self.leads.values().map(|tenure| tenure.note().name).collect();
+        for (_, election) in
+            stored.iter().filter(|name| !own.contains(**name)).filter_map(|name| name.split_once(' '))
+        {
+            self.unsearched.remove(election);
+        }
+    }
+
     fn add_from_elsewhere(&mut self, bucket: Bucket, read: &[Note]) {
         let latest_of = |one: &[Note], other: &[Note]| -> Vec<Note> {
             let ours = |note: &&Note| election_of(note).is_some_and(|name| self.elections.contains_key(name));
             let mut tenures = gathered(one.iter().chain(other).filter(ours));
-            take_excess(&mut tenures, self.latest(bucket));
+            take_excess(&mut tenures, self.latest(bucket), bucket.room());
             tenures.iter().map(Tenure::note).collect()
         };
         let mut elsewhere = latest_of(read, &self.elsewhere);

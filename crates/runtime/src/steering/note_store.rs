@@ -323,8 +323,10 @@ impl NoteStore {
         let written = ask_all(requests, Result::is_ok).await.into_iter().map(Result::flatten);
         let names = self.places.iter().map(|place| place.voter.name().to_owned());
         let failure = |written: Kinds| match written {
-            Ok(kinds) => OperatorRequests::is_overruled(note, &kinds.concat())
-                .then(|| VoterError::new(VoterErrorKind::Other).with_problem("has a newer request")),
+            Ok(kinds) => OperatorRequests::is_overruled(note, &kinds.concat()).then(|| {
+                VoterError::new(VoterErrorKind::Other)
+                    .with_problem("somebody has made a new request meanwhile, which stays in force")
+            }),
             Err(error) => Some(error),
         };
         names.zip(written).filter_map(|(name, written)| Some((name, failure(written)?))).collect()

@@ -61,3 +61,43 @@ fn a_rollout_sends_hints_to_all_only_next_to_a_candidate_of_an_earlier_version()
         });
     }
 }
+
+const EARLIER_HISTORY: &str = "quorate:memory:notes:history";
+const HISTORY: &str = "quorate:memory:notes:history:singles";
+
+/// Stores a leadership as version 0.2.0 does.
+fn store_earlier_history(world: &World) {
+    let tenure = r#"{"election":"orders","identity":"earlier","term":7,"from":"2001","to":"2002"}"#;
+    for voter in 0..3 {
+        world.redis(voter, &["SET", EARLIER_HISTORY, &format!(r#"[["7 orders",{tenure:?},9999999999999]]"#)]);
+    }
+}
+
+#[test]
+fn once_a_leader_has_copied_its_past_nobody_reads_the_history_of_all() {
+    run(async |world| {
+        store_earlier_history(world);
+        leader_and_standbys(world, 1).await;
+        sleep(TTL).await;
+        assert!(world.redis(0, &["HGET", HISTORY, "=orders"]).contains("earlier"));
+        let read = world.network.next_request(Links::ALL, EARLIER_HISTORY);
+        candidate(world, 2);
+        sleep(2 * SECOND).await;
+        Fault::Kill(0).inject(world, MS);
+        assert!(timeout(4 * TTL, read).await.is_err());
+        assert_eq!(holders(world).len(), 2);
+    });
+}
+
+#[test]
+#[ignore = "takes long"]
+fn a_leadership_for_which_voters_have_no_room_is_not_written_again_and_again() {
+    run(async |world| {
+        world.plant_bug("GROUPS, MAX_PER_GROUP = 64, 256", "GROUPS, MAX_PER_GROUP = 64, 1");
+        store_earlier_history(world);
+        leader_and_standbys(world, 0).await;
+        sleep(TTL).await;
+        assert!(!world.redis(0, &["HGET", HISTORY, "=orders"]).contains("earlier"));
+        assert!(timeout(13 * TTL, world.network.next_request(Links::ALL, "7 orders")).await.is_err());
+    });
+}

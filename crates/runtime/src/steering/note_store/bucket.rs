@@ -1,6 +1,6 @@
 //! Where voters keep the history of a key prefix.
 
-use quorate_redis::{ELECTION_GROUPS, NotesAbout, NotesKey, Retention, Scope, Selection};
+use quorate_redis::{ELECTION_GROUPS, MAX_NOTES, NotesAbout, NotesKey, Retention, Scope, Selection};
 use ring::digest::{SHA256, digest};
 
 /// How many buckets there are for the elections of sets.
@@ -34,6 +34,11 @@ impl Bucket {
     pub(in crate::steering) fn all() -> impl Iterator<Item = Self> {
         let singles = (0..ELECTION_GROUPS).map(Self::GroupOfSingles);
         (0..SET_BUCKETS).map(Self::Sets).chain(singles).chain([Self::Earlier])
+    }
+
+    /// How many notes a process may give it, for all its elections together.
+    pub(in crate::steering) fn room(self) -> usize {
+        if self == Self::Singles { usize::MAX } else { MAX_NOTES }
     }
 
     pub(super) fn key(self, scope: &Scope, selection: &Selection) -> NotesKey {

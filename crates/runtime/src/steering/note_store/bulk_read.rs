@@ -60,10 +60,15 @@ impl<'a> BulkReader<'a> {
         requests
     }
 
+    /// The notes of all buckets at all voters.
+    pub(in crate::steering) async fn history(&mut self) -> Vec<Vec<Note>> {
+        let buckets: Vec<_> = Bucket::all().map(NoteKind::History).collect();
+        self.of_kinds(&buckets).await
+    }
+
     /// The latest leadership of each election that the history still has.
     pub async fn last_tenures(&mut self) -> BTreeMap<String, Tenure> {
-        let buckets: Vec<_> = Bucket::all().map(NoteKind::History).collect();
-        let mut tenures = merged(&self.of_kinds(&buckets).await);
+        let mut tenures = merged(&self.history().await);
         tenures.sort_by_key(|tenure| tenure.term);
         tenures.into_iter().map(|tenure| (tenure.election.clone(), tenure)).collect()
     }
