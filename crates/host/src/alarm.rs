@@ -20,7 +20,7 @@ use std::time::Duration;
 use quorate_proto::Moment;
 
 use self::timer::Timer;
-use self::timer_queue::{TimerKey, TimerQueue};
+use self::timer_queue::{Ringing, TimerKey, TimerQueue};
 
 /// The shortest wait. It leaves the processor to other tasks even if the core always wants to wake now, and 50 µs are
 /// well below the round trip to any voter.
@@ -30,6 +30,11 @@ const MIN_WAIT: Duration = Duration::from_micros(50);
 pub struct Alarm {
     timer_queue: Arc<TimerQueue>,
     armed: Option<Armed>,
+}
+
+/// Holds back further [paced](Alarm::paced) alarms for a while, until it is dropped.
+pub struct Unfinished {
+    _counted: Arc<()>,
 }
 
 struct Armed {
@@ -47,7 +52,23 @@ impl Alarm {
     ///
     /// The kernel has no descriptor or no memory left.
     pub fn new() -> io::Result<Self> {
-        Ok(Self { timer_queue: TimerQueue::present(Timer::new)?, armed: None })
+        Ok(Self { timer_queue: TimerQueue::present(Ringing::AtOnce, Timer::new)?, armed: None })
+    }
+
+    /// The same, but if many are due, they ring in batches, the earliest first, and no faster than their tasks
+    /// [finish](Self::unfinished). So a process that is short of time completes what it has begun, and begins the rest late.
+    ///
+    /// # Errors
+    ///
+    /// As [`new`](Self::new).
+    pub fn paced() -> io::Result<Self> {
+        Ok(Self { timer_queue: TimerQueue::present(Ringing::InBatches, Timer::new)?, armed: None })
+    }
+
+    /// Keep this until that is done for which a paced alarm has rung.
+    #[must_use]
+    pub fn unfinished(&self) -> Unfinished {
+        Unfinished { _counted: self.timer_queue.unfinished() }
     }
 
     /// For tests: the first alarm of a runtime, on the timer that macOS has. While it exists, all others share that timer.
@@ -56,7 +77,7 @@ impl Alarm {
     ///
     /// As [`new`](Self::new).
     pub fn portable() -> io::Result<Self> {
-        Ok(Self { timer_queue: TimerQueue::present(|| Ok(Timer::polling()))?, armed: None })
+        Ok(Self { timer_queue: TimerQueue::present(Ringing::AtOnce, || Ok(Timer::polling()))?, armed: None })
     }
 
     /// Returns when a clock that was before `instant` at `now` reaches it. Dropping the future and calling this again
@@ -66,7 +87,9 @@ impl Alarm {
     ///
     /// The kernel refuses the timer.
     pub async fn wait(&mut self, instant: Moment, now: Moment) -> io::Result<()> {
-        if self.armed.as_ref().is_some_and(|armed| armed.instant != instant) {
+        // A paced alarm that is overdue keeps its place.
+        let is_overdue = |armed: &Armed| armed.instant.latest(instant).is_at_or_before(now);
+        if self.armed.as_ref().is_some_and(|armed| armed.instant != instant && !is_overdue(armed)) {
             self.disarm();
         }
         poll_fn(|context| self.poll_fired(instant, now, context.waker())).await?;
@@ -88,7 +111,8 @@ impl Alarm {
         Poll::Pending
     }
 
-    fn disarm(&mut self) {
+    /// Forgets the instant. A paced alarm that is overdue loses its place.
+    pub fn disarm(&mut self) {
         if let Some(Armed { timer_key, .. }) = self.armed.take() {
             self.timer_queue.remove(timer_key);
         }
@@ -123,6 +147,49 @@ mod tests {
         let instant = start.plus(Duration::from_micros(300));
         alarm.wait(instant, start).await.unwrap();
         assert!(clock::now().at.boot_ns() >= instant.boot_ns());
+    }
+
+    /// Lets 1000 paced alarms be due together, whose tasks then do `work`. Returns the most that were unfinished at a time.
+    async fn most_unfinished<F: Future + Send>(work: impl Fn() -> F + Clone + Send + 'static) -> usize {
+        let running = Arc::new(());
+        let start = clock::now().at;
+        let mut tasks = tokio::task::JoinSet::new();
+        for number in 0..1000 {
+            let mut alarm = Alarm::paced().unwrap();
+            let running = Arc::downgrade(&running);
+            let work = work.clone();
+            tasks.spawn(async move {
+                alarm
+                    .wait(start.plus(Duration::from_millis(100) + Duration::from_nanos(number)), start)
+                    .await
+                    .unwrap();
+                let _unfinished = (alarm.unfinished(), running.upgrade());
+                let count = running.strong_count() - 1;
+                work().await;
+                count
+            });
+        }
+        tasks.join_all().await.into_iter().max().unwrap()
+    }
+
+    #[tokio::test]
+    async fn paced_alarms_wait_for_tasks_that_need_the_processor() {
+        let busy = || async {
+            for _ in 0..10 {
+                tokio::task::yield_now().await;
+            }
+        };
+        assert!(most_unfinished(busy).await <= 150);
+    }
+
+    #[tokio::test]
+    async fn paced_alarms_do_not_wait_for_tasks_that_wait_for_something_else() {
+        let all = Arc::new(tokio::sync::Barrier::new(1000));
+        let waiting = move || {
+            let all = Arc::clone(&all);
+            async move { all.wait().await }
+        };
+        assert_eq!(tokio::time::timeout(Duration::from_mins(1), most_unfinished(waiting)).await, Ok(1000));
     }
 
     #[tokio::test]

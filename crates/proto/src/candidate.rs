@@ -254,6 +254,14 @@ impl Candidate {
         self.leader()?.holds_firmly(voter).then(|| shared_polls::settled_memory(&self.voters, voter))?
     }
 
+    /// For a settled leader, which shares the polls of all voters and has no doubt about a clock: when it has more to do than
+    /// these polls. It may be woken that late while another leader of the process polls and stays settled.
+    #[must_use]
+    pub fn settled_until(&self) -> Option<Moment> {
+        let is_settled = |voter| self.shares_poll(voter).is_some() && !self.voters[voter].clock.ran_ahead();
+        self.list().asked().iter().all(is_settled).then(|| self.wake.next_but_round())?
+    }
+
     /// The ballot that a quorum of voters shows as their live holder, with its term and one voter that stores the
     /// holder's identity. Depends on the time, too.
     ///

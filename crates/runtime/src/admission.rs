@@ -156,6 +156,11 @@ impl Admission {
         if matches!(caller, Caller::Paced(pace) if pace.is_behind()) { None } else { self.try_permit() }
     }
 
+    /// Records that a renewal has begun late, which makes permits fewer.
+    pub(crate) fn make_way_for_renewals(&self) {
+        self.state().window.shrink();
+    }
+
     /// A permit, if one is free and nobody waits.
     pub(crate) fn try_permit(&self) -> Option<Permit> {
         let mut state = self.state();

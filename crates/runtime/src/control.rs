@@ -118,6 +118,11 @@ impl CandidateControl {
         }
     }
 
+    /// The same for a leader, which need not wake for it. A new member of a set changes the deferral of thousands.
+    pub(super) fn defer_after_leadership(&self, by: Duration) {
+        self.inbox.defer_quietly(by);
+    }
+
     /// Whether the owner wants it to lead.
     pub(super) fn is_campaigning(&self) -> bool {
         self.inbox.desired().campaign

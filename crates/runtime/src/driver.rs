@@ -9,6 +9,7 @@
 //! Each other module is one part. A part owns its state, may read the core, and reports through the [`Reporter`].
 
 mod actions;
+mod alarms;
 mod attempts;
 mod debug_log;
 mod event_loop;
@@ -18,6 +19,7 @@ mod inputs;
 mod leadership;
 mod linger;
 mod lock_queue;
+mod lookout;
 mod other_leader;
 mod permits;
 mod quorum_log;
@@ -29,6 +31,7 @@ mod wait_report;
 
 use std::sync::Arc;
 
+use quorate_host::alarm::Unfinished;
 use quorate_host::{clock, random};
 use quorate_proto::{Candidate, Event, Moment, Now, Observation, Timing, VoterSet, VoterView, whole_ms};
 use tokio::sync::watch;
@@ -42,6 +45,8 @@ use self::inertness::Inertness;
 use self::leadership::Leadership;
 use self::linger::Linger;
 use self::lock_queue::Queueing;
+pub(super) use self::lookout::Lookouts;
+use self::lookout::Rest;
 pub(super) use self::permits::Admitted;
 use self::quorum_log::QuorumLog;
 use self::release::Releasing;
@@ -73,6 +78,7 @@ pub(crate) struct TaskInputs {
     pub(crate) turns: Option<Box<Turns>>,
     pub(crate) pause_check: Option<Arc<PauseCheck>>,
     pub(crate) admitted: Admitted,
+    pub(crate) lookouts: Lookouts,
     pub(crate) rounds: Rounds,
 }
 
@@ -83,6 +89,9 @@ struct Driver<W> {
     follow_ups: FollowUps,
     in_flight: InFlight,
     admitted: Admitted,
+    rest: Rest,
+    /// From a paced alarm until a quorum has responded.
+    unfinished: Option<Unfinished>,
     last_turn: Moment,
 
     // What the owner has asked for.
@@ -117,7 +126,8 @@ impl<W: Work> Driver<W> {
         work: W,
         metrics_sink: Arc<dyn MetricsSink>,
     ) -> Result<Self, random::Error> {
-        let TaskInputs { handle, progress, member, lock_log, turns, pause_check, admitted, rounds } = inputs;
+        let TaskInputs { handle, progress, member, lock_log, turns, pause_check, admitted, lookouts, rounds } =
+            inputs;
         let ElectionSettings { candidate_info, timing, drain_timeout, .. } = settings;
         let voter_health = VoterHealth::new(candidate_info, voters.iter().map(|one| one.voter.log()));
         Ok(Self {
@@ -125,6 +135,8 @@ impl<W: Work> Driver<W> {
             follow_ups: FollowUps::default(),
             in_flight: InFlight::new(voters, timing, pause_check)?,
             admitted,
+            rest: Rest::new(lookouts),
+            unfinished: None,
             last_turn: clock::now().at,
             desired: DesiredState::INITIAL,
             rounds,
@@ -212,6 +224,7 @@ impl<W: Work> Driver<W> {
             && self.core.list().for_leases().is_quorum(asked_to_confirm)
         {
             self.leadership.record_renewal_sent(now.at, &self.reporter);
+            self.rest.record_renewal();
         }
     }
 }

@@ -6,6 +6,7 @@
 use std::future::poll_fn;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Poll, Waker};
+use std::time::Duration;
 
 use tokio::task::coop::cooperative;
 
@@ -28,6 +29,8 @@ struct InboxState {
     callers: Vec<Caller>,
     /// Something was posted since the task last took the desired state.
     has_update: bool,
+    /// The deferral has changed, and the task was not woken for that.
+    has_quiet_defer: bool,
     is_closed: bool,
     task: Option<Waker>,
 }
@@ -45,6 +48,7 @@ impl Inbox {
             resignations: Vec::new(),
             callers: Vec::new(),
             has_update: false,
+            has_quiet_defer: false,
             is_closed: false,
             task: None,
         })));
@@ -58,6 +62,12 @@ impl Inbox {
     /// Wakes the task even if the state stays the same.
     pub(crate) fn change_desired(&self, change: impl FnOnce(&mut DesiredState)) {
         self.post(|state| change(&mut state.desired));
+    }
+
+    /// Changes the deferral, which the task applies before its next event.
+    pub(crate) fn defer_quietly(&self, by: Duration) {
+        let mut state = self.state();
+        state.has_quiet_defer |= std::mem::replace(&mut state.desired.defer, by) != by;
     }
 
     pub(crate) fn add_resignation(&self, resignation: Resignation) {
@@ -103,6 +113,12 @@ impl InboxReader {
         let mut state = self.0.state();
         state.has_update = false;
         state.desired
+    }
+
+    /// The deferral, if it has changed quietly.
+    pub(crate) fn take_quiet_defer(&self) -> Option<Duration> {
+        let mut state = self.0.state();
+        std::mem::take(&mut state.has_quiet_defer).then_some(state.desired.defer)
     }
 
     pub(crate) fn take_resignations(&self) -> Vec<Resignation> {

@@ -157,6 +157,7 @@ pub struct ElectionTask {
     /// `None` for a lock of a library or an agent, which no pause concerns.
     pause_check: Option<Arc<steering::PauseCheck>>,
     admitted: driver::Admitted,
+    lookouts: driver::Lookouts,
 }
 
 /// What an election needs from its caller.
@@ -194,6 +195,7 @@ impl ElectionTask {
             turns: None,
             pause_check: None,
             admitted: driver::Admitted::default(),
+            lookouts: driver::Lookouts::default(),
         }
     }
 
@@ -259,6 +261,7 @@ impl ElectionTask {
             turns: self.turns,
             pause_check: self.pause_check,
             admitted: self.admitted,
+            lookouts: self.lookouts,
             rounds: verify::Rounds::new(self.control.inbox()),
         };
         driver::Running::new(candidate, &self.settings, inputs, inbox, dependencies)

@@ -21,6 +21,7 @@ pub use self::joined::JoinedElection;
 pub(crate) use self::releases::ReleaseListener;
 use super::admission::{Admission, Permit};
 use super::directory::{Directory, ElectionEntry, Mode};
+use super::driver::Lookouts;
 use super::metrics_sink::MetricsSink;
 use super::port::ScopedVoter;
 use super::steering::{Preference, Schedulers};
@@ -39,6 +40,7 @@ struct NodeState {
     key_prefix: String,
     queues: Arc<Queues>,
     admission: Admission,
+    lookouts: Lookouts,
     schedulers: Schedulers,
 }
 
@@ -51,7 +53,9 @@ impl Node {
         let queues = Arc::new(Queues::new(voters.len()));
         let key_prefix = key_prefix.to_owned();
         let schedulers = Schedulers::default();
-        Self { shared: Arc::new(NodeState { voters, lists, key_prefix, queues, admission, schedulers }) }
+        let lookouts = Lookouts::default();
+        let state = NodeState { voters, lists, key_prefix, queues, admission, lookouts, schedulers };
+        Self { shared: Arc::new(state) }
     }
 
     /// Its voters by name, and which of them decide.

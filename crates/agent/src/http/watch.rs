@@ -14,7 +14,6 @@ use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse, Response};
 use futures_util::stream::{self, BoxStream, StreamExt};
 use quorate_host::clock;
-use quorate_proto::Moment;
 use quorate_runtime::{Alarm, Directory, ElectionEntry, ElectionEvent};
 use serde::Serialize;
 use tokio::sync::{OwnedSemaphorePermit, broadcast, mpsc};
@@ -127,14 +126,20 @@ pub(super) fn notices(directory: Directory) -> io::Result<impl Future<Output = i
     let interval = directory.candidate_info().ttl / POLLS_PER_TTL;
     Ok(async move {
         loop {
-            let now = clock::now();
-            let notice = |entry: &Arc<ElectionEntry>| {
-                entry.handle.report_jeopardy(now);
-                entry.handle.next_jeopardy()
+            let next_scan = clock::now().at.plus(interval);
+            let if_soon = |entry: &Arc<ElectionEntry>| {
+                let soft = entry.handle.next_jeopardy().filter(|soft| !next_scan.is_before(*soft))?;
+                Some((soft, entry.handle.clone()))
             };
-            let next =
-                directory.all().iter().filter_map(notice).fold(now.at.plus(interval), Moment::earliest);
-            alarm.wait(next, now.at).await?;
+            let mut soon: Vec<_> = directory.all().iter().filter_map(if_soon).collect();
+            soon.sort_by_key(|(soft, _)| soft.boot_ns());
+            for (soft, handle) in soon {
+                while clock::now().at.is_before(soft) {
+                    alarm.wait(soft, clock::now().at).await?;
+                }
+                handle.report_jeopardy(clock::now());
+            }
+            alarm.wait(next_scan, clock::now().at).await?;
         }
     })
 }

@@ -16,9 +16,22 @@ use crate::{clock, task};
 /// When an alarm rings, in nanoseconds of the boot clock, and its unique number.
 pub(super) type TimerKey = (u64, u64);
 
-type ByRuntime = Vec<(runtime::Id, Weak<TimerQueue>)>;
+/// How many paced alarms ring at a time. What two batches have to do takes about 10 ms.
+const BATCH_SIZE: usize = 50;
+/// How often other tasks may run before the next batch rings anyway. By then the last one waits for the network, and not for
+/// the processor.
+const MAX_YIELDS: usize = 16;
 
-/// All alarms of a runtime. Dropped with the last of them.
+/// How alarms ring that are due together.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Ringing {
+    AtOnce,
+    InBatches,
+}
+
+type ByRuntime = Vec<((runtime::Id, Ringing), Weak<TimerQueue>)>;
+
+/// All alarms of a runtime that ring in one way. Dropped with the last of them.
 pub(super) struct TimerQueue {
     shared: Arc<TimerState>,
     /// Wakes the tasks whose alarms are due.
@@ -30,6 +43,8 @@ struct TimerState {
     waiting: Mutex<PendingTimers>,
     /// All alarms up to this time of the boot clock are due.
     fired_until: AtomicU64,
+    /// Each clone is a task that has not finished what it was woken for.
+    unfinished: Arc<()>,
 }
 
 #[derive(Default)]
@@ -47,24 +62,32 @@ impl TimerQueue {
     /// # Errors
     ///
     /// The kernel has no descriptor or no memory left.
-    pub(super) fn present(new_timer: fn() -> io::Result<Timer>) -> io::Result<Arc<Self>> {
+    pub(super) fn present(ringing: Ringing, new_timer: fn() -> io::Result<Timer>) -> io::Result<Arc<Self>> {
         static ALL: ProcessLocal<Mutex<ByRuntime>> = ProcessLocal::new(Mutex::new(Vec::new()));
-        ALL.with(|all| Self::find_or_start(&mut lock(all), new_timer))
+        ALL.with(|all| Self::find_or_start(&mut lock(all), ringing, new_timer))
     }
 
-    fn find_or_start(all: &mut ByRuntime, new_timer: fn() -> io::Result<Timer>) -> io::Result<Arc<Self>> {
-        let runtime = Handle::current();
+    fn find_or_start(
+        all: &mut ByRuntime,
+        ringing: Ringing,
+        new_timer: fn() -> io::Result<Timer>,
+    ) -> io::Result<Arc<Self>> {
+        let wanted = (Handle::current().id(), ringing);
         all.retain(|(_, timer_queue)| timer_queue.strong_count() > 0);
-        let own = all.iter().find(|(id, _)| *id == runtime.id());
+        let own = all.iter().find(|(id, _)| *id == wanted);
         if let Some(timer_queue) = own.and_then(|(_, timer_queue)| timer_queue.upgrade()) {
             return Ok(timer_queue);
         }
         let timer = new_timer()?;
-        let shared =
-            Arc::new(TimerState { timer, waiting: Mutex::default(), fired_until: AtomicU64::new(0) });
-        let wake_task = task::spawn(wake_when_due(Arc::clone(&shared))).abort_handle();
+        let shared = Arc::new(TimerState {
+            timer,
+            waiting: Mutex::default(),
+            fired_until: AtomicU64::new(0),
+            unfinished: Arc::default(),
+        });
+        let wake_task = task::spawn(wake_when_due(Arc::clone(&shared), ringing)).abort_handle();
         let timer_queue = Arc::new(Self { shared, wake_task });
-        all.push((runtime.id(), Arc::downgrade(&timer_queue)));
+        all.push((wanted, Arc::downgrade(&timer_queue)));
         Ok(timer_queue)
     }
 
@@ -84,6 +107,10 @@ impl TimerQueue {
 
     pub(super) fn remove(&self, timer_key: TimerKey) {
         lock(&self.shared.waiting).by_time.remove(&timer_key);
+    }
+
+    pub(super) fn unfinished(&self) -> Arc<()> {
+        Arc::clone(&self.shared.unfinished)
     }
 
     pub(super) fn has_fired(&self, (boot_ns, _): TimerKey) -> bool {
@@ -109,12 +136,14 @@ impl TimerState {
         Ok(())
     }
 
-    /// Removes and returns the alarms that are due.
-    fn due(&self) -> BTreeMap<TimerKey, Waker> {
+    /// Removes and returns the first alarms that are due. If more are, the timer expires again at once.
+    fn due(&self, limit: usize) -> BTreeMap<TimerKey, Waker> {
         let mut waiting = lock(&self.waiting);
         let now = clock::now().at.boot_ns();
-        self.fired_until.store(now, Ordering::Release);
-        let later = waiting.by_time.split_off(&(now.saturating_add(1), 0));
+        let last_of_batch = waiting.by_time.range(..=(now, u64::MAX)).nth(limit - 1);
+        let until = last_of_batch.map_or(now, |(&(boot_ns, _), _)| boot_ns);
+        self.fired_until.fetch_max(until, Ordering::Release);
+        let later = waiting.by_time.split_off(&(until.saturating_add(1), 0));
         let due = std::mem::replace(&mut waiting.by_time, later);
         waiting.armed = None;
         // If the kernel refuses, the next call of `add` returns the error.
@@ -124,9 +153,20 @@ impl TimerState {
 }
 
 /// Wakes the tasks whose alarms are due whenever the timer expires, until the runtime shuts down.
-async fn wake_when_due(shared: Arc<TimerState>) {
+async fn wake_when_due(shared: Arc<TimerState>, ringing: Ringing) {
+    let limit = if ringing == Ringing::InBatches { BATCH_SIZE } else { usize::MAX };
     while shared.timer.expired().await.is_ok() {
-        shared.due().into_values().for_each(Waker::wake);
+        for _ in 0..MAX_YIELDS {
+            if Arc::strong_count(&shared.unfinished) - 1 <= limit {
+                break;
+            }
+            tokio::task::yield_now().await;
+        }
+        shared.due(limit).into_values().for_each(Waker::wake);
+        if ringing == Ringing::InBatches {
+            // They count as unfinished only once they have run.
+            tokio::task::yield_now().await;
+        }
     }
 }
 

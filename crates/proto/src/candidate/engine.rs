@@ -139,7 +139,7 @@ impl Engine {
 
     fn next_wake(&self, cx: &Context<'_>) -> Wake {
         let mut wake = Wake::after(cx.now());
-        self.poller.wakes(cx.voters, &mut wake);
+        cx.voters.iter().filter_map(|tracked| tracked.polls.due()).for_each(|due| wake.at(due));
         match &self.state {
             State::Standby => self.campaign.wakes(cx.voters, &mut wake),
             State::Electing(attempt) => attempt.wakes(cx.voters, &mut wake),
@@ -150,6 +150,7 @@ impl Engine {
         if self.helps_to_rejoin(cx) {
             rejoin::wakes(cx.voters, &mut wake);
         }
+        wake.finish_with_round(self.poller.next_round());
         wake
     }
 

@@ -4,7 +4,6 @@ use super::context::Context;
 use super::requests::RequestKind;
 use super::state::Role;
 use super::voters::Voters;
-use super::wake::Wake;
 use super::{inert, marks};
 use crate::event::VoterIndex;
 use crate::record::{LeaseKey, Operation};
@@ -89,9 +88,8 @@ impl Poller {
         }
     }
 
-    pub(super) fn wakes(&self, voters: &Voters, wake: &mut Wake) {
-        wake.at(self.next_round);
-        voters.iter().filter_map(|tracked| tracked.polls.due()).for_each(|due| wake.at(due));
+    pub(super) fn next_round(&self) -> Moment {
+        self.next_round
     }
 
     /// Polls one voter after a random part of a round trip. Voters that become free together are polled together: it is

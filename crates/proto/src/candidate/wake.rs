@@ -10,16 +10,18 @@ use crate::time::Moment;
 pub(super) struct Wake {
     now: Moment,
     next: Option<Moment>,
+    /// The same without the regular round of polls.
+    next_but_round: Option<Moment>,
     wait_ns: u64,
 }
 
 impl Wake {
     pub(super) fn at_once() -> Self {
-        Self { now: Moment::default(), next: None, wait_ns: 0 }
+        Self { now: Moment::default(), next: None, next_but_round: None, wait_ns: 0 }
     }
 
     pub(super) fn after(now: Moment) -> Self {
-        Self { now, next: None, wait_ns: u64::MAX }
+        Self { now, next: None, next_but_round: None, wait_ns: u64::MAX }
     }
 
     pub(super) fn at(&mut self, due: Moment) {
@@ -27,6 +29,16 @@ impl Wake {
         if wait_ns > 0 && wait_ns < self.wait_ns {
             (self.next, self.wait_ns) = (Some(due), wait_ns);
         }
+    }
+
+    /// Adds the regular round of polls, after all other instants.
+    pub(super) fn finish_with_round(&mut self, round: Moment) {
+        self.next_but_round = self.next;
+        self.at(round);
+    }
+
+    pub(super) fn next_but_round(&self) -> Option<Moment> {
+        self.next_but_round
     }
 
     /// Whether a collected instant may be due, even if the clocks have diverged since. Each was at least `wait_ns`

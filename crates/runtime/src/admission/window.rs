@@ -66,7 +66,7 @@ impl Window {
         };
         let shortest = self.shortest_after(sample.voter, took);
         if took > (shortest + sample.timeout.saturating_sub(shortest) / 4).min(sample.timeout) {
-            self.shrink_to(MIN);
+            self.shrink();
         } else if self.size < USUAL {
             // Slowly, because it was too large not long ago.
             self.size = (self.size + 0.125).min(USUAL);
@@ -75,6 +75,11 @@ impl Window {
         } else if is_wanted {
             self.size = (self.size + 1.0).min(MAX);
         }
+    }
+
+    /// A step towards the fewest permits.
+    pub(super) fn shrink(&mut self) {
+        self.shrink_to(MIN);
     }
 
     /// Halves the window in the course of a round.

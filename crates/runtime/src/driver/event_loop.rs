@@ -2,7 +2,7 @@
 //!
 //! Each turn of the loop ends in a wait for an event, or for at least 50 µs; only in the first 2 ms of an attempt to be
 //! elected it does not sleep. The loop turns at least once in a quarter of the ttl, so that others can see that it is
-//! alive.
+//! alive; in a process that is short of time, at least at each deadline of a claim.
 
 use std::future::poll_fn;
 use std::pin::pin;
@@ -16,6 +16,7 @@ use quorate_redis::Notification;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
+use super::alarms::{Alarms, Rung};
 use super::inputs::WakeReason;
 use super::schedule::NextWait;
 use super::{Driver, TaskInputs};
@@ -24,12 +25,12 @@ use crate::metrics_sink::MetricEvent;
 use crate::port::Work;
 use crate::resigner::Resignation;
 use crate::wake_filter::{WakeFilter, filtered};
-use crate::{Alarm, Dependencies, ElectionError, ElectionSettings};
+use crate::{Dependencies, ElectionError, ElectionSettings};
 
 /// The election's task, and its sources of events.
 pub(crate) struct Running<W> {
     driver: Driver<W>,
-    alarm: Alarm,
+    alarms: Alarms,
     inbox: InboxReader,
     notifications: Notifications,
     shutdown: CancellationToken,
@@ -64,7 +65,7 @@ impl<W: Work> Running<W> {
         let Dependencies { voters, notifications, work, metrics_sink, shutdown } = dependencies;
         Ok(Box::new(Self {
             driver: Driver::new(core, settings, inputs, voters, work, metrics_sink)?,
-            alarm: Alarm::new().map_err(ElectionError::Timer)?,
+            alarms: Alarms::new().map_err(ElectionError::Timer)?,
             inbox,
             notifications: Notifications { queue: notifications, filter: WakeFilter::default() },
             shutdown,
@@ -73,13 +74,14 @@ impl<W: Work> Running<W> {
 }
 
 pub(crate) async fn run<W: Work>(mut running: Box<Running<W>>) -> Result<(), ElectionError> {
-    let Running { driver, alarm, inbox, notifications, shutdown } = &mut *running;
+    let Running { driver, alarms, inbox, notifications, shutdown } = &mut *running;
     // Before the first turn, so that a candidate that should only watch never campaigns.
     driver.begin(inbox.take_desired());
     handle_resignations(driver, inbox.take_resignations());
     let cancelled = pin!(shutdown.cancelled());
     let mut cancelled = filtered(cancelled);
-    while let Some(NextWait { from, until, is_urgent }) = driver.prepare_wait() {
+    while let Some(next) = driver.prepare_wait() {
+        let NextWait { from, until, is_urgent, .. } = next;
         let is_held_back = driver.admitted.is_held_back();
         let is_ending = driver.shutdown.is_some();
         let awake = is_urgent.then(SpinPermit::new).flatten();
@@ -90,13 +92,24 @@ pub(crate) async fn run<W: Work>(mut running: Box<Running<W>>) -> Result<(), Ele
             reason = poll_fn(|context| driver.leadership.poll_work_stopped(context)) => WakeReason::WorkStopped(reason),
             () = &mut cancelled, if !is_ending => WakeReason::Shutdown,
             () = driver.admitted.permitted() => WakeReason::Permitted,
-            rung = alarm.wait(until, from), if awake.is_none() => { rung.map_err(ElectionError::Timer)?; WakeReason::Alarm }
+            () = driver.rest.alerted() => continue,
+            rung = alarms.wait(&next), if awake.is_none() => match rung.map_err(ElectionError::Timer)? {
+                Rung::Due => WakeReason::Alarm,
+                Rung::InTurn(unfinished) => { driver.begin_paced_turn(unfinished, until); WakeReason::Alarm }
+                Rung::Deadline => { driver.pass_deadline(); continue }
+            },
             event = driver.queueing.next(), if !is_held_back => WakeReason::Turn(event),
             notification = notifications.next(), if !is_held_back => WakeReason::Notified(notification),
             // A task that is awake needs no alarm: to set the kernel's timer takes as long as to send a request.
             () = task::yield_to_others(), if awake.is_some() => if from.is_before(until) { continue } else { WakeReason::Alarm },
         };
         drop(awake);
+        // A desired state has a deferral of its own, and may be older than the quiet one.
+        if !matches!(woken, WakeReason::Desired(_))
+            && let Some(by) = inbox.take_quiet_defer()
+        {
+            driver.apply_defer(by);
+        }
         if matches!(woken, WakeReason::Desired(_) | WakeReason::Shutdown) {
             handle_owner(driver, woken, inbox.take_resignations());
             continue;

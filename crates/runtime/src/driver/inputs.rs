@@ -1,5 +1,7 @@
 //! Turns what woke the task into events for the core: responses, notifications, and the requests of its owner.
 
+use std::time::Duration;
+
 use quorate_host::clock;
 use quorate_proto::{Cooldown, EndReason, Event, Now, VoterResponse};
 use quorate_redis::{Notification, Reply, VoterErrorKind};
@@ -151,6 +153,13 @@ impl<W: Work> Driver<W> {
         }
     }
 
+    /// Applies a deferral that has changed without waking the task.
+    pub(super) fn apply_defer(&mut self, by: Duration) {
+        if std::mem::replace(&mut self.desired.defer, by) != by {
+            self.turn(Event::Defer { by });
+        }
+    }
+
     /// Begins a quorum round if somebody waits for one.
     pub(super) fn verify(&mut self) {
         if let Some(request) = self.rounds.begin(clock::now().at, self.timing().voter_timeout * 2) {
@@ -183,6 +192,7 @@ impl<W: Work> Driver<W> {
     }
 
     fn resign(&mut self, cooldown: Cooldown) {
+        self.rest.record_resignation();
         self.leadership.begin_resigning(cooldown);
         self.turn(Event::Resign { cooldown });
         self.leadership.show_cooldown(&self.reporter);

@@ -111,6 +111,10 @@ impl Admitted {
         }
     }
 
+    pub(super) fn make_way_for_renewals(&self) {
+        self.admission.iter().for_each(Admission::make_way_for_renewals);
+    }
+
     pub(super) fn return_permit(&mut self) {
         self.permit = None;
         self.started = None;

@@ -1,12 +1,13 @@
 //! What happens between two turns: when to wake, whether an event needs a permit, and whether the task is over.
 //!
 //! A standby needs a permit (`crate::admission`) for everything but its end. A leader needs one only to poll between two
-//! renewals.
+//! renewals. Its alarms are paced instead.
 
 use std::time::Duration;
 
+use quorate_host::alarm::Unfinished;
 use quorate_host::clock;
-use quorate_proto::{Moment, Now};
+use quorate_proto::{Moment, Now, Timing};
 
 use super::Driver;
 use super::inputs::WakeReason;
@@ -25,11 +26,17 @@ const TURNS_PER_TTL: u32 = 4;
 /// wake up as the response took to arrive (ADR 0013). On a local network an election is over by then.
 const MAX_SPIN_TIME: Duration = Duration::from_millis(2);
 
+/// The longest time between two comparisons of a sleeper's clock with the voters'. In a longer one, clocks whose rates differ
+/// as much as they may would look as if one had stood.
+const MAX_SLEEP: Duration = Duration::from_secs(10);
+
 /// How the task waits for its next event.
 #[derive(Clone, Copy)]
 pub(super) struct NextWait {
     pub(super) from: Moment,
     pub(super) until: Moment,
+    /// If it may wake later than `until`, behind other leaders: the next deadline of its claim.
+    pub(super) paced_until: Option<Moment>,
     /// A response is expected so soon that sleeping would delay it.
     pub(super) is_urgent: bool,
 }
@@ -123,7 +130,39 @@ impl<W: Work> Driver<W> {
         if self.is_over(now) {
             return None;
         }
-        Some(NextWait { from: now, until: self.next_wake(now), is_urgent: self.is_racing(now) })
+        self.unfinished.take_if(|_| !self.core.list().for_leases().blocks(self.in_flight.asked()));
+        let until = self.next_wake(now);
+        let paced_until = self.paced_until(now).filter(|&deadline| until.is_before(deadline));
+        Some(NextWait { from: now, until, paced_until, is_urgent: self.is_racing(now) })
+    }
+
+    fn paced_until(&self, now: Moment) -> Option<Moment> {
+        if !self.leadership.is_steady() || !self.rounds.is_idle() || self.rest.is_lookout() {
+            return None;
+        }
+        // Most locks end before that.
+        if self.reporter.is_library_lock()
+            && self.attempts.has_begun_within(self.timing().observe_interval, now)
+        {
+            return None;
+        }
+        let claim = self.reporter.handle.claim()?;
+        [claim.soft, claim.hard].into_iter().find(|&deadline| now.is_before(deadline))
+    }
+
+    /// While leaders are late, they need the time that standbys and new locks would take.
+    pub(super) fn begin_paced_turn(&mut self, unfinished: Unfinished, due: Moment) {
+        self.unfinished = Some(unfinished);
+        if clock::now().at.observer_elapsed(due) > self.timing().renew_interval / 2 {
+            self.admitted.make_way_for_renewals();
+        }
+    }
+
+    /// Reports a deadline of the claim without a step of the core, which would renew out of turn.
+    pub(super) fn pass_deadline(&self) {
+        let now = clock::now();
+        self.reporter.handle.stepped(now.at);
+        self.reporter.handle.report_jeopardy(now);
     }
 
     /// Reports the release of the last leadership to the owner once it has ended at every voter.
@@ -235,7 +274,20 @@ impl<W: Work> Driver<W> {
         is_late
     }
 
-    fn next_wake(&self, now: Moment) -> Moment {
+    /// When the core needs its next step.
+    fn next_step(&mut self) -> Option<Moment> {
+        let Timing { observe_interval, renew_interval, .. } = *self.timing();
+        let may_sleep = self.leadership.is_steady() && renew_interval <= MAX_SLEEP;
+        let settled_until = may_sleep.then(|| self.core.settled_until()).flatten();
+        if self.rest.update(settled_until.is_some(), observe_interval) {
+            settled_until
+        } else {
+            self.core.poll_timeout()
+        }
+    }
+
+    fn next_wake(&mut self, now: Moment) -> Moment {
+        let next_step = self.next_step();
         let heartbeat = now.plus(self.timing().ttl / TURNS_PER_TTL);
         if self.admitted.is_held_back() {
             return self.polls_can_wait_until(now).map_or(now, |due| due.earliest(heartbeat));
@@ -244,7 +296,7 @@ impl<W: Work> Driver<W> {
         let ours = claim.iter().flat_map(|claim| [claim.soft, claim.hard]).filter(|&at| now.is_before(at));
         let ending = self.shutdown.as_ref().map(|shutdown| shutdown.next_deadline());
         let linger = self.linger.deadline().filter(|_| self.is_lingering(now));
-        ours.chain(self.core.poll_timeout()).chain(ending).chain(linger).fold(heartbeat, Moment::earliest)
+        ours.chain(next_step).chain(ending).chain(linger).fold(heartbeat, Moment::earliest)
     }
 
     /// Whether an attempt to be elected has begun less than [`MAX_SPIN_TIME`] ago, and a quorum may respond in that time.

@@ -45,6 +45,7 @@ impl JoinedElection {
         let (releases, notifications) =
             ReleaseListener::new(node.scoped(&task.handle.candidate_info().election));
         task.admitted = Admitted::new(node.admission().clone());
+        task.lookouts = node.shared.lookouts.clone();
         task.turns =
             takes_turns.then(|| Box::new(Turns::new(Arc::clone(&node.shared.queues), releases.clone())));
         Self {

@@ -393,7 +393,12 @@ impl Decision<'_> {
         let for_new_name = ttl / NEW_NAME_WAITS_OF_TTL;
         let is_new = entry.reserved_since.is_some_and(|since| now.observer_elapsed(since) < for_new_name);
         self.pending_actions.may_change |= is_new;
-        entry.control.defer(defer.max(min_defer).max(if is_new { for_new_name } else { Duration::ZERO }));
+        let defer = defer.max(min_defer).max(if is_new { for_new_name } else { Duration::ZERO });
+        if entry.handle.holds(now) {
+            entry.control.defer_after_leadership(defer);
+        } else {
+            entry.control.defer(defer);
+        }
         entry.defers = !defer.is_zero() && defer != Duration::MAX;
         self.pending_actions.awaits_others |= entry.defers && handle.leader(now).is_none();
         let shown = pause.map(|(pause, _)| pause);

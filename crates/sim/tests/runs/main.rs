@@ -13,6 +13,7 @@ mod giving_up;
 mod leases;
 mod lock_forms;
 mod lock_timing;
+mod lookouts;
 mod pauses;
 mod placement;
 mod planted;

@@ -1,0 +1,109 @@
+//! Lets settled leaders sleep from one renewal to the next, while one of them, the lookout, polls for all.
+//!
+//! Promise: a sleeper learns of a failed voter or a wrong clock as soon as with polls of its own. These concern the lookout
+//! as well, which wakes all when it is not settled any more. One that resigns only wakes its successor. To the protocol, a
+//! sleeper is a process that runs late.
+
+use std::future::poll_fn;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::task::{Poll, ready};
+use std::time::Duration;
+
+use tokio::runtime::{self, Handle};
+use tokio::sync::{AcquireError, OwnedSemaphorePermit, Semaphore};
+
+use crate::port::BoxFuture;
+use crate::wake_filter::WakeFilter;
+
+/// The lookouts of a node. Clones are the same.
+#[derive(Clone, Default)]
+pub(crate) struct Lookouts(Arc<Mutex<Vec<Lookout>>>);
+
+/// It serves the leaders that run when it does, and would poll as often.
+struct Lookout {
+    runtime: runtime::Id,
+    interval: Duration,
+    /// The lookout has its one permit, and the sleepers wait for it. To close it wakes them all.
+    duty: Arc<Semaphore>,
+}
+
+/// The part of one candidate.
+pub(super) struct Rest {
+    lookouts: Lookouts,
+    state: State,
+}
+
+enum State {
+    /// Has not renewed yet.
+    Unsettled,
+    /// Has to poll once more: the lookout may have seen something.
+    Alert,
+    /// Has polled since.
+    Ready,
+    Lookout(OwnedSemaphorePermit),
+    Asleep(BoxFuture<Result<OwnedSemaphorePermit, AcquireError>>, WakeFilter),
+}
+
+impl Lookouts {
+    fn duty(&self, interval: Duration) -> Arc<Semaphore> {
+        let runtime = Handle::current().id();
+        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        all.retain(|lookout| !lookout.duty.is_closed() && Arc::strong_count(&lookout.duty) > 1);
+        if let Some(lookout) = all.iter().find(|one| one.runtime == runtime && one.interval == interval) {
+            return Arc::clone(&lookout.duty);
+        }
+        let duty = Arc::new(Semaphore::new(1));
+        all.push(Lookout { runtime, interval, duty: Arc::clone(&duty) });
+        duty
+    }
+}
+
+impl Rest {
+    pub(super) fn new(lookouts: Lookouts) -> Self {
+        Self { lookouts, state: State::Unsettled }
+    }
+
+    pub(super) fn is_lookout(&self) -> bool {
+        matches!(self.state, State::Lookout(_))
+    }
+
+    pub(super) fn record_renewal(&mut self) {
+        if matches!(self.state, State::Unsettled) {
+            self.state = State::Alert;
+        }
+    }
+
+    pub(super) fn record_poll(&mut self) {
+        if matches!(self.state, State::Alert) {
+            self.state = State::Ready;
+        }
+    }
+
+    /// Leaves the duty to a sleeper, if it has it. The end of this leadership is no news for the others.
+    pub(super) fn record_resignation(&mut self) {
+        self.state = State::Unsettled;
+    }
+
+    /// To be called after each turn. Returns whether the candidate may skip its polls, which have this interval.
+    pub(super) fn update(&mut self, is_settled: bool, interval: Duration) -> bool {
+        if !is_settled {
+            if let State::Lookout(duty) = std::mem::replace(&mut self.state, State::Unsettled) {
+                duty.semaphore().close();
+            }
+        } else if matches!(self.state, State::Ready) {
+            self.state =
+                State::Asleep(Box::pin(self.lookouts.duty(interval).acquire_owned()), WakeFilter::default());
+        }
+        matches!(self.state, State::Asleep(..))
+    }
+
+    /// Returns when the lookout wakes this candidate, or there is none. Dropping the future loses nothing.
+    pub(super) fn alerted(&mut self) -> impl Future<Output = ()> {
+        poll_fn(|context| {
+            let State::Asleep(duty, filter) = &mut self.state else { return Poll::Pending };
+            let duty = ready!(filter.poll(context, |context| duty.as_mut().poll(context)));
+            self.state = duty.map_or(State::Alert, State::Lookout);
+            Poll::Ready(())
+        })
+    }
+}

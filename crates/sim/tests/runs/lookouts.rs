@@ -1,0 +1,40 @@
+//! Leaders that sleep between their renewals notice as much as those that poll.
+
+use quorate_library::Lock;
+
+use super::*;
+
+/// Two intervals of polls: a leader may have the reading of the poll before.
+const NOTICED_WITHIN: Duration = Duration::from_millis(1100);
+
+/// Locks that have been renewed several times. The first is the lookout.
+async fn settled_locks(process: &Process) -> Vec<Lock> {
+    let voters = connect(process);
+    let mut locks = Vec::new();
+    for name in ["a", "b", "c", "d"] {
+        locks.push(voters.lock(name).take().await.unwrap());
+        sleep(2 * SECOND).await;
+    }
+    sleep(TTL).await;
+    locks
+}
+
+#[test]
+fn all_step_down_if_their_clock_has_stood_also_after_the_lookout_has_ended() {
+    for lookout_ends in [false, true] {
+        run_program_on_old_voters(async move |process| {
+            let mut locks = settled_locks(&process).await;
+            process.world.network.next_request(Links::ALL, "quorate:{d}:lease").await;
+            sleep(20 * MS).await;
+            if lookout_ends {
+                locks.remove(0).release().await;
+            }
+            assert!(locks.iter().all(Lock::holds));
+            for voter in 0..3 {
+                Fault::VoterClockStep(voter, 1_000_000).inject(&process.world, TTL);
+            }
+            sleep(NOTICED_WITHIN).await;
+            assert!(!locks.iter().any(Lock::holds), "the lookout ends: {lookout_ends}");
+        });
+    }
+}
