@@ -63,6 +63,8 @@ pub struct Tenure {
     pub span: Span,
     /// When and why it had to stop, unless that was a handover.
     pub loss: Option<(Duration, EndReason)>,
+    /// The voters that had a later term for the name at the loss.
+    pub later_terms: Vec<usize>,
     pub(crate) process: usize,
     /// The latest end that `remaining` has shown.
     pub(crate) promised_until: Duration,

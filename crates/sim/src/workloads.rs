@@ -65,6 +65,7 @@ impl<'a> Holding<'a> {
             host: process.host.number,
             span: time::now()..NEVER,
             loss: None,
+            later_terms: Vec::new(),
             process: process.number,
             promised_until: time::now(),
             last_act: None,
@@ -98,6 +99,11 @@ impl<'a> Holding<'a> {
         let world = &self.process.world;
         world.history().tenures[self.index].loss =
             (reason != EndReason::Resigned).then_some((time::now(), reason));
+        if reason != EndReason::Resigned {
+            self.record(|tenure| {
+                tenure.later_terms = world.voters_with_later_term(&tenure.name, tenure.term)
+            });
+        }
         world.turning_points.notify_waiters();
         sleep(takes).await;
         let tenure = &mut world.history().tenures[self.index];

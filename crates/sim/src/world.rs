@@ -125,6 +125,14 @@ impl World {
         self.voters[voter].lock().unwrap().command(words)
     }
 
+    pub(crate) fn voters_with_later_term(&self, name: &str, term: u64) -> Vec<usize> {
+        let stored_term = |voter| {
+            let record = self.redis(voter, &["HGET", "quorate:memory", &format!("={name}")]);
+            record.split(' ').nth(2)?.parse::<u64>().ok()
+        };
+        (0..self.voters.len()).filter(|&voter| stored_term(voter) > Some(term)).collect()
+    }
+
     /// Starts a process, which exits when its program returns.
     pub fn start<F>(self: &Arc<Self>, host: usize, program: impl FnOnce(Arc<Process>) -> F) -> Arc<Process>
     where

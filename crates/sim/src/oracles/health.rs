@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::faults::Fault;
-use crate::history::{Exit, History};
+use crate::history::{Exit, History, Tenure};
 use crate::network::LinkFault;
 use crate::time::{Span, TTL, overlap};
 
@@ -82,6 +82,17 @@ pub(super) fn may_lack_spare(history: &History, name: &str, window: &Span) -> bo
         .max();
     let unwatched = last_whole_watch.unwrap_or_default()..window.end;
     !is_calm(history, window) && has_unclean_exit(history, &unwatched, window.end)
+}
+
+/// Whether the holder lost a voter before it could renew for the first time, and each spare had a rival's later term. It has to
+/// see the rival's release, poll, and confirm.
+pub(super) fn has_no_spare_yet(history: &History, tenure: &Tenure) -> bool {
+    let first_round_trips = tenure.span.start..tenure.span.start + 4 * ROUND_TRIP;
+    let has_failed = |voter| felt_in(history, &first_round_trips).any(|fault| hits(fault, voter));
+    tenure.span.end < tenure.span.start + TTL
+        && !tenure.later_terms.is_empty()
+        && (0..history.present_voters.end).any(has_failed)
+        && !is_majority(history, |voter| !has_failed(voter) && !tenure.later_terms.contains(&voter))
 }
 
 /// Whether each healthy majority has a voter that the last release of a process need not have reached.

@@ -37,7 +37,9 @@ pub(super) fn leases_are_kept(history: &History, verdict: &mut Verdict) {
         let ended = tenure.loss.map_or(ended, |(at, _)| at);
         let window = ended.saturating_sub(RENEWAL_WINDOW)..ended;
         let earlier = window.start.saturating_sub(TTL)..ended;
-        if is_healthy(history, &window) && !has_unclean_exit(history, &earlier, ended)
+        if is_healthy(history, &window)
+            && !has_unclean_exit(history, &earlier, ended)
+            && !health::has_no_spare_yet(history, tenure)
             || health::is_only_slow(history, &earlier)
         {
             verdict.check(Oracle::LeaseKept, tenure.loss.is_none(), || format!("{tenure:?}"));

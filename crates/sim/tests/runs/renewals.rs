@@ -39,3 +39,24 @@ fn a_renewal_that_waits_on_a_dead_connection_moves_to_a_new_one() {
         sleep(TTL).await;
     }));
 }
+
+/// The limit of the third promise: the holder cannot tell this term from that of a newer leader.
+#[test]
+fn a_lease_whose_only_spare_has_a_later_term_ends_and_the_work_begins_again() {
+    let history = run(async |world| {
+        let_voters_join(world).await;
+        let confirm = world.network.next_request(Links::ALL, "confirm");
+        candidate(world, 0);
+        confirm.await;
+        world.redis(2, &["HSET", "quorate:memory", "=orders", "2 1 1800000020000 10000 - "]);
+        while holders(world).is_empty() {
+            sleep(MS).await;
+        }
+        break_links(world, links(None, 1), LinkFault::Reset, NEVER);
+        sleep(2 * TTL).await;
+        assert_eq!(holders(world), [0, 0]);
+    });
+    assert_eq!(history.tenures[0].later_terms, [2]);
+    let verdict = quorate_sim::oracles::Verdict::of(&history);
+    assert!(verdict.violations.is_empty(), "{verdict:?}");
+}
