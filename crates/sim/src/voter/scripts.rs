@@ -166,11 +166,14 @@ fn from_json(lua: &Lua, json: &Json) -> mlua::Result<Value> {
     }
 }
 
-/// The scripts encode only lists.
 fn to_json(value: &Value) -> Json {
     match value {
         Value::Integer(number) => (*number).into(),
         Value::String(text) => text.to_string_lossy().into(),
+        Value::Table(table) if table.raw_len() == 0 => {
+            let fields: BTreeMap<String, Value> = table.pairs().map(Result::unwrap).collect();
+            fields.iter().map(|(name, field)| (name, to_json(field))).collect()
+        }
         Value::Table(table) => table.sequence_values().map(|item| to_json(&item.unwrap())).collect(),
         _ => panic!("the simulated voter cannot encode {value:?}"),
     }
