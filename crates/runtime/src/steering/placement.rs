@@ -387,6 +387,7 @@ impl Decision<'_> {
             may_fail_back: entry.failbacks.may_begin(now),
             holds_back,
             stands_in: entry.reserved_since.is_some(),
+            has_handed_over: entry.last_handover.is_some(),
             is_set: self.inputs.is_set,
         });
         let Placement { defer, hand_over, .. } = placement;

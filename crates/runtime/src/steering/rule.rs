@@ -103,6 +103,8 @@ pub(super) struct View<'a> {
     pub(super) order: Order,
     /// The term that this candidate leads.
     pub(super) leads: Option<Term>,
+    /// Whether this process has ever handed the election over.
+    pub(super) has_handed_over: bool,
     /// Whether an operator has chosen it for that term.
     pub(super) is_chosen: bool,
     /// Whether the last handover to a higher priority is long enough ago.
@@ -159,6 +161,7 @@ pub(super) fn place(view: &View<'_>) -> Placement {
         contenders,
         order,
         leads,
+        has_handed_over,
         is_chosen,
         may_fail_back,
         holds_back,
@@ -171,7 +174,7 @@ pub(super) fn place(view: &View<'_>) -> Placement {
     }
     let for_proven = if holds_back { ttl / PROVEN_WAITS_OF_TTL } else { Duration::ZERO };
     let within_share = |defer| if order == Order::Watch { Duration::MAX } else { defer + for_proven };
-    if let Some(Switchover { to, term, cause, .. }) = switchover {
+    if let Some(Switchover { to, identity, term, cause, .. }) = switchover {
         if *to == contenders.me.id {
             return Placement { defer: Duration::ZERO, hand_over: None, reason: PlacementReason::ChosenHere };
         }
@@ -179,7 +182,12 @@ pub(super) fn place(view: &View<'_>) -> Placement {
         let is_able = contenders.able.iter().any(is_target);
         // The target of a trial is more likely to have ended.
         let may_be_able = is_set && cause.is_none() && !contenders.unable.iter().any(is_target);
-        if is_able || may_be_able {
+        // The target has been restarted, and must not wait for the note of its former process. A trial is for that process.
+        let replaces_target = *identity == contenders.me.identity
+            && leads.is_none()
+            && !has_handed_over
+            && *cause != Some(SwitchoverCause::Trial);
+        if (is_able || may_be_able) && !replaces_target {
             let is_meant = is_able && leads.is_some_and(|led| led <= *term);
             let hand_over = is_meant.then_some(match cause {
                 None => HandoverReason::Switchover,
@@ -233,6 +241,7 @@ mod tests {
         let order = Order::Campaign;
         let view = View {
             stands_in: false,
+            has_handed_over: true,
             is_set: false,
             ttl: TTL,
             is_paused,

@@ -184,3 +184,18 @@ fn a_lower_priority_keeps_a_name_with_a_long_ttl_that_it_has_won_after_a_crash()
         assert_eq!(holders(world), [0, 1]);
     });
 }
+
+#[test]
+fn the_target_of_a_switchover_does_not_wait_for_itself_after_a_restart() {
+    run(async |world| {
+        leader_and_standbys(world, 1).await;
+        let request = world.network.next_request(links(OPERATOR, 0), "switchover orders");
+        world.start(OPERATOR, |process| operator::switch_over(process, 1));
+        request.await;
+        Fault::Kill(1).inject(world, MS);
+        sleep(SECOND).await;
+        candidate(world, 1);
+        sleep(2 * SECOND).await;
+        assert_eq!(holders(world), [0, 1]);
+    });
+}

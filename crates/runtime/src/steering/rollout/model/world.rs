@@ -434,6 +434,7 @@ impl World {
         let Placement { defer, hand_over, .. } = place(&View {
             is_set: false,
             stands_in: false,
+            has_handed_over: true,
             ttl: TTL,
             is_paused: false,
             switchover: self.voters.request.as_ref(),
