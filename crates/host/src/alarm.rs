@@ -5,6 +5,7 @@
 //!
 //! All alarms of a runtime share one timer, because a process may have as many alarms as elections.
 
+mod batch_size;
 #[cfg(target_os = "linux")]
 mod kernel_timer;
 mod polling_timer;
@@ -179,7 +180,7 @@ mod tests {
                 tokio::task::yield_now().await;
             }
         };
-        assert!(most_unfinished(busy).await <= 150);
+        assert!(most_unfinished(busy).await <= 500);
     }
 
     #[tokio::test]

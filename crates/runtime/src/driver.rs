@@ -31,7 +31,6 @@ mod wait_report;
 
 use std::sync::Arc;
 
-use quorate_host::alarm::Unfinished;
 use quorate_host::{clock, random};
 use quorate_proto::{Candidate, Event, Moment, Now, Observation, Timing, VoterSet, VoterView, whole_ms};
 use tokio::sync::watch;
@@ -90,8 +89,6 @@ struct Driver<W> {
     in_flight: InFlight,
     admitted: Admitted,
     rest: Rest,
-    /// From a paced alarm until a quorum has responded.
-    unfinished: Option<Unfinished>,
     last_turn: Moment,
 
     // What the owner has asked for.
@@ -136,7 +133,6 @@ impl<W: Work> Driver<W> {
             in_flight: InFlight::new(voters, timing, pause_check)?,
             admitted,
             rest: Rest::new(lookouts),
-            unfinished: None,
             last_turn: clock::now().at,
             desired: DesiredState::INITIAL,
             rounds,

@@ -9,6 +9,7 @@ use std::task::Waker;
 use tokio::runtime::{self, Handle};
 use tokio::task::AbortHandle;
 
+use super::batch_size::BatchSize;
 use super::timer::Timer;
 use crate::process_local::ProcessLocal;
 use crate::{clock, task};
@@ -16,8 +17,6 @@ use crate::{clock, task};
 /// When an alarm rings, in nanoseconds of the boot clock, and its unique number.
 pub(super) type TimerKey = (u64, u64);
 
-/// How many paced alarms ring at a time. What two batches have to do takes about 10 ms.
-const BATCH_SIZE: usize = 50;
 /// How often other tasks may run before the next batch rings anyway. By then the last one waits for the network, and not for
 /// the processor.
 const MAX_YIELDS: usize = 16;
@@ -154,19 +153,28 @@ impl TimerState {
 
 /// Wakes the tasks whose alarms are due whenever the timer expires, until the runtime shuts down.
 async fn wake_when_due(shared: Arc<TimerState>, ringing: Ringing) {
-    let limit = if ringing == Ringing::InBatches { BATCH_SIZE } else { usize::MAX };
+    let mut batch_size = BatchSize::default();
+    let mut limit = usize::MAX;
     while shared.timer.expired().await.is_ok() {
-        for _ in 0..MAX_YIELDS {
-            if Arc::strong_count(&shared.unfinished) - 1 <= limit {
-                break;
-            }
-            tokio::task::yield_now().await;
+        if ringing == Ringing::InBatches {
+            wait_until_finished(&shared, limit).await;
+            limit = batch_size.advance();
         }
         shared.due(limit).into_values().for_each(Waker::wake);
         if ringing == Ringing::InBatches {
             // They count as unfinished only once they have run.
             tokio::task::yield_now().await;
         }
+    }
+}
+
+/// Lets other tasks run until only the last batch is unfinished, or [`MAX_YIELDS`] times.
+async fn wait_until_finished(shared: &TimerState, last_batch: usize) {
+    for _ in 0..MAX_YIELDS {
+        if Arc::strong_count(&shared.unfinished) - 1 <= last_batch {
+            return;
+        }
+        tokio::task::yield_now().await;
     }
 }
 

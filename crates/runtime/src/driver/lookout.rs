@@ -2,7 +2,7 @@
 //!
 //! Promise: a sleeper learns of a failed voter or a wrong clock as soon as with polls of its own. These concern the lookout
 //! as well, which wakes all when it is not settled any more. One that resigns only wakes its successor. To the protocol, a
-//! sleeper is a process that runs late.
+//! sleeper is a process that runs late. In a process that is short of time, it has to wait for its turn (ADR 0017).
 
 use std::future::poll_fn;
 use std::sync::{Arc, Mutex, PoisonError};

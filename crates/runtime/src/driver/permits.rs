@@ -3,6 +3,7 @@
 use std::future::pending;
 use std::time::Duration;
 
+use quorate_host::alarm::Unfinished;
 use quorate_host::clock;
 use quorate_proto::{Moment, VoterResponse};
 
@@ -19,6 +20,8 @@ pub(crate) struct Admitted {
     /// When a lock has started with this permit.
     started: Option<Moment>,
     held_back: Option<Box<HeldBack>>,
+    /// What a leader has in place of a permit, from its paced alarm until a quorum has responded.
+    pub(super) unfinished: Option<Unfinished>,
 }
 
 /// A candidate that waits for a permit, and the events that its core has not seen yet.

@@ -130,7 +130,7 @@ impl<W: Work> Driver<W> {
         if self.is_over(now) {
             return None;
         }
-        self.unfinished.take_if(|_| !self.core.list().for_leases().blocks(self.in_flight.asked()));
+        self.admitted.unfinished.take_if(|_| !self.core.list().for_leases().blocks(self.in_flight.asked()));
         let until = self.next_wake(now);
         let paced_until = self.paced_until(now).filter(|&deadline| until.is_before(deadline));
         Some(NextWait { from: now, until, paced_until, is_urgent: self.is_racing(now) })
@@ -152,7 +152,7 @@ impl<W: Work> Driver<W> {
 
     /// While leaders are late, they need the time that standbys and new locks would take.
     pub(super) fn begin_paced_turn(&mut self, unfinished: Unfinished, due: Moment) {
-        self.unfinished = Some(unfinished);
+        self.admitted.unfinished = Some(unfinished);
         if clock::now().at.observer_elapsed(due) > self.timing().renew_interval / 2 {
             self.admitted.make_way_for_renewals();
         }
