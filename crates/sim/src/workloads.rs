@@ -101,7 +101,7 @@ impl<'a> Holding<'a> {
             (reason != EndReason::Resigned).then_some((time::now(), reason));
         if reason != EndReason::Resigned {
             self.record(|tenure| {
-                tenure.later_terms = world.voters_with_later_term(&tenure.name, tenure.term)
+                tenure.later_terms = world.voters_with_later_term(&tenure.name, tenure.term);
             });
         }
         world.turning_points.notify_waiters();

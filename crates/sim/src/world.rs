@@ -126,10 +126,12 @@ impl World {
     }
 
     pub(crate) fn voters_with_later_term(&self, name: &str, term: u64) -> Vec<usize> {
-        let stored_term = |voter| {
-            let record = self.redis(voter, &["HGET", "quorate:memory", &format!("={name}")]);
-            record.split(' ').nth(2)?.parse::<u64>().ok()
+        let term_in = |voter, field: &str| {
+            self.redis(voter, &["HGET", "quorate:memory", field]).split(' ').nth(2)?.parse::<u64>().ok()
         };
+        // A released record may have been merged into the summary of its group.
+        let fields = [format!("={name}"), format!(":rest:{:03x}", quorate_proto::group_of(name))];
+        let stored_term = |voter| fields.iter().find_map(|field| term_in(voter, field));
         (0..self.voters.len()).filter(|&voter| stored_term(voter) > Some(term)).collect()
     }
 

@@ -56,7 +56,7 @@ fn a_lease_whose_only_spare_has_a_later_term_ends_and_the_work_begins_again() {
         sleep(2 * TTL).await;
         assert_eq!(holders(world), [0, 0]);
     });
-    assert_eq!(history.tenures[0].later_terms, [2]);
+    assert_eq!(history.tenures[0].later_terms, [2], "{:?}", history.tenures);
     let verdict = quorate_sim::oracles::Verdict::of(&history);
     assert!(verdict.violations.is_empty(), "{verdict:?}");
 }
