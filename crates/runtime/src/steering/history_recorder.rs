@@ -12,7 +12,7 @@ use quorate_redis::{MAX_NOTES, Note};
 use tokio::sync::{mpsc, oneshot};
 
 use super::LAST_NOTES_TIMEOUT;
-use super::history::{Tenure, concluded, election_of, gathered};
+use super::history::{Tenure, concluded, election_of, gathered, has_end};
 use super::history_query::read_elsewhere;
 use super::note_store::{Bucket, NoteStore};
 use super::retention::{removals, repairs, take_excess};
@@ -317,11 +317,12 @@ impl BucketRecorder {
             return;
         }
         let mut elected = std::mem::take(&mut self.unwritten);
+        let written: Vec<_> = elected.iter().map(Tenure::note).collect();
         elected.retain(|tenure| tenure.to.is_none());
         let stored: BTreeSet<_> =
             responses.iter().flat_map(|(_, notes)| notes).map(|note| &note.name).collect();
         if bucket == Bucket::Singles {
-            self.forget_settled(&stored);
+            self.forget_settled(&stored, &written);
         }
         let all = responses.iter().flat_map(|(_, notes)| notes).chain(&self.known);
         let mut history = gathered(
@@ -369,6 +370,12 @@ impl BucketRecorder {
                 .collect();
         } else if bucket != Bucket::Singles {
             note_store.replicate_history(bucket, &responses, |notes| removals(&surplus, notes)).await;
+        } else if !written.is_empty() {
+            // Others take its note as a sign that the past has been copied.
+            let past: Vec<_> = self.elsewhere.iter().filter(|note| has_end(note)).cloned().collect();
+            note_store
+                .replicate_history(bucket, &responses, |notes| repairs(&past, &[], notes, bucket.room()))
+                .await;
         }
         self.due = wait.map(|wait| clock::now().at.plus(wait));
     }
@@ -397,10 +404,18 @@ impl BucketRecorder {
     }
 
     /// Forgets what needs no further request, given the names of the notes that voters have in [`Bucket::Singles`].
-    fn forget_settled(&mut self, stored: &BTreeSet<&String>) {
-        // What they have not kept after a repair has no room.
+    fn forget_settled(&mut self, stored: &BTreeSet<&String>, written: &[Note]) {
+        // What they have not kept after a repair has no room. With fewer than are assured, the repair has failed.
         let restored = std::mem::take(&mut self.restored);
-        let has_room = |note: &Note| stored.contains(&note.name) || !restored.contains(&note.name);
+        let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+        for (_, election) in stored.iter().filter_map(|name| name.split_once(' ')) {
+            *counts.entry(election).or_default() += 1;
+        }
+        let has_room = |note: &Note| {
+            stored.contains(&note.name)
+                || !restored.contains(&note.name)
+                || election_of(note).and_then(|election| counts.get(election)) < Some(&MAX_PER_ELECTION)
+        };
         self.known.retain(has_room);
         self.elsewhere.retain(has_room);
         if self.has_earlier_rival {
@@ -408,7 +423,13 @@ impl BucketRecorder {
         }
         self.elsewhere.retain(|note| !stored.contains(&note.name));
         // A leader before this process has copied the past.
-        let own: BTreeSet<_> = self.leads.values().map(|tenure| tenure.note().name).collect();
+        let own: BTreeSet<_> = self
+            .leads
+            .values()
+            .map(Tenure::note)
+            .chain(written.iter().cloned())
+            .map(|note| note.name)
+            .collect();
         for (_, election) in
             stored.iter().filter(|name| !own.contains(**name)).filter_map(|name| name.split_once(' '))
         {

@@ -65,11 +65,17 @@ fn a_rollout_sends_hints_to_all_only_next_to_a_candidate_of_an_earlier_version()
 const EARLIER_HISTORY: &str = "quorate:memory:notes:history";
 const HISTORY: &str = "quorate:memory:notes:history:singles";
 
-/// Stores a leadership as version 0.2.0 does.
+/// Stores the leaderships 7 to 16 as version 0.2.0 does.
 fn store_earlier_history(world: &World) {
-    let tenure = r#"{"election":"orders","identity":"earlier","term":7,"from":"2001","to":"2002"}"#;
+    let note = |term| {
+        let tenure = format!(
+            r#"{{"election":"orders","identity":"earlier","term":{term},"from":"2001","to":"2002"}}"#
+        );
+        format!(r#"["{term} orders",{tenure:?},9999999999999]"#)
+    };
+    let list = format!("[{}]", (7..=16).map(note).collect::<Vec<_>>().join(","));
     for voter in 0..3 {
-        world.redis(voter, &["SET", EARLIER_HISTORY, &format!(r#"[["7 orders",{tenure:?},9999999999999]]"#)]);
+        world.redis(voter, &["SET", EARLIER_HISTORY, &list]);
     }
 }
 
@@ -93,11 +99,11 @@ fn once_a_leader_has_copied_its_past_nobody_reads_the_history_of_all() {
 #[ignore = "takes long"]
 fn a_leadership_for_which_voters_have_no_room_is_not_written_again_and_again() {
     run(async |world| {
-        world.plant_bug("GROUPS, MAX_PER_GROUP = 64, 256", "GROUPS, MAX_PER_GROUP = 64, 1");
+        world.plant_bug("GROUPS, MAX_PER_GROUP = 64, 256", "GROUPS, MAX_PER_GROUP = 64, 10");
         store_earlier_history(world);
         leader_and_standbys(world, 0).await;
         sleep(TTL).await;
-        assert!(!world.redis(0, &["HGET", HISTORY, "=orders"]).contains("earlier"));
+        assert!(!world.redis(0, &["HGET", HISTORY, "=orders"]).contains("\"7 orders"));
         assert!(timeout(13 * TTL, world.network.next_request(Links::ALL, "7 orders")).await.is_err());
     });
 }
