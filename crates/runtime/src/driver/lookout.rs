@@ -79,7 +79,7 @@ impl Rest {
         }
     }
 
-    /// Leaves the duty to a sleeper, if it has it. The end of this leadership is no news for the others.
+    /// Leaves the duty to a sleeper, if it has it. The end of this leadership does not concern the others.
     pub(super) fn record_resignation(&mut self) {
         self.state = State::Unsettled;
     }

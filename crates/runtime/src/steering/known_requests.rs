@@ -34,6 +34,18 @@ impl KnownRequests {
         new
     }
 
+    /// As [`OperatorRequests::forget_vanished`].
+    pub(super) fn forget_vanished(
+        &mut self,
+        now: Moment,
+        responses: &[(usize, Vec<Note>)],
+        is_own: impl Fn(&Topics) -> bool,
+    ) {
+        self.all.forget_vanished(now, responses, |election| {
+            is_own(&Topics { is_for_all: false, named: BTreeSet::from([election.to_owned()]) })
+        });
+    }
+
     pub(super) fn all(&self) -> &OperatorRequests {
         &self.all
     }

@@ -94,6 +94,23 @@ impl OperatorRequests {
         elections
     }
 
+    /// Forgets the switchovers that are in none of these responses, except those of elections that `is_own`.
+    pub(super) fn forget_vanished(
+        &mut self,
+        now: Moment,
+        responses: &[(usize, Vec<Note>)],
+        is_own: impl Fn(&str) -> bool,
+    ) {
+        let stored: BTreeSet<_> =
+            responses.iter().flat_map(|(_, notes)| notes).map(|note| &note.name).collect();
+        let before_election = switchover_of("");
+        self.0.retain(|name, known| {
+            !known.is_in_force(now)
+                || stored.contains(name)
+                || name.strip_prefix(&before_election).is_none_or(&is_own)
+        });
+    }
+
     /// The notes that a voter with these notes lacks. Those that it may have dropped itself are only given as far as it
     /// has room, or it would get them again and again.
     pub(super) fn lacking(&self, now: Moment, notes: &[Note]) -> Vec<Note> {

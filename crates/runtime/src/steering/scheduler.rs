@@ -292,6 +292,7 @@ impl Scheduler {
     ) {
         // A request may have been written after the first voters responded.
         self.learn(read, readers);
+        self.candidacies.forget_vanished(&read.requests);
         self.replicate(read);
         let mut members = members.into_iter().peekable();
         for (index, &id) in readers.iter().enumerate() {

@@ -107,3 +107,25 @@ fn a_leadership_for_which_voters_have_no_room_is_not_written_again_and_again() {
         assert!(timeout(13 * TTL, world.network.next_request(Links::ALL, "7 orders")).await.is_err());
     });
 }
+
+/// In a wave of rollouts, voters drop the end of a switchover before all bystanders have read it.
+#[test]
+fn a_bystander_does_not_bring_back_a_switchover_whose_end_it_has_missed() {
+    run(async |world| {
+        let request = r#"{"number":1,"wish":{"to":"1","identity":"a","term":7,"by":"ann"}}"#;
+        let list = format!(
+            r#"[["switchover orders",{request:?},1800003600000],["switchover other",{request:?},1800003600000]]"#
+        );
+        for voter in 0..3 {
+            world.redis(voter, &["SET", REQUESTS, &list]);
+        }
+        start_bystander(world).await;
+        for voter in 0..3 {
+            world.redis(voter, &["DEL", REQUESTS]);
+        }
+        world.redis(0, &["PUBLISH", CHANNEL_OF_PREFIX, "notes"]);
+        sleep(SECOND).await;
+        let stored = world.redis(0, &["GET", REQUESTS]);
+        assert!(stored.contains("switchover other") && !stored.contains("switchover orders"), "{stored}");
+    });
+}

@@ -135,6 +135,13 @@ impl Candidacies {
         }
     }
 
+    /// The end of another election's switchover comes without a hint, and voters may have dropped it by now. That switchover
+    /// must neither be restored nor seem to take room.
+    pub(super) fn forget_vanished(&mut self, responses: &[(usize, Vec<Note>)]) {
+        let is_own = |topics: &Topics| self.entries.values().any(|entry| entry.steering.is_called_by(topics));
+        self.requests.forget_vanished(clock::now().at, responses, is_own);
+    }
+
     /// Makes those that hints name write a new note, which tells the others that they run and know the requests.
     /// Returns whether there are any.
     pub(super) fn answer(&mut self, hinted: &Topics, now: Duration) -> bool {
