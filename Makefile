@@ -159,7 +159,7 @@ NOT_FROM_SOURCE = --deselect 'tests/test_install.py::test_it_is_installed_from[i
 QUICK ?=
 # A command that runs the tests.
 AROUND =
-TYPED_SCRIPTS = scripts/check-words.py scripts/notices.py
+TYPED_SCRIPTS = scripts/check-words.py scripts/notices.py bench/scale
 UNPACK = rm -rf $(PACKAGE) && .tools/python-tests/python -m zipfile -e $(WHEELS)/quorate-*.whl $(PACKAGE)
 
 .PHONY: wheel
