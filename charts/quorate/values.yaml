@@ -231,7 +231,7 @@ bundledVoters:
   passwordRotation: 0
   resources:
     requests:
-      ## @param bundledVoters.resources.requests.cpu What each server asks for
+      ## @param bundledVoters.resources.requests.cpu What each server asks for: 1m for each pod with the default ttl
       cpu: 50m
       ## @param bundledVoters.resources.requests.memory What each server asks for
       memory: 32Mi

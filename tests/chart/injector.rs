@@ -162,3 +162,12 @@ fn pods_without_a_candidate_fire_one_alert_in_their_namespace() {
     let all = with_injector(&["--set=prometheusRule.enabled=true"]);
     assert_cases(include_str!("alerts-injector.yaml"), &object(&all, "PrometheusRule", "")["spec"]);
 }
+
+#[test]
+fn an_alert_fires_when_the_pods_outgrow_what_the_voters_request() {
+    for cpu in ["4m", "0.004"] {
+        let request = format!("--set=bundledVoters.resources.requests.cpu={cpu}");
+        let all = with_injector(&["--set=prometheusRule.enabled=true", &request]);
+        assert_cases(include_str!("alerts-capacity.yaml"), &object(&all, "PrometheusRule", "")["spec"]);
+    }
+}

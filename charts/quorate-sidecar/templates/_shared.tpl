@@ -879,6 +879,7 @@ ${1})[$$window:5s])
 {{- $gracePeriod := max 60 (div (mul 3 $group.ttl) 1000) -}}
 {{- $text = $text | replace "$gracePeriod" (toString $gracePeriod) | replace "$outage" (add $gracePeriod 300 | toString) -}}
 {{- $text = $text | replace "$perPod" (eq $group.variant "several" | ternary "quorate_set_size" "quorate_is_leader") -}}
+{{- $text = $text | replace "$capacity" (toString $group.capacity) -}}
 {{- $text = $text | replace "$service" (eq (default "" $group.place) "hosts" | ternary "service" "election") -}}
 {{- $text = $text | replace "$whose" "{{ with $labels.namespace }} of {{ . }}{{ end }}{{ with $labels.election }}/{{ . }}{{ end }}" -}}
 {{/* The scope last: the name of an election may look like a placeholder. */}}
@@ -924,6 +925,9 @@ max by ({{ concat $group.voters.by $rule.ofVoters | join ", " }}) (
 {{- if and (hasKey $rule "ofVoters") $group.voters }}
 {{- $expr = include "quorate-sidecar.votersExpression" (list $rule $group) }}
 {{- $groupLabels = merge (dict) $group.labels (default dict $group.voters.labels) }}
+{{- end }}
+{{- if eq (default "" $rule.needs) "capacity" }}
+{{- $groupLabels = merge (dict "namespace" $group.votersNamespace) $group.labels }}
 {{- end }}
 - alert: Quorate{{ $rule.alert }}
   expr: |-
@@ -994,7 +998,8 @@ them has the alerts about voters for all `voters.scopes`, and the others are `wi
     {{- $isMisled := and $group.isAgent (eq $rule.alert "SplitBrain") }}
     {{- $lacksAgents := and (eq (default "" $rule.needs) "agents") (not (and $isSet (or $group.isAgent $isOnHosts))) }}
     {{- $isOfOtherGroup := ne (eq (default "" $rule.needs) "injector") (eq $group.variant "injector") }}
-    {{- $isLeftOut := or $lacksAgents $isOfOtherGroup (and (hasKey $rule "ofVoters") $group.withoutVoters) }}
+    {{- $lacksCapacity := and (eq (default "" $rule.needs) "capacity") (not $group.capacity) }}
+    {{- $isLeftOut := or $lacksAgents $lacksCapacity $isOfOtherGroup (and (hasKey $rule "ofVoters") $group.withoutVoters) }}
     {{- $isEnabled := dig "enabled" (and (not $isMisled) (or (not $group.replicas) (ge (int $group.replicas) $least))) $own }}
     {{- if and $isEnabled (not $isLeftOut) }}
     {{- include "quorate-sidecar.rule" (list $values $rule $group) | trim | nindent 4 }}
@@ -1023,6 +1028,10 @@ them has the alerts about voters for all `voters.scopes`, and the others are `wi
 {{- $scope := printf `namespace%s"%s",quorate_dev_release="%s",election!="%s"` (ternary "=~" "=" $isShared) (join "|" $served) .Release.Name $matched -}}
 {{- $group := dict "name" (printf "quorate-injected.%s" .Release.Name) "scope" $scope
       "labels" (dict "quorate_dev_release" .Release.Name) "variant" "injected" "replicas" "" -}}
+{{- if hasKey .Values "bundledVoters" -}}
+{{- $_ := set $group "capacity" (include "quorate-sidecar.bundledCapacity" . | int) -}}
+{{- $_ := set $group "votersNamespace" .Release.Namespace -}}
+{{- end -}}
 {{- if $isForInjected -}}
 {{- $first := set (first $groups) "withoutVoters" true -}}
 {{- $_ := set $group "voters" (dict "scopes" (list $first.scope $scope) "by" list "labels" (dict "namespace" .Release.Namespace)) -}}

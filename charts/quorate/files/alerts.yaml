@@ -1,7 +1,7 @@
 # The alerts. `threshold`, `window`, `for` and `severity` are defaults that prometheusRule.alerts replaces.
 #
 # forTtls      wait for at least so many ttls
-# needs        left out unless the release has `pods`, `standbys`, `agents`, or the `injector`
+# needs        left out unless the release has `pods`, `standbys`, `agents`, the `injector`, or bundled voters with a `capacity`
 # ofVoters     it is about the voters, so it fires once for all elections that share them, and keeps only these labels
 # uncounted    a further condition where the chart does not know the number of candidates
 # figure       the name and expression of a series that is recorded, with its threshold, for the alert and the dashboard
@@ -12,6 +12,7 @@
 #
 # $scope       the matchers of the election, of the set, or of the injected pods
 # $perPod      a series that each candidate has once
+# $capacity    how many injected pods with a ttl of 10 s the bundled voters carry
 # $service     the label that the agents of one program have in common
 # $whose       " of NAMESPACE/ELECTION", as far as the alert has these labels
 # $window      also in $words, in $seconds, and a minute $longer
@@ -327,6 +328,15 @@
   ofVoters: []
   summary: If one node fails, nobody can lead.
   description: So many voters$whose run on one node that its loss would end the quorum.
+- alert: VotersNearCapacity
+  # A pod with half the ttl asks twice as often. A rollout adds pods for a while.
+  expr: sum(max by (namespace, pod) (10 / quorate_ttl_seconds{$scope})) / $capacity > $threshold
+  for: 30m
+  threshold: 1
+  severity: warning
+  needs: capacity
+  summary: The voters have little room left for rollouts.
+  description: The injected pods are {{ $value | humanizePercentage }} of the $capacity for which the voters request processor time.
 - alert: RenewHeadroomLow
   expr: |
     sum by (namespace, election) (rate(quorate_renew_headroom_ratio_bucket{$scope,le="0.3"}[$window]))

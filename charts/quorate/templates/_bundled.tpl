@@ -59,3 +59,12 @@ release does not serve yet. */}}
 {{- end -}}
 {{- $found -}}
 {{- end -}}
+
+{{/* How many pods with a ttl of 10 s the voters' processor time carries (docs/cluster.md); 0 if they request none, or are not bundled. */}}
+{{- define "quorate.bundledCapacity" -}}
+{{- $resources := .Values.bundledVoters.resources -}}
+{{- $cpu := (($resources).requests).cpu | default (($resources).limits).cpu | default 0 | toString -}}
+{{- $millicores := mulf (trimSuffix "m" $cpu | float64) (hasSuffix "m" $cpu | ternary 1 1000) -}}
+{{- /* One thread runs all scripts. */ -}}
+{{- if include "quorate.isBundled" . }}{{ min (int $millicores) 1000 }}{{ else }}0{{ end -}}
+{{- end -}}
