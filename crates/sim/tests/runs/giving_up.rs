@@ -95,6 +95,8 @@ fn when_renewals_fail_the_work_is_told_while_there_is_time_and_the_leadership_do
 fn when_a_majority_loses_its_data_the_leadership_is_over_at_once() {
     run_program(async |process| {
         let (mut election, leadership) = leading(&process).await;
+        // Until it holds all three: it cannot lose a voter that it never had.
+        sleep(100 * MS).await;
         for voter in 0..2 {
             process.world.redis(voter, &["FLUSHALL"]);
         }

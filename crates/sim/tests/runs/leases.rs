@@ -16,9 +16,10 @@ fn assert_caught(
     faults: &[(Fault, Duration)],
     hold: impl AsyncFn(&Client<'_>, &Granted) + Copy + 'static,
 ) {
-    assert_told_apart(oracle, |has_bug| {
+    let history = |seed, has_bug| {
         let planted = if has_bug { Mutation::bug(bug) } else { Mutation::none() };
-        run(async |world| {
+        World::run(seed, 3, async |world| {
+            world.network.set_one_way_ms(1);
             world.start(0, async move |process| {
                 let (routes, _released) = agent::start(&process, planted);
                 let client = Client { process: &process, routes, takes_locks: true, planted };
@@ -35,7 +36,13 @@ fn assert_caught(
             }
             sleep(22 * SECOND).await;
         })
-    });
+    };
+    // Some bugs show only if a certain task runs late, which the seed decides.
+    let shows_bug = |&seed: &u64| {
+        quorate_sim::oracles::Verdict::of(&history(seed, true)).violations.contains_key(&oracle)
+    };
+    let seed = (0..20).find(shows_bug).unwrap();
+    assert_told_apart(oracle, |has_bug| history(seed, has_bug));
 }
 
 #[test]

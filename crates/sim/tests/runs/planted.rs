@@ -46,11 +46,15 @@ fn an_acknowledgement_that_renews_nothing() {
 
 #[test]
 fn a_pause_that_expires_early() {
-    assert_caught(Oracle::Pause, ("now + lasts", "now + math.min(lasts, 3000)"), async |world| {
-        leader_and_standbys(world, 0).await;
-        command(world, |process| operator::pause(process, 6 * TTL)).await;
-        sleep(TTL).await;
-    });
+    assert_caught(
+        Oracle::Pause,
+        ("now + tonumber(argument())", "now + math.min(argument(), 3000)"),
+        async |world| {
+            leader_and_standbys(world, 0).await;
+            command(world, |process| operator::pause(process, 6 * TTL)).await;
+            sleep(TTL).await;
+        },
+    );
 }
 
 #[test]
@@ -105,7 +109,7 @@ fn a_preferred_candidate_that_is_passed_over() {
 #[test]
 fn a_member_that_gets_no_share() {
     assert_caught(Oracle::Shares, HOST_1_IS_REFUSED, async |world| {
-        let names = watch::Sender::new(vec![NAME.to_owned(), "other".to_owned()]);
+        let names = watch::Sender::new([NAME, "second", "third", "fourth"].map(str::to_owned).to_vec());
         for host in 0..2 {
             world.start(host, |process| elections::set_member(process, 0, names.subscribe()));
         }
@@ -169,7 +173,8 @@ async fn release(world: &Arc<World>, behavior: Behavior, lasts: Duration) {
 /// The new pod takes the leader for one of another workload, and is Ready without a trial.
 #[test]
 fn a_note_of_the_old_revision_that_is_not_stored() {
-    let bug = ("if text ~= '' then", "if text ~= '' and not string.find(text, 'pod%-0') then");
+    let bug =
+        ("if given.text ~= '' then", "if given.text ~= '' and not string.find(given.text, 'pod%-0') then");
     assert_caught(Oracle::BrokenRevision, bug, async |world| release(world, CRASHES, 4 * TTL).await);
 }
 
