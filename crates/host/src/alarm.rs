@@ -151,7 +151,7 @@ mod tests {
     }
 
     /// Lets 1000 paced alarms be due together, whose tasks then do `work`. Returns the most that were unfinished at a time.
-    async fn most_unfinished<F: Future + Send>(work: impl Fn() -> F + Clone + Send + 'static) -> usize {
+    async fn max_unfinished<F: Future + Send>(work: impl Fn() -> F + Clone + Send + 'static) -> usize {
         let running = Arc::new(());
         let start = clock::now().at;
         let mut tasks = tokio::task::JoinSet::new();
@@ -180,7 +180,7 @@ mod tests {
                 tokio::task::yield_now().await;
             }
         };
-        assert!(most_unfinished(busy).await <= 500);
+        assert!(max_unfinished(busy).await <= 500);
     }
 
     #[tokio::test]
@@ -190,7 +190,7 @@ mod tests {
             let all = Arc::clone(&all);
             async move { all.wait().await }
         };
-        assert_eq!(tokio::time::timeout(Duration::from_mins(1), most_unfinished(waiting)).await, Ok(1000));
+        assert_eq!(tokio::time::timeout(Duration::from_mins(1), max_unfinished(waiting)).await, Ok(1000));
     }
 
     #[tokio::test]
