@@ -102,8 +102,9 @@ impl VoterConnection {
             }
             let may_go = state.has_room();
             let is_only_one = state.in_flight == 0;
-            state.in_flight += usize::from(may_go);
-            state.is_sending |= may_go;
+            if may_go {
+                state.begin_sending();
+            }
             if may_go && is_only_one && !matches!(asked.request.operation, Operation::Observe { .. }) {
                 drop(state);
                 let unsent = Unsent(queue.clone());
@@ -122,14 +123,22 @@ impl VoterConnection {
         PendingReply::Waiting(reply)
     }
 
-    /// How much longer a request that `began` then has to wait at least, because of the queue.
+    /// Returns what tells how much longer a request that `began` just now has to wait at least, because of the queue.
     ///
     /// In a backlog it may not have been sent yet. Then only a command that times out shows that the server is silent.
-    pub(super) fn wait_in_queue(&self, began: Moment, timeout: Duration) -> Option<Duration> {
-        let queue = lock(self.batches.0.get(Lane::of(timeout)));
-        let is_since = |moment: Option<Moment>| moment.is_some_and(|moment| began.is_before(moment));
-        let is_undecided = is_since(queue.last_backlog) && !is_since(queue.timed_out);
-        queue.rest_since_answer(timeout).or(is_undecided.then_some(timeout / 2))
+    pub(super) fn wait_in_queue(&self, began: Moment, timeout: Duration) -> impl Fn() -> Option<Duration> {
+        let queue = self.batches.0.get(Lane::of(timeout));
+        let delay_before = lock(queue).own_delay(began);
+        move || {
+            let queue = lock(queue);
+            let now = clock::now().at;
+            let delay = queue.own_delay(now).saturating_sub(delay_before);
+            let owed = (timeout + delay).saturating_sub(now.leader_elapsed(began)).min(delay);
+            let is_since = |moment: Option<Moment>| moment.is_some_and(|moment| began.is_before(moment));
+            let is_undecided = is_since(queue.last_backlog) && !is_since(queue.timed_out);
+            let rest = queue.rest_since_answer(timeout).or(is_undecided.then_some(timeout / 2));
+            rest.or((!owed.is_zero()).then_some(owed))
+        }
     }
 }
 
@@ -153,8 +162,7 @@ fn flush(queue: &QueueHandle, mut state: MutexGuard<'_, Queue>) {
     }
     let batch = state.next();
     if !batch.is_empty() {
-        state.in_flight += 1;
-        state.is_sending = true;
+        state.begin_sending();
         drop(state);
         runtime.spawn(task::own(InFlightPermit::new(queue, &batch).take(batch, Unsent(queue.clone()))));
     }
@@ -175,7 +183,7 @@ struct Unsent(QueueHandle);
 impl Drop for Unsent {
     fn drop(&mut self) {
         let mut state = self.0.lock();
-        state.is_sending = false;
+        state.end_sending();
         flush(&self.0, state);
     }
 }

@@ -94,7 +94,8 @@ impl Call<'_> {
         };
         let pending = sent.unwrap_or_else(|| connection.send_request(self.scoped_request(who), timeout));
         let is_queued = matches!(pending, PendingReply::Waiting(_));
-        let wait_in_queue = || is_queued.then(|| connection.wait_in_queue(began, timeout))?;
+        let wait_in_queue = is_queued.then(|| connection.wait_in_queue(began, timeout));
+        let wait_in_queue = || wait_in_queue.as_ref()?();
         let shared = voter.shared();
         // A release promises nothing.
         if shared.kind.members().is_none() || matches!(self.request.operation, Operation::Release { .. }) {

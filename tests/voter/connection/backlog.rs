@@ -43,15 +43,17 @@ async fn requests_that_wait_do_not_time_out_and_a_renewal_passes_them_but_no_rel
 }
 
 #[tokio::test]
-async fn a_backlog_that_this_process_sends_late_does_not_count_against_the_voter() {
+async fn requests_that_this_process_sends_late_do_not_count_against_the_voter() {
     let rig = Rig::joined(Version::Redis70).await;
     let forwarder = Forwarder::slow(rig.server.port(), ONE_WAY);
     let voter = Voter::new(settings(&forwarder.url()));
     assert!(answered(&look(&voter, TEST_TIMEOUT).await));
-    let mut polls: Vec<_> = (0..300).map(|_| Box::pin(look(&voter, TIMEOUT))).collect();
-    assert!(polls.iter_mut().all(|poll| poll.now_or_never().is_none()));
+    for count in [3, 300] {
+        let mut polls: Vec<_> = (0..count).map(|_| Box::pin(look(&voter, TIMEOUT))).collect();
+        assert!(polls.iter_mut().all(|poll| poll.now_or_never().is_none()));
 
-    // The process is busy until less than a round trip is left of the timeout.
-    std::thread::sleep(TIMEOUT.saturating_sub(ONE_WAY));
-    assert!(join_all(polls).await.iter().all(answered));
+        // The process is busy until less than a round trip is left of the timeout.
+        std::thread::sleep(TIMEOUT.saturating_sub(ONE_WAY));
+        assert!(join_all(polls).await.iter().all(answered), "{count}");
+    }
 }

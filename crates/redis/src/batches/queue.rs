@@ -21,8 +21,10 @@ const MAX_BATCH_SIZE: usize = 100;
 #[derive(Default)]
 pub(super) struct Queue {
     pub(super) in_flight: usize,
-    /// The connection does not have the last command yet. The next one waits for that, as tasks run in any order.
-    pub(super) is_sending: bool,
+    /// Set while the connection does not have the last command yet. The next one waits for that, as tasks run in any order.
+    sending_since: Option<Moment>,
+    /// How long that has taken for all earlier commands.
+    sending_time: Duration,
     waiting: VecDeque<QueuedRequest>,
     /// Grants and joins that are sent after all of `waiting`, and what has to follow them.
     late: VecDeque<QueuedRequest>,
@@ -104,6 +106,21 @@ impl Queue {
         timeout.checked_sub(clock::now().at.leader_elapsed(self.responded?))
     }
 
+    pub(super) fn begin_sending(&mut self) {
+        self.in_flight += 1;
+        self.sending_since = Some(clock::now().at);
+    }
+
+    pub(super) fn end_sending(&mut self) {
+        self.sending_time = self.own_delay(clock::now().at);
+        self.sending_since = None;
+    }
+
+    /// How long commands have waited for this process to run, in all.
+    pub(super) fn own_delay(&self, now: Moment) -> Duration {
+        self.sending_time + self.sending_since.map_or(Duration::ZERO, |since| now.leader_elapsed(since))
+    }
+
     /// Whether another command may be sent now.
     pub(super) fn has_room(&self) -> bool {
         let max = if self.len() >= MAX_BATCH_SIZE && !self.is_slow {
@@ -113,7 +130,7 @@ impl Queue {
         } else {
             MAX_CONCURRENT_REQUESTS
         };
-        self.in_flight < max && !self.is_sending
+        self.in_flight < max && self.sending_since.is_none()
     }
 
     /// The first request that waits and those that can go with it, in the order in which they came.
