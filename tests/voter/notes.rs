@@ -127,6 +127,16 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
+    async fn switchovers_do_not_push_out_a_pause(version) {
+        let request = |name: &str| note(name, r#"{"number":1,"wish":{}}"#, Duration::from_hours(1));
+        let mut notes = vec![request("pause orders")];
+        notes.extend((0..300).map(|number| request(&format!("switchover {number}"))));
+        let kept = retained(&Rig::new(version), Retention::Requests, &notes).await;
+        assert_eq!(kept[..2], ["pause orders", "switchover 299"]);
+    }
+}
+
+on_real_and_simulated! {
     async fn a_request_is_not_replaced_by_an_earlier_one(version) {
         let rig = Rig::new(version);
         let keys = [rig.scope.notes(NotesAbout::Prefix, "present").with_retention(Retention::Requests)];

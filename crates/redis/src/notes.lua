@@ -82,14 +82,17 @@ function retain.newest(notes)
   return first(notes, MAX_NOTES)
 end
 
--- Ended requests are stored last, because earlier versions keep the first MAX_NOTES when they write.
+-- Pauses are stored first and ended requests last, because earlier versions keep the first MAX_NOTES when they write.
 function retain.requests(notes)
-  local kept, ended = {}, {}
+  local kept, switchovers, ended = {}, {}, {}
   for _, note in ipairs(notes) do
-    table.insert(has_ended(note) and ended or kept, note)
+    local in_force = string.match(note[1], '^switchover ') and switchovers or kept
+    table.insert(has_ended(note) and ended or in_force, note)
   end
-  for _, note in ipairs(ended) do
-    kept[#kept + 1] = note
+  for _, later in ipairs({switchovers, ended}) do
+    for _, note in ipairs(later) do
+      kept[#kept + 1] = note
+    end
   end
   return first(kept, MAX_REQUESTS)
 end

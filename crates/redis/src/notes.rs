@@ -78,7 +78,7 @@ pub enum Selection {
 pub enum Retention {
     /// The newest.
     Newest,
-    /// Operator requests: those in force come first, then the newest that have ended, up to 200 in all. None is
+    /// Operator requests: pauses come first, then switchovers, then the newest that have ended, up to 200 in all. None is
     /// replaced by one with a smaller number.
     Requests,
     /// Notes named `TERM ELECTION`: the newest [`MAX_NOTES`], and the last ten of each election, up to 500 in all.

@@ -49,7 +49,7 @@ impl Voter {
         Ok(outcome)
     }
 
-    /// Removes the history and the operators' requests; the other notes expire soon. Not by the script: on a sharded
+    /// Removes the history and the operators' requests; the other notes expire. Not by the script: on a sharded
     /// server they are in other slots than the memory.
     async fn remove_notes(&self, scope: &Scope, timeout: Duration) -> Result<(), VoterError> {
         let of_sets = (0..HISTORY_BUCKETS).map(|bucket| format!("history:{bucket}"));

@@ -315,7 +315,7 @@ impl Steering {
     }
 
     /// Returns its next note, with a hint if the others have to be notified.
-    pub(super) fn begin_read(&mut self, now: Moment) -> Option<Announcement> {
+    pub(super) fn begin_read(&mut self, requests: &KnownRequests, now: Moment) -> Option<Announcement> {
         if let Some(work) = &mut self.work {
             self.pending_actions.calls |= work.take_update();
             self.wanted_move = work.take_move().map(Box::new);
@@ -324,7 +324,13 @@ impl Steering {
         self.view.begin_read(now, first_read_limit(&self.note_store));
         let note = self.local.note(self.record_lifetime());
         self.called = std::mem::take(&mut self.pending_actions.calls).then(|| self.audience());
-        Some(self.note_store.announcement(Some(note), self.called)?.until(self.unlisted.clone()))
+        let switchover = requests.all().stored_apart(self.note_store.topic(), now);
+        Some(
+            self.note_store
+                .announcement(Some(note), self.called)?
+                .restoring(switchover)
+                .until(self.unlisted.clone()),
+        )
     }
 
     /// Takes in what a quorum shows, which silent voters must not delay. Returns the further requests of a set.
@@ -372,11 +378,15 @@ impl Steering {
         self.decide(requests, now.at, log);
         let mut notes = Vec::new();
         if !self.view.awaits_roster() {
-            let finished = self.entries.finished_switchovers(requests, read.is_informed);
+            let mut finished = self.entries.finished_switchovers(requests, read.is_informed);
+            if self.has_earlier_rival() {
+                // If that one leads, it does not see them.
+                finished.extend(self.entries.outlived_switchovers(requests, now.at));
+            }
             notes.extend(finished.iter().map(|election| requests.all().to_end_switchover(now, election)));
         }
         if let Some((work, wanted)) = self.work.as_ref().zip(self.wanted_move.take()) {
-            notes.extend(work.request(*wanted, requests.all()));
+            notes.extend(work.request(*wanted, requests.all(), self.audience()));
         }
         notes
     }

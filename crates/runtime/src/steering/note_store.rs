@@ -25,7 +25,7 @@ pub use self::bulk_read::{BulkReader, ListedSet};
 pub(super) use self::quorum_read::{Announcement, NotesRead, Reading};
 use super::history::election_of;
 use super::local_candidate;
-use super::operator_requests::OperatorRequests;
+use super::operator_requests::{OperatorRequests, Storage};
 use super::roster::{CandidateStatus, ranked};
 use crate::ask_all;
 use crate::events::Leader;
@@ -198,6 +198,8 @@ impl NoteStore {
         Some(Announcement {
             list: self.key(place, NoteKind::Candidates).with_hint(hint),
             note,
+            switchover_key: (!self.is_several).then(|| switchover_key(place, self.topic())),
+            switchover: None,
             withdrawn: None,
         })
     }
@@ -316,8 +318,11 @@ impl NoteStore {
     pub(super) async fn publish_to(&self, note: &Note, audience: Audience) -> Vec<(String, VoterError)> {
         let write = async |place: &ScopedVoter| {
             let hint = place.scope.hint(election_of(note), audience);
-            let key = self.key(place, NoteKind::Requests).with_hint(Some(hint));
-            place.voter.notes(&[key], slice::from_ref(note), self.timeout).await
+            let key = match (Storage::of(&note.text), election_of(note)) {
+                (Storage::Apart, Some(election)) => switchover_key(place, election),
+                _ => self.key(place, NoteKind::Requests),
+            };
+            place.voter.notes(&[key.with_hint(Some(hint))], slice::from_ref(note), self.timeout).await
         };
         let requests = self.asked().map(|(_, place)| (place, write(place))).collect();
         let written = ask_all(requests, Result::is_ok).await.into_iter().map(Result::flatten);
@@ -418,6 +423,11 @@ impl NoteStore {
             (NoteKind::History(bucket), _) => bucket.key(&place.scope, &self.selection),
         }
     }
+}
+
+/// Where the switchover of a single election is [stored apart](Storage::Apart).
+fn switchover_key(place: &ScopedVoter, election: &str) -> NotesKey {
+    place.scope.notes_of(election, "switchover").with_retention(Retention::Requests)
 }
 
 /// The number of a set of names, in hexadecimal digits.

@@ -3,6 +3,9 @@
 //! Each request is a note at every voter, with a growing number; the newest counts. Another note withdraws it. A note
 //! lasts at least as long as the one that it replaces, or a voter that was away could bring that back.
 //! Ended requests take no room from others: voters drop the oldest of them first, and candidates go on remembering them.
+//!
+//! All elections of a key prefix share one list, except for switchovers that are *stored apart*, in a key of their election.
+//! Those of rollouts are, because there may be hundreds at a time.
 
 mod kinds;
 
@@ -39,6 +42,24 @@ struct RequestDocument<T> {
     /// For how many milliseconds the note lasts after the request has ended.
     #[serde(default)]
     outlives_ms: u64,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    apart: bool,
+}
+
+/// Where voters keep a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Storage {
+    Shared,
+    Apart,
+}
+
+impl Storage {
+    pub(super) fn of(text: &str) -> Self {
+        match serde_json::from_str(text) {
+            Ok(RequestDocument::<IgnoredAny> { apart: true, .. }) => Self::Apart,
+            _ => Self::Shared,
+        }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,9 +70,14 @@ struct Written {
     ends: Moment,
     /// When the request ends; `None` if the note withdraws one.
     request_ends: Option<Moment>,
+    storage: Storage,
 }
 
 impl Written {
+    fn note(&self, name: &str, now: Moment) -> Note {
+        Note { name: name.to_owned(), text: self.text.clone(), left: self.ends.observer_elapsed(now) }
+    }
+
     fn is_in_force(&self, now: Moment) -> bool {
         self.request_ends.is_some_and(|ends| now.is_before(ends))
     }
@@ -80,14 +106,18 @@ impl OperatorRequests {
             if known.is_some_and(|known| known.text == *text) {
                 continue;
             }
-            let Ok(RequestDocument::<IgnoredAny> { number, wish, outlives_ms }) = serde_json::from_str(text)
+            let Ok(RequestDocument::<IgnoredAny> { number, wish, outlives_ms, .. }) =
+                serde_json::from_str(text)
             else {
                 continue;
             };
             if known.is_none_or(|known| (number, text) > (known.number, &known.text)) {
                 let ends = now.plus(*left);
                 let request_ends = wish.map(|_| ends.minus(Duration::from_millis(outlives_ms)));
-                self.0.insert(name.clone(), Written { number, text: text.clone(), ends, request_ends });
+                self.0.insert(
+                    name.clone(),
+                    Written { number, text: text.clone(), ends, request_ends, storage: Storage::of(text) },
+                );
                 elections.push(name.split_once(' ').map(|(_, election)| election));
             }
         }
@@ -111,16 +141,21 @@ impl OperatorRequests {
         });
     }
 
-    /// The notes that a voter with these notes lacks. Those that it may have dropped itself are only given as far as it
+    /// The notes that the shared list of a voter lacks. Those that it may have dropped itself are only given as far as it
     /// has room, or it would get them again and again.
     pub(super) fn lacking(&self, now: Moment, notes: &[Note]) -> Vec<Note> {
         let stored: BTreeMap<&String, &String> = notes.iter().map(|note| (&note.name, &note.text)).collect();
-        let all_fit = self.in_force(now).count() <= MAX_NOTES;
+        let all_fit = self.shared_in_force(now) <= MAX_NOTES;
         let mut lacking = Vec::new();
         let mut optional = Vec::new();
         for (name, known) in self.0.iter().filter(|(_, known)| now.is_before(known.ends)) {
             match stored.get(name) {
                 Some(text) if **text == known.text => {}
+                // Its end also ends an operator's request that it has overtaken.
+                Some(text) if !known.is_in_force(now) && Storage::of(text) == Storage::Shared => {
+                    lacking.push((name, known))
+                }
+                _ if known.storage == Storage::Apart => {}
                 None if !(all_fit && known.is_in_force(now)) => optional.push((name, known)),
                 _ => lacking.push((name, known)),
             }
@@ -130,12 +165,18 @@ impl OperatorRequests {
             optional.sort_by_key(|(_, known)| Reverse((known.is_in_force(now), known.number)));
             lacking.extend(optional.into_iter().take(room));
         }
-        let note = |(name, known): (&String, &Written)| Note {
-            name: name.clone(),
-            text: known.text.clone(),
-            left: known.ends.observer_elapsed(now),
-        };
-        lacking.into_iter().map(note).collect()
+        lacking.into_iter().map(|(name, known)| known.note(name, now)).collect()
+    }
+
+    /// What the key of this election should have: a switchover that is stored apart, or the end of any that has followed.
+    pub(super) fn stored_apart(&self, election: &str, now: Moment) -> Option<Note> {
+        let (name, known) = self.0.get_key_value(&switchover_of(election))?;
+        let belongs_there = known.storage == Storage::Apart || !known.is_in_force(now);
+        (belongs_there && now.is_before(known.ends)).then(|| known.note(name, now))
+    }
+
+    fn shared_in_force(&self, now: Moment) -> usize {
+        self.0.values().filter(|known| known.storage == Storage::Shared && known.is_in_force(now)).count()
     }
 
     /// The names of the notes whose requests have not ended.
@@ -179,12 +220,12 @@ impl OperatorRequests {
     /// Whether the voters can keep a pause of this election. One that replaces another needs no room.
     #[must_use]
     pub fn has_room_for_pause(&self, election: &str, now: Moment) -> bool {
-        self.in_force(now).count() < MAX_PAUSES || self.pause_of_one(election, now).is_some()
+        self.shared_in_force(now) < MAX_PAUSES || self.pause_of_one(election, now).is_some()
     }
 
     /// Whether the voters can keep another switchover without losing a pause.
     pub(super) fn has_room_for_switchover(&self, now: Moment) -> bool {
-        self.in_force(now).count() < MAX_REQUESTS
+        self.shared_in_force(now) < MAX_REQUESTS
     }
 
     /// The pause of this election, and when it ends.
@@ -248,7 +289,7 @@ impl OperatorRequests {
     /// The note that pauses an election, or all of them.
     #[must_use]
     pub fn to_pause(&self, now: Now, election: Option<&str>, pause: &Pause, lasts: Duration) -> Note {
-        self.note(now, pause_of(election), Some(pause), lasts)
+        self.note(now, pause_of(election), Some(pause), lasts, Storage::Shared)
     }
 
     /// The note that ends such a pause.
@@ -260,7 +301,18 @@ impl OperatorRequests {
     /// The note that requests a switchover.
     #[must_use]
     pub fn to_switch(&self, now: Now, election: &str, switchover: &Switchover, lasts: Duration) -> Note {
-        self.note(now, switchover_of(election), Some(switchover), lasts)
+        self.note(now, switchover_of(election), Some(switchover), lasts, Storage::Shared)
+    }
+
+    /// The same for the key of the election, which only its own candidates read, and none of version 0.2.0.
+    pub(super) fn to_switch_apart(
+        &self,
+        now: Now,
+        election: &str,
+        switchover: &Switchover,
+        lasts: Duration,
+    ) -> Note {
+        self.note(now, switchover_of(election), Some(switchover), lasts, Storage::Apart)
     }
 
     /// The note that ends a switchover.
@@ -272,7 +324,8 @@ impl OperatorRequests {
     }
 
     fn to_end(&self, now: Now, name: String) -> Note {
-        let note = self.note(now, name, None::<&()>, Duration::ZERO);
+        let storage = self.0.get(&name).map_or(Storage::Shared, |known| known.storage);
+        let note = self.note(now, name, None::<&()>, Duration::ZERO, storage);
         Note { left: note.left + TOMBSTONE_EXTRA_TTL, ..note }
     }
 
@@ -284,13 +337,22 @@ impl OperatorRequests {
         requests.to_end(Now::default(), wish.name.clone())
     }
 
-    fn note<T: Serialize>(&self, now: Now, name: String, wish: Option<&T>, lasts: Duration) -> Note {
+    fn note<T: Serialize>(
+        &self,
+        now: Now,
+        name: String,
+        wish: Option<&T>,
+        lasts: Duration,
+        storage: Storage,
+    ) -> Note {
         let before = self.0.get(&name);
         // Voters forget ended requests before candidates do. Then only the clock gives a number that is large enough.
         let number = before.map_or(0, |known| known.number.saturating_add(1)).max(now.wall_us);
         let left = before.map_or(lasts, |known| known.ends.observer_elapsed(now.at).max(lasts));
         let outlives_ms = whole_ms(left.saturating_sub(lasts));
-        let text = serde_json::to_string(&RequestDocument { number, wish, outlives_ms }).unwrap_or_default();
+        let apart = storage == Storage::Apart;
+        let text =
+            serde_json::to_string(&RequestDocument { number, wish, outlives_ms, apart }).unwrap_or_default();
         Note { name, text, left }
     }
 }

@@ -297,6 +297,18 @@ impl SteeringEntries {
         let finished = entries.filter(|(id, entry)| is_finished(&id.election, entry) == Some(true));
         finished.map(|(id, _)| id.election.clone()).collect()
     }
+
+    /// The elections whose switchover is stored apart, and in which another candidate leads a later term.
+    pub(super) fn outlived_switchovers(&self, known: &KnownRequests, now: Moment) -> Vec<String> {
+        let is_outlived = |election: &str, entry: &SteeringEntry| {
+            known.all().stored_apart(election, now)?;
+            let wanted = known.all().switchover(election, now)?;
+            Some(wanted.term < entry.handle.leader(now)?.term && !entry.handle.holds(now))
+        };
+        let entries = self.all.iter().filter(|(id, _)| known.names(&id.election));
+        let outlived = entries.filter(|(id, entry)| is_outlived(&id.election, entry) == Some(true));
+        outlived.map(|(id, _)| id.election.clone()).collect()
+    }
 }
 
 impl SteeringEntry {

@@ -232,9 +232,9 @@ impl Scheduler {
                 self.jobs.push(preparing.map(move |()| Done::Prepared(id)).boxed());
                 continue;
             }
-            self.candidacies.with(id, |steering, _, _| {
+            self.candidacies.with(id, |steering, requests, _| {
                 readers.push(id);
-                announcements.extend(steering.begin_read(now));
+                announcements.extend(steering.begin_read(requests, now));
                 voter_timeout = voter_timeout.max(Some(steering.voter_timeout()));
             });
         }

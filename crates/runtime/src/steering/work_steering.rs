@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::future::{FutureExt, join_all};
 use quorate_host::{clock, files};
 use quorate_proto::Moment;
-use quorate_redis::Note;
+use quorate_redis::{Audience, Note};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -186,11 +186,17 @@ impl WorkSteering {
     }
 
     /// The note that requests this switchover, unless there is another request.
-    pub(super) fn request(&self, wanted: Move, requests: &OperatorRequests) -> Option<Note> {
+    pub(super) fn request(
+        &self,
+        wanted: Move,
+        requests: &OperatorRequests,
+        audience: Audience,
+    ) -> Option<Note> {
         let Move { election, term, to, cause } = wanted;
         let now = clock::now();
+        let has_room = audience == Audience::Election || requests.has_room_for_switchover(now.at);
         // An operator's request goes first.
-        if !requests.has_room_for_switchover(now.at) || requests.switchover(&election, now.at).is_some() {
+        if !has_room || requests.switchover(&election, now.at).is_some() {
             tracing::debug!(%election, term, ?cause, "not requesting a switchover: other requests go first");
             return None;
         }
@@ -208,7 +214,10 @@ impl WorkSteering {
         }
         let by = self.directory.candidate_info().identity.clone();
         let switchover = Switchover { to: to.id, identity: to.identity, term, by, cause: Some(cause) };
-        Some(requests.to_switch(now, &election, &switchover, REQUEST_TTL))
+        Some(match audience {
+            Audience::Election => requests.to_switch_apart(now, &election, &switchover, REQUEST_TTL),
+            Audience::Prefix => requests.to_switch(now, &election, &switchover, REQUEST_TTL),
+        })
     }
 
     fn log_standing(&self, status: &RevisionStatus, before: Option<&RevisionStatus>) {

@@ -6,7 +6,13 @@ use quorate_sim::workloads::rollouts::Strategy;
 
 const BYSTANDER: usize = 5;
 const REQUESTS: &str = "quorate:memory:notes:wishes";
+const SWITCHOVER: &str = "quorate:{orders}:notes:switchover";
 const CHANNEL_OF_PREFIX: &str = "quorate:{}:hint";
+
+fn list_earlier_candidate(world: &World) {
+    let list = r#"[["1","{\"identity\":\"earlier\"}",9999999999999]]"#;
+    world.redis(0, &["SET", "quorate:{orders}:notes:candidates", list]);
+}
 
 async fn start_bystander(world: &Arc<World>) {
     world.start(BYSTANDER, async |process| {
@@ -43,13 +49,12 @@ fn only_hints_for_all_and_for_its_own_election_wake_a_candidate() {
 }
 
 #[test]
-fn a_rollout_sends_hints_to_all_only_next_to_a_candidate_of_an_earlier_version() {
+fn a_rollout_sends_hints_and_requests_to_all_only_next_to_a_candidate_of_an_earlier_version() {
     for has_earlier in [false, true] {
         run(async |world| {
             let mut deployment = installed(world, 1, Strategy::Default).await;
             if has_earlier {
-                let list = r#"[["1","{\"identity\":\"earlier\"}",9999999999999]]"#;
-                world.redis(0, &["SET", "quorate:{orders}:notes:candidates", list]);
+                list_earlier_candidate(world);
             }
             let hint = world
                 .network
@@ -58,8 +63,39 @@ fn a_rollout_sends_hints_to_all_only_next_to_a_candidate_of_an_earlier_version()
             deployment.run(2 * TTL).await;
             assert!(deployment.is_rolled_out());
             assert_eq!(timeout(MS, hint).await.is_ok(), has_earlier);
+            assert_eq!(world.redis(0, &["GET", REQUESTS]).contains("switchover orders"), has_earlier);
         });
     }
+}
+
+#[test]
+fn a_rollout_needs_no_room_among_the_requests_of_others() {
+    run(async |world| {
+        let request = r#"{"number":1,"wish":{"to":"1","identity":"a","term":7,"by":"ann"}}"#;
+        let notes: Vec<_> =
+            (0..100).map(|name| format!(r#"["switchover {name}",{request:?},1800003600000]"#)).collect();
+        let mut deployment = installed(world, 1, Strategy::Default).await;
+        for voter in 0..3 {
+            world.redis(voter, &["SET", REQUESTS, &format!("[{}]", notes.join(","))]);
+        }
+        deployment.roll_out(GOOD);
+        deployment.run(2 * TTL).await;
+        assert!(deployment.is_rolled_out());
+    });
+}
+
+#[test]
+fn a_voter_gets_the_switchover_of_a_rollout_back_until_that_expires() {
+    run(async |world| {
+        let mut deployment = installed(world, 1, Strategy::Default).await;
+        deployment.roll_out(GOOD);
+        deployment.run(2 * TTL).await;
+        world.redis(0, &["DEL", SWITCHOVER]);
+        for (after, is_stored) in [(TTL, true), (4 * TTL, false)] {
+            deployment.run(after).await;
+            assert_eq!(world.redis(0, &["GET", SWITCHOVER]).contains("switchover orders"), is_stored);
+        }
+    });
 }
 
 const EARLIER_HISTORY: &str = "quorate:memory:notes:history";
@@ -127,5 +163,21 @@ fn a_bystander_does_not_bring_back_a_switchover_whose_end_it_has_missed() {
         sleep(SECOND).await;
         let stored = world.redis(0, &["GET", REQUESTS]);
         assert!(stored.contains("switchover other") && !stored.contains("switchover orders"), "{stored}");
+    });
+}
+
+/// A lock stands for the leader of version 0.2.0: neither reads that key.
+#[test]
+fn a_standby_ends_a_switchover_that_a_leader_of_an_earlier_version_cannot_see() {
+    run_program_on_old_voters(async |process| {
+        let world = &process.world;
+        let _lock = connect(&process).lock("orders").take().await.unwrap();
+        let request = r#"{"number":1,"wish":{"to":"2","identity":"a","term":7,"by":"a"},"apart":true}"#;
+        world
+            .redis(0, &["SET", SWITCHOVER, &format!(r#"[["switchover orders",{request:?},1800009000000]]"#)]);
+        list_earlier_candidate(world);
+        candidate(world, 1);
+        sleep(2 * TTL).await;
+        assert!(world.redis(0, &["GET", SWITCHOVER]).contains("null"));
     });
 }

@@ -19,6 +19,9 @@ use super::{NoteKind, NoteStore};
 pub(in crate::steering) struct Announcement {
     pub(super) list: NotesKey,
     pub(super) note: Option<Note>,
+    /// Only a single election has one.
+    pub(super) switchover_key: Option<NotesKey>,
+    pub(super) switchover: Option<Note>,
     /// Once it is cancelled, the note is not sent any more.
     pub(super) withdrawn: Option<CancellationToken>,
 }
@@ -27,6 +30,11 @@ impl Announcement {
     /// Keeps a retry from writing the note again after the tombstone that cancels this token.
     pub(in crate::steering) fn until(self, withdrawn: CancellationToken) -> Self {
         Self { withdrawn: Some(withdrawn), ..self }
+    }
+
+    /// Also writes this switchover to the key of the election, in case a voter has lost or missed it.
+    pub(in crate::steering) fn restoring(self, switchover: Option<Note>) -> Self {
+        Self { switchover, ..self }
     }
 
     fn notes(&self) -> &[Note] {
@@ -47,7 +55,7 @@ pub(in crate::steering) struct Reading {
 pub(in crate::steering) struct NotesRead {
     /// For each announcement.
     lists: Vec<ListRead>,
-    /// By the number of the voter.
+    /// By the number of the voter. Those that are stored apart come first.
     pub(in crate::steering) requests: Vec<(usize, Vec<Note>)>,
     /// The voters that have shown their operator requests, or deny this user the right to them.
     responded: Vec<usize>,
@@ -74,6 +82,8 @@ struct Request {
 struct Response {
     /// For each announcement.
     lists: Vec<Result<Vec<Note>, VoterError>>,
+    /// Those that are stored apart.
+    switchovers: Vec<Note>,
     requests: Result<Vec<Note>, VoterError>,
     is_split: bool,
 }
@@ -142,7 +152,7 @@ impl NotesRead {
         self.responded.iter().copied().collect()
     }
 
-    fn add(&mut self, voter: usize, Response { lists, requests, is_split }: Response) {
+    fn add(&mut self, voter: usize, Response { lists, switchovers, requests, is_split }: Response) {
         self.is_split |= is_split;
         for (known, list) in self.lists.iter_mut().zip(lists) {
             match list {
@@ -154,7 +164,8 @@ impl NotesRead {
         if requests.as_ref().err().is_none_or(|error| error.kind == VoterErrorKind::NoPerm) {
             self.responded.push(voter);
         }
-        self.requests.extend(requests.ok().map(|notes| (voter, notes)));
+        self.requests
+            .extend(requests.ok().map(|notes| (voter, switchovers.into_iter().chain(notes).collect())));
     }
 }
 
@@ -163,12 +174,14 @@ impl Response {
     /// show that the voter refuses the requests: any other refusal may be about a list, and hide a pause.
     fn of_parts(parts: Vec<Self>, alone: Result<Vec<Note>, VoterError>) -> Self {
         let mut lists = Vec::new();
+        let mut switchovers = Vec::new();
         let mut latest = None;
         for part in parts {
             lists.extend(part.lists);
+            switchovers.extend(part.switchovers);
             latest = part.requests.ok().or(latest);
         }
-        Self { lists, requests: alone.or_else(|error| latest.ok_or(error)), is_split: true }
+        Self { lists, switchovers, requests: alone.or_else(|error| latest.ok_or(error)), is_split: true }
     }
 }
 
@@ -192,14 +205,22 @@ impl Request {
 
     async fn send_together(&self, announcements: &[Announcement]) -> Response {
         let mut writes: Vec<_> = announcements.iter().map(|one| (&one.list, one.notes())).collect();
+        writes.extend(
+            announcements
+                .iter()
+                .filter_map(|one| Some((one.switchover_key.as_ref()?, one.switchover.as_slice()))),
+        );
         writes.push((&self.requests_key, &[]));
         match self.voter.exchange_notes(&writes, self.timeout).await {
             Ok(mut kinds) => {
                 let requests = Ok(kinds.pop().unwrap_or_default());
-                Response { lists: kinds.into_iter().map(Ok).collect(), requests, is_split: false }
+                let mut kinds = kinds.into_iter();
+                let lists = kinds.by_ref().take(announcements.len()).map(Ok).collect();
+                Response { lists, switchovers: kinds.flatten().collect(), requests, is_split: false }
             }
             Err(error) => Response {
                 lists: vec![Err(error.clone()); announcements.len()],
+                switchovers: Vec::new(),
                 requests: Err(error),
                 is_split: false,
             },
@@ -216,6 +237,7 @@ mod tests {
     fn failed(kind: VoterErrorKind) -> Response {
         Response {
             lists: vec![Err(VoterError::new(kind))],
+            switchovers: Vec::new(),
             requests: Err(VoterError::new(kind)),
             is_split: false,
         }

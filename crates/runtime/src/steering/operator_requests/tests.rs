@@ -153,3 +153,23 @@ fn a_full_voter_is_given_pauses_and_corrections_but_no_ended_requests_that_it_ha
     assert_eq!((restored.len(), &restored[..2]), (MAX_NOTES, &[paused[0].clone(), resumed[299].clone()][..]));
     assert!(requests.lacking(at(0), &restored).is_empty());
 }
+
+/// Else a candidate that starts later would find only the overtaken request, and wait for it for an hour.
+#[test]
+fn the_end_of_a_switchover_also_goes_to_where_an_overtaken_one_is_stored() {
+    let wanted = Switchover { to: "1".into(), identity: "a".into(), term: 7, by: "ann".into(), cause: None };
+    let now = Now::default();
+    let (shared, apart) = (Storage::Shared, Storage::Apart);
+    for order in [[shared, apart], [apart, shared]] {
+        let mut requests = OperatorRequests::default();
+        let [overtaken, _] = order.map(|storage| {
+            let notes = [requests.note(now, switchover_of("orders"), Some(&wanted), TOMBSTONE_TTL, storage)];
+            requests.learn(now.at, &notes);
+            notes
+        });
+        let end = [requests.to_end_switchover(now, "orders")];
+        requests.learn(now.at, &end);
+        assert_eq!(requests.stored_apart("orders", now.at).as_slice(), end);
+        assert_eq!(requests.lacking(now.at, &overtaken), end);
+    }
+}
