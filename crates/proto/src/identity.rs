@@ -150,12 +150,11 @@ fn hex_u128(digits: &str) -> Option<u128> {
 }
 
 fn hex_20(digits: &str) -> Option<[u8; 20]> {
-    if digits.len() != 40 || !digits.bytes().all(|b| b.is_ascii_hexdigit()) {
-        return None;
-    }
+    let digits: &[u8; 40] = digits.as_bytes().try_into().ok()?;
+    let value = |digit: u8| char::from(digit).to_digit(16);
     let mut bytes = [0; 20];
-    for (byte, pair) in bytes.iter_mut().zip(digits.as_bytes().chunks_exact(2)) {
-        *byte = u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok()?;
+    for (byte, &[high, low]) in bytes.iter_mut().zip(digits.as_chunks().0) {
+        *byte = u8::try_from(value(high)? * 16 + value(low)?).ok()?;
     }
     Some(bytes)
 }

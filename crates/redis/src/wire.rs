@@ -159,8 +159,8 @@ pub(super) fn parse_response(
 ) -> Result<ParsedResponse, VoterError> {
     let malformed = || VoterError::with(VoterErrorKind::Malformed, format!("to {}", name(operation)));
     let (kind, rest) = response.split_once('\t').unwrap_or((response, ""));
-    let fields: Vec<_> = if rest.is_empty() { Vec::new() } else { rest.splitn(MAX_FIELDS, '\t').collect() };
-    let response = match (kind, fields.as_slice(), operation) {
+    let mut fields = [""; MAX_FIELDS];
+    let response = match (kind, split_fields(rest, &mut fields), operation) {
         ("error", _, _) => {
             let (code, message) = rest.split_once(' ').unwrap_or((rest, ""));
             return Err(VoterError::from_server_error(code, message));
@@ -198,6 +198,24 @@ pub(super) fn parse_response(
         _ => return Err(malformed()),
     };
     Ok(response.into())
+}
+
+/// Splits without an allocation, and byte by byte: most fields are shorter than the set-up of a search.
+fn split_fields<'a, 'text>(text: &'text str, fields: &'a mut [&'text str; MAX_FIELDS]) -> &'a [&'text str] {
+    if text.is_empty() {
+        return &[];
+    }
+    let mut rest = text;
+    let mut count = 0;
+    while count < MAX_FIELDS - 1
+        && let Some(tab) = rest.bytes().position(|byte| byte == b'\t')
+    {
+        fields[count] = &rest[..tab];
+        rest = &rest[tab + 1..];
+        count += 1;
+    }
+    fields[count] = rest;
+    &fields[..=count]
 }
 
 /// The number of fields of an observation, which has most. The last one is free text and may contain tabs.

@@ -137,6 +137,11 @@ impl ElectionHandle {
         self.leader_by(&self.observations(), now)
     }
 
+    /// Whether [`Self::leader`] has one, without a copy of its texts.
+    pub(crate) fn has_leader(&self, now: Moment) -> bool {
+        self.observations().observed.as_ref().is_some_and(|observed| observed.is_live(now)) || self.holds(now)
+    }
+
     /// When the lease of another leader ends unless it is renewed, as far as this candidate knows: RFC 3339.
     #[must_use]
     pub fn leased_until(&self, now: Now) -> Option<String> {

@@ -67,6 +67,8 @@ impl<W: Work> Driver<W> {
         {
             return self.turn(event);
         }
+        let who = completed.reply.details.as_ref().map(|details| details.who.as_str());
+        let is_same_holder = who == self.reporter.voters.who(sent.voter);
         let renewed = self.reporter.record_response(now, completed, self.in_flight.warnings(sent.voter));
         self.attempts.record_response(completed);
         if let Some(releasing) = &mut self.releasing {
@@ -78,18 +80,20 @@ impl<W: Work> Driver<W> {
         // With a new reading of the clocks: the program's subscriber may have blocked on a log line above.
         self.turn(event);
         // Before the holder shows: a job on another thread gives up at that, and says when to try again.
-        self.waits.publish(now.at, &self.core, &self.reporter);
+        if !(is_same_holder && self.waits.is_for_holder()) {
+            self.waits.publish(now.at, &self.core, &self.reporter);
+        }
         self.publish_voter(now, completed);
         if !self.leadership.is_leading() {
-            let leader = other_leader::find(
+            let leader = other_leader::find(now, completed, renewed, &mut self.predecessor, &self.core);
+            other_leader::report(
                 now,
-                completed,
-                renewed,
+                leader,
+                is_same_holder,
                 &mut self.predecessor,
                 &self.core,
                 &self.reporter,
             );
-            other_leader::report(now, leader, &mut self.predecessor, &self.core, &self.reporter);
         }
     }
 

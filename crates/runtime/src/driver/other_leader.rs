@@ -1,6 +1,6 @@
 //! What a standby sees of the leader: publishes who leads, and logs when that changes or the leader stops renewing.
 
-use quorate_proto::{Candidate, Now, VoterResponse};
+use quorate_proto::{Ballot, Candidate, Moment, Now, Term, VoterIndex, VoterResponse};
 
 use super::reporter::{ACTIONS_TARGET, Reporter};
 use crate::events::HolderInfo;
@@ -9,6 +9,16 @@ use crate::in_flight::CompletedRequest;
 use crate::observed::ObservedLeader;
 use crate::predecessor::{ObservedRecord, Predecessor};
 
+/// A leader as the voters show it.
+#[derive(Clone, Copy)]
+pub(super) struct Sighting {
+    ballot: Ballot,
+    term: Term,
+    /// One that stores who it is.
+    voter: VoterIndex,
+    last_seen_alive: Moment,
+}
+
 /// Who leads after this response. `renewed`: the response showed that the holder had changed its record.
 pub(super) fn find(
     now: Now,
@@ -16,8 +26,7 @@ pub(super) fn find(
     renewed: bool,
     predecessor: &mut Predecessor,
     core: &Candidate,
-    reporter: &Reporter,
-) -> Option<ObservedLeader> {
+) -> Option<Sighting> {
     let leader = core.observed_leader(now.at).filter(|&(ballot, ..)| !predecessor.is_own(ballot));
     if let VoterResponse::Observed(observation) = &completed.reply.response {
         let record = ObservedRecord {
@@ -32,26 +41,39 @@ pub(super) fn find(
     if let Some(renewal) = core.last_renewal(ballot) {
         predecessor.renewed_by(ballot, renewal);
     }
-    let last_seen_alive = predecessor.last_seen_alive(ballot)?;
+    Some(Sighting { ballot, term, voter, last_seen_alive: predecessor.last_seen_alive(ballot)? })
+}
+
+fn describe(sighting: Sighting, core: &Candidate, reporter: &Reporter) -> ObservedLeader {
+    let Sighting { ballot, term, voter, last_seen_alive } = sighting;
     let who = reporter.voters.who(voter).map(HolderInfo::parse).unwrap_or_default();
     let ttl = core.voter(voter).observation.and_then(|seen| seen.ttl).unwrap_or(core.settings().timing.ttl);
     let member = who.member;
-    Some(ObservedLeader { ballot, leader: who.leading(term), last_seen_alive, ttl, member })
-        .filter(|leader| leader.is_live(now.at))
+    ObservedLeader { ballot, leader: who.leading(term), last_seen_alive, ttl, member }
 }
 
-/// Publishes what [`find`] has found, and logs news.
+/// Publishes what [`find`] has found, and logs news. `is_same_holder`: the voter has described the holder as before.
 pub(super) fn report(
     now: Now,
-    observed: Option<ObservedLeader>,
+    sighting: Option<Sighting>,
+    is_same_holder: bool,
     predecessor: &mut Predecessor,
     core: &Candidate,
     reporter: &Reporter,
 ) {
-    let ballot = observed.as_ref().map(|leader| leader.ballot);
+    let is_known = |one: &Sighting| {
+        is_same_holder && reporter.handle.observe_again(now.at, one.ballot, one.term, one.last_seen_alive)
+    };
+    let (ballot, change) = if let Some(known) = sighting.filter(is_known) {
+        (Some(known.ballot), LeaderChange::None)
+    } else {
+        let observed =
+            sighting.map(|one| describe(one, core, reporter)).filter(|leader| leader.is_live(now.at));
+        (observed.as_ref().map(|leader| leader.ballot), reporter.handle.observe(now, observed))
+    };
     let election = reporter.election();
     let until = || reporter.handle.leased_until(now);
-    match reporter.handle.observe(now, observed) {
+    match change {
         LeaderChange::None => {}
         LeaderChange::To(leader) => tracing::info!(target: ACTIONS_TARGET, %election, term = leader.term,
             leader = leader.identity.as_deref().unwrap_or("unknown"), until = until(), "leader changed"),

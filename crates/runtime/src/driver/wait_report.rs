@@ -14,8 +14,8 @@ const ROUNDING: Duration = Duration::from_millis(5);
 /// Which waits have been reported, and have not ended since.
 #[derive(Debug, Default)]
 pub(super) struct WaitReport {
-    /// Others can read that this candidate waits.
-    is_published: bool,
+    /// Others can read that this candidate waits, and whether for a holder.
+    published_is_held: Option<bool>,
     logged_young_voters: bool,
     logged_silent_holder: bool,
 }
@@ -29,12 +29,18 @@ impl WaitReport {
         reporter: &Reporter,
     ) -> Option<WaitEstimate> {
         let wait_estimate = core.wait_estimate(now);
-        if std::mem::replace(&mut self.is_published, wait_estimate.is_some()) || self.is_published {
+        let is_held = wait_estimate.map(|wait_estimate| wait_estimate.is_held);
+        if std::mem::replace(&mut self.published_is_held, is_held).or(is_held).is_some() {
             reporter
                 .handle
                 .set_wait(wait_estimate.map(|wait_estimate| wait(now, &wait_estimate, core, reporter)));
         }
         wait_estimate
+    }
+
+    /// Whether others can read that this candidate waits for a holder.
+    pub(super) fn is_for_holder(&self) -> bool {
+        self.published_is_held == Some(true)
     }
 
     /// Logs each wait once. A holder that renews its lease is not new.
@@ -51,7 +57,7 @@ impl WaitReport {
             return;
         }
         // Next to a leader a young voter may be the last to become eligible, but nobody waits for that.
-        let is_young = !wait_estimate.is_held && reporter.handle.leader(now).is_none();
+        let is_young = !wait_estimate.is_held && !reporter.handle.has_leader(now);
         let is_news = !std::mem::replace(&mut self.logged_young_voters, is_young) && is_young;
         let election = reporter.election();
         let ttl_ms = whole_ms(core.settings().timing.ttl);
@@ -95,7 +101,7 @@ pub(super) fn cannot_succeed(wait_estimate: &WaitEstimate, timing: &Timing) -> b
 
 fn wait(now: Moment, wait_estimate: &WaitEstimate, core: &Candidate, reporter: &Reporter) -> Wait {
     let is_unnamed =
-        cannot_succeed(wait_estimate, &core.settings().timing) && reporter.handle.leader(now).is_none();
+        cannot_succeed(wait_estimate, &core.settings().timing) && !reporter.handle.has_leader(now);
     let held_at = wait_estimate.held_at.filter(|_| is_unnamed);
     Wait {
         ends: now.plus(wait_estimate.wait),

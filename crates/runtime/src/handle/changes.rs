@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use quorate_proto::{EndReason, Moment, Now, Term, VoterIndex};
+use quorate_proto::{Ballot, EndReason, Moment, Now, Term, VoterIndex};
 
 use super::ElectionHandle;
 use crate::Claim;
@@ -152,6 +152,26 @@ impl ElectionHandle {
         let term = leader.as_ref().map(|leader| leader.term);
         self.publish(&mut observations, now, ElectionEventKind::LeaderChanged, term, None);
         leader.map_or(LeaderChange::ToNobody, LeaderChange::To)
+    }
+
+    /// Stores when the leader with this ballot and term has last renewed. Returns `false` if [`Self::observe`] has news to
+    /// store instead: it knows another leader, or the lease of this one has ended.
+    pub(crate) fn observe_again(
+        &self,
+        now: Moment,
+        ballot: Ballot,
+        term: Term,
+        last_seen_alive: Moment,
+    ) -> bool {
+        let mut observations = self.observations();
+        let same = observations
+            .observed
+            .as_mut()
+            .filter(|known| (known.ballot, known.leader.term) == (ballot, term));
+        same.is_some_and(|known| {
+            known.last_seen_alive = last_seen_alive;
+            known.is_live(now)
+        })
     }
 
     pub(crate) fn set_inert_reason(&self, inert_reason: Option<InertReason>) {
