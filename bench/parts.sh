@@ -20,7 +20,7 @@ measure() {
     for part in "$@"; do
         case $part in
         ratios)
-            measure "${locks[@]}" "${hand_overs[@]}" quorate:waiters@30 quorate:idle-elections
+            measure "${locks[@]}" "${hand_overs[@]}" quorate:hand-over-3 quorate:waiters@30 quorate:idle-elections
             continue
             ;;
         deployed)
@@ -44,7 +44,7 @@ measure() {
     done
 }
 
-[ $# -gt 0 ] || set -- rivals:bare quorate:election "${hand_overs[@]}" rivals:redlock quorate:leases rivals:redsync \
+[ $# -gt 0 ] || set -- rivals:bare quorate:election "${hand_overs[@]}" quorate:hand-over-3 rivals:redlock quorate:leases rivals:redsync \
     quorate:server-time quorate:exec-start quorate:exec-next quorate:crash quorate:quorum-loss quorate:idle \
     quorate:exec-loss quorate:many quorate:idle-elections quorate:names rivals:wrappers go:controllers deployed
 measure "$@"

@@ -5,8 +5,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use nix::sys::signal::Signal;
+use quorate_local::{LocalServer, ServerOptions};
+use serde_json::{Value, json};
 
-use crate::figure::{Figure, OUR_HAND_OVER, samples};
+use crate::figure::{Figure, OUR_HAND_OVER, OUR_HAND_OVER_ON_THREE, samples};
 use crate::setting::{round_trip_ms, with_distance};
 use crate::team::Team;
 use crate::{report_figure, spread};
@@ -22,6 +24,32 @@ const CANDIDATES: usize = 4;
 const SPREAD: Duration = Duration::from_millis(100);
 
 pub fn measure(urls: &[String]) -> Result<()> {
+    measure_as(OUR_HAND_OVER, urls)
+}
+
+/// On as many servers as etcd has members, to which other elections have left the longest history that is one text.
+pub fn measure_on_three() -> Result<()> {
+    let history = serde_json::to_string(&(0..500).map(past_leadership).collect::<Vec<_>>())?;
+    let start = |_| {
+        let server = LocalServer::start(ServerOptions::new("redis-server"))?;
+        let mut connection = redis::Client::open(server.url())?.get_connection()?;
+        redis::cmd("SET").arg("quorate:memory:notes:history").arg(&history).exec(&mut connection)?;
+        Ok(server)
+    };
+    let servers: Vec<_> = (0..3).map(start).collect::<Result<_>>()?;
+    measure_as(OUR_HAND_OVER_ON_THREE, &servers.iter().map(LocalServer::url).collect::<Vec<_>>())
+}
+
+/// A note as voters store it.
+fn past_leadership(term: u64) -> Value {
+    let election = format!("team/deployment/worker-{}", term / 10);
+    let time = "2026-01-02T03:04:05.000Z";
+    let tenure = json!({"election": election, "identity": "worker-5d8f7c9b64-x2k4q", "term": term, "from": time, "to": time});
+    let expires_ms = 9_999_999_999_999_u64;
+    json!([format!("{term} {election}"), tenure.to_string(), expires_ms])
+}
+
+fn measure_as(what: &str, urls: &[String]) -> Result<()> {
     // A name for each distance: a part ends without releasing its lease.
     let election = format!("bench-hand-over-{}", round_trip_ms());
     let mut team = Team::start(&election, None, vec![urls.to_vec(); CANDIDATES])?;
@@ -41,7 +69,7 @@ pub fn measure(urls: &[String]) -> Result<()> {
         took.push(elected.duration_since(began));
         team.replace(leader)?;
     }
-    let figure = Figure::of(&with_distance(OUR_HAND_OVER), &took)?;
+    let figure = Figure::of(&with_distance(what), &took)?;
     if round_trip_ms() > 0 {
         return figure.print();
     }

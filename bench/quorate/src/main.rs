@@ -50,6 +50,7 @@ fn main() -> Result<()> {
     match words.as_slice() {
         ["election"] => election::measure(&numbers("BENCH_PORTS")?, &numbers("BENCH_PIDS")?),
         ["hand-over"] => hand_over::measure(&urls()?),
+        ["hand-over-3"] => hand_over::measure_on_three(),
         ["crash"] => crash::measure(&urls()?),
         ["quorum-loss"] => quorum_loss::measure(),
         ["exec-start"] => exec_start::measure(&urls()?),
@@ -67,7 +68,7 @@ fn main() -> Result<()> {
         ["names"] => names::measure(&urls()?),
         ["server-time"] => server_time::measure(&urls()?),
         _ => bail!(
-            "usage: bench-quorate election | hand-over | crash | quorum-loss | exec-start | exec-next | exec-loss | idle \
+            "usage: bench-quorate election | hand-over | hand-over-3 | crash | quorum-loss | exec-start | exec-next | exec-loss | idle \
              | locks | burst | waiters | leases | names | server-time | many | idle-elections"
         ),
     }?;

@@ -14,6 +14,7 @@ const SLICES: usize = 5;
 pub const OUR_THREE_SERVERS: &str = "Quorate, three servers";
 /// The figures of handovers, which the table compares.
 pub const OUR_HAND_OVER: &str = "Quorate handover, 3 standbys";
+pub const OUR_HAND_OVER_ON_THREE: &str = "Quorate handover, three servers";
 #[allow(dead_code, reason = "only one of the two programs measures etcd")]
 pub const ETCD_HAND_OVER: &str = "etcd election handover, 3 standbys";
 

@@ -1,6 +1,9 @@
 //! Targets that compare the figures of several parts. A ratio is left out if the run lacks one of its figures.
 
-use crate::figure::{ETCD_HAND_OVER, Figure, LockFigure, OUR_HAND_OVER, OUR_THREE_SERVERS, WaiterFigure};
+use crate::figure::{
+    ETCD_HAND_OVER, Figure, LockFigure, OUR_HAND_OVER, OUR_HAND_OVER_ON_THREE, OUR_THREE_SERVERS,
+    WaiterFigure,
+};
 
 /// The number of tasks at which rates are compared.
 const TASKS: usize = 64;
@@ -27,6 +30,9 @@ pub fn print_ratios(figures: &[Figure], locks: &[LockFigure], waiters: &[WaiterF
 
     let p99 = |what: &str| figures.iter().find(|figure| figure.what == what).map(|figure| figure.p99_ms);
     print_ratio("handover p99, to etcd's", p99(OUR_HAND_OVER), p99(ETCD_HAND_OVER), &Target::AtMost(1.0));
+    print_ratio("… on three servers", p99(OUR_HAND_OVER_ON_THREE), p99(ETCD_HAND_OVER), &Target::AtMost(0.9));
+    let p50 = |what: &str| figures.iter().find(|figure| figure.what == what).map(|figure| figure.p50_ms);
+    print_ratio("… and its p50", p50(OUR_HAND_OVER_ON_THREE), p50(ETCD_HAND_OVER), &Target::AtMost(0.65));
 
     let gap = waiters.iter().find(|one| one.who == "Quorate" && one.round_trip_ms == FAR_MS);
     let gap = gap.map(|one| one.gap_p50_ms);
