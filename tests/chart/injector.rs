@@ -171,3 +171,18 @@ fn an_alert_fires_when_the_pods_outgrow_what_the_voters_request() {
         assert_cases(include_str!("alerts-capacity.yaml"), &object(&all, "PrometheusRule", "")["spec"]);
     }
 }
+
+#[test]
+fn the_voters_of_a_shared_installation_carry_a_hundred_singletons_unless_values_say_otherwise() {
+    for (value, expected) in [
+        ("limits.memory=96Mi", Some("200m")),
+        ("limits.cpu=1", Some("200m")),
+        ("limits.cpu=100m", Some("50m")),
+        ("requests.cpu=50m", Some("50m")),
+        ("requests.cpu=null", None),
+    ] {
+        let all = with_injector(&[&format!("--set=bundledVoters.resources.{value}")]);
+        let voter = &object(&all, "StatefulSet", "-voter")["spec"]["template"]["spec"]["containers"][0];
+        assert_eq!(voter["resources"]["requests"]["cpu"].as_str(), expected, "{value}");
+    }
+}

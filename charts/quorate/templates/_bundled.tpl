@@ -60,11 +60,27 @@ release does not serve yet. */}}
 {{- $found -}}
 {{- end -}}
 
+{{/* Takes a quantity of processor time. */}}
+{{- define "quorate.millicores" -}}
+{{- $cpu := toString . -}}
+{{- mulf (trimSuffix "m" $cpu | float64) (hasSuffix "m" $cpu | ternary 1 1000) | int -}}
+{{- end -}}
+
+{{/* The resources of a voter, as YAML. A request above the user's own limit would be refused. */}}
+{{- define "quorate.voterResources" -}}
+{{- $resources := .Values.bundledVoters.resources | default dict | deepCopy -}}
+{{- if eq (toString ($resources.requests).cpu) "auto" -}}
+{{- $isShared := or (include "quorate.hasInjector" .) (include "quorate.otherNamespaces" . | fromJsonArray) -}}
+{{- $hasRoom := ge (include "quorate.millicores" (($resources.limits).cpu | default 1) | int) 200 -}}
+{{- $_ := set $resources.requests "cpu" (and (not (empty $isShared)) $hasRoom | ternary "200m" "50m") -}}
+{{- end -}}
+{{- toYaml $resources -}}
+{{- end -}}
+
 {{/* How many pods with a ttl of 10 s the voters' processor time carries (docs/cluster.md); 0 if they request none, or are not bundled. */}}
 {{- define "quorate.bundledCapacity" -}}
-{{- $resources := .Values.bundledVoters.resources -}}
-{{- $cpu := (($resources).requests).cpu | default (($resources).limits).cpu | default 0 | toString -}}
-{{- $millicores := mulf (trimSuffix "m" $cpu | float64) (hasSuffix "m" $cpu | ternary 1 1000) -}}
+{{- $resources := include "quorate.voterResources" . | fromYaml -}}
+{{- $millicores := include "quorate.millicores" ((($resources).requests).cpu | default (($resources).limits).cpu | default 0) -}}
 {{- /* One thread runs all scripts. */ -}}
 {{- if include "quorate.isBundled" . }}{{ min (int $millicores) 1000 }}{{ else }}0{{ end -}}
 {{- end -}}

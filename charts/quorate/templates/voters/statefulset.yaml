@@ -86,7 +86,7 @@ spec:
           lifecycle:
             preStop:
               exec: {command: [sh, /etc/quorate-voter/before-stop.sh]}
-          resources: {{- toYaml $voters.resources | nindent 12 }}
+          resources: {{- include "quorate.voterResources" $ | nindent 12 }}
           securityContext: {{- include "quorate.securityWith" (list (include "quorate.restricted" .) (list $voters.securityContext)) | nindent 12 }}
           volumeMounts:
             - {name: scripts, mountPath: /etc/quorate-voter, readOnly: true}
