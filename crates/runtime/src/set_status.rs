@@ -111,6 +111,14 @@ impl ElectionHandle {
             .map_or(Duration::ZERO, |since| now.observer_elapsed(since))
     }
 
+    /// Whether less than a third is left of another leader's lease. Rare polls do not make a sound leader look like that.
+    pub(super) fn is_other_expiring(&self, now: Moment) -> bool {
+        self.observations()
+            .observed
+            .as_ref()
+            .is_some_and(|observed| observed.lease_left(now) < observed.ttl / 3)
+    }
+
     /// Whether another leader has missed a renewal, as far as this candidate has seen.
     pub(super) fn is_other_late(&self) -> bool {
         self.observations().is_leader_late()

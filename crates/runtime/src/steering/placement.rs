@@ -382,11 +382,18 @@ impl Decision<'_> {
         let ttl = entry.handle.candidate_info().ttl;
         let leads = handle.term(now);
         if switchover.is_some() {
-            entry.seen_terms.record(handle.leader(now).map(|leader| leader.term), ttl, now);
+            let seen = handle.leader(now).map(|leader| leader.term);
+            entry.seen_terms.record(seen, handle.is_other_expiring(now), ttl, now);
         }
         // Another leader ends the request itself, unless it dies. What looks like one may be an attempt that is about to fail.
         let switchover = switchover.filter(|wanted| {
             leads.is_none_or(|term| term <= wanted.term) && entry.seen_terms.settled <= wanted.term
+        });
+        // The target may have died with the leader. Only an operator's choice is worth a longer outage.
+        let switchover = switchover.filter(|wanted| {
+            wanted.cause.is_none()
+                || wanted.to == self.inputs.me.id
+                || entry.seen_terms.abandoned != Some(wanted.term)
         });
         let placement = place(&View {
             ttl,

@@ -1,4 +1,6 @@
-//! Tells a leadership from the grants of an attempt that is about to fail, which a standby sees alike. Pure.
+//! What a standby remembers of the leaders during a switchover. Pure.
+//!
+//! It tells a leadership from the grants of an attempt that is about to fail, and a crash from a handover.
 
 use std::time::Duration;
 
@@ -13,10 +15,16 @@ pub(super) struct SeenTerms {
     present: Option<(Term, Moment)>,
     /// The last term that has outlasted any attempt. Its holder has led, or has died.
     pub(super) settled: Term,
+    /// The last term that was seen, if its holder had long stopped renewing then.
+    pub(super) abandoned: Option<Term>,
 }
 
 impl SeenTerms {
-    pub(super) fn record(&mut self, seen: Option<Term>, ttl: Duration, now: Moment) {
+    /// `is_expiring`: the lease of the leader that is seen is about to end.
+    pub(super) fn record(&mut self, seen: Option<Term>, is_expiring: bool, ttl: Duration, now: Moment) {
+        if seen.is_some() {
+            self.abandoned = seen.filter(|_| is_expiring);
+        }
         let same = self.present.filter(|(term, _)| Some(*term) == seen);
         self.present = same.or(seen.map(|term| (term, now)));
         if let Some((term, since)) = self.present

@@ -40,6 +40,7 @@ pub struct Deployment {
     wanted: usize,
     pods: Vec<Pod>,
     created_pods: usize,
+    earliest_start: Duration,
 }
 
 struct Pod {
@@ -64,7 +65,13 @@ impl Deployment {
             wanted: 0,
             pods: Vec::new(),
             created_pods: 0,
+            earliest_start: Duration::ZERO,
         }
+    }
+
+    /// New pods wait so long for their image, and then start together.
+    pub fn pull_image(&mut self, takes: Duration) {
+        self.earliest_start = time::now() + takes;
     }
 
     /// Releases a new revision. They are numbered from 0.
@@ -162,7 +169,7 @@ impl Deployment {
                 host: self.created_pods % (self.replicas + 1),
                 container: None,
                 probed: Rc::default(),
-                next_start: time::now() + draw_ms(&mut self.rng, 200..4000),
+                next_start: self.earliest_start.max(time::now() + draw_ms(&mut self.rng, 200..4000)),
                 restarts: 0,
             });
             self.created_pods += 1;

@@ -86,3 +86,37 @@ fn a_release_right_after_a_crash_of_the_leader_does_not_delay_the_failover() {
         deployment.run(2 * TTL).await;
     });
 }
+
+#[test]
+fn standbys_do_not_wait_for_a_trial_whose_pod_has_died_with_the_leader() {
+    run(async |world| {
+        let mut deployment = installed(world, 2, Strategy::Default).await;
+        deployment.roll_out(GOOD);
+        tokio::select! {
+            () = deployment.run(TTL) => panic!("no trial was requested"),
+            _ = world.network.next_request(Links::ALL, "switchover orders") => {}
+        }
+        sleep(20 * MS).await;
+        for host in [holders(world)[0], 2] {
+            Fault::Kill(host).inject(world, MS);
+        }
+        sleep(TTL + SECOND).await;
+        assert_eq!(holders(world).len(), 2);
+    });
+}
+
+#[test]
+#[ignore = "takes long"]
+fn two_pods_that_ask_at_the_same_moment_get_one_trial() {
+    // Both ask only if the one that should go first is the second to announce that.
+    for seed in 0..4 {
+        World::run(seed, 3, async |world| {
+            world.network.set_one_way_ms(1);
+            let mut deployment = installed(world, 3, Strategy::LeaderOnly).await;
+            deployment.pull_image(TTL);
+            deployment.roll_out(Behavior::NeverReady);
+            deployment.run(7 * TTL).await;
+            assert_eq!(holders(world).len(), 3, "seed {seed}");
+        });
+    }
+}

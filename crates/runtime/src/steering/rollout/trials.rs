@@ -206,6 +206,13 @@ impl Trials {
         let eligibilities: Vec<_> =
             facts.other_elections.iter().map(|one| self.eligibility(one, facts)).collect();
         self.end_stall(facts, &eligibilities);
+        // Two pods of this revision have asked at the same moment, and the other has got the trial.
+        if self.own_trial.is_awaited()
+            && facts.own_work.is_empty()
+            && eligibilities.contains(&TrialEligibility::Own)
+        {
+            self.own_trial = OwnTrial::Idle;
+        }
         self.update_reports(facts);
         self.timeouts.learn(facts, Peers { pod_owner: &self.pod_owner, ledger: &self.ledger });
         let record = self.record();
