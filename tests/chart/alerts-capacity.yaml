@@ -17,4 +17,4 @@ tests:
           - exp_labels: {severity: warning, namespace: space, quorate_dev_release: release}
             exp_annotations:
               summary: The voters have little room left for rollouts.
-              description: The injected pods are 125% of the 4 for which the voters request processor time.
+              description: The injected pods are 125% of the 4 that the voters' processor time and memory carry.

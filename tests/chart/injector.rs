@@ -165,8 +165,8 @@ fn pods_without_a_candidate_fire_one_alert_in_their_namespace() {
 
 #[test]
 fn an_alert_fires_when_the_pods_outgrow_what_the_voters_request() {
-    for cpu in ["4m", "0.004"] {
-        let request = format!("--set=bundledVoters.resources.requests.cpu={cpu}");
+    for value in ["requests.cpu=4m", "requests.cpu=0.004", "limits.memory=1Mi", "limits.memory=0.001Gi"] {
+        let request = format!("--set=bundledVoters.resources.{value}");
         let all = with_injector(&["--set=prometheusRule.enabled=true", &request]);
         assert_cases(include_str!("alerts-capacity.yaml"), &object(&all, "PrometheusRule", "")["spec"]);
     }

@@ -336,7 +336,7 @@
   severity: warning
   needs: capacity
   summary: The voters have little room left for rollouts.
-  description: The injected pods are {{ $value | humanizePercentage }} of the $capacity for which the voters request processor time.
+  description: The injected pods are {{ $value | humanizePercentage }} of the $capacity that the voters' processor time and memory carry.
 - alert: RenewHeadroomLow
   expr: |
     sum by (namespace, election) (rate(quorate_renew_headroom_ratio_bucket{$scope,le="0.3"}[$window]))

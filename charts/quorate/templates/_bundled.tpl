@@ -77,10 +77,17 @@ release does not serve yet. */}}
 {{- toYaml $resources -}}
 {{- end -}}
 
-{{/* How many pods with a ttl of 10 s the voters' processor time carries (docs/cluster.md); 0 if they request none, or are not bundled. */}}
+{{/* How many pods with a ttl of 10 s the voters carry (docs/cluster.md); 0 if they request no processor time, or are not bundled. */}}
 {{- define "quorate.bundledCapacity" -}}
 {{- $resources := include "quorate.voterResources" . | fromYaml -}}
 {{- $millicores := include "quorate.millicores" ((($resources).requests).cpu | default (($resources).limits).cpu | default 0) -}}
 {{- /* One thread runs all scripts. */ -}}
-{{- if include "quorate.isBundled" . }}{{ min (int $millicores) 1000 }}{{ else }}0{{ end -}}
+{{- $pods := min (int $millicores) 1000 -}}
+{{- $memory := (($resources).limits).memory | toString -}}
+{{- $megabytes := get (dict "M" 1 "Mi" 1 "G" 1000 "Gi" 1024) (regexFind "[A-Za-z]+$" $memory) -}}
+{{- if $megabytes -}}
+{{- /* A pod takes less than a third of this share, which leaves room for rollouts and for twice the ttl. */ -}}
+{{- $pods = min $pods (mulf (regexFind "^[0-9.]+" $memory | float64) $megabytes 4 | int) -}}
+{{- end -}}
+{{- if include "quorate.isBundled" . }}{{ $pods }}{{ else }}0{{ end -}}
 {{- end -}}
