@@ -153,7 +153,7 @@ impl OperatorRequests {
                 Some(text) if **text == known.text => {}
                 // Its end also ends an operator's request that it has overtaken.
                 Some(text) if !known.is_in_force(now) && Storage::of(text) == Storage::Shared => {
-                    lacking.push((name, known))
+                    lacking.push((name, known));
                 }
                 _ if known.storage == Storage::Apart => {}
                 None if !(all_fit && known.is_in_force(now)) => optional.push((name, known)),
