@@ -159,8 +159,7 @@ fn a_full_voter_is_given_pauses_and_corrections_but_no_ended_requests_that_it_ha
 fn the_end_of_a_switchover_also_goes_to_where_an_overtaken_one_is_stored() {
     let wanted = Switchover { to: "1".into(), identity: "a".into(), term: 7, by: "ann".into(), cause: None };
     let now = Now::default();
-    let (shared, apart) = (Storage::Shared, Storage::Apart);
-    for order in [[shared, apart], [apart, shared]] {
+    for order in [[Storage::Shared, Storage::Apart], [Storage::Apart, Storage::Shared]] {
         let mut requests = OperatorRequests::default();
         let [overtaken, _] = order.map(|storage| {
             let notes = [requests.note(now, switchover_of("orders"), Some(&wanted), TOMBSTONE_TTL, storage)];
