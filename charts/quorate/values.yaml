@@ -231,7 +231,7 @@ bundledVoters:
   passwordRotation: 0
   resources:
     requests:
-      ## @param bundledVoters.resources.requests.cpu What each server asks for: give 1m for each pod with the default ttl. `auto` is 200m with the injector or other namespaces, and 50m without them or under a lower limit
+      ## @param bundledVoters.resources.requests.cpu What each server asks for: give 1m for each pod with the default ttl. `auto` is 200m with the injector, and 50m without it or under a lower limit
       cpu: auto
       ## @param bundledVoters.resources.requests.memory What each server asks for
       memory: 32Mi

@@ -70,7 +70,7 @@ release does not serve yet. */}}
 {{- define "quorate.voterResources" -}}
 {{- $resources := .Values.bundledVoters.resources | default dict | deepCopy -}}
 {{- if eq (toString ($resources.requests).cpu) "auto" -}}
-{{- $isShared := or (include "quorate.hasInjector" .) (include "quorate.otherNamespaces" . | fromJsonArray) -}}
+{{- $isShared := include "quorate.hasInjector" . -}}
 {{- $hasRoom := ge (include "quorate.millicores" (($resources.limits).cpu | default 1) | int) 200 -}}
 {{- $_ := set $resources.requests "cpu" (and (not (empty $isShared)) $hasRoom | ternary "200m" "50m") -}}
 {{- end -}}
