@@ -216,9 +216,7 @@ struct Waiter {
 impl Waiter {
     async fn run(self, first_visit: QueueVisit) {
         let voters = self.releases.scoped();
-        let round_trips =
-            voters.iter().filter_map(|ScopedVoter { voter, scope }| Some(voter.known(scope)?.round_trip));
-        let timeout = QUEUE_TIMEOUT + 4 * round_trips.max().unwrap_or_default();
+        let timeout = self.timeout();
         for index in self.queues.voters_in_order(voters) {
             let ScopedVoter { voter, scope } = &voters[index];
             let ticket =
@@ -293,12 +291,21 @@ impl Waiter {
         }
     }
 
+    fn timeout(&self) -> Duration {
+        let voters = self.releases.scoped();
+        let round_trips =
+            voters.iter().filter_map(|ScopedVoter { voter, scope }| Some(voter.known(scope)?.round_trip));
+        QUEUE_TIMEOUT + 4 * round_trips.max().unwrap_or_default()
+    }
+
     fn span(&self) -> tracing::Span {
         candidate_span(self.releases.scoped().first().map_or("", |voter| voter.scope.election()), None)
     }
 
+    /// It may wait behind a command on a connection that has died. Polls then make up for a missed release.
     async fn subscribe(&self) {
-        self.left.run_until_cancelled(self.releases.subscribe_first()).await;
+        let subscribing = tokio::time::timeout(self.timeout(), self.releases.subscribe_first());
+        self.left.run_until_cancelled(subscribing).await;
     }
 
     /// The core polls when it gets the turn, so no release may pass unheard after that.
