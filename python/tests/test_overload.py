@@ -46,7 +46,7 @@ def test_no_more_locks_are_won_for_an_event_loop_that_does_not_take_them(voters:
             before = -1
             while before != (before := admission(metrics, "queued")):
                 time.sleep(0.3)
-            assert before > TASKS / 4
+            assert before > TASKS * 2 / 3
             await asyncio.gather(*tasks)
             assert held
 

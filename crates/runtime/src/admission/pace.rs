@@ -7,10 +7,10 @@ use std::sync::Arc;
 
 use tokio::sync::{Semaphore, SemaphorePermit, watch};
 
-/// How many locks may wait for their caller.
-const MAX_UNTAKEN: usize = 256;
+/// How many locks may wait for their caller. It may release them all at once, and renewals then wait behind that.
+const MAX_UNTAKEN: usize = 64;
 /// How many requests that have passed may wait for a permit. They are won even if the caller falls behind meanwhile.
-const MAX_PASSING: usize = 256;
+const MAX_PASSING: usize = 32;
 
 /// The pace of one caller. Clones are the same.
 #[derive(Clone, Debug)]
