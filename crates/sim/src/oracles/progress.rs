@@ -39,6 +39,7 @@ pub(super) fn leases_are_kept(history: &History, verdict: &mut Verdict) {
         let earlier = window.start.saturating_sub(TTL)..ended;
         if is_healthy(history, &window)
             && !has_unclean_exit(history, &earlier, ended)
+            && !health::may_lack_spare(history, &tenure.name, &window)
             && !health::has_no_spare_yet(history, tenure)
             || health::is_only_slow(history, &earlier)
         {
