@@ -424,6 +424,25 @@ print("ends")
     assert program.ended() == (0, "")
 
 
+@pytest.mark.parametrize("is_stopped", [False, True])
+def test_a_leadership_that_a_daemon_thread_keeps_at_the_end_is_logged(
+    start: Callable[..., Program], is_stopped: bool
+) -> None:
+    program = start(f"""
+import quorate.testing
+name = f"left-{{os.getpid()}}"
+election, in_memory = voters.election(name).start(), quorate.testing.Voters().election(name).start()
+while not (election.leadership and in_memory.leadership):
+    time.sleep(0.01)
+threading.Thread(target=threading.Event().wait, name="jobs", daemon=True).start()
+if {is_stopped}:
+    election.stop()
+""")
+    code, output = program.ended()
+    warning = f"without releasing 'left-{program.pid}', because daemon threads may still do its work (jobs)"
+    assert (code, output.count(warning)) == (0, 0 if is_stopped else 1), output
+
+
 FORK_AT_FIRST_BLOCK = """
 import os, signal, sys, threading, time
 from quorate import _native

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import json
 import os
+import re
+import shlex
+import shutil
 import signal
 import subprocess
 import sys
@@ -21,12 +24,45 @@ EXAMPLES = Path(__file__).parents[1] / "examples"
 
 @pytest.fixture
 def start(run: Callable[..., Program], one: Servers, tmp_path: Path) -> Callable[..., Program]:
-    """A program that finds the examples, the server, and its own files."""
-    path = os.pathsep.join([str(EXAMPLES), str(tmp_path), os.environ["PYTHONPATH"]])
+    """A program that finds the server and its own files."""
+    path = os.pathsep.join([str(tmp_path), os.environ["PYTHONPATH"]])
     environment = {**os.environ, "PYTHONPATH": path, "REDIS_URL": one[0].url}
 
     def start(code: str | Path, *arguments: str) -> Program:
         return run(code, *arguments, env=environment, cwd=tmp_path)
+
+    return start
+
+
+@pytest.fixture
+def recipe(run: Callable[..., Program], one: Servers, tmp_path: Path) -> Callable[..., Program]:
+    """Gives a shell the command line at the top of an example. Each host is a folder with the test's Python files."""
+    commands = tmp_path / "bin"
+    commands.mkdir()
+    installed = Path(celery.__file__).parents[1] / "bin"
+    for name in "python", "celery", "gunicorn":
+        command = [sys.executable] if name == "python" else [sys.executable, str(installed / name)]
+        (commands / name).write_text(f'#!/bin/sh\nexec {shlex.join(command)} "$@"\n')
+        (commands / name).chmod(0o755)
+    environment = {
+        "PATH": f"{commands}{os.pathsep}{os.environ['PATH']}",
+        "PYTHONPATH": os.environ["PYTHONPATH"],
+        "HOME": str(tmp_path),
+        "GUNICORN_CMD_ARGS": "--bind 127.0.0.1:0",
+    }
+
+    def start(example: str, host: str = "host") -> Program:
+        folder = tmp_path / host
+        if not folder.exists():
+            shutil.copytree(EXAMPLES, folder)
+            for file in tmp_path.glob("*.py"):
+                shutil.copy(file, folder)
+        line = (EXAMPLES / example).read_text().splitlines()[2]
+        line = line.replace("redis://localhost:6379", one[0].url).replace("/srv/shop", shlex.quote(str(folder)))
+        line, is_cron = re.subn(r"^([\d*]+ +){5}", "", line)
+        # bash replaces itself with the command, which so gets the test's signals.
+        shell = "import os, sys; os.execvp('bash', ['bash', '-c', sys.argv[1]])"
+        return run(shell, line, env=environment, cwd=commands if is_cron else folder)
 
     return start
 
@@ -36,63 +72,165 @@ def stop(program: Program, how: int = signal.SIGINT) -> str:
     return program.ended()[1]
 
 
-def test_of_two_celery_beats_one_sends(start: Callable[..., Program], one: Servers, tmp_path: Path) -> None:
-    (tmp_path / "tasks.py").write_text("""
-import os
-from celery import Celery
-app = Celery("tasks", broker=os.environ["REDIS_URL"])
-app.conf.beat_schedule = {"tick": {"task": "tasks.tick", "schedule": 0.1}}
-@app.task
-def tick(): pass
+class Beats:
+    """An app that sends `tick` all the time and `bill` every hour, by a clock that the test can advance."""
+
+    def __init__(self, servers: Servers, folder: Path) -> None:
+        self.client: Any = servers[0].client
+        self.client.delete("celery", "celery-beat:last-sent", "minutes")
+        (folder / "tasks.py").write_text("""
+import datetime, os, celery, redis
+clock = redis.Redis.from_url(os.environ["REDIS_URL"])
+class App(celery.Celery):
+    def now(self):
+        return super().now() + datetime.timedelta(minutes=int(clock.get("minutes") or 0))
+app = App("tasks", broker=os.environ["REDIS_URL"])
+app.conf.timezone = "Asia/Tokyo"
+app.conf.beat_max_loop_interval = 1
+app.conf.beat_schedule = {"tick": {"task": "tick", "schedule": 0.1}, "bill": {"task": "bill", "schedule": 3600}}
 """)
-    beat = "import sys; from celery.__main__ import main; sys.argv[0] = 'celery'; main()"
-    options = [
-        "--app",
-        "tasks",
-        "beat",
-        "--scheduler",
-        "celery_beat.ElectedScheduler",
-        "--loglevel",
-        "info",
-        "--schedule",
-    ]
 
-    def senders() -> list[int]:
-        """The process of each task that was sent, the oldest first. Celery calls it gen123@host."""
-        origins = [json.loads(task)["headers"]["origin"] for task in one[0].client.lrange("celery", 0, -1)]
-        return [int(origin[len("gen") : origin.index("@")]) for origin in reversed(origins)]
+    def advance(self, minutes: int) -> None:
+        self.client.incrby("minutes", minutes)
 
-    first = start(beat, *options, "schedule-1")
-    eventually("tasks are sent", senders)
-    second = start(beat, *options, "schedule-2")
-    eventually("both take part", lambda: one[0].client.pubsub_numsub("quorate:{celery-beat}:hint")[0][1] >= 2)
-    before = len(senders())
-    eventually("more tasks are sent", lambda: len(senders()) > before + 10)
-    assert set(senders()) == {first.pid}
+    def senders(self, task: str) -> list[int]:
+        """The process of each such task that was sent, the oldest first. Celery calls it gen123@host."""
+        sent = [json.loads(message)["headers"] for message in reversed(self.client.lrange("celery", 0, -1))]
+        return [int(each["origin"].split("@")[0].removeprefix("gen")) for each in sent if each["task"] == task]
+
+    def wait_for_ticks(self, beat: Program) -> None:
+        """After these, it has also sent whatever else was due."""
+
+        def ticks() -> int:
+            assert beat.poll() is None, beat.ended()[1]
+            return self.senders("tick").count(beat.pid)
+
+        before = ticks()
+        eventually("it sends tasks", lambda: ticks() > before + 5)
+
+    def wait_for_both(self) -> None:
+        eventually("both take part", lambda: self.client.pubsub_numsub("quorate:{celery-beat}:hint")[0][1] >= 2)
+
+
+@pytest.fixture
+def beats(one: Servers, tmp_path: Path) -> Beats:
+    return Beats(one, tmp_path)
+
+
+def test_of_two_celery_beats_one_sends_and_the_next_keeps_its_period(
+    recipe: Callable[..., Program], beats: Beats
+) -> None:
+    first = recipe("celery_beat.py", "first")
+    beats.wait_for_ticks(first)
+    beats.advance(30)
+    second = recipe("celery_beat.py", "second")
+    beats.wait_for_both()
+    beats.advance(31)
+    beats.wait_for_ticks(first)
+    assert set(beats.senders("tick")) == {first.pid}
     stop(first, signal.SIGTERM)
-    eventually("the other one sends", lambda: senders()[-1] == second.pid)
+    beats.wait_for_ticks(second)
+    beats.advance(31)
+    beats.wait_for_ticks(second)
+    assert beats.senders("bill") == [first.pid], "the hour does not count from the standby's start"
+    beats.advance(31)
+    beats.wait_for_ticks(second)
+    assert beats.senders("bill") == [first.pid, second.pid]
     stop(second, signal.SIGTERM)
-    one[0].client.delete("celery")
 
 
-def test_of_two_apschedulers_one_runs_the_jobs(start: Callable[..., Program]) -> None:
-    first = start(EXAMPLES / "scheduled_reports.py")
+def test_a_celery_beat_that_leads_again_repeats_nothing(recipe: Callable[..., Program], beats: Beats) -> None:
+    def lead(host: str) -> int:
+        beat = recipe("celery_beat.py", host)
+        beats.wait_for_ticks(beat)
+        stop(beat, signal.SIGTERM)
+        return beat.pid
+
+    lead("first")
+    beats.advance(61)
+    second = lead("second")
+    lead("first")
+    assert beats.senders("bill") == [second], "what became due while nobody led is sent once, by the next leader"
+
+
+def test_a_celery_beat_sends_late_what_it_could_not_note(recipe: Callable[..., Program], beats: Beats) -> None:
+    beat = recipe("celery_beat.py")
+    beats.wait_for_ticks(beat)
+
+    def refusals() -> int:
+        return int(beats.client.info("commandstats")["cmdstat_zadd"]["failed_calls"])
+
+    before = refusals()
+    beats.client.pipeline().rename("celery-beat:last-sent", "times").set("celery-beat:last-sent", "no set").execute()
+    beats.advance(61)
+    eventually("it tries again", lambda: refusals() > before + 2)
+    assert beats.senders("bill") == []
+    beats.client.rename("times", "celery-beat:last-sent")
+    beats.wait_for_ticks(beat)
+    assert beats.senders("bill") == [beat.pid]
+    assert "until Redis works again" in stop(beat, signal.SIGTERM)
+
+
+@pytest.mark.usefixtures("beats")
+def test_a_celery_beat_ends_at_a_sigterm_that_a_send_swallows(recipe: Callable[..., Program], tmp_path: Path) -> None:
+    with (tmp_path / "tasks.py").open("a") as tasks:
+        tasks.write("""
+import signal
+def send_task(*arguments, **options):
+    try:
+        signal.raise_signal(signal.SIGTERM)
+    finally:
+        raise ValueError("I/O operation on closed file")  # as redis-py does
+app.send_task = send_task
+""")
+    code, output = recipe("celery_beat.py").ended()
+    assert code == 0, output
+
+
+def test_a_reload_of_gunicorn_hands_the_jobs_over(recipe: Callable[..., Program], one: Servers, tmp_path: Path) -> None:
+    (tmp_path / "web.py").write_text("def app(environ, start_response): ...")
+    server = recipe("gunicorn_jobs.py")
+
+    def has_ended(pid: int) -> bool:
+        try:
+            os.kill(pid, 0)
+        except ProcessLookupError:
+            return True
+        return False
+
+    try:
+        report = server.line()
+        assert server.line() == server.line() == report, "one worker runs the jobs"
+        lease = one[0].client.get("quorate:{web-jobs}:lease")
+        assert lease is not None
+        server.send_signal(signal.SIGHUP)
+        eventually("the leader has ended", lambda: has_ended(int(report.split()[1])))
+        assert one[0].client.get("quorate:{web-jobs}:lease") != lease, "nobody has to wait for it to expire"
+        eventually("another worker runs the jobs", lambda: server.line() != report)
+    finally:
+        # A worker that is still starting misses the signal, and gunicorn kills it after 30 s.
+        server.terminate()
+        server.wait(3 * WAIT_TIMEOUT)
+
+
+def test_of_two_apschedulers_one_runs_the_jobs(recipe: Callable[..., Program]) -> None:
+    first = recipe("scheduled_reports.py")
     term = first.line()
     assert term.startswith("reported in term ")
-    second = start(EXAMPLES / "scheduled_reports.py")
+    second = recipe("scheduled_reports.py")
     assert first.line() == first.line() == term
     assert "KeyboardInterrupt" in stop(first)
     assert second.line() > term, "all that it printed is of the next term"
 
 
 def test_a_django_command_runs_on_one_host_also_after_a_crash(
-    start: Callable[..., Program], one: Servers, tmp_path: Path
+    recipe: Callable[..., Program], start: Callable[..., Program], one: Servers, tmp_path: Path
 ) -> None:
-    (tmp_path / "manage.py").write_text("""
-import os, sys
+    (tmp_path / "manage.py").write_text(f"""
+import sys
 from django.conf import settings
 from django.core.management import execute_from_command_line
-settings.configure(INSTALLED_APPS=["billing"], REDIS_URL=os.environ["REDIS_URL"], HOLD_AT_LEAST=5)
+settings.configure(INSTALLED_APPS=["billing"], REDIS_URL="{one[0].url}", HOLD_AT_LEAST=5)
 execute_from_command_line(sys.argv)
 """)
     crashed = start("""
@@ -105,17 +243,17 @@ with quorate.Voters(os.environ["REDIS_URL"]).lock("send-invoices", ttl=5):
     crashed.kill()
     # As if a day had passed.
     one[0].client.delete("quorate:{send-invoices}:lease")
-    commands = [start(tmp_path / "manage.py", "send_invoices") for _ in range(3)]
+    commands = [recipe("billing/management/commands/send_invoices.py") for _ in range(3)]
     ends = sorted(command.ended() for command in commands)
     assert [code for code, _ in ends] == [0, 0, 0]
     assert [output.split(" ")[0] for _, output in ends] == ["left", "left", "sending"], ends
 
 
-def test_of_two_asyncio_consumers_one_takes_the_orders(start: Callable[..., Program], one: Servers) -> None:
-    first = start(EXAMPLES / "order_consumer.py")
+def test_of_two_asyncio_consumers_one_takes_the_orders(recipe: Callable[..., Program], one: Servers) -> None:
+    first = recipe("order_consumer.py")
     one[0].client.rpush("orders", "first")
     assert first.line().startswith("first in term ")
-    second = start(EXAMPLES / "order_consumer.py")
+    second = recipe("order_consumer.py")
     one[0].client.rpush("orders", "second")
     assert first.line().startswith("second in term ")
 
@@ -160,7 +298,6 @@ def app(environ, start_response):
 
 
 def test_gunicorn_s_workers_do_not_lead_because_their_master_does(gunicorn: subprocess.Popen[str]) -> None:
-    import re
     import urllib.request
 
     assert gunicorn.stderr is not None
@@ -222,7 +359,7 @@ def test_the_readme_s_program_runs(one: Servers) -> None:
     assert len(done) == 2 and isinstance(names["voters"], quorate.Voters)
 
 
-def test_two_sharded_consumers_share_the_queues(start: Callable[..., Program], one: Servers) -> None:
+def test_two_sharded_consumers_share_the_queues(recipe: Callable[..., Program], one: Servers) -> None:
     shards = [f"orders-{number}" for number in range(8)]
 
     def readers() -> set[str]:
@@ -237,11 +374,11 @@ def test_two_sharded_consumers_share_the_queues(start: Callable[..., Program], o
     def handled(program: Program, count: int) -> list[str]:
         return [program.line().split()[2] for _ in range(count)]
 
-    first = start(EXAMPLES / "sharded_consumer.py")
+    first = recipe("sharded_consumer.py")
     order_from_each()
     assert sorted(handled(first, 8)) == shards
     before = eventually("it reads all queues", lambda: len(now := readers()) == 8 and now)
-    second = start(EXAMPLES / "sharded_consumer.py")
+    second = recipe("sharded_consumer.py")
     eventually("each reads four", lambda: len(now := readers()) == 8 and len(now - before) == 4)
     order_from_each()
     assert sorted(handled(first, 4) + handled(second, 4)) == shards

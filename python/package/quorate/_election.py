@@ -9,7 +9,7 @@ import weakref
 from collections.abc import AsyncIterator, Iterator
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from . import _deadlocks, _green, _native
+from . import _deadlocks, _ending, _green, _native
 from ._lease import AsyncLease, Lease
 from ._observing import Events, Leader
 from ._waiting import LOGGER, Duration, finish, finish_async, limit
@@ -109,6 +109,7 @@ class Election(_native.CandidateBlock):
         """
         _green.expect_logs()
         self._native.start()
+        _ending.expect_stop(self)
         self._started_in = os.getpid()
         return self
 

@@ -6,9 +6,17 @@ import atexit
 import os
 import sys
 import threading
+import weakref
+from typing import TYPE_CHECKING
 
 from . import _green, _native
 from ._waiting import LOGGER
+
+if TYPE_CHECKING:
+    from ._election import Election
+
+#: The elections that have campaigned in the background, by `id`.
+_started: weakref.WeakValueDictionary[int, Election] = weakref.WeakValueDictionary()
 
 #: The process that has last called `expect_holds`.
 _expecting: int | None = None
@@ -20,11 +28,33 @@ def _end() -> None:
     threads = [thread for thread in threading.enumerate() if type(thread).__name__ != "_DummyThread"]
     try:
         # The work is over, too, unless a thread goes on that nobody waits for.
+        daemons = [thread.name for thread in threads if thread is not threading.main_thread()]
+        if daemons:
+            _warn_of_leaderships(daemons)
         _native.end_work(threads == [threading.main_thread()])
         _wait_for_holds()
     finally:
         _native.close()
         _green.write_last_logs()
+
+
+def expect_stop(election: Election) -> None:
+    """Notes an election that has been started. One of `quorate.testing` keeps no other process waiting."""
+    if isinstance(election._native, _native.Election):
+        _started[id(election)] = election
+
+
+def _warn_of_leaderships(daemons: list[str]) -> None:
+    # `valuerefs` makes a copy, so those threads may go on starting elections.
+    for reference in _started.valuerefs():
+        if (election := reference()) is not None and election._native.leadership() is not None:
+            LOGGER.warning(
+                "the program ends without releasing %r, because daemon threads may still do its work (%s), so the next "
+                "leader waits for up to a ttl: stop the work and then call the election's stop(), such as in "
+                "gunicorn's worker_exit or with atexit",
+                election._wanted.names[0],
+                ", ".join(daemons),
+            )
 
 
 def _wait_for_holds() -> None:

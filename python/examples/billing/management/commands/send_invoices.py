@@ -1,6 +1,8 @@
 """A Django command that cron starts on every host, and that runs on one.
 
-0 3 * * *  python manage.py send_invoices
+0 3 * * *  cd /srv/shop && python manage.py send_invoices
+
+It needs two settings, such as REDIS_URL = "redis://localhost:6379" and HOLD_AT_LEAST = 30.
 """
 
 import quorate
