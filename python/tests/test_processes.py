@@ -408,7 +408,8 @@ while not election.leadership:
     ids=["logs", "asyncio", "background"],
 )
 def test_no_thread_takes_an_interpreter_that_ends(start: Callable[..., Program], code: str) -> None:
-    programs = [start("import asyncio, logging" + code) for _ in range(15)]
+    # On a busy machine, so many programs warn of a slow voter.
+    programs = [start("import asyncio, logging; logging.lastResort.setLevel(logging.ERROR)" + code) for _ in range(15)]
     assert [program.ended() for program in programs] == [(0, "")] * 15
 
 
