@@ -34,8 +34,10 @@ use super::{Endpoints, answers, watch};
 
 /// Half of the descriptors that a process usually has.
 pub(crate) const CONNECTIONS_LIMIT: usize = 512;
-/// How long a client may take for the headers of a request, and how long it may be idle between two requests.
-const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a client may be idle, until the end of its next headers. A request that meets the close fails, so this is not a period
+/// at which people poll.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(103);
 /// Quorate's own requests have three headers; a browser sends about fifteen.
 const HEADERS_LIMIT: usize = 64;
 /// For the headers of a request, and for a response; hyper needs at least 8 KiB.
@@ -207,7 +209,7 @@ async fn converse<S: Stream>(
     connection: Arc<Connection>,
     closing: CancellationToken,
 ) {
-    let handshake = tokio::time::timeout(HEADER_TIMEOUT, handshake);
+    let handshake = tokio::time::timeout(HANDSHAKE_TIMEOUT, handshake);
     let Some(Ok(Ok(stream))) = connection.end.run_until_cancelled(handshake).await else { return };
     let answers = TowerToHyperService::new(router);
     let mine = Arc::clone(&connection);
@@ -230,7 +232,7 @@ async fn converse<S: Stream>(
         }
     });
     let mut server = http1::Builder::new();
-    server.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT);
+    server.timer(TokioTimer::new()).header_read_timeout(IDLE_TIMEOUT);
     server.max_headers(HEADERS_LIMIT).max_buf_size(BUFFER_LIMIT);
     let mut conversation = pin!(server.serve_connection(TokioIo::new(stream), service));
     tokio::select! {

@@ -261,7 +261,7 @@ async fn closing_ends_watchers_and_idle_connections_within_its_limit() {
     watcher.next().await;
     let _idle = TcpStream::connect(agent.address).await.unwrap();
     agent.closing.cancel();
-    // By itself, the idle connection would end after ten seconds.
+    // By itself, the idle connection would last for more than a minute.
     timeout(Duration::from_secs(5), agent.serving).await.unwrap().unwrap().unwrap();
 }
 
