@@ -26,8 +26,8 @@ paths:
       operationId: takeLease
       summary: Take a lease
       description: |
-        Without `waitMs`, `onlyIfFree` and `limit` this is a campaign: it waits until it has the lease, and pause,
-        switchover, priority and history apply. Otherwise it is a lock. Closing the connection gives the wait up.
+        The request is a lock or a `campaign`. To a campaign, pause, switchover, priority and history apply. Closing the
+        connection gives the wait up.
       security: [{}, token: []]
       parameters:
         - name: Quorate-Lease-Id
@@ -97,9 +97,14 @@ paths:
       summary: Say that the work has ended, or will not begin
       description: It also ends a request with this `Quorate-Lease-Id`. It takes effect even if the client hangs up.
       security: [{}, token: []]
-      parameters: [$ref: "#/components/parameters/LeaseId"]
+      parameters:
+        - $ref: "#/components/parameters/LeaseId"
+        - name: hold
+          in: query
+          description: "`false` ends the hold of `holdAtLeastMs`, for work that has failed or has not begun."
+          schema: { type: boolean, default: true }
       responses:
-        "204": { description: Others can take the name. Also if the lease was over or unknown. }
+        "204": { description: "Others can take the name, once `holdAtLeastMs` has passed. Also if the lease was over or unknown." }
         "403": { $ref: "#/components/responses/Error", description: "`forbidden`: see who may ask in docs/leases.md." }
 
   /holder:
@@ -442,6 +447,16 @@ components:
           description: Give up as soon as a live holder is seen. `waitMs` then waits only for voters and crashed holders.
           type: [boolean, "null"]
         limit: { type: [integer, "null"], minimum: 1, maximum: 64, description: How many may hold the name at a time. }
+        campaign:
+          description: |
+            Whether this is a campaign, and not a lock. By default it is one without `waitMs`, `onlyIfFree` and `limit`. A
+            campaign cannot have the last two.
+          type: [boolean, "null"]
+        holdAtLeastMs:
+          description: After the `DELETE`, the agent keeps the name until this long after the grant.
+          type: [integer, "null"]
+          minimum: 0
+          maximum: 86400000
 
     Lease:
       type: object
@@ -479,9 +494,9 @@ components:
       properties:
         error: { type: string, description: A message for people. }
         code:
-          description: A campaign can get only the last three.
+          description: A campaign without `waitMs` can get only the last three. `paused` is for campaigns, also after `quorate resign`.
           type: string
-          enum: [locked, voters-missing, voters-started, undecided, other-voters, other-format, other-trust-servers]
+          enum: [locked, voters-missing, voters-started, undecided, paused, other-voters, other-format, other-trust-servers]
         holder: { $ref: "#/components/schemas/Leader" }
         holders: { type: array, items: { $ref: "#/components/schemas/Leader" }, description: "With a `limit`: one for each slot." }
         retryInMs: { $ref: "#/components/schemas/Milliseconds", description: From when another try can succeed. }

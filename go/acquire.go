@@ -34,6 +34,14 @@ func Limit(holders int) Option {
 	return func(r *request) { r.Limit = &holders }
 }
 
+// HoldAtLeast keeps the name until this long after it was granted, so that a host whose clock is behind does not do a
+// short job again. [Lease.Release] does not wait for that: the agent keeps the name, unless it ends first.
+//
+// There is no hold after [Lease.ReleaseNow], or if the work of [Client.Lead] returns an error.
+func HoldAtLeast(duration time.Duration) Option {
+	return func(r *request) { r.HoldMs = duration.Milliseconds() }
+}
+
 // ExitAtEnd ends the process, with exit code 75, if the lease reaches its end without having been released.
 //
 // On Linux the kernel also sends SIGKILL then, which reaches a process that is stopped or starved, or is held by a
@@ -49,6 +57,7 @@ type request struct {
 	TTLMs      *int64 `json:"ttlMs,omitempty"`
 	OnlyIfFree bool   `json:"onlyIfFree,omitempty"`
 	Limit      *int   `json:"limit,omitempty"`
+	HoldMs     int64  `json:"holdAtLeastMs,omitempty"`
 	exitAtEnd  bool
 }
 
@@ -174,6 +183,7 @@ func (l *Lease) run(ctx context.Context, work func(context.Context) error) (wasS
 	defer l.stopKeeping()
 	err = work(leaseContext{working, l})
 	wasStopped = errors.Is(l.Err(), ErrStopped)
+	l.endsHold.Store(err != nil)
 	if err := l.Release(); err != nil {
 		l.client.logger.WarnContext(ctx, "cannot release the lease; it will expire", "election", l.Name(), "error", err)
 	}
@@ -196,7 +206,7 @@ func (c *Client) acquire(ctx context.Context, r request) (*Lease, error) {
 	lease := newLease(ctx, c, granted)
 	if err := lease.begin(ctx, sent, r.exitAtEnd); err != nil {
 		// If this fails too, the lease expires.
-		cleanUp(ctx, func() { _ = lease.Release() })
+		cleanUp(ctx, func() { _ = lease.ReleaseNow() })
 		return nil, errors.Join(err, ctx.Err())
 	}
 	return lease, nil

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// The agent closes a connection that has been idle for 10 s; a request must not meet that.
+	// Earlier agents close a connection that has been idle for 10 s; a request must not meet that.
 	idleTimeout = 5 * time.Second
 	// One connection for each lease that is taken at the same time.
 	idleConnections = 64
@@ -125,11 +125,15 @@ func (c *Client) call(ctx context.Context, method, path string, body, reply any,
 }
 
 // release deletes a lease. It may be repeated, because no other lease has that id.
-func (c *Client) release(id string) error {
+func (c *Client) release(id string, endsHold bool) error {
+	path := leasePath(id)
+	if endsHold {
+		path += "?hold=false"
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
 	defer cancel()
 	for try := 1; ; try++ {
-		err := c.call(ctx, http.MethodDelete, leasePath(id), nil, nil)
+		err := c.call(ctx, http.MethodDelete, path, nil, nil)
 		if !isLost(err) || try == releaseTries || ctx.Err() != nil {
 			return err
 		}

@@ -50,6 +50,24 @@ func TestLocksExcludeEachOtherAndTermsGrow(t *testing.T) {
 	group.Wait()
 }
 
+func TestANameIsHeldAfterItsWorkUnlessThatHasFailed(t *testing.T) {
+	ctx, name := begin(t)
+	client, hold := clientOf(t, shared), quorate.HoldAtLeast(time.Hour)
+	failure := errors.New("failed")
+	if err := client.Lead(ctx, name, func(context.Context) error { return failure }, hold); err != failure {
+		t.Fatal(err)
+	}
+	if err := held(t)(client.Lock(ctx, name, hold)).ReleaseNow(); err != nil {
+		t.Fatal(err)
+	}
+	if err := held(t)(client.Lock(ctx, name, hold)).Release(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := client.TryLock(ctx, name); !errors.Is(err, quorate.ErrLocked) {
+		t.Fatal(err)
+	}
+}
+
 func TestARefusalSaysWhoHoldsTheName(t *testing.T) {
 	ctx, name := begin(t)
 	lease := held(t)(clientOf(t, shared).Lock(ctx, name))

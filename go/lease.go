@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -30,7 +31,8 @@ type Lease struct {
 	// Closed at the end.
 	ended chan struct{}
 
-	release func() error
+	release  func() error
+	endsHold atomic.Bool
 
 	mutex     sync.Mutex
 	deadlines deadlines
@@ -74,9 +76,16 @@ func (l *Lease) Err() error { return l.update(nil).stopped }
 // returned, also if the lease was stopped. After an error the lease expires by itself. Further calls do nothing.
 func (l *Lease) Release() error { return l.release() }
 
+// ReleaseNow is [Lease.Release] without the hold of [HoldAtLeast]. Call it instead if the work has failed, so that
+// another host may try.
+func (l *Lease) ReleaseNow() error {
+	l.endsHold.Store(true)
+	return l.release()
+}
+
 func (l *Lease) delete() error {
 	l.end()
-	return l.client.release(l.granted.ID)
+	return l.client.release(l.granted.ID, l.endsHold.Load())
 }
 
 // end is the part of the release that happens in this process.

@@ -118,10 +118,10 @@ func (t *take) withdraw() {
 			return
 		}
 	}
-	err := t.client.release(t.id)
+	err := t.client.release(t.id, true)
 	<-t.done
 	if t.err == nil && t.granted.ID != t.id {
-		err = t.client.release(t.granted.ID)
+		err = t.client.release(t.granted.ID, true)
 	}
 	switch {
 	case isDialError(err):

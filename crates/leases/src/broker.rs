@@ -23,6 +23,7 @@ use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 use super::campaigns::{Campaigns, Turn};
 use super::chosen_ids::ChosenIds;
 use super::held::{Held, LeaseId};
+use super::min_hold::MinHold;
 use super::refusal::Refusal;
 use super::request::{Named, Wanted};
 use super::{LeaseContext, LeaseLimits};
@@ -100,16 +101,17 @@ impl Leases {
         } = context;
         let lock_sink = Arc::new(LockSink(directory.metrics_sink()));
         let tasks = TaskTracker::new();
+        let lease_places = Arc::new(Semaphore::new(limits.leases.into()));
         Self(Arc::new(Shared {
             ttl: settings.timing.ttl,
             drain_timeout: settings.drain_timeout,
             planted,
             host: Host::new(node, &voters, &key_prefix, settings, preference, lock_sink),
-            campaigns: Campaigns::new(directory, tasks.clone()),
+            campaigns: Campaigns::new(directory, tasks.clone(), Arc::clone(&lease_places), shutdown.clone()),
             table: Mutex::default(),
             chosen_ids: ChosenIds::default(),
             limits,
-            lease_places: Arc::new(Semaphore::new(limits.leases.into())),
+            lease_places,
             waiting_places: Places::new(limits.waiting.into(), limits.waiting_for_name().into()),
             polling_places: Semaphore::new(MAX_POLLED_SLOTS),
             metrics,
@@ -142,12 +144,17 @@ impl Leases {
         taken.ok_or_else(|| Refusal::over("this lease was deleted before it was granted"))?
     }
 
-    /// Ends the lease with this id, or the request for it. Returns when others can take the name of a lease.
-    pub(super) async fn delete(&self, id: LeaseId) {
+    /// Ends the lease with this id, or the request for it. Returns when others can take the name of a lease, or at once
+    /// if that is held for longer.
+    pub(super) async fn delete(&self, id: LeaseId, ends_hold: bool) {
         // In this order: a request lists its lease first, and then checks whether its id was deleted.
         self.0.chosen_ids.delete(id);
-        if let Some(held) = self.find(id) {
-            held.delete();
+        let Some(held) = self.find(id) else { return };
+        if ends_hold {
+            held.min_hold.end();
+        }
+        held.delete();
+        if !held.min_hold.lasts() {
             held.released().await;
         }
     }
@@ -168,7 +175,7 @@ impl Leases {
     }
 
     async fn take_counted(&self, id: LeaseId, wanted: Wanted, received: Moment) -> Result<Grant, Refusal> {
-        let mut waiting = Waiting::begin(&self.0.metrics, wanted.kind());
+        let mut waiting = Waiting::begin(&self.0.metrics, wanted.kind);
         let taken = self.take_within_limits(id, wanted, received).await;
         waiting.failure = taken.as_ref().err().and_then(|refusal| refusal.failure);
         taken
@@ -220,16 +227,18 @@ impl Shared {
         received: Moment,
         place: OwnedSemaphorePermit,
     ) -> Result<Grant, Refusal> {
-        let ttl = wanted.ttl.unwrap_or(self.ttl);
+        let ttl = self.ttl_of(wanted);
         let elapsed = || clock::now().at.observer_elapsed(received);
         let mut wait = wanted.wait;
         loop {
             let won = self.win(wanted, ttl, wait).await?;
             // The voters may have lost a lease whose client is still within its promise.
             let earlier = self.table().by_name.get(won.leadership.election()).cloned();
-            if let Some((held, promise)) = self.begin(id, &won, ttl, received).filter(|_| earlier.is_none()) {
-                self.metrics.granted(wanted.kind(), elapsed());
-                self.hold(&held, won, wanted.kind(), place);
+            if let Some((held, promise)) =
+                self.begin(id, &won, wanted, received).filter(|_| earlier.is_none())
+            {
+                self.metrics.granted(wanted.kind, elapsed());
+                self.hold(&held, won, wanted.kind, place);
                 return Ok(Grant { held, promise, is_delivered: false });
             }
             won.leadership.resign().await;
@@ -247,9 +256,13 @@ impl Shared {
         }
     }
 
+    fn ttl_of(&self, wanted: &Wanted) -> Duration {
+        wanted.ttl.unwrap_or(self.ttl)
+    }
+
     async fn win(&self, wanted: &Wanted, ttl: Duration, wait: Option<Duration>) -> Result<Won, Refusal> {
-        if wanted.kind() == LeaseKind::Campaign {
-            let (leadership, turn) = self.campaigns.campaign(&self.host, &wanted.name, ttl).await?;
+        if wanted.kind == LeaseKind::Campaign {
+            let (leadership, turn) = self.campaigns.campaign(&self.host, &wanted.name, ttl, wait).await?;
             return Ok(Won { leadership, slot: 0, turn: Some(turn) });
         }
         let mut lock = self.host.lock(&wanted.name, ttl).limit(wanted.slots().into());
@@ -265,10 +278,17 @@ impl Shared {
     }
 
     /// The lease and its first promise; `None` if the leadership is ending already.
-    fn begin(&self, id: LeaseId, won: &Won, ttl: Duration, received: Moment) -> Option<(Arc<Held>, Promise)> {
+    fn begin(
+        &self,
+        id: LeaseId,
+        won: &Won,
+        wanted: &Wanted,
+        received: Moment,
+    ) -> Option<(Arc<Held>, Promise)> {
         let lease =
             Lease::new(LeadershipView::of(&won.leadership).deadlines()?, self.drain_timeout, self.planted);
-        let held = Arc::new(Held::new(id, &won.leadership, won.slot, ttl, lease));
+        let min_hold = MinHold::begin(wanted.hold_at_least, &self.shutdown);
+        let held = Arc::new(Held::new(id, &won.leadership, won.slot, self.ttl_of(wanted), lease, min_hold));
         let promise = held.promise(received).filter(|promise| promise.reason.is_none())?;
         Some((held, promise))
     }
@@ -334,6 +354,7 @@ impl Grant {
 impl Drop for Grant {
     fn drop(&mut self) {
         if !self.is_delivered {
+            self.held.min_hold.end();
             self.held.delete();
         }
     }

@@ -1,5 +1,5 @@
 //! The elections for which clients campaign. All clients of one name are one candidate, and take turns in the order of
-//! their arrival. The candidate ends with the last of them: no client, no candidate.
+//! their arrival. It campaigns only while one of them waits, and ends with the last.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -9,15 +9,26 @@ use quorate_host::{clock, task};
 use quorate_library::hosting::Host;
 use quorate_library::{Election, Error, Leadership};
 use quorate_proto::Moment;
+use quorate_runtime::metrics::LeaseFailure;
 use quorate_runtime::{Directory, ElectionEntry};
 use tokio::runtime::Handle;
-use tokio::sync::OwnedMutexGuard;
-use tokio_util::task::TaskTracker;
+use tokio::sync::{OwnedMutexGuard, Semaphore};
+use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::{AbortOnDropHandle, TaskTracker};
+
+use super::refusal::Refusal;
+
+/// How long a candidate goes on watching after a limited wait, for its client to ask again. A new one would begin anew to wait
+/// for the lease of a crashed leader.
+const TIME_TO_ASK_AGAIN: Duration = Duration::from_secs(2);
 
 pub(super) struct Campaigns {
     directory: Directory,
     tasks: TaskTracker,
     runtime: Handle,
+    lease_places: Arc<Semaphore>,
+    shutdown: CancellationToken,
     rooms: Mutex<HashMap<String, Weak<Room>>>,
     /// Until when `resign` keeps this agent from campaigning for a name. That outlasts the client that was told to stop.
     away: Mutex<HashMap<String, Moment>>,
@@ -34,37 +45,85 @@ pub(super) struct Candidate {
     election: Option<Election>,
     entry: Arc<ElectionEntry>,
     campaigns: Arc<Campaigns>,
+    /// Keeps it between two limited waits.
+    keeper: Option<AbortOnDropHandle<()>>,
 }
 
 impl Campaigns {
     /// Must be called within the runtime of the elections. `tasks` gets the ends of candidates.
-    pub(super) fn new(directory: Directory, tasks: TaskTracker) -> Arc<Self> {
+    pub(super) fn new(
+        directory: Directory,
+        tasks: TaskTracker,
+        lease_places: Arc<Semaphore>,
+        shutdown: CancellationToken,
+    ) -> Arc<Self> {
         let rooms = Mutex::default();
         let away = Mutex::default();
-        Arc::new(Self { directory, tasks, runtime: Handle::current(), rooms, away })
+        Arc::new(Self { directory, tasks, runtime: Handle::current(), lease_places, shutdown, rooms, away })
     }
 
-    /// Waits for the earlier clients of this name, and then until the agent is elected.
+    /// Waits for the earlier clients of this name, and then until the agent is elected. `wait` limits both together.
     pub(super) async fn campaign(
         self: &Arc<Self>,
         host: &Host,
         name: &str,
         ttl: Duration,
-    ) -> Result<(Leadership, Turn), Error> {
-        let mut turn = self.room(name).lock_owned().await;
+        wait: Option<Duration>,
+    ) -> Result<(Leadership, Turn), Refusal> {
+        let began = clock::now().at;
+        let left = || wait.map(|limit| limit.saturating_sub(clock::now().at.observer_elapsed(began)));
+        let mut turn = within(wait, self.room(name).lock_owned()).await.ok_or_else(|| {
+            let message =
+                format!("another client of this agent holds {name}, or has waited for longer: ask again");
+            Refusal::failed(LeaseFailure::Locked, message)
+        })?;
         turn.take_if(|candidate| candidate.entry.handle.candidate_info().ttl != ttl);
+        let room = Arc::clone(OwnedMutexGuard::mutex(&turn));
         let candidate = match &mut *turn {
             Some(candidate) => candidate,
             none => none.insert(self.start(host, name, ttl)?),
         };
+        candidate.keeper = None;
+        candidate.entry.set_repeats_campaigns(false);
+        let is_away = within(left(), self.stay_away(&candidate.entry)).await.is_none();
+        let election = candidate.election.as_mut().ok_or(Error::NoRuntime)?;
+        let won = match left() {
+            None => Ok(election.campaign().await?),
+            Some(_) if is_away => {
+                let message =
+                    format!("`quorate resign` keeps this agent from campaigning for {name}: ask again");
+                Err(Refusal::failed(LeaseFailure::Paused, message))
+            }
+            Some(left) => {
+                // Who tries once does not mean to be a standby.
+                candidate.entry.set_repeats_campaigns(!left.is_zero());
+                election.campaign_explained(left).await.map_err(Refusal::from)
+            }
+        };
+        if won.is_ok() {
+            candidate.entry.set_repeats_campaigns(false);
+        } else {
+            candidate.keeper = self.keep(room);
+        }
+        Ok((won?, turn))
+    }
+
+    /// Returns when the agent may campaign.
+    async fn stay_away(&self, entry: &ElectionEntry) {
         // A request to resign all elections is also about those that no client had named yet.
-        while let Some(left) =
-            self.away_for(&candidate.entry).or_else(|| self.directory.away_for(clock::now().at))
-        {
+        while let Some(left) = self.away_for(entry).or_else(|| self.directory.away_for(clock::now().at)) {
             tokio::time::sleep(left).await;
         }
-        let election = candidate.election.as_mut().ok_or(Error::NoRuntime)?;
-        Ok((election.campaign().await?, turn))
+    }
+
+    /// Keeps a candidate without a client. It needs as much memory as a lease, so it counts as one.
+    fn keep(&self, room: Arc<Room>) -> Option<AbortOnDropHandle<()>> {
+        let place = Arc::clone(&self.lease_places).try_acquire_owned().ok()?;
+        let shutdown = self.shutdown.clone();
+        Some(AbortOnDropHandle::new(self.tasks.spawn(task::own(async move {
+            shutdown.run_until_cancelled(tokio::time::sleep(TIME_TO_ASK_AGAIN)).await;
+            drop((room, place));
+        }))))
     }
 
     fn room(&self, name: &str) -> Arc<Room> {
@@ -78,7 +137,7 @@ impl Campaigns {
     fn start(self: &Arc<Self>, host: &Host, name: &str, ttl: Duration) -> Result<Candidate, Error> {
         let (election, entry) = host.election(name, ttl, self.directory.metrics_sink())?;
         self.directory.list(Arc::clone(&entry));
-        Ok(Candidate { election: Some(election), entry, campaigns: Arc::clone(self) })
+        Ok(Candidate { election: Some(election), entry, campaigns: Arc::clone(self), keeper: None })
     }
 
     /// How long the agent must not campaign for this election, by a request to this candidate or an earlier one.
@@ -102,6 +161,14 @@ impl Drop for Candidate {
         if let Some(election) = self.election.take() {
             tasks.spawn_on(task::own(election.end()), runtime);
         }
+    }
+}
+
+/// `None` if the limit passes first.
+async fn within<T>(limit: Option<Duration>, future: impl Future<Output = T>) -> Option<T> {
+    match limit {
+        Some(limit) => timeout(limit, future).await.ok(),
+        None => Some(future.await),
     }
 }
 

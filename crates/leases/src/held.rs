@@ -14,6 +14,8 @@ use quorate_proto::{Moment, Term};
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
+use super::min_hold::MinHold;
+
 /// The shortest sleep between two readings of the host's clocks, which decide. tokio's clock may be ahead of them.
 const MIN_SLEEP: Duration = Duration::from_millis(1);
 const ID_DIGITS: usize = 32;
@@ -29,6 +31,7 @@ pub(super) struct Held {
     pub(super) slot: usize,
     pub(super) term: Term,
     pub(super) ttl: Duration,
+    pub(super) min_hold: MinHold,
     view: LeadershipView,
     lease: Mutex<Lease>,
     deleted: Notify,
@@ -65,6 +68,7 @@ impl Held {
         slot: usize,
         ttl: Duration,
         lease: Lease,
+        min_hold: MinHold,
     ) -> Self {
         Self {
             id,
@@ -72,6 +76,7 @@ impl Held {
             slot,
             term: leadership.term(),
             ttl,
+            min_hold,
             view: LeadershipView::of(leadership),
             lease: Mutex::new(lease),
             deleted: Notify::new(),
@@ -130,6 +135,9 @@ impl Held {
             });
             self.keeps.send_modify(|_| ());
             if lease.may_release(now) {
+                if lease.is_deleted() {
+                    self.min_hold.wait(leadership).await;
+                }
                 return lease;
             }
             if let Some(reason) = lease.stop_reason().filter(|_| !is_given_up) {

@@ -8,6 +8,7 @@ mod broker;
 mod campaigns;
 mod chosen_ids;
 mod held;
+mod min_hold;
 mod refusal;
 mod request;
 mod routes;

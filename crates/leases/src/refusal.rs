@@ -55,6 +55,7 @@ impl From<NotAcquired> for Refusal {
             Error::VotersMissing { .. } => (LeaseFailure::VotersMissing, None),
             Error::VotersStarted { .. } => (LeaseFailure::VotersStarted, None),
             Error::Undecided { .. } => (LeaseFailure::Undecided, None),
+            Error::Paused { .. } => (LeaseFailure::Paused, None),
             Error::Overloaded { .. } => (LeaseFailure::TooManyWaiting, None),
             Error::OtherVoters { .. } => (LeaseFailure::OtherVoters, None),
             Error::OtherFormat { .. } => (LeaseFailure::OtherFormat, None),

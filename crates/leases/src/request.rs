@@ -33,6 +33,8 @@ pub(super) struct Wanted {
     pub(super) ttl: Option<Duration>,
     pub(super) only_if_free: bool,
     pub(super) limit: Option<u16>,
+    pub(super) kind: LeaseKind,
+    pub(super) hold_at_least: Duration,
 }
 
 /// The name whose holders a client asks for.
@@ -53,14 +55,14 @@ pub(super) fn chosen_id(headers: &HeaderMap) -> Result<Option<LeaseId>, Refusal>
     })
 }
 
+/// Whether a `DELETE` also ends the hold of `holdAtLeastMs`. Released agents ignore the query, so nothing in it is refused.
+pub(super) fn ends_hold(uri: &Uri) -> bool {
+    uri.query().is_some_and(|query| query.split('&').any(|pair| pair.eq_ignore_ascii_case("hold=false")))
+}
+
 impl Wanted {
     pub(super) fn slots(&self) -> u16 {
         self.limit.unwrap_or(1)
-    }
-
-    pub(super) fn kind(&self) -> LeaseKind {
-        let is_lock = self.wait.is_some() || self.only_if_free || self.limit.is_some();
-        if is_lock { LeaseKind::Lock } else { LeaseKind::Campaign }
     }
 }
 
@@ -117,17 +119,26 @@ impl Fields {
 
     /// The body of `POST /leases`.
     pub(super) fn wanted(self) -> Result<Wanted, Refusal> {
-        self.check_known(&["name", "waitMs", "ttlMs", "onlyIfFree", "limit"])?;
+        self.check_known(&["name", "waitMs", "ttlMs", "onlyIfFree", "limit", "campaign", "holdAtLeastMs"])?;
         let name = self.name(r#"{"name": "invoice-42"}"#)?;
-        let only_if_free = self.get("onlyIfFree").map_or(Some(false), Value::as_bool);
+        let only_if_free = self.flag("onlyIfFree")?.unwrap_or(false);
         let limit = self.limit()?;
+        let wait = self.number("waitMs", WAIT_MS)?.map(Duration::from_millis);
+        let needs_lock = only_if_free || limit.is_some();
+        let is_campaign = self.flag("campaign")?.unwrap_or(wait.is_none() && !needs_lock);
+        if is_campaign && needs_lock {
+            return Err(Refusal::bad_request(
+                "onlyIfFree and limit are for locks: remove them, or the field campaign",
+            ));
+        }
         Ok(Wanted {
             name,
-            wait: self.number("waitMs", WAIT_MS)?.map(Duration::from_millis),
+            wait,
             ttl: self.number("ttlMs", whole_ms(MIN_TTL)..=whole_ms(MAX_TTL))?.map(Duration::from_millis),
-            only_if_free: only_if_free
-                .ok_or_else(|| Refusal::bad_request("onlyIfFree must be true or false"))?,
+            only_if_free,
             limit,
+            kind: if is_campaign { LeaseKind::Campaign } else { LeaseKind::Lock },
+            hold_at_least: Duration::from_millis(self.number("holdAtLeastMs", WAIT_MS)?.unwrap_or(0)),
         })
     }
 
@@ -158,6 +169,11 @@ impl Fields {
 
     fn get(&self, field: &str) -> Option<&Value> {
         self.0.get(field).filter(|value| !value.is_null())
+    }
+
+    fn flag(&self, field: &str) -> Result<Option<bool>, Refusal> {
+        let wrong = || Refusal::bad_request(format!("{field} must be true or false"));
+        self.get(field).map(|value| value.as_bool().ok_or_else(wrong)).transpose()
     }
 
     fn number(&self, field: &str, allowed: RangeInclusive<u64>) -> Result<Option<u64>, Refusal> {

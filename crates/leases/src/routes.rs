@@ -18,7 +18,7 @@ use serde_json::json;
 use super::broker::Leases;
 use super::held::LeaseId;
 use super::refusal::Refusal;
-use super::request::{Fields, chosen_id};
+use super::request::{Fields, chosen_id, ends_hold};
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -91,9 +91,9 @@ async fn keep(State(leases): State<Leases>, id: IdInPath, request: Request) -> R
     Ok(json(Times::from(held.keep(received, timeout).await.ok_or_else(over)?)))
 }
 
-async fn release(State(leases): State<Leases>, id: IdInPath) -> StatusCode {
+async fn release(State(leases): State<Leases>, id: IdInPath, uri: Uri) -> StatusCode {
     if let Some(id) = parse(id) {
-        leases.delete(id).await;
+        leases.delete(id, ends_hold(&uri)).await;
     }
     StatusCode::NO_CONTENT
 }

@@ -22,6 +22,7 @@ pub(crate) struct Inbox(Arc<Mutex<InboxState>>);
 pub(crate) struct InboxReader(Inbox);
 
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
 struct InboxState {
     desired: DesiredState,
     resignations: Vec<Resignation>,
@@ -31,6 +32,8 @@ struct InboxState {
     has_update: bool,
     /// The deferral has changed, and the task was not woken for that.
     has_quiet_defer: bool,
+    /// The owner campaigns with limited waits, one right after the other. Only steering reads this.
+    repeats_campaigns: bool,
     is_closed: bool,
     task: Option<Waker>,
 }
@@ -49,6 +52,7 @@ impl Inbox {
             callers: Vec::new(),
             has_update: false,
             has_quiet_defer: false,
+            repeats_campaigns: false,
             is_closed: false,
             task: None,
         })));
@@ -68,6 +72,14 @@ impl Inbox {
     pub(crate) fn defer_quietly(&self, by: Duration) {
         let mut state = self.state();
         state.has_quiet_defer |= std::mem::replace(&mut state.desired.defer, by) != by;
+    }
+
+    pub(crate) fn repeats_campaigns(&self) -> bool {
+        self.state().repeats_campaigns
+    }
+
+    pub(crate) fn set_repeats_campaigns(&self, repeats: bool) {
+        self.state().repeats_campaigns = repeats;
     }
 
     pub(crate) fn add_resignation(&self, resignation: Resignation) {

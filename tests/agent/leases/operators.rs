@@ -12,14 +12,14 @@ use super::*;
 /// Long enough for an agent that releases too early to be seen.
 const DRAIN: Duration = Duration::from_millis(300);
 
-fn command(words: &[&str], voters: &Voters) -> Command {
+pub fn command(words: &[&str], voters: &Voters) -> Command {
     let mut command = process::quorate(&[words, &["--election=orders", "--ttl=30s"]].concat(), voters.urls());
     command.env("QUORATE_TIMING_VOTER_TIMEOUT", "4s");
     command
 }
 
 /// Runs `request`, which ends the lease. Returns what it printed, and when the work had ended.
-fn stopped_by(mut lease: Lease, request: impl FnOnce() -> String + Send) -> (String, Moment) {
+pub fn stopped_by(mut lease: Lease, request: impl FnOnce() -> String + Send) -> (String, Moment) {
     thread::scope(|scope| {
         let request = scope.spawn(request);
         assert_eq!(lease.keep_until_stopped(), "resigned");
@@ -29,7 +29,7 @@ fn stopped_by(mut lease: Lease, request: impl FnOnce() -> String + Send) -> (Str
     })
 }
 
-fn is_known(voters: &Voters, identity: &str) -> bool {
+pub fn is_known(voters: &Voters, identity: &str) -> bool {
     outcome(command(&["switchover", "--dry-run", "--to", identity], voters).output().unwrap()).is_ok()
 }
 

@@ -17,7 +17,7 @@ fn a_wrong_request_is_told_what_is_wrong() {
     let a = Host::of(without_voters());
     let long = json!({ "name": "x".repeat(201) }).to_string();
     let deep = "[".repeat(4000);
-    let bodies: [(&[u8], &str); 16] = [
+    let bodies: [(&[u8], &str); 19] = [
         (b"", "name must be given"),
         (b"{", "must be JSON"),
         (b"{\"name\": \"\xff\"}", "UTF-8"),
@@ -34,6 +34,9 @@ fn a_wrong_request_is_told_what_is_wrong() {
         (br#"{"name": "a", "ttlMs": 10}"#, "ttlMs must be a whole number from 1000 to 600000"),
         (br#"{"name": "a", "limit": 65}"#, "limit must be a whole number from 1 to 64"),
         (br#"{"name": "a", "onlyIfFree": 1}"#, "true or false"),
+        (br#"{"name": "a", "campaign": "true"}"#, "campaign must be true or false"),
+        (br#"{"name": "a", "campaign": true, "limit": 2}"#, "are for locks"),
+        (br#"{"name": "a", "holdAtLeastMs": "1m"}"#, "holdAtLeastMs must be a whole number"),
     ];
     for (body, words) in bodies {
         let refused = a.send_request("POST", "/leases", &[JSON], body);
@@ -161,4 +164,21 @@ fn the_documented_series_of_leases_are_those_that_an_agent_exports() {
     for reason in failures.map(|line| line.rsplit('"').nth(1).unwrap()) {
         assert!(rows.concat().contains(reason), "{reason}");
     }
+}
+
+#[test]
+fn a_connection_stays_open_between_polls_at_the_default_ttl() {
+    use std::io::{Read, Write};
+
+    let voters = Voters::experienced(3, TTL);
+    let a = Host::new("a", &voters, TTL);
+    let mut connection = std::os::unix::net::UnixStream::connect(socket_in(&a.directory)).unwrap();
+    connection.write_all(b"GET /holder?name=a HTTP/1.1\r\nHost: localhost\r\n\r\n").unwrap();
+    thread::sleep(Duration::from_secs(12));
+    connection
+        .write_all(b"GET /holder?name=a HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+        .unwrap();
+    let mut responses = String::new();
+    connection.read_to_string(&mut responses).unwrap();
+    assert_eq!(responses.matches("HTTP/1.1 ").count(), 2, "{responses}");
 }

@@ -35,6 +35,8 @@ words! {
         VotersStarted = "voters_started",
         /// The wait was too short to tell.
         Undecided = "undecided",
+        /// An operator has paused the election, or asked this agent to resign.
+        Paused = "paused",
         /// The voters have another list of voters.
         OtherVoters = "other_voters",
         /// The voters have the data of another version.

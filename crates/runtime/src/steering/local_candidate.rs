@@ -192,7 +192,9 @@ fn election_obstacle(
     reasons.into_iter().find_map(|(is_so, why)| is_so.then_some(why)).or(match handle.phase(now) {
         // Reported before the lease is released, so that no candidate defers to this one.
         Phase::Stopping => Some(HANDING_OVER),
-        _ if !control.is_campaigning() => has_begun.then_some("its program does not campaign now"),
+        _ if !control.is_campaigning() => {
+            (has_begun && !control.inbox().repeats_campaigns()).then_some("its program does not campaign now")
+        }
         Phase::Resigned => Some(match handle.cooldown_cause() {
             Some(CooldownCause::WorkFailed) => FAILED,
             Some(CooldownCause::CommandEnded) => {

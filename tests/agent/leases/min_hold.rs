@@ -1,0 +1,59 @@
+//! `holdAtLeastMs`: the agent keeps a name after its work has ended.
+
+use quorate_testkit::process::said;
+
+use super::operators::command;
+use super::*;
+
+const HOUR: Duration = Duration::from_hours(1);
+
+fn held_for(duration: Duration, mut wanted: Value) -> Value {
+    wanted["holdAtLeastMs"] = json!(duration.as_millis());
+    wanted
+}
+
+#[test]
+fn the_name_is_kept_beyond_the_ttl_without_its_client() {
+    let ttl = Duration::from_secs(5);
+    let hold = Duration::from_secs(7);
+    let voters = Voters::experienced(3, ttl);
+    let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, ttl));
+    let lease = a.take(&held_for(hold, lock()));
+    let term = lease.term;
+    let end = lease.granted.sent.plus(hold);
+    lease.delete();
+    b.rival(&lock()).follows(term, end);
+    assert_eq!(a.failures("expired") + a.failures("lost"), 0);
+}
+
+#[test]
+fn the_hold_ends_on_request_at_a_pause_and_with_the_agent() {
+    let voters = Voters::experienced(3, TTL);
+    let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
+    let lease = a.take(&held_for(HOUR, lock()));
+    let path = format!("/leases/{}", lease.id);
+    lease.delete();
+    assert_eq!(a.send_request("POST", &format!("{path}/keep"), &[], b"").code, 410);
+    for host in [&a, &b] {
+        assert_eq!(
+            host.try_take(&json!({ "name": "orders", "onlyIfFree": true })).refusal(),
+            (409, "locked")
+        );
+    }
+    assert_eq!(a.send_request("DELETE", &format!("{path}?hold=false"), &[], b"").code, 204);
+
+    a.take(&held_for(HOUR, campaign())).delete();
+    said(&mut command(&["pause", "--for=10m"], &voters));
+
+    a.take(&held_for(HOUR, lock())).delete();
+    assert_eq!(a.agent.end().0, Some(0));
+    b.take(&json!({ "name": "orders", "waitMs": 20_000 }));
+}
+
+#[test]
+fn a_client_that_dies_gets_no_hold() {
+    let voters = Voters::experienced(3, SHORT_TTL);
+    let a = Host::new("a", &voters, SHORT_TTL);
+    let lease = a.take(&held_for(HOUR, lock()));
+    a.rival(&lock()).follows(lease.term, lease.times.ends_at());
+}
