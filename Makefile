@@ -92,7 +92,7 @@ test-all: ## all tests, which takes over an hour on two cores and needs root
 	for target in tools test $(SUITES); do $(MAKE) --no-print-directory $$target PROFILE=dev OLDER=yes; done
 	@[ ! -s target/not-tested ] || { printf '\nSome tests could not try these cases here:\n'; sort --unique target/not-tested; }
 
-MORE_TOOLS = rust namespaces nextest servers scripting neighbours resources registry chart network browser
+MORE_TOOLS = rust namespaces nextest servers scripting neighbours resources registry chart network browser nodejs jdk
 # Else the tests of upgrades would compile them next to the others.
 BUILD_RELEASED = $(if $(TESTS),:,$(MAKE) --no-print-directory released)
 
@@ -324,6 +324,19 @@ lint: ## formatting, clippy, both feature sets, documentation, scripts, words, a
 	.tools/actionlint/bin/actionlint
 	scripts/check-tree.sh
 	scripts/check-words.py
+	@$(MAKE) --no-print-directory lint-clients
+
+NODE_MODULES = .tools/typescript/node_modules
+NODE_SOURCES = examples/leases/node/*.mjs tests/agent/example_client/*.mjs
+
+.PHONY: lint-clients
+lint-clients: ## the part of `make lint` that checks the example clients for Node.js and Java
+	@scripts/tools.sh nodejs typescript jdk
+	$(NODE_MODULES)/.bin/tsc --strict --allowJs --checkJs --noEmit --skipLibCheck --target es2022 --lib es2022 --module node16 \
+	    --typeRoots $(NODE_MODULES)/@types --types node $(NODE_SOURCES)
+	$(NODE_MODULES)/.bin/biome check --error-on-warnings --config-path examples/leases/lint $(NODE_SOURCES)
+	javac --release 17 -Xlint:all -Xdoclint:all/protected -Werror -d target/java \
+	    examples/leases/java/*.java tests/agent/example_client/*.java
 
 .PHONY: bench
 bench: ## measure Quorate and its alternatives side by side, on this machine
@@ -451,7 +464,7 @@ fmt: ## format the code
 .PHONY: tools
 tools: ## install what `make test-all` needs, and only what is missing
 	@scripts/tools.sh rust static notices nextest chart servers scripting neighbours resources network browser newer spin \
-	    maturin python oldest images systemd nodes golang dpkg sbom
+	    maturin python oldest images systemd nodes golang dpkg sbom nodejs jdk
 	@printf 'all there\n'
 
 .PHONY: clean

@@ -21,6 +21,9 @@
 #   resources   PostgreSQL, openssl, curl and jq                                (what the tests need)
 #   registry    docker-registry, a registry of images                           (what the tests need)
 #   lint        shellcheck, luacheck and actionlint
+#   nodejs      Node.js 18 or later                                             (what the example clients need)
+#   jdk         a JDK for Java 17 or later                                      (what the example clients need)
+#   typescript  TypeScript and Biome                                            (what checks the Node.js client)
 #   etcd        etcd and etcdctl                                                (what the comparison needs)
 #   recording   Python packages that draw a terminal                            (what recording the demo needs)
 #   helm        Helm 3 and 4
@@ -105,7 +108,8 @@ die_without_apt() {
     local package names=()
     local -A fedora=([libc6-dev]='glibc-devel glibc-static' [redis-server]=valkey-compat-redis [redis-tools]=valkey-compat-redis
         [iproute2]=iproute [shellcheck]=ShellCheck [golang-go]=golang [etcd-server]=etcd [etcd-client]=etcd
-        [postgresql]=postgresql-server [postgresql-client]=postgresql [docker.io]=moby-engine [lua-check]=luacheck)
+        [postgresql]=postgresql-server [postgresql-client]=postgresql [docker.io]=moby-engine [lua-check]=luacheck
+        [default-jdk-headless]=java-devel)
     have dnf || die "missing: $* (by Debian's names). Install them with your package manager, then run make again"
     for package in "$@"; do names+=("${fedora[$package]:-$package}"); done
     die "missing: $* (by Debian's names). Run 'sudo dnf install ${names[*]}', then run make again"
@@ -330,6 +334,29 @@ compile_actionlint() { # version, folder
     printf 'tools: compiling actionlint %s\n' "$1"
     CGO_ENABLED=0 GOBIN=$2/bin GOFLAGS=-modcacherw "$(scripts/cluster/go.sh)" install -trimpath -gcflags 'all=-l -dwarf=false' \
         "github.com/rhysd/actionlint/cmd/actionlint@$1"
+}
+
+nodejs() {
+    have node || debian nodejs
+    [ "$(node --print 'process.versions.node.split(".")[0]')" -ge 18 ] ||
+        die "the example client needs Node.js 18 or later: put one first in PATH, then run make again"
+}
+
+jdk() {
+    have javac || debian default-jdk-headless
+    [[ $(javac -version 2>&1) =~ javac\ ([0-9]+) && ${BASH_REMATCH[1]} -ge 17 ]] ||
+        die "the example client needs a JDK 17 or later: put one first in PATH, then run make again"
+}
+
+typescript() {
+    local pins=examples/leases/lint folder=$tools/typescript
+    cmp --silent "$pins/package-lock.json" "$folder/installed.txt" && return
+    have npm || debian npm
+    printf 'tools: fetching TypeScript and Biome\n'
+    mkdir -p "$folder"
+    cp "$pins"/{package.json,package-lock.json,.npmrc} "$folder/"
+    (cd "$folder" && npm ci --include=dev --ignore-scripts --loglevel=error)
+    cp "$pins/package-lock.json" "$folder/installed.txt"
 }
 
 # Spin calls gcc as its preprocessor.

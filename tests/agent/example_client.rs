@@ -1,100 +1,213 @@
-//! The client of docs/leases.md, as it stands there, against real agents.
+//! The Python client of docs/leases.md, as it stands there, and the clients of examples/leases.
 
-use std::fs::{self, File};
-use std::path::Path;
+mod clients;
+
+use std::collections::HashSet;
+use std::fs;
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpListener;
+use std::os::unix::process::ExitStatusExt;
 use std::process::{Command, ExitStatus};
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate_testkit::candidate::{Launch, Voters, eventually};
-use quorate_testkit::process::Process;
+use quorate_testkit::TEST_TIMEOUT;
+use quorate_testkit::candidate::{Voters, body, boot, eventually, since, throughout};
+use quorate_testkit::process::{Process, outcome};
+use serde_json::{Value, json};
 
-const TTL: Duration = Duration::from_secs(5);
-/// Like the page's program, but once there is a file `hang`, its step goes on working for ever. As process 1 of a
-/// container does, it ignores the signal of a timer.
-const HANGING: &str = r#"
-import os, signal, time
-from lease import lead
-
-signal.signal(signal.SIGALRM, signal.SIG_IGN)
-
-def step(term):
-    while True:
-        os.write(1, f"{'hanging' if os.path.exists('hang') else 'working'} in term {term}\n".encode())
-        time.sleep(0.02)
-        if not os.path.exists("hang"):
-            return
-
-lead("orders", step)
-"#;
-
-/// All clients append to one file, so its lines are in the order of their acts.
-fn start(folder: &Path, program: &str, socket: &str) -> Process {
-    let acts = File::options().create(true).append(true).open(folder.join("acts")).unwrap();
-    let mut python = Command::new("python3");
-    python
-        .args(["-c", program])
-        .current_dir(folder)
-        .env("QUORATE_SOCKET", socket)
-        .env_remove("PYTHONUNBUFFERED");
-    Process(
-        python
-            .stdout(acts)
-            .stderr(File::create(folder.join(format!("{socket}.errors"))).unwrap())
-            .spawn()
-            .unwrap(),
-    )
-}
+use self::clients::Language::{Java, Node, Python};
+use self::clients::Program::{Example, Hanging};
+use self::clients::{Clients, Language, source};
 
 fn ended(mut client: Process) -> ExitStatus {
     eventually("the client ends", || client.try_wait().unwrap().is_some());
     client.wait().unwrap()
 }
 
+/// Whether the example program ends in order. Python's leads once, and the others campaign until SIGTERM.
+fn ends_cleanly(language: Language, mut client: Process) -> bool {
+    if language != Python {
+        assert_eq!(client.try_wait().unwrap(), None);
+        client.signal(Signal::SIGTERM);
+    }
+    ended(client).code() == Some(if language == Java { 128 + Signal::SIGTERM as i32 } else { 0 })
+}
+
+fn assert_ended_by_watchdog(language: Language, client: Process) {
+    let status = ended(client);
+    match language {
+        Python => assert_eq!(status.code(), Some(1)),
+        Node => assert_eq!(status.signal(), Some(Signal::SIGKILL as i32)),
+        Java => assert_eq!(status.code(), Some(75)),
+    }
+}
+
+fn hang(clients: &Clients) {
+    fs::write(clients.path("hang"), "").unwrap();
+    eventually("the work hangs", || clients.acts().contains("hanging"));
+}
+
+fn never_works_next_to_another_whether_its_agent_hangs_is_killed_or_ends(language: Language) {
+    let clients = Clients::new(language);
+    let voters = Voters::experienced(3, clients.ttl);
+    let one = clients.agent("one", &voters).start();
+    let two = clients.agent("two", &voters).start();
+
+    let first = clients.start(Example, &one);
+    eventually("the first works", || clients.terms() == 1);
+    let second = clients.start(Hanging, &two);
+    one.signal(Signal::SIGSTOP);
+    eventually("the second follows a hung agent", || clients.terms() == 2);
+    one.signal(Signal::SIGCONT);
+    // Python's client raises an error if its lease is over.
+    assert!(ends_cleanly(language, first) || language == Python);
+
+    hang(&clients);
+    two.crash();
+    let two = clients.agent("two", &voters).start();
+    let third = clients.start(Example, &two);
+    eventually("the third follows a killed agent", || clients.terms() == 3);
+    assert_ended_by_watchdog(language, second);
+
+    let _fourth = clients.start(Example, &one);
+    assert_eq!(two.end().0, Some(0));
+    assert!(ends_cleanly(language, third));
+    eventually("the fourth follows an agent that ended", || clients.terms() == 4);
+}
+
+fn keeps_its_lease_until_slow_work_has_stopped(language: Language) {
+    let clients = Clients::new(language);
+    let voters = Voters::experienced(3, clients.ttl);
+    let one = clients.agent("one", &voters).start();
+    let two = clients.agent("two", &voters).start();
+    let first = clients.start(Hanging, &one);
+    eventually("the first works", || clients.terms() == 1);
+    let _second = clients.start(Example, &two);
+    throughout(clients.ttl, || assert_eq!(clients.terms(), 1));
+
+    hang(&clients);
+    one.signal(Signal::SIGTERM);
+    throughout(clients.ttl, || assert_eq!(clients.terms(), 1));
+    fs::remove_file(clients.path("hang")).unwrap();
+    assert!(ended(first).success());
+    eventually("the second follows", || clients.terms() == 2);
+}
+
+fn campaigns_at_a_restarted_agent_and_releases_at_sigterm(language: Language) {
+    let clients = Clients::new(language);
+    let voters = Voters::experienced(3, clients.ttl);
+    // No other test listens on this address, so the port stays free during the restart.
+    let agent = clients.agent("one", &voters).listen(&format!("127.0.77.{}:0", language as u8)).start();
+    let address = agent.address.to_string();
+    let client = clients.start(Example, &agent);
+    eventually("it works", || clients.terms() > 0);
+
+    agent.crash();
+    eventually("a campaign fails", || clients.errors().contains("retrying"));
+    let before = clients.terms();
+    let agent = clients.agent("one", &voters).listen(&address).start();
+    eventually("it works again", || clients.terms() > before);
+
+    assert!(ends_cleanly(language, client));
+    assert_eq!(body(&agent.send_request("/holder?name=orders").1)["holder"], Value::Null);
+}
+
+/// Responds to the next request with a status. Returns the request's head in lower case, and its body.
+fn respond(listener: &TcpListener, status: u16) -> (String, Vec<u8>) {
+    let mut head = String::new();
+    let mut request = None;
+    eventually("a request arrives", || {
+        let Ok((stream, _)) = listener.accept() else { return false };
+        stream.set_read_timeout(Some(TEST_TIMEOUT)).unwrap();
+        request.insert(BufReader::new(stream)).read_line(&mut head).unwrap() > 0
+    });
+    let mut request = request.unwrap();
+    while request.read_line(&mut head).unwrap() > "\r\n".len() {}
+    head.make_ascii_lowercase();
+    let mut content = vec![0; header(&head, "content-length").map_or(0, |length| length.parse().unwrap())];
+    request.read_exact(&mut content).unwrap();
+    let response = format!("HTTP/1.1 {status} Status\r\nConnection: close\r\nContent-Length: 0\r\n\r\n");
+    request.get_mut().write_all(response.as_bytes()).unwrap();
+    (head, content)
+}
+
+fn header<'a>(head: &'a str, name: &str) -> Option<&'a str> {
+    head.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": "))
+}
+
+fn retries_once_a_second_with_a_new_id_unless_its_request_is_invalid(language: Language) {
+    let clients = Clients::new(language);
+    let agent = TcpListener::bind("127.0.77.100:0").unwrap();
+    agent.set_nonblocking(true).unwrap();
+    let begun = boot();
+    let client = Process(clients.command(Example, agent.local_addr().unwrap()).spawn().unwrap());
+    let mut ids = HashSet::new();
+    for status in [409, 409, 409, 429, 503, 400] {
+        let (head, content) = respond(&agent, status);
+        let campaign: Value = serde_json::from_slice(&content).unwrap();
+        assert_eq!(campaign, json!({"name": "orders", "campaign": true, "waitMs": 60_000}));
+        let id = header(&head, "quorate-lease-id").unwrap();
+        assert!(ids.insert(id.to_owned()));
+        assert!(respond(&agent, 204).0.starts_with(&format!("delete /leases/{id} ")));
+    }
+    assert!(since(begun) > Duration::from_millis(4500));
+    assert_eq!(ended(client).code(), Some(1));
+    assert!(clients.errors().contains("the agent responded with 400"));
+    assert_eq!(clients.terms(), 0);
+}
+
+macro_rules! for_node_and_java {
+    ($($test:ident),+ $(,)?) => {$(
+        mod $test {
+            #[test]
+            #[ignore = "needs Node.js"]
+            fn node() {
+                super::$test(super::Node);
+            }
+
+            #[test]
+            #[ignore = "needs a JDK"]
+            fn java() {
+                super::$test(super::Java);
+            }
+        }
+    )+};
+}
+
+for_node_and_java!(
+    never_works_next_to_another_whether_its_agent_hangs_is_killed_or_ends,
+    keeps_its_lease_until_slow_work_has_stopped,
+    campaigns_at_a_restarted_agent_and_releases_at_sigterm,
+    retries_once_a_second_with_a_new_id_unless_its_request_is_invalid,
+);
+
 #[test]
 fn the_client_of_the_page_never_works_next_to_another_whether_its_agent_hangs_is_killed_or_ends() {
-    let page = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/leases.md")).unwrap();
-    let blocks: Vec<_> =
-        page.split("```python\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
-    let [client, program] = blocks[..] else { panic!("{blocks:?}") };
-    let folder = tempfile::tempdir().unwrap();
-    let folder = folder.path();
-    fs::write(folder.join("lease.py"), client).unwrap();
-    let voters = Voters::experienced(3, TTL);
-    let agent = |name: &str| {
-        Launch::agent(name, voters.urls(), TTL).flag("--socket", folder.join(name).to_str().unwrap()).start()
-    };
-    let acts = || fs::read_to_string(folder.join("acts")).unwrap();
-    let terms = || {
-        let acts = acts();
-        let whole_lines = acts.rsplit_once('\n').unwrap_or_default().0.lines();
-        let mut terms: Vec<u64> =
-            whole_lines.map(|act| act.rsplit(' ').next().unwrap().parse().unwrap()).collect();
-        terms.dedup();
-        assert!(terms.is_sorted(), "an act came after one of a later term: {terms:?}");
-        terms.len()
-    };
-    let one = agent("one");
-    let two = agent("two");
+    never_works_next_to_another_whether_its_agent_hangs_is_killed_or_ends(Python);
+}
 
-    let first = start(folder, program, "one");
-    eventually("the first works", || terms() == 1);
-    let second = start(folder, HANGING, "two");
-    one.signal(Signal::SIGSTOP);
-    eventually("the second follows a hung agent", || terms() == 2);
-    one.signal(Signal::SIGCONT);
-    ended(first);
+#[test]
+#[ignore = "needs Node.js"]
+fn node_ends_in_time_with_a_blocked_event_loop() {
+    let clients = Clients::new(Node);
+    let voters = Voters::experienced(3, clients.ttl);
+    let agent = clients.agent("one", &voters).start();
+    let first = clients.start(Hanging, &agent);
+    eventually("the first works", || clients.terms() == 1);
+    let _second = clients.start(Example, &agent);
+    fs::write(clients.path("blocking"), "").unwrap();
+    hang(&clients);
+    assert_ended_by_watchdog(Node, first);
+    eventually("the second follows", || clients.terms() > 1);
+}
 
-    fs::write(folder.join("hang"), "").unwrap();
-    eventually("its step hangs", || acts().contains("hanging"));
-    two.crash();
-    let two = agent("two");
-    let third = start(folder, program, "two");
-    eventually("the third follows a killed agent", || terms() == 3);
-    assert_eq!(ended(second).code(), Some(1));
-
-    let _fourth = start(folder, program, "one");
-    assert_eq!(two.end().0, Some(0));
-    assert!(ended(third).success(), "{}", fs::read_to_string(folder.join("two.errors")).unwrap());
-    eventually("the fourth follows an agent that ended", || terms() == 4);
+#[test]
+#[ignore = "needs Node.js"]
+fn node_refuses_to_lead_as_process_1() {
+    let mut unshare = Command::new("unshare");
+    unshare.args(["--map-root-user", "--pid", "--kill-child", "node"]);
+    unshare.arg(source("examples/leases/node/main.mjs")).arg("not a URL");
+    let error = outcome(unshare.output().unwrap()).unwrap_err();
+    assert!(error.contains("process 1 cannot kill itself"), "{error}");
 }
