@@ -5,14 +5,15 @@ mod roles;
 mod rollout;
 
 use std::ffi::OsString;
+use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
 
-use clap::{Args, ValueEnum};
+use clap::{ArgGroup, Args, ValueEnum};
 use nix::sys::signal::Signal;
 use quorate_agent::exec::{self, ExecSettings};
-use quorate_config::Loaded;
+use quorate_config::{Config, Environment, Loaded, LogLevel, keys, once};
 use quorate_redis::MAX_SLOTS;
 use quorate_supervisor::gate::runner::{OnExit, OnLost};
 use quorate_supervisor::isolation::PidNamespace;
@@ -24,17 +25,22 @@ use super::{Exit, Supervision, output};
 /// Run a command while leading, never longer, and nowhere else at the same time
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
+#[command(group = ArgGroup::new("gives_up").args(["once", "acquire_timeout"]).multiple(true))]
 pub(super) struct ExecArguments {
+    /// Run a job on one of the hosts that start it within 30s; the others end with 0
+    #[arg(long)]
+    once: bool,
     /// The signal that asks the command to stop. A shell passes none on: let it start a server by `exec`, above all for WINCH,
     /// which does not even end the shell [default: TERM]
     #[arg(long, value_name = "SIGNAL", value_parser = signal)]
     stop_signal: Option<Signal>,
     /// After the command has ended by itself: hand over, campaign and run it again; or, after exit code 0, restart it at
-    /// once under the same lease; or end with its exit code; or go on leading without it
-    #[arg(long, value_enum, default_value_t = WhenExited::Release)]
-    on_exit: WhenExited,
+    /// once under the same lease; or end with its exit code; or go on leading without it [default: release]
+    #[arg(long, value_enum)]
+    on_exit: Option<WhenExited>,
     /// After the command has ended with an error, or has failed a probe or hook: do as after any other end;
-    /// or hand over and end with its exit code, so that a container restarts. Of several elections, none ends the others
+    /// or hand over and end with its exit code, so that a container restarts. Of several elections, none ends the others.
+    /// With --once, exit also skips the hold, so that a retry can begin
     #[arg(long, value_enum, default_value_t = WhenFailed::Continue)]
     on_failure: WhenFailed,
     /// A directory that outlives this process, for the count of its crashes and for which revisions are proven
@@ -50,18 +56,17 @@ pub(super) struct ExecArguments {
     acquire_timeout: Option<Duration>,
     /// End with this code instead of 75 if another candidate leads after --acquire-timeout, like flock -E. Missing
     /// voters, a pause and a job that was stopped keep their codes
-    #[arg(long, requires = "acquire_timeout", value_name = "CODE")]
+    #[arg(long, requires = "gives_up", value_name = "CODE")]
     conflict_exit_code: Option<u8>,
     #[arg(
         long,
         help = "Keep the lease for at least this time from the start of the command, like ShedLock's \
-                lockAtLeastFor: a short job that several hosts start runs once, even if their clocks differ",
-        default_value = "0s",
+                lockAtLeastFor: a short job that several hosts start runs once, even if their clocks differ [default: 0s]",
         allow_hyphen_values = true,
         value_name = "DURATION",
         value_parser = time
     )]
-    hold_at_least: Duration,
+    hold_at_least: Option<Duration>,
     /// Stop the command after this time, and kill it timing.stopGrace later, so that work that hangs does not keep the
     /// lease. It then counts as having ended with 124 [default: never]
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = positive)]
@@ -82,9 +87,9 @@ pub(super) struct ExecArguments {
     limit: usize,
     /// Run the command in a PID namespace of its own, so that the kernel kills all of its processes at once; auto: if
     /// one can be made, shows no more of /proc than this process sees, and no probe or hook is a command. In a namespace
-    /// the command cannot see or signal other processes of the host
-    #[arg(long, value_enum, default_value_t = Namespace::Auto)]
-    pid_namespace: Namespace,
+    /// the command cannot see or signal other processes of the host [default: auto]
+    #[arg(long, value_enum)]
+    pid_namespace: Option<Namespace>,
     #[command(flatten)]
     roles: roles::RoleFlags,
     #[command(flatten)]
@@ -132,11 +137,8 @@ Examples:
   # a worker that runs on one machine of three; start the same line on each
   quorate exec --config quorate.yaml -- ./worker --queue orders
 
-  # a nightly job runs once if this is a script that the crontabs of three
-  # hosts start by its path, such as `0 2 * * * /usr/local/bin/nightly`
-  /usr/local/bin/quorate exec --election nightly --acquire-timeout 0 \\
-    --on-exit exit --hold-at-least 1m --pid-namespace never \\
-    --listen 127.0.0.1:0 -- /usr/local/bin/report
+  # a nightly job that runs on one host, although it is in the crontab of each
+  /usr/local/bin/quorate exec --once --election report -- /usr/local/bin/report
 
   # a consumer that ends with 0 after some messages, to be started afresh
   quorate exec --config quorate.yaml --on-exit restart -- ./consume --limit 100
@@ -158,6 +160,10 @@ Examples:
   quorate exec --config quorate.yaml \\
     --health-http http://localhost:8080/healthz -- ./worker
 
+--once sets these defaults, and each flag overrides its own: --acquire-timeout 0 --conflict-exit-code 0 --on-exit exit \
+--hold-at-least 30s --pid-namespace never --listen 127.0.0.1:0 --log-level warn. A host that starts after both the job and \
+the hold have ended runs the job again (docs/exec.md#cron-jobs).
+
 The command finds QUORATE_TERM, QUORATE_ELECTION, QUORATE_SLOT, QUORATE_IDENTITY, QUORATE_ADDRESS and, where there is one, \
 QUORATE_STATUS_FILE in its environment. Pass the term to whatever you write to, and let it refuse smaller ones.
 
@@ -173,10 +179,13 @@ ends with 75 if it was not elected in time or leadership was lost, and with 69 i
 that time.";
 
 pub(super) fn execute(
-    loaded: Loaded,
+    mut loaded: Loaded,
     arguments: &ExecArguments,
     supervision: Supervision,
 ) -> anyhow::Result<Exit> {
+    if arguments.once {
+        arguments.configure_once(&mut loaded.config);
+    }
     let settings = arguments.settings();
     if let Err(error) = exec::validate(&settings, &loaded.config, supervision) {
         output::print_error(&error.message);
@@ -186,11 +195,31 @@ pub(super) fn execute(
 }
 
 impl ExecArguments {
+    /// These defaults replace the file's values, which are meant for the services of the host.
+    fn configure_once(&self, config: &mut Config) {
+        let environment = Environment::for_this_process();
+        let is_given = |path: &str| {
+            self.config.0.values.iter().any(|(key, _)| key.path == path)
+                || environment.raw(&keys::environment_name(path)).is_some()
+        };
+        if !is_given("http.listen") {
+            config.http.listen = (Ipv4Addr::LOCALHOST, 0).into();
+            config.http.is_listen_given = true;
+        }
+        if !is_given("log.level") {
+            config.log.level = LogLevel::Warn;
+        }
+    }
+
     fn settings(&self) -> ExecSettings {
+        let default_on_exit = if self.once { WhenExited::Exit } else { WhenExited::Release };
+        let default_hold = if self.once { once::default_hold(self.hold_at_most) } else { Duration::ZERO };
+        let default_namespace = if self.once { Namespace::Never } else { Namespace::Auto };
         ExecSettings {
             command: self.command.clone(),
+            is_once: self.once,
             stop_signal: self.stop_signal,
-            on_exit: match self.on_exit {
+            on_exit: match self.on_exit.unwrap_or(default_on_exit) {
                 WhenExited::Release => OnExit::Release,
                 WhenExited::Restart => OnExit::Restart,
                 WhenExited::Exit => OnExit::Exit,
@@ -202,13 +231,13 @@ impl ExecArguments {
                 WhenLost::Exit => OnLost::Exit,
             }),
             state_dir: self.state_dir.clone(),
-            acquire_timeout: self.acquire_timeout,
-            conflict_exit_code: self.conflict_exit_code,
-            hold_at_least: self.hold_at_least,
+            acquire_timeout: self.acquire_timeout.or(self.once.then_some(Duration::ZERO)),
+            conflict_exit_code: self.conflict_exit_code.or(self.once.then_some(0)),
+            hold_at_least: self.hold_at_least.unwrap_or(default_hold),
             hold_at_most: self.hold_at_most,
             children_timeout: self.children_timeout,
             limit: self.limit,
-            pid_namespace: match self.pid_namespace {
+            pid_namespace: match self.pid_namespace.unwrap_or(default_namespace) {
                 Namespace::Auto => PidNamespace::Auto,
                 Namespace::Always => PidNamespace::Always,
                 Namespace::Never => PidNamespace::Never,

@@ -158,6 +158,9 @@ Examples:
     --voter a=redis://redis-a --voter b=redis://redis-b \\
     --voter c=redis://redis-c --secret redis-password
 
+  # a CronJob that two clusters have, and that only one of them runs
+  quorate inject --release leader --once report.yaml
+
   # an operator that asks an agent in its pod for leases
   quorate inject --release leader --agent operator.yaml
 
@@ -270,6 +273,9 @@ impl InjectArguments {
             variables: Vec::new(),
             validate_handler: checks::validate_handler,
         };
+        if self.wrapping.once && !settings.is_once() {
+            settings.options.push("--once".into());
+        }
         self.refuse_conflicts(&settings)?;
         self.wrapping.refuse_newer(&settings)?;
         settings.options.extend(former);

@@ -8,6 +8,7 @@ mod config;
 mod demo;
 mod former_voters;
 mod inject;
+mod inject_once;
 mod registries;
 mod reset;
 mod reuse;

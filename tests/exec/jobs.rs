@@ -33,8 +33,8 @@ fn a_short_job_of_several_crontabs_runs_once_and_again_the_next_time() {
 /// Between `exec` and the command, in the example of `exec --help` for a job that crontabs start.
 fn options_of_the_nightly_job() -> String {
     let help = said(Command::new(env!("CARGO_BIN_EXE_quorate")).args(["exec", "--help"]));
-    let (_, line) = help.split_once("/usr/local/bin/quorate exec --election nightly").unwrap();
-    line.split_once(" -- ").unwrap().0.replace('\\', "")
+    let (_, line) = help.split_once("/usr/local/bin/quorate exec ").unwrap();
+    line.split_once(" -- ").unwrap().0.to_owned()
 }
 
 /// They need a ttl before they may vote, and a job that gives up before that never runs if they restart every day.
@@ -43,7 +43,7 @@ fn the_nightly_job_of_the_help_runs_once_on_new_voters_and_after_they_have_lost_
     let mut stage = Stage::new(TTL);
     stage.voters = Voters::new(3);
     // The stage gives this flag, too.
-    let options = options_of_the_nightly_job().replace("--listen 127.0.0.1:0", "");
+    let options = options_of_the_nightly_job().replace("--election report", "");
     let options: Vec<&str> = options.split_whitespace().collect();
     for nights in 1..=2 {
         let hosts = ["first", "second", "third"].map(|name| stage.exec(name, &options, "echo ran >> runs"));
@@ -52,7 +52,7 @@ fn the_nightly_job_of_the_help_runs_once_on_new_voters_and_after_they_have_lost_
         let (hosts, others): (Vec<_>, Vec<_>) = hosts.into_iter().partition(has_run);
         for other in others {
             let (code, log) = other.ended();
-            assert_eq!((code, count(&log, "not elected: another candidate leads")), (Some(75), 1), "{log}");
+            assert_eq!((code, count(&log, "not elected: another candidate leads")), (Some(0), 1), "{log}");
         }
         assert_eq!((hosts.len(), stage.text("runs").lines().count()), (1, nights));
         for host in hosts {

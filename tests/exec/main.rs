@@ -16,6 +16,7 @@ mod jobs;
 mod leftovers;
 mod lifecycle;
 mod limits;
+mod once;
 mod other_users;
 mod paused;
 mod pod_stops;

@@ -47,6 +47,13 @@ use crate::{planted, reduced_safety, telemetry};
 ///
 /// If logging was started before.
 pub fn begin(loaded: Loaded) -> anyhow::Result<(Config, impl Drop)> {
+    let (config, written_at_the_end) = begin_log(loaded)?;
+    reduced_safety::log_for_voters(&config, reduced_safety::warn);
+    Ok((config, written_at_the_end))
+}
+
+/// Like [`begin`], but leaves the settings that reduce safety to the caller.
+pub(crate) fn begin_log(loaded: Loaded) -> anyhow::Result<(Config, impl Drop)> {
     let Loaded { config, file, warnings, shows_password } = loaded;
     let written_at_the_end = telemetry::begin(config.log)?;
     for warning in warnings {
@@ -77,7 +84,6 @@ pub fn begin(loaded: Loaded) -> anyhow::Result<(Config, impl Drop)> {
         trust_servers,
         "configuration loaded"
     );
-    reduced_safety::log_for_voters(&config);
     Ok((config, written_at_the_end))
 }
 

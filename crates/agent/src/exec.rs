@@ -25,7 +25,7 @@ use self::settings::watchdog;
 pub use self::settings::{ExecSettings, RolloutSettings};
 pub use self::validation::validate;
 use crate::{
-    AgentContext, CampaignOptions, Exit, Supervision, TakenPort, begin, campaign, reduced_safety, supervision,
+    AgentContext, CampaignOptions, Exit, Supervision, TakenPort, campaign, reduced_safety, supervision,
 };
 
 /// Campaigns, and runs the command while leading, until the process ends. The settings must have passed [`validate`].
@@ -45,7 +45,7 @@ pub fn run(loaded: Loaded, settings: &ExecSettings, supervision: Supervision) ->
     processes::unignore(settings.stop_signal.unwrap_or(Signal::SIGTERM))
         .context("--stop-signal cannot be used")?;
     let isolation = isolation::choose(settings.pid_namespace, settings.lifecycle.runs_commands())?;
-    let (mut config, _written_at_the_end) = begin(loaded)?;
+    let (mut config, _written_at_the_end) = campaign::begin_log(loaded)?;
     protections::log(&config.election, watchdog(&config), isolation, &deadline_sender);
     reduced_safety::log_for_exec(&config, settings);
     if let Some(pod) = &mut config.pod {

@@ -11,33 +11,40 @@ use quorate_supervisor::isolation::PidNamespace;
 use crate::exec::ExecSettings;
 
 /// The settings that `run`, `exec` and `agent` share.
-pub(crate) fn log_for_voters(config: &Config) {
+pub(crate) fn log_for_voters(config: &Config, log: fn(&str, &str, &str)) {
     if let Some(risk) = risk_of_trust(config.trust_servers) {
-        warn("trustServers", config.trust_servers.word(), risk);
+        log("trustServers", config.trust_servers.word(), risk);
     }
     if config.voters.iter().filter(|voter| voter.listed != Listed::Former).count() == 1 {
         let risk = "there is one voter, so nobody leads while it is down, and each of its restarts ends the leadership";
-        warn("allowSingleVoter", "true", risk);
+        log("allowSingleVoter", "true", risk);
     }
 }
 
-/// The settings of `exec` alone.
+/// Those settings, and the ones that only `exec` has.
 pub(crate) fn log_for_exec(config: &Config, settings: &ExecSettings) {
+    // Cron would mail a warning after each healthy run.
+    let log = if settings.is_once { inform } else { warn };
+    log_for_voters(config, log);
     if let Some(kind @ (Watchdog::None | Watchdog::Exit)) = config.watchdog {
         let risk = "if this process is suspended, the command runs on while another candidate leads";
-        warn(config.watchdog_name, kind.word(), risk);
+        log(config.watchdog_name, kind.word(), risk);
     }
     let is_job = settings.acquire_timeout.is_some();
     // A cron job needs the host's processes, and cron would mail the warning after each run.
     if settings.pid_namespace == PidNamespace::Never && !is_job {
         let risk = "if both processes of exec are killed, the children of the command run on";
-        warn("--pid-namespace", "never", risk);
+        log("--pid-namespace", "never", risk);
     }
     if is_job && settings.on_exit == OnExit::Exit && settings.on_lost == Some(OnLost::Restandby) {
-        warn("--on-lost", "restandby", "a job that was cut off may begin a second time");
+        log("--on-lost", "restandby", "a job that was cut off may begin a second time");
     }
 }
 
-fn warn(setting: &str, value: &str, risk: &str) {
+fn inform(setting: &str, value: &str, risk: &str) {
+    tracing::info!(setting, value, "reduced safety: {risk}");
+}
+
+pub(crate) fn warn(setting: &str, value: &str, risk: &str) {
     tracing::warn!(setting, value, "reduced safety: {risk}");
 }

@@ -16,6 +16,7 @@ mod gates;
 pub mod keys;
 mod log;
 pub mod masking;
+pub mod once;
 mod preference;
 mod print;
 mod problem;

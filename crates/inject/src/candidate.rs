@@ -5,6 +5,7 @@ pub(crate) mod capabilities;
 mod command;
 mod exec;
 pub(crate) mod leader_label;
+mod once;
 mod parts;
 pub(crate) mod pod;
 

@@ -161,6 +161,12 @@ impl Settings {
             && !self.has_option("--acquire-timeout")
     }
 
+    /// Whether a job is to run in only one of the clusters that start it.
+    #[must_use]
+    pub fn is_once(&self) -> bool {
+        self.has_option("--once")
+    }
+
     /// Whether the manifests are newer than those of version 0.1.0.
     pub(crate) fn is_current(&self) -> bool {
         self.wrapping != Wrapping::Former

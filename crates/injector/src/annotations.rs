@@ -18,7 +18,7 @@ enum Shape {
     Switch,
 }
 
-const OPTIONS: [(&str, Shape); 19] = [
+const OPTIONS: [(&str, Shape); 20] = [
     ("agent", Shape::Switch),
     ("command", Shape::Text),
     ("container", Shape::List),
@@ -31,6 +31,7 @@ const OPTIONS: [(&str, Shape); 19] = [
     ("mode", Shape::Text),
     ("no-health", Shape::Switch),
     ("no-trials", Shape::Switch),
+    ("once", Shape::Switch),
     ("options", Shape::Text),
     ("port", Shape::Text),
     ("readiness", Shape::Text),

@@ -5,7 +5,7 @@ use std::os::fd::AsRawFd;
 use clap::Parser;
 use quorate_config::keys::{self, CONFIG_ENVIRONMENT, ELECTION, FORMER_VOTERS};
 use quorate_config::{ElectionName, Environment, Flags, load_with};
-use quorate_inject::{Mode, Readiness, Settings, Traffic, Voters};
+use quorate_inject::{Mode, Readiness, Settings, Traffic, Voters, Wrapping};
 use quorate_supervisor::gate::lifecycle::{ContainerProbe, Hook};
 use rustix::fs::{MemfdFlags, memfd_create};
 
@@ -32,6 +32,14 @@ impl InjectArguments {
         let mut voters = self.voter.iter().chain(&self.former_voter);
         let refusal = if is_sidecar && settings.has_option("--health-cmd") {
             "a sidecar has no shell, and cannot run --health-cmd: give --health-http"
+        } else if settings.is_once() && (settings.mode != Mode::Exec || settings.wrapping == Wrapping::Former)
+        {
+            "--once needs --mode exec, and the image and manifests of Quorate 0.3.0 or later"
+        } else if settings.is_once()
+            && (settings.has_option("--promote")
+                || self.election.as_ref().is_some_and(|name| name.contains('{')))
+        {
+            "--once is for one job, and does not go with --promote or many elections"
         } else if is_sidecar && self.command.is_some() {
             "a sidecar does not run the command of the work: leave --command out"
         } else if settings.traffic == Traffic::Leader

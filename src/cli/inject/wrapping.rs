@@ -24,7 +24,7 @@ const OTHER_OPTIONS_SINCE_0_2: [&str; 8] = [
     "--trial-timeout",
     "--unready-timeout",
 ];
-const OPTIONS_SINCE_0_3: [&str; 3] = ["--trials", "--termination-log", "--children-timeout"];
+const OPTIONS_SINCE_0_3: [&str; 4] = ["--once", "--trials", "--termination-log", "--children-timeout"];
 
 const DEFAULT_IMAGE: &str = concat!("quorate:", env!("CARGO_PKG_VERSION"));
 
@@ -45,6 +45,11 @@ pub(super) struct WrappingFlags {
     /// Let the pods of a new revision be Ready without a trial of its work
     #[arg(long)]
     pub(super) no_trials: bool,
+    #[arg(
+        long,
+        help = "Run a Job or CronJob in only one of the clusters that start it within 30s, as `quorate exec --once` does"
+    )]
+    pub(super) once: bool,
 }
 
 impl WrappingFlags {

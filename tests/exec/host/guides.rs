@@ -89,7 +89,11 @@ fn a_worker_a_job_a_server_and_an_agent_print_what_their_guides_show() {
         assert_eq!(log.missing_from(&worker.stop()), [""; 0]);
 
         let crontab = blocks("exec.md", "sh").into_iter().find(|block| block.starts_with("0 2 ")).unwrap();
-        said(&mut machine.shell(&crontab.splitn(6, ' ').last().unwrap().replace("least 1m", "least 1s")));
+        said(
+            &mut machine.shell(
+                &crontab.splitn(6, ' ').last().unwrap().replace("--once", "--once --hold-at-least 1s"),
+            ),
+        );
         read(&machine, &Shown::on("exec.md", "job"));
 
         fs::write(machine.path("signer.py"), include_str!("../../../examples/roles/signer.py")).unwrap();

@@ -3,6 +3,7 @@
 use std::iter::zip;
 use std::time::Duration;
 
+use quorate_config::once;
 use quorate_host::clock;
 use quorate_proto::{Now, Term, whole_ms};
 use quorate_redis::object_name;
@@ -98,7 +99,9 @@ fn is_decided(handle: &ElectionHandle, limit: Duration, waited: Duration) -> boo
     let may_pass = handle.inert_reason().is_none_or(|inert_reason| inert_reason == InertReason::Ttl);
     // Voters report that they are held a moment before the holder is known.
     let is_taken = handle.is_taken()
-        && (handle.leader(now.at).is_some()
+        && (handle
+            .leader(now.at)
+            .is_some_and(|leader| !is_earlier_attempt(handle, leader.identity.as_deref()))
             || snapshot.voter.iter().any(|voter| voter.foreign_key.is_some()));
     let has_waited = waited > limit + ttl * TTLS_TO_DECIDE && handle.inert_reason().is_none();
     let is_decided = is_taken
@@ -106,6 +109,12 @@ fn is_decided(handle: &ElectionHandle, limit: Duration, waited: Duration) -> boo
         || is_heard && (snapshot.phase == Phase::Paused || !may_pass)
         || has_waited_long && !handle.has_quorum();
     is_standing && is_decided
+}
+
+/// Whether the leader is a pod of this candidate's own Job. Kubernetes has replaced that pod because it has crashed or
+/// is being stopped, so standing back would turn a failure into a success.
+fn is_earlier_attempt(handle: &ElectionHandle, leader: Option<&str>) -> bool {
+    leader.is_some_and(|leader| once::is_same_job(&handle.candidate_info().identity, leader))
 }
 
 /// Logs why this candidate was not elected.
@@ -130,7 +139,9 @@ fn explain(handle: &ElectionHandle, wait: Option<Wait>, begun_wall_us: u64, hold
 /// between the clocks cancels out. Without a hold the command is not a periodic job, and a long holder is nothing special.
 fn age_of_earlier_run(term: Term, begun_wall_us: u64, hold: Duration) -> Option<Duration> {
     let age = Duration::from_micros(begun_wall_us).checked_sub(Duration::from_millis(term))?;
-    (!hold.is_zero() && age > (hold / 2).min(MAX_TERM_AGE_IN_RUN)).then_some(age)
+    // A hold of up to the default ends before any next run, so all of it belongs to this one.
+    let max_age = (hold / 2).clamp(hold.min(once::DEFAULT_HOLD), MAX_TERM_AGE_IN_RUN);
+    (!hold.is_zero() && age > max_age).then_some(age)
 }
 
 fn names(snapshot: &Snapshot, are_meant: impl Fn(&VoterStatus) -> bool) -> String {
@@ -153,6 +164,10 @@ fn log_obstacle(handle: &ElectionHandle, snapshot: &Snapshot, wait: Option<Wait>
         tracing::warn!(%election, "not elected: {}", pause.sentence());
     } else if let Some(leader) = handle.leader(now.at) {
         let identity = leader.identity.as_deref().unwrap_or("unknown");
+        if is_earlier_attempt(handle, Some(identity)) {
+            tracing::warn!(%election, leader = identity, "not elected: an earlier pod of this Job still holds the lease");
+            return Obstacle::Other;
+        }
         let until = handle.leased_until(now);
         tracing::info!(%election, leader = identity, term = leader.term, until, renewed_ago_ms, retry_in_ms,
             "not elected: another candidate leads until then, and longer if it renews its lease");
@@ -222,6 +237,7 @@ mod tests {
             age_of_earlier_run(1_000_000, (1_000 + age_s) * 1_000_000, Duration::from_secs(hold_s)).is_some()
         };
         assert!(!is_earlier(30, 60) && is_earlier(31, 60));
+        assert!(!is_earlier(30, 30) && is_earlier(31, 30));
         assert!(!is_earlier(50, 3_600) && is_earlier(59, 3_600));
         assert!(!is_earlier(3_600, 0), "a lock");
         assert_eq!(age_of_earlier_run(2_000, 1_000_000, TTL), None, "a term that is ahead of the clock");

@@ -37,7 +37,9 @@ impl SingleCommand {
         deadline_sender: DeadlineSender,
     ) -> Self {
         plan.exits_on_failure = settings.exits_on_failure;
-        let crash_loop = settings.state_dir.as_deref().filter(|_| plan.exits_on_failure).map(CrashLoop::load);
+        // A Job limits and delays its own retries.
+        let counts_crashes = plan.exits_on_failure && !settings.is_once;
+        let crash_loop = settings.state_dir.as_deref().filter(|_| counts_crashes).map(CrashLoop::load);
         if let Some(crash_loop) = &crash_loop {
             crash_loop.log_pause(election);
             plan.first_pause = crash_loop.first_pause();

@@ -24,6 +24,8 @@ const TRIAL_MARGIN: Duration = Duration::from_mins(2);
 pub struct ExecSettings {
     /// The command with its arguments.
     pub command: Vec<OsString>,
+    /// Whether `--once` was given. The other fields have its defaults already.
+    pub is_once: bool,
     /// The signal that asks the command to stop, if the user has named one.
     pub stop_signal: Option<Signal>,
     /// What happens after the command has ended by itself.
@@ -123,6 +125,8 @@ impl ExecSettings {
             is_process_one: guardian::is_process_one(),
             watchdog: watchdog(config),
             hold_at_least: self.hold_at_least,
+            // A hold would use up the time that a Job has for its retries.
+            holds_after_failure: !(self.is_once && self.exits_on_failure),
             hold_at_most: self.hold_at_most,
             children_timeout: self.children_timeout,
             health: self.health.clone(),

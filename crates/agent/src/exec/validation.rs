@@ -20,7 +20,8 @@ pub fn validate(
     config: &Config,
     supervision: Supervision,
 ) -> Result<(), StartError> {
-    let conflict = set_conflict(settings, config)
+    let conflict = once_conflict(settings, config)
+        .or_else(|| set_conflict(settings, config))
         .or_else(|| roles_conflict(settings))
         .or_else(|| hold_conflict(settings))
         .or_else(|| slots_conflict(settings, config));
@@ -36,6 +37,18 @@ pub fn validate(
             .try_for_each(executable::check_line)?;
     }
     Ok(())
+}
+
+/// Comes first, because the other messages would name flags that `--once` only implies.
+fn once_conflict(settings: &ExecSettings, config: &Config) -> Option<&'static str> {
+    let is_given = [
+        (
+            config.election_set.is_some(),
+            "--once: it is for one election, and several are given. Start one exec for each job",
+        ),
+        (settings.roles.is_some(), "--once: it is for jobs, and not for a command that can be promoted"),
+    ];
+    is_given.into_iter().find_map(|(is_given, message)| (is_given && settings.is_once).then_some(message))
 }
 
 /// What has no meaning for a set.

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::parts::{Parts, STATE_DIRECTORY};
-use super::{PROGRAM, capabilities, command, options};
+use super::{PROGRAM, capabilities, command, once, options};
 use crate::fields::{self, Object, items};
 use crate::handlers::{self, Options};
 use crate::record::{self, Record};
@@ -34,7 +34,7 @@ pub(super) fn wrap(
         );
         derived
     };
-    if parts.workload.is_job() {
+    if parts.workload.is_job() && !settings.is_once() {
         derived.extend([("--on-exit", "exit".into()), ("--on-lost", "exit".into())]);
         report.change("a pod waits until no other runs the command, and ends with its exit code");
     }
@@ -90,6 +90,9 @@ fn supervision(
     if !workload.is_job() && settings.option_values("--on-exit").all(|value| value == "restart") {
         derived.push(("--on-failure", "exit".into()));
     }
+    if settings.is_once() {
+        derived.extend(once::options(parts, report)?);
+    }
     derived.push(("--state-dir", STATE_DIRECTORY.into()));
     if let Some(revision) = parts.revision() {
         derived.extend([("--revision", revision), ("--workload", parts.workload_name())]);
@@ -99,10 +102,7 @@ fn supervision(
     }
     termination::warn_of_changes(parts.pod, work, settings, report);
     if workload.is_job() {
-        termination::warn_of_job_limits(
-            parts.spec.get("jobTemplate").map_or(parts.spec, |job| &job["spec"]),
-            report,
-        );
+        termination::warn_of_job_limits(parts.job_spec(), report);
     }
     Ok(derived)
 }

@@ -86,6 +86,17 @@ impl<'a> Parts<'a> {
         self.revision_variable().map(|variable| format!("$({})", fields::name(&variable)))
     }
 
+    /// The variable with the UID of the pod's Job.
+    pub(super) fn job_variable(&self) -> Value {
+        let path = "metadata.labels['batch.kubernetes.io/controller-uid']";
+        field(&self.field_variable("JOB_UID", path), path)
+    }
+
+    /// The `spec` of a Job, or of the Jobs of a `CronJob`.
+    pub(super) fn job_spec(&self) -> &Value {
+        self.spec.get("jobTemplate").map_or(self.spec, |job| &job["spec"])
+    }
+
     pub(super) fn workload_name(&self) -> String {
         self.workload.own_election()
     }
@@ -101,6 +112,7 @@ impl<'a> Parts<'a> {
     pub(super) fn env(&self) -> Vec<Value> {
         let mut env = self.derived_env();
         env.extend(self.revision_variable());
+        env.extend(self.settings.is_once().then(|| self.job_variable()));
         // Last, because a flag may refer to any variable as $(NAME).
         for (name, value) in self.option_variables() {
             // The variables for a password's file and for its variable exclude each other.

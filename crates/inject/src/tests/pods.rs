@@ -274,3 +274,14 @@ fn readiness_of_the_leader_alone_names_the_strategy_that_it_needs() {
         admit(&pod, &owners, &Settings { readiness: Readiness::Leader, ..settings() }).unwrap().warnings;
     assert!(matches!(&warnings[..], [only] if only.contains("maxUnavailable: 99%")), "{warnings:?}");
 }
+
+#[test]
+fn a_pod_that_runs_once_gets_its_hold_from_its_job_alone() {
+    let settings = Settings { options: vec!["--once".into()], ..settings() };
+    let mut cron_job = workload("CronJob", &json!({}));
+    cron_job["spec"]["jobTemplate"]["spec"]["activeDeadlineSeconds"] = 40.into();
+    let (pod, owners) = pod_of(&cron_job);
+    let admitted = admit(&pod, &owners[..1], &settings).unwrap().pod;
+    assert_eq!(admitted["spec"], *super::pod(&injected(&cron_job, &settings).0));
+    assert!(admitted["spec"].to_string().contains("--hold-at-least=20s"), "{admitted}");
+}

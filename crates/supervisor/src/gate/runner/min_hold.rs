@@ -29,7 +29,8 @@ impl Runner {
     ) -> Option<oneshot::Sender<()>> {
         let end = begun.plus(self.plan.hold_at_least);
         let left = end.observer_elapsed(clock::now().at);
-        if left.is_zero() || self.plan.on_exit == OnExit::Hold {
+        let is_retried = ending.has_failed && !self.plan.holds_after_failure;
+        if left.is_zero() || is_retried || self.plan.on_exit == OnExit::Hold {
             return None;
         }
         tracing::info!(election = %self.leadership.election(), keep_ms = whole_ms(left),

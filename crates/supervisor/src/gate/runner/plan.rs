@@ -55,6 +55,7 @@ pub type Environment = Vec<(String, Option<OsString>)>;
 
 /// The command, and how to run it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent options")]
 pub struct CommandPlan {
     /// The command.
     pub task: Task,
@@ -82,6 +83,8 @@ pub struct CommandPlan {
     pub watchdog: Watchdog,
     /// How long to keep the lease at least, from the start of the command, even if the command ends sooner.
     pub hold_at_least: Duration,
+    /// Whether that also applies to a command that has failed.
+    pub holds_after_failure: bool,
     /// How long the command may run for one term.
     pub hold_at_most: Option<Duration>,
     /// How long the processes that the command leaves behind may go on, if the user has chosen that.

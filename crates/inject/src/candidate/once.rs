@@ -1,0 +1,68 @@
+//! Adapts `quorate exec --once`, whose defaults are for cron, to the pods of a Job.
+//!
+//! It reads only the Job and the pod, because the injector may not read a `CronJob`. The default hold fits any schedule.
+
+use std::time::Duration;
+
+use quorate_config::duration;
+use quorate_config::once::{JOB_SEPARATOR, default_hold};
+
+use super::parts::Parts;
+use crate::Report;
+use crate::fields::{self, items};
+use crate::handlers::Options;
+
+/// The options that go with `--once`. The listen address needs none, because the pod has it in a variable.
+pub(super) fn options(parts: &Parts, report: &mut Report) -> Result<Options, String> {
+    let identity = format!("$(POD_NAME){JOB_SEPARATOR}$({})", fields::name(&parts.job_variable()));
+    validate(parts, &identity)?;
+    let hold = duration::format(hold(parts)?);
+    report.change(format!(
+        "of the Jobs that start within {hold}, one runs the command, and the others end with 0"
+    ));
+    let mut options = vec![
+        ("--hold-at-least", hold),
+        ("--on-failure", "exit".into()),
+        ("--identity", identity),
+        ("--pid-namespace", "auto".into()),
+    ];
+    // Nobody mails the log of a pod, and it has to say why the command did not run.
+    if !items(&parts.work["env"]).iter().any(|own| fields::name(own) == "QUORATE_LOG_LEVEL") {
+        options.push(("--log-level", "info".into()));
+    }
+    Ok(options)
+}
+
+fn validate(parts: &Parts, identity: &str) -> Result<(), String> {
+    let job = parts.job_spec();
+    let refusal = if !parts.workload.is_job() {
+        "--once is for Jobs and CronJobs: leave it out, or choose those with --only"
+    } else if ["completions", "parallelism"].iter().any(|key| job[key].as_u64() > Some(1)) {
+        "--once is for a Job with one pod, because a pod that stands back counts as completed: remove completions and \
+         parallelism"
+    } else if job["manualSelector"] == true {
+        "--once recognises a retry by the labels that Kubernetes generates: remove manualSelector"
+    } else if parts.settings.option_values("--identity").any(|given| given != identity) {
+        "--once recognises a retry by its identity: remove --identity"
+    } else {
+        return Ok(());
+    };
+    Err(refusal.into())
+}
+
+/// A Job fails if its deadline passes during the hold. So half of that time is left for the pod's start and for retries.
+fn hold(parts: &Parts) -> Result<Duration, String> {
+    let given = |flag| parts.settings.option_values(flag).find_map(duration::parse);
+    let deadlines = [parts.job_spec(), parts.pod].map(|spec| spec["activeDeadlineSeconds"].as_u64());
+    let limit = deadlines.into_iter().flatten().min().map_or(Duration::MAX, Duration::from_secs) / 2;
+    match given("--hold-at-least") {
+        Some(hold) if hold > limit => Err(format!(
+            "--hold-at-least {} is more than half of activeDeadlineSeconds, so a Job that has succeeded could fail: give \
+             at most {}, or raise the deadline",
+            duration::format(hold),
+            duration::format(limit)
+        )),
+        Some(hold) => Ok(hold),
+        None => Ok(default_hold(given("--hold-at-most")).min(limit)),
+    }
+}

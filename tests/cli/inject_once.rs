@@ -1,0 +1,71 @@
+//! The manifests of `quorate inject --once`. `tests/exec/once.rs` runs their command.
+
+use serde_json::{Value, json};
+
+use crate::inject::{inject, reported};
+
+fn job(mut spec: Value) -> Value {
+    spec["template"]["spec"]["containers"] = json!([{"name": "work", "command": ["work"]}]);
+    json!({"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "report"}, "spec": spec})
+}
+
+fn changed(object: &Value, flags: &[&str]) -> Result<Value, String> {
+    let output = inject(object.to_string().as_bytes(), flags);
+    serde_json::from_slice(&output.stdout).map_err(|_| reported(&output))
+}
+
+#[test]
+fn the_hold_takes_at_most_half_of_the_shorter_deadline() {
+    for (of_job, of_pod, option, hold) in [
+        (None, None, "--ttl=5s", "30s"),
+        (Some(600), None, "--ttl=5s", "30s"),
+        (Some(20), Some(40), "--ttl=5s", "10s"),
+        (Some(40), Some(1), "--ttl=5s", "500ms"),
+        (Some(40), None, "--hold-at-most=5s", "5s"),
+        (Some(600), None, "--hold-at-least=5m", "5m"),
+    ] {
+        let spec =
+            json!({"activeDeadlineSeconds": of_job, "template": {"spec": {"activeDeadlineSeconds": of_pod}}});
+        let text =
+            changed(&job(spec), &["--release=leader", "--once", "--options", option]).unwrap().to_string();
+        assert_eq!(text.matches("--hold-at-least").count(), 1, "{text}");
+        for expected in [&format!("--hold-at-least={hold}"), "--pid-namespace=auto", "[::]:9797"] {
+            assert!(text.contains(expected), "{expected}: {text}");
+        }
+    }
+}
+
+#[test]
+fn it_can_be_added_reused_and_removed() {
+    let original = job(json!({}));
+    let plain = changed(&original, &["--release=leader"]).unwrap();
+    let mut once = changed(&original, &["--release=leader", "--once"]).unwrap();
+    for earlier in [&plain, &once] {
+        assert_eq!(changed(earlier, &["--reuse-values", "--once"]).unwrap(), once);
+    }
+    assert_eq!(changed(&once, &["--remove"]).unwrap(), original);
+    once["spec"]["activeDeadlineSeconds"] = 20.into();
+    assert!(changed(&once, &["--reuse-values"]).unwrap().to_string().contains("--hold-at-least=10s"));
+}
+
+#[test]
+fn what_could_not_run_once_is_refused() {
+    let mut deployment = job(json!({}));
+    deployment["apiVersion"] = "apps/v1".into();
+    deployment["kind"] = "Deployment".into();
+    for (object, flag, message) in [
+        (deployment, "--mode=exec", "for Jobs and CronJobs"),
+        (job(json!({"completions": 2})), "--mode=exec", "with one pod"),
+        (job(json!({"parallelism": 2})), "--mode=exec", "with one pod"),
+        (job(json!({"manualSelector": true})), "--mode=exec", "remove manualSelector"),
+        (job(json!({"activeDeadlineSeconds": 60})), "--options=--hold-at-least 1m", "at most 30s"),
+        (job(json!({})), "--options=--identity a", "remove --identity"),
+        (job(json!({})), "--election=a-{0..3}", "many elections"),
+        (job(json!({})), "--mode=sidecar", "--mode exec"),
+        (job(json!({})), "--wrapping=0.1", "0.3.0"),
+        (job(json!({})), "--image=quorate:0.2.0", "0.3.0"),
+    ] {
+        let refusal = changed(&object, &["--release=leader", "--once", flag]).unwrap_err();
+        assert!(refusal.contains(message), "{refusal}");
+    }
+}

@@ -1,0 +1,170 @@
+//! `--once`, as cron starts it, and as Kubernetes starts the command of an injected Job.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use nix::sys::signal::Signal;
+use quorate_testkit::candidate::{Agent, Voters, count, eventually};
+use quorate_testkit::manual::blocks;
+use quorate_testkit::process::{Process, quorate, said};
+use serde_json::{Value, json};
+
+use crate::harness::{ERRORS, Stage, elector, send};
+use crate::{ENDLESS, STEADY, TTL};
+
+const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate");
+const SHORT_JOB: &str = "echo ran >> runs";
+const LONG_JOB: &str = "echo ran >> runs; exec sleep 600";
+
+/// The line of a crontab, with the file that the services of the host use. All that it prints goes to [`ERRORS`].
+fn cron(stage: &Stage, options: &[&str], line: &str) -> Command {
+    let file = "{allowSingleVoter: true, log: {level: info}, http: {listen: '127.0.0.2:0'}, timing: {voterTimeout: 10s}}";
+    crate::harness::replace(&stage.path("quorate.yaml"), file);
+    let arguments = ["exec", "--once", "--election=orders", "--config=quorate.yaml", "--ttl=2m"];
+    let mut command = quorate(&arguments, stage.voters.urls());
+    command.args(options).args(["--", "/bin/sh", "-c", line]).current_dir(stage.path(""));
+    command.stdout(stage.errors()).stderr(stage.errors());
+    command
+}
+
+#[test]
+fn a_healthy_run_is_silent_and_ends_with_0_everywhere_with_any_number_of_voters() {
+    let mut stage = Stage::new(ENDLESS);
+    for (nights, voters) in (1..).zip([1, 3, 5]) {
+        stage.voters = Voters::experienced(voters, ENDLESS);
+        // The job outlasts the other hosts, however slowly they start.
+        let job = format!("{SHORT_JOB}; until [ -e end-{nights} ]; do sleep 0.05; done");
+        let mut hosts =
+            [(); 3].map(|()| Process(cron(&stage, &["--hold-at-least=0"], &job).spawn().unwrap()));
+        let mut codes =
+            || hosts.iter_mut().filter_map(|host| host.0.try_wait().unwrap()?.code()).collect::<Vec<_>>();
+        eventually("two hosts stand back", || codes().len() >= 2);
+        fs::write(stage.path(&format!("end-{nights}")), "").unwrap();
+        eventually("the job ends", || codes().len() == 3);
+        assert_eq!((codes(), stage.text(ERRORS)), (vec![0; 3], String::new()), "{voters} voters");
+        assert_eq!(stage.text("runs").lines().count(), nights);
+    }
+}
+
+#[test]
+fn its_defaults_replace_the_file_and_yield_to_flags_and_variables() {
+    let stage = Stage::new(ENDLESS);
+    let job = || cron(&stage, &["--hold-at-least=0"], "echo $QUORATE_ADDRESS > address");
+    said(&mut job());
+    assert!(stage.text("address").starts_with("127.0.0.1:"));
+    said(job().env("QUORATE_HTTP_LISTEN", "127.0.0.3:0").env("QUORATE_LOG_LEVEL", "info"));
+    assert!(
+        stage.text("address").starts_with("127.0.0.3:") && stage.text(ERRORS).contains("command started")
+    );
+    assert_eq!(cron(&stage, &["--hold-at-most=100ms"], LONG_JOB).status().unwrap().code(), Some(124));
+}
+
+#[test]
+fn a_job_that_has_failed_under_cron_does_not_run_on_a_later_host() {
+    let stage = Stage::new(ENDLESS);
+    let first = stage.exec("first", &["--once", "--hold-at-least=1h"], "exit 7");
+    eventually("it keeps the lease", || count(&first.log(), "keeping the lease") == 1);
+    assert_eq!(stage.exec("late", &["--once", "--conflict-exit-code=9"], SHORT_JOB).ended().0, Some(9));
+    assert_eq!(first.end().0, Some(7));
+}
+
+#[test]
+fn a_job_that_was_cut_off_a_pause_and_missing_voters_keep_their_exit_codes() {
+    let mut stage = Stage::new(STEADY);
+    let first = stage.exec("first", &["--once"], LONG_JOB);
+    stage.settled("runs");
+    stage.operate(&["pause", "--for=1h"]);
+    assert_eq!(first.ended().0, Some(75), "it was cut off");
+    assert_eq!(stage.exec("second", &["--once"], SHORT_JOB).ended().0, Some(75), "in a pause");
+    stage.ttl = TTL;
+    stage.voters.stop(0..2);
+    let (code, log) = stage.exec("second", &["--once"], SHORT_JOB).ended();
+    stage.voters.resume(0..2);
+    assert_eq!(code, Some(69), "{log}");
+}
+
+/// Starts `exec` with the options of an injected Job, whose variables are expanded as by the kubelet.
+fn pod(stage: &Stage, name: &str, job_uid: &str, line: &str) -> Agent {
+    let spec = json!({"template": {"spec": {"containers": [{"name": "work", "command": ["work"]}]}}});
+    let job = json!({"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "report"}, "spec": spec});
+    fs::write(stage.path("job.json"), job.to_string()).unwrap();
+    let flags = ["inject", "--no-registry", "--release=leader", "--once", "--options=--hold-at-least=1h"];
+    let job: Value = said(Command::new(PROGRAM).args(flags).arg(stage.path("job.json"))).parse().unwrap();
+    let words = job["spec"]["template"]["spec"]["containers"][0]["command"].as_array().unwrap();
+    let mut identity = String::new();
+    let state_dir = stage.file("");
+    let mut options = Vec::new();
+    for word in words.iter().filter_map(Value::as_str).skip(2).take_while(|word| *word != "--") {
+        match word.split_once('=') {
+            Some(("--identity", value)) => {
+                identity = value.replace("$(POD_NAME)", name).replace("$(JOB_UID)", job_uid);
+            }
+            Some(("--state-dir", _)) => options.extend(["--state-dir", &state_dir]),
+            // The stage gives this flag, too.
+            Some(("--log-level", _)) => {}
+            _ => options.push(word),
+        }
+    }
+    stage.exec(&identity, &options, line)
+}
+
+#[test]
+fn a_failed_job_retries_at_once_and_its_success_keeps_the_other_cluster_out() {
+    let stage = Stage::new(ENDLESS);
+    // So many crashes would delay a service.
+    for _ in 0..3 {
+        assert_eq!(pod(&stage, "a", "east", "exit 7").ended().0, Some(7));
+    }
+    let retry = pod(&stage, "a", "east", SHORT_JOB);
+    eventually("it keeps the lease", || count(&retry.log(), "keeping the lease") == 1);
+    assert_eq!(pod(&stage, "a", "west", SHORT_JOB).ended().0, Some(0));
+    let (code, log) = retry.end();
+    assert_eq!((code, count(&log, "the work has failed at each")), (Some(0), 0), "{log}");
+    assert_eq!(stage.text("runs"), "ran\n");
+}
+
+#[test]
+fn a_retry_waits_for_the_lease_of_a_pod_that_has_crashed_or_is_still_stopping() {
+    for has_crashed in [false, true] {
+        let stage = Stage::new(STEADY);
+        let first = pod(&stage, "a", "east", LONG_JOB);
+        stage.settled("runs");
+        if has_crashed {
+            send(elector(&first), Signal::SIGKILL);
+        }
+        let retry = pod(&stage, "b", "east", "exit 7");
+        if !has_crashed {
+            eventually("it sees the first pod", || count(&retry.log(), "leader changed") > 0);
+            assert_eq!(pod(&stage, "c", "west", SHORT_JOB).ended().0, Some(0));
+            first.signal(Signal::SIGTERM);
+        }
+        eventually("the retry runs", || count(&retry.log(), "command started") == 1);
+        assert_eq!(retry.ended().0, Some(7));
+    }
+}
+
+#[test]
+#[ignore = "needs jq"]
+fn the_check_of_the_manual_reports_a_job_that_has_not_completed_lately() {
+    let stage = Stage::new(ENDLESS);
+    let check = blocks("exec.md", "sh").into_iter().find(|block| block.contains("| jq")).unwrap();
+    let voters: Vec<_> = stage.voters.urls().into_iter().map(|(name, url)| format!("{name}={url}")).collect();
+    let path =
+        format!("{}:{}", Path::new(PROGRAM).parent().unwrap().display(), std::env::var("PATH").unwrap());
+    let alerts = |check: &str| {
+        let mut shell = Command::new("sh");
+        shell
+            .env("PATH", &path)
+            .env("QUORATE_VOTERS", voters.join(","))
+            .env("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
+        !said(shell.args(["-c", &check.replace("report", "orders")])).is_empty()
+    };
+    assert!(alerts(&check), "it never ran");
+    let options = ["--once", "--hold-at-least=1s"];
+    stage.exec("one", &options, "exit 7").ended();
+    assert!(alerts(&check), "it failed");
+    stage.exec("one", &options, SHORT_JOB).ended();
+    eventually("the check passes", || !alerts(&check));
+    assert!(alerts(&check.replace("now", "now + 26 * 3600")), "a night later");
+}
