@@ -139,8 +139,8 @@ fn explain(handle: &ElectionHandle, wait: Option<Wait>, begun_wall_us: u64, hold
 /// between the clocks cancels out. Without a hold the command is not a periodic job, and a long holder is nothing special.
 fn age_of_earlier_run(term: Term, begun_wall_us: u64, hold: Duration) -> Option<Duration> {
     let age = Duration::from_micros(begun_wall_us).checked_sub(Duration::from_millis(term))?;
-    // A hold of up to the default ends before any next run, so all of it belongs to this one.
-    let max_age = (hold / 2).clamp(hold.min(once::DEFAULT_HOLD), MAX_TERM_AGE_IN_RUN);
+    // With the hold of `--once`, a host may be late by all of it, and still has to be silent.
+    let max_age = if hold == once::DEFAULT_HOLD { hold } else { (hold / 2).min(MAX_TERM_AGE_IN_RUN) };
     (!hold.is_zero() && age > max_age).then_some(age)
 }
 
@@ -237,6 +237,7 @@ mod tests {
             age_of_earlier_run(1_000_000, (1_000 + age_s) * 1_000_000, Duration::from_secs(hold_s)).is_some()
         };
         assert!(!is_earlier(30, 60) && is_earlier(31, 60));
+        assert!(!is_earlier(10, 20) && is_earlier(15, 20));
         assert!(!is_earlier(30, 30) && is_earlier(31, 30));
         assert!(!is_earlier(50, 3_600) && is_earlier(59, 3_600));
         assert!(!is_earlier(3_600, 0), "a lock");
