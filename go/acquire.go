@@ -37,6 +37,8 @@ func Limit(holders int) Option {
 // HoldAtLeast keeps the name until this long after it was granted, so that a host whose clock is behind does not do a
 // short job again. [Lease.Release] does not wait for that: the agent keeps the name, unless it ends first.
 //
+// Use it with [Client.TryLock]. A host that waits for the name does the job after the hold.
+//
 // There is no hold after [Lease.ReleaseNow], or if the work of [Client.Lead] returns an error.
 func HoldAtLeast(duration time.Duration) Option {
 	return func(r *request) { r.HoldMs = duration.Milliseconds() }

@@ -73,8 +73,7 @@ impl Campaigns {
         let began = clock::now().at;
         let left = || wait.map(|limit| limit.saturating_sub(clock::now().at.observer_elapsed(began)));
         let mut turn = within(wait, self.room(name).lock_owned()).await.ok_or_else(|| {
-            let message =
-                format!("another client of this agent holds {name}, or has waited for longer: ask again");
+            let message = format!("{name} is held or awaited for another client of this agent: ask again");
             Refusal::failed(LeaseFailure::Locked, message)
         })?;
         turn.take_if(|candidate| candidate.entry.handle.candidate_info().ttl != ttl);

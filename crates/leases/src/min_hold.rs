@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_library::Leadership;
-use quorate_proto::Moment;
+use quorate_proto::{EndReason, Moment};
 use tokio_util::sync::CancellationToken;
 
 pub(super) struct MinHold {
@@ -28,8 +28,18 @@ impl MinHold {
 
     /// Returns when the hold is over, or the leadership has to end.
     pub(super) async fn wait(&self, leadership: &Leadership) {
-        if self.lasts() {
-            self.ended.run_until_cancelled(tokio::time::timeout(self.left(), leadership.wait())).await;
+        if !self.lasts() {
+            return;
+        }
+        let holding = tokio::time::timeout(self.left(), leadership.wait());
+        if let Some(Ok(reason)) = self.ended.run_until_cancelled(holding).await
+            && reason != EndReason::Resigned
+        {
+            tracing::warn!(
+                election = leadership.election(),
+                term = leadership.term(),
+                "a lease was lost before holdAtLeastMs had passed, so its job may run again"
+            );
         }
     }
 

@@ -57,7 +57,8 @@ pub(super) fn chosen_id(headers: &HeaderMap) -> Result<Option<LeaseId>, Refusal>
 
 /// Whether a `DELETE` also ends the hold of `holdAtLeastMs`. Released agents ignore the query, so nothing in it is refused.
 pub(super) fn ends_hold(uri: &Uri) -> bool {
-    uri.query().is_some_and(|query| query.split('&').any(|pair| pair.eq_ignore_ascii_case("hold=false")))
+    let query = uri.query().unwrap_or_default().to_ascii_lowercase();
+    query.split('&').any(|pair| matches!(pair, "hold=false" | "hold=0" | "hold=no"))
 }
 
 impl Wanted {

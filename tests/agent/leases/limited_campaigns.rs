@@ -1,7 +1,6 @@
 //! Campaigns with a limited wait. A client that asks again and again is a standby like any other.
 
-use std::time::Instant;
-
+use quorate_testkit::candidate::{boot, since};
 use quorate_testkit::process::said;
 
 use super::operators::{command, is_known, stopped_by};
@@ -13,10 +12,10 @@ fn limited() -> Value {
 
 fn asking_again(host: &Host) -> Rival {
     let client = host.client.clone();
-    let began = Instant::now();
+    let began = boot();
     let ask = move || loop {
         let response = client.try_take(&limited());
-        if response.code != 409 || began.elapsed() > Duration::from_secs(40) {
+        if response.code != 409 || since(began) > Duration::from_secs(40) {
             return response;
         }
         thread::sleep(Duration::from_millis(300));
