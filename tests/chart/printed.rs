@@ -67,7 +67,8 @@ fn the_notes_list_all_elections_from_a_pod_like_that_of_helm_test() {
         WorkRelease::new(&json!({"replicas": 0, "check": {"podAnnotations": {"note": "it's $HOME"}}}));
     let notes = release.notes();
     let line = notes.lines().find(|line| line.contains(" run release-quorate-status ")).unwrap();
-    let words = said(Command::new("sh").arg("-c").arg(line.replacen("kubectl", r"printf '%s\n'", 1)));
+    let kubectl = r#"exec 3>&1; kubectl() { printf '%s\n' "$@" >&3; }"#;
+    let words = said(Command::new("sh").arg("-c").arg(format!("{kubectl}; {line}")));
     let overrides = words.lines().find_map(|word| word.strip_prefix("--overrides=")).unwrap();
     let mut pod: Value = serde_json::from_str(overrides).unwrap();
     pod["kind"] = "Pod".into();
@@ -86,4 +87,19 @@ fn the_notes_list_all_elections_from_a_pod_like_that_of_helm_test() {
     assert!(admitted["matchLabels"].as_object().unwrap().iter().all(|(key, value)| labels[key] == *value));
     let components = admitted["matchExpressions"][0]["values"].as_array().unwrap();
     assert!(components.contains(&labels["app.kubernetes.io/component"]));
+}
+
+#[test]
+fn that_command_prints_the_whole_log_keeps_the_exit_code_and_removes_its_pod() {
+    let notes = WorkRelease::new(&json!({"replicas": 0})).notes();
+    let line = notes.lines().find(|line| line.contains(" run release-quorate-status ")).unwrap();
+    for code in [0, 69] {
+        let kubectl = format!(
+            "kubectl() {{ echo $3 >&2; case $3 in run) echo end; return {code};; logs) echo start end;; esac; }}"
+        );
+        let output = Command::new("sh").arg("-c").arg(format!("{kubectl}; {line}")).output().unwrap();
+        assert_eq!(output.status.code(), Some(code));
+        assert_eq!(output.stdout, b"start end\n");
+        assert_eq!(output.stderr, b"delete\nrun\nlogs\ndelete\n");
+    }
 }

@@ -48,5 +48,8 @@ volumes:
 {{- if eq (toString $limits.memory) "64Mi" }}{{ $_ := set $limits "memory" "256Mi" }}{{ end -}}
 {{- /* In JSON an apostrophe can be written so that it does not end the shell's quotes. */ -}}
 {{- $overrides := dict "apiVersion" "v1" "metadata" $metadata "spec" $spec | toJson | replace "'" `\u0027` -}}
-kubectl --namespace {{ .Release.Namespace }} run {{ $name }} --rm --attach --quiet --restart=Never --image={{ (first $spec.containers).image }} --overrides='{{ $overrides }}'
+{{- $kubectl := print "kubectl --namespace " .Release.Namespace -}}
+{{- $delete := printf "%s delete pod %s --ignore-not-found >/dev/null" $kubectl $name -}}
+{{- /* --attach gives the exit code, but misses what the Pod writes before kubectl has attached. The log has all of it. */ -}}
+({{ $delete }}; {{ $kubectl }} run {{ $name }} --attach --quiet --restart=Never --image={{ (first $spec.containers).image }} --overrides='{{ $overrides }}' >/dev/null; code=$?; {{ $kubectl }} logs {{ $name }} --container {{ $name }} || code=$?; {{ $delete }}; exit $code)
 {{- end -}}
