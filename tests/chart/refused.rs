@@ -16,6 +16,7 @@ const WITH_BUNDLED_VOTERS: &[(&[&str], &[&str])] = &[
     (&["failback=after 200h"], &["failback=after 200h must wait for 1s to 168h"]),
     (&["elections={a,b}", "watchdog=kill"], &["watchdog=kill would end", "leave it empty"]),
     (&["elections={a,b}", WORK, "work.options[0]=--acquire-timeout=0"], &["--acquire-timeout", "remove it"]),
+    (&["elections={a,b}", WORK, "work.options[0]=--once"], &["has --once", "remove it"]),
     (&[WORK, "work.ports[0].name=web,work.ports[0].containerPort=9797"], &["port 9797", "set service.port"]),
     (&["podSecurityContext.runAsUser=0,podSecurityContext.runAsNonRoot=true"], &["no container starts"]),
     (&["elections={a, b}"], &["elections is \" b\"", "remove the space"]),

@@ -64,6 +64,7 @@ fn what_the_image_0_2_0_lacks_is_refused() {
     for (tag, work) in [
         ("0.2.0", json!({"trials": 3})),
         ("0.2.0", json!({"options": ["--trials=2"]})),
+        ("0.2.0", json!({"options": ["--once"]})),
         ("0.1.0", json!({"options": ["--children-timeout", "1s"]})),
         ("own", json!({"options": ["--on-exit", "restart"], "wrapping": 0.2})),
         ("0.2.0", json!({"options": [r#"--startup-probe={"grpc": {"port": 80, "mode": "TLS"}}"#]})),

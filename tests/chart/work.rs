@@ -185,6 +185,7 @@ fn a_rollout_keeps_the_last_good_pod_unless_it_would_never_end() {
         ),
         (json!({"readiness": "leader", "work": {"trials": false}}), json!("100%")),
         (json!({"readiness": "leader", "work": {"options": ["--acquire-timeout=1h"]}}), json!("100%")),
+        (json!({"readiness": "leader", "work": {"options": ["--once"]}}), json!("100%")),
         (json!({"readiness": "leader", "autoscaling": scaled}), json!("100%")),
     ] {
         let strategy = &WorkRelease::new(&values).deployment()["strategy"];
@@ -284,4 +285,12 @@ fn newer_fields_are_passed_on_unless_they_are_defaults_or_unknown() {
         }
     }
     assert!(release.notes().contains("of container proxy: httpGet.later, jitter."));
+}
+
+#[test]
+fn work_that_runs_once_keeps_the_port_of_the_probes_and_gets_no_trial() {
+    let options = WorkRelease::new(&json!({"work": {"options": ["--once", "--log-level=debug"]}})).options();
+    assert_eq!(option(&options, "--listen"), Some("[::]:9797"));
+    assert_eq!(option(&options, "--log-level"), Some("debug"));
+    assert_eq!(option(&options, "--revision"), None);
 }

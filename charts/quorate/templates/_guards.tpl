@@ -15,8 +15,8 @@ could not correct. Other mistakes are left to values.schema.json, to the API ser
 {{- fail "quorate: podDisruptionBudget.enabled with readiness=leader: only the leader is ever Ready, so a budget would block every drain of its node: set podDisruptionBudget.enabled=auto or false" -}}
 {{- else if and .Values.elections (ne .Values.mode "exec") (has (include "quorate.watchdog" .) (list "exit" "kill")) -}}
 {{- fail (printf "quorate: watchdog=%s would end a candidate and with it all of its elections: leave it empty, or set mode=exec" (include "quorate.watchdog" .)) -}}
-{{- else if and .Values.elections (regexMatch "(?m)^--acquire-timeout" (join "\n" .Values.work.options)) -}}
-{{- fail "quorate: work.options has --acquire-timeout, and with elections a Pod leaves most names to others: remove it" -}}
+{{- else if and .Values.elections (include "quorate.jobOption" .) -}}
+{{- fail (printf "quorate: work.options has %s, and with elections a Pod leaves most names to others: remove it" (include "quorate.jobOption" .)) -}}
 {{- end -}}
 {{- range .Values.work.ports -}}
 {{- if eq (int .containerPort) (int $.Values.service.port) -}}

@@ -53,10 +53,19 @@ work.wrapping=0.2
 {{- end -}}
 {{- end -}}
 
-{{/* Not empty if a new revision is Ready only after its work has run. A server with --promote runs in every Pod anyway, and work
-with --acquire-timeout is a job. */}}
+{{/* The flag of `work.options` that makes the work a job, which gives up if another Pod leads; empty if it has none. */}}
+{{- define "quorate.jobOption" -}}
+{{- if include "quorate.hasOption" (list . "--once") -}}
+--once
+{{- else if include "quorate.hasOption" (list . "--acquire-timeout") -}}
+--acquire-timeout
+{{- end -}}
+{{- end -}}
+
+{{/* Not empty if a new revision is Ready only after its work has run. A server with --promote runs in every Pod anyway, and a job
+does not wait for its turn. */}}
 {{- define "quorate.hasTrials" -}}
-{{- $isExempt := or (include "quorate.hasOption" (list . "--promote")) (include "quorate.hasOption" (list . "--acquire-timeout")) -}}
+{{- $isExempt := or (include "quorate.hasOption" (list . "--promote")) (include "quorate.jobOption" .) -}}
 {{- if and (include "quorate.isSupervised" .) (ne (toString .Values.work.trials) "false") (not $isExempt) -}}
 true
 {{- end -}}
@@ -156,6 +165,13 @@ the value, and the value. */}}
       (list "trials" (include "quorate.trialCount" .))
       (list "trial-timeout" $work.trialTimeout)) -}}
 {{- end -}}
+{{- if include "quorate.hasOption" (list . "--once") -}}
+{{/* Its defaults are for cron, and stronger than the configuration. The kubelet could not probe the candidate. */}}
+{{- $derived = concat $derived (list
+      (list "listen" (printf "[::]:%d" (int .Values.service.port)))
+      (list "log-level" .Values.log.level)
+      (list "pid-namespace" "auto")) -}}
+{{- end -}}
 {{- $options := list -}}
 {{- range $derived -}}
 {{- if and (last .) (not (include "quorate.hasOption" (list $ (print "--" (first .))))) -}}
@@ -185,7 +201,7 @@ the value, and the value. */}}
 {{- end -}}
 {{- if include "quorate.restartsInPlace" . }}{{ include "quorate.needs03" (list . "--on-exit restart") }}{{ end -}}
 {{- range $work.options -}}
-{{- include "quorate.needs03" (list $ (regexFind "^--(trials|termination-log|children-timeout)(=|$)" . | trimSuffix "=")) -}}
+{{- include "quorate.needs03" (list $ (regexFind "^--(once|trials|termination-log|children-timeout)(=|$)" . | trimSuffix "=")) -}}
 {{- if regexMatch `(?s)^(--[a-z-]+=)?\s*\{.*"(protocol|mode)"\s*:` . }}{{ include "quorate.needs03" (list $ "a probe or hook with protocol or mode") }}{{ end -}}
 {{- end -}}
 {{- with (($hooks.preStop).sleep).seconds -}}
