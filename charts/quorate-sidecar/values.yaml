@@ -14,7 +14,7 @@ election: ""
 elections: []
 ## @param keyPrefix What every key on the voters begins with
 keyPrefix: quorate
-## @param cluster The name of this cluster, shown to people
+## @param cluster The name of this cluster. Give each cluster that shares the voters its own, so that a rollout leaves a leader in another cluster alone, and alerts know the other cluster
 cluster: ""
 ## @param priority One of these candidates leads only if none with a higher priority is able to, 0 to 1000: give the preferred cluster 100
 priority: 0

@@ -14,7 +14,7 @@ election: ""
 elections: []
 ## @param keyPrefix What every key on the voters begins with
 keyPrefix: quorate
-## @param cluster The name of this cluster, shown to people
+## @param cluster The name of this cluster. Give each cluster that shares the voters its own, so that a rollout leaves a leader in another cluster alone, and alerts know the other cluster
 cluster: ""
 ## @param priority One of these candidates leads only if none with a higher priority is able to, 0 to 1000: give the preferred cluster 100
 priority: 0
@@ -210,6 +210,31 @@ bundledVoters:
   enabled: auto
   ## @param bundledVoters.replicas 3 or 5
   replicas: 3
+  ## @param bundledVoters.only Run only the entry of `voters` with this name, while the others run elsewhere (`docs/two-clusters.md`). It takes its password from `auth`, for the user `quorate`
+  only: ""
+  ## @param bundledVoters.tlsSecret A Secret with `tls.crt` and `tls.key` of that voter, if its URL begins with `rediss://`. The server reads it when it starts
+  tlsSecret: ""
+  service:
+    ## @param bundledVoters.service.type The type of the Service of that voter: `ClusterIP`, `NodePort` or `LoadBalancer`. It has the port of the voter's URL
+    type: ClusterIP
+    ## @param bundledVoters.service.nodePort Its port on the nodes; empty: for the type `NodePort`, the port of the URL
+    nodePort: ""
+    ## @param bundledVoters.service.loadBalancerIP Its address, where the cloud lets you choose it
+    loadBalancerIP: ""
+    ## @param bundledVoters.service.loadBalancerClass Which load balancer serves it, where the cluster has several
+    loadBalancerClass: ""
+    ## @param bundledVoters.service.loadBalancerSourceRanges The networks that the load balancer lets in, including the Pods of this cluster; empty: all
+    loadBalancerSourceRanges: []
+    ## @param bundledVoters.service.externalTrafficPolicy `Local` or `Cluster`, like `service.externalTrafficPolicy`
+    externalTrafficPolicy: ""
+    ## @param bundledVoters.service.annotations Its annotations, such as the one that makes a load balancer internal
+    annotations: {}
+    ## @param bundledVoters.service.labels More labels of it
+    labels: {}
+    ## @param bundledVoters.service.ipFamilyPolicy Like `service.ipFamilyPolicy`
+    ipFamilyPolicy: ""
+    ## @param bundledVoters.service.ipFamilies Like `service.ipFamilies`
+    ipFamilies: []
   ## @param bundledVoters.formerReplicas To change the voters while candidates run: how many bundled ones they have had. Their Pods stay until this is 0 again, also with `enabled: false`
   formerReplicas: 0
   image:
@@ -246,7 +271,7 @@ bundledVoters:
   podSecurityContext: {}
   ## @param bundledVoters.securityContext Over the restricted one of the servers, like `securityContext`
   securityContext: {}
-  ## @param bundledVoters.extraIngress More rules for who may reach the voters: candidates of another release, sidecars
+  ## @param bundledVoters.extraIngress More rules for who may reach the voters: candidates of another release, sidecars. With `only`, they replace a rule that admits all addresses
   extraIngress: []
   ## @param bundledVoters.extraEgress More rules for what the voters may reach: the control plane of a service mesh
   extraEgress: []

@@ -250,7 +250,8 @@ data:
     #!/bin/sh
     # Starts a voter: a server of its own that has no data across a restart (an amnesia either way) and evicts nothing.
     # PROGRAM: valkey or redis. SECRETS: a directory with password and, if there is one, previousPassword. KEY_PREFIX: of the elections.
-    # PORT. NODE_NAME, if known. No message has any part of a password.
+    # PORT. NODE_NAME, if known. CERTIFICATE: a directory with tls.crt and tls.key, for TLS alone. SOCKET: one more way in, for the probes.
+    # No message has any part of a password.
     set -eu
     
     # Sets $password to what candidates read from this key of the Secret (crates/host/src/files.rs): the text without a byte-order mark and without
@@ -322,26 +323,50 @@ data:
         configuration=/tmp/quorate-node=$(printf %.240s "$NODE_NAME")
         : >"$configuration"
     fi
+    set -- --port "$PORT"
+    if [ -n "${CERTIFICATE-}" ]; then
+        for key in tls.crt tls.key; do
+            [ -s "$CERTIFICATE/$key" ] || refuse "the key $key of the TLS Secret is empty or missing" 'make it with kubectl create secret tls'
+        done
+        set -- --port 0 --tls-port "$PORT" --tls-cert-file "$CERTIFICATE/tls.crt" --tls-key-file "$CERTIFICATE/tls.key" --tls-auth-clients no
+    fi
+    [ -z "${SOCKET-}" ] || set -- "$@" --unixsocket "$SOCKET"
     # Without the last option a voter counts as having lost its data an hour after a backup.
-    exec "$PROGRAM-server" "$configuration" --port "$PORT" --bind '*' '-::*' --protected-mode no --aclfile "$acl" --dir /tmp \
+    exec "$PROGRAM-server" "$configuration" "$@" --bind '*' '-::*' --protected-mode no --aclfile "$acl" --dir /tmp \
         --save '' --appendonly no --maxmemory 64mb --maxmemory-policy noeviction --tcp-keepalive 60 --repl-backlog-ttl 0
     
   may-vote.sh: |
     #!/bin/sh
     # Ends with 0 when this voter may vote. A voter that has lost its data is not Ready until it has rejoined, so that neither a
     # rolling restart nor a drain takes a second one away meanwhile.
-    # PROGRAM, SECRETS, KEY_PREFIX, PORT as in start.sh; FORGOTTEN_AFTER: in so many seconds the lease of any former leader has ended.
+    # PROGRAM, SECRETS, KEY_PREFIX, PORT, SOCKET as in start.sh; FORGOTTEN_AFTER: in so many seconds the lease of any former leader has ended.
     # VOTERS: host:port of each voter, in the order of their names; SELF: of this one.
     # VOTER_HOST: of another voter, to ask that one.
-    # For before-stop.sh it takes an argument:
+    # VOTERS_USER, TLS_CA, TLS_CERT, TLS_KEY, TLS_SERVER_NAME: how to reach voters that run elsewhere, and may lack the user probe.
+    # For the liveness probe and before-stop.sh it takes an argument:
+    #   responds                        ends with 0 when the server responds, whatever the passwords are
     #   unused                          ends with 0 when no candidate is connected
     #   stays                           ends with 0 when the voter may vote, and has not announced its stop
     #   announce-stop, withdraw-stop    tell the other voters that this one stops, or that it does not yet
     set -eu
     # shellcheck source=charts/quorate/files/voter-start.sh
     . "${0%may-vote.sh}start.sh"
-    ask_as() { "$PROGRAM-cli" -h "${VOTER_HOST:-127.0.0.1}" -p "$PORT" --no-auth-warning --user "$@"; }
-    ask() { ask_as probe "$@"; }
+    # Replaces the shell with a client, so that a signal to a background job reaches it.
+    exec_client() { # host:port, arguments…
+        address=$1
+        shift
+        if [ -n "${SOCKET-}" ] && [ "$address" = "$SELF" ]; then exec "$PROGRAM-cli" -s "$SOCKET" "$@"; fi
+        [ -z "${TLS_CA-}" ] || set -- --tls --cacert "$TLS_CA" --sni "${TLS_SERVER_NAME:-${address%:*}}" "$@"
+        [ -z "${TLS_CERT-}" ] || set -- --cert "$TLS_CERT" --key "$TLS_KEY" "$@"
+        exec "$PROGRAM-cli" -h "${address%:*}" -p "${address##*:}" "$@"
+    }
+    asked=${VOTER_HOST:-127.0.0.1}:$PORT
+    if [ -n "${SOCKET-}" ] && [ -z "${VOTER_HOST-}" ]; then asked=$SELF; fi
+    if [ "${1-}" = responds ]; then
+        case $(exec_client "$asked" ping 2>&1) in *NOAUTH*) exit 0 ;; *) exit 1 ;; esac
+    fi
+    ask_as() { (exec_client "$asked" --no-auth-warning --user "$@"); }
+    ask() { ask_as "${VOTERS_USER:-probe}" "$@"; }
     response='the Secret has no usable password'
     logs_in_with() { # key
         read_password "$1" && [ -n "$password" ] || return 1
@@ -392,7 +417,7 @@ data:
                 [ "$voter" != "$SELF" ] || own_number=$number
                 : >"/tmp/may-vote-$number-$key"
                 [ -n "$password" ] || continue
-                REDISCLI_AUTH=$password "$PROGRAM-cli" -h "${voter%:*}" -p "${voter##*:}" --user probe \
+                REDISCLI_AUTH=$password exec_client "$voter" --user "${VOTERS_USER:-probe}" \
                     </tmp/may-vote-commands >"/tmp/may-vote-$number-$key" 2>/dev/null &
                 requests="$requests $!"
             done
@@ -423,6 +448,8 @@ data:
         # A voter that a change adds is in no list yet.
         case " ${VOTERS-} " in *" ${SELF-none} "*) ;; *) return 1 ;; esac
         [ ! -e "/tmp/unused-$run" ] || return 1
+        cause='the DNS may still have its former address'
+        [ -z "${SOCKET-}" ] || cause="check that $SELF leads here, and the certificate"
         ask_all
         has_response=
         # The voters on which no candidate relies together with this one. The first is this one.
@@ -434,7 +461,7 @@ data:
                 channels=$(sed -n 's/^pubsub_channels:\([0-9]*\).*/\1/p' "$shown")
                 [ -n "$channels" ] || continue
                 if [ "$channels" != 0 ] && lists_this_one "$shown"; then
-                    echo "candidates use $name, and have not reached this voter; the DNS may still have its former address"
+                    echo "candidates use $name, and have not reached this voter; $cause"
                     return 0
                 fi
                 has_response=yes
@@ -778,7 +805,7 @@ spec:
         app.kubernetes.io/instance: "quorate"
         app.kubernetes.io/component: voter
       annotations:
-        quorate.dev/configuration: 9d80fb4c3e61a0c4e371406e22af079f7503fb08d08731686ae6883f924a94a0
+        quorate.dev/configuration: caaacccb23dc4c9d41f00071011abfef6ee2c58ce76e7565a0d6d4062ad43869
         # A server reads its passwords when it starts.
         quorate.dev/password-rotation: "0"
     spec:

@@ -26,6 +26,7 @@ mod monitored;
 mod monitoring;
 mod named;
 mod namespaces;
+mod only_voter;
 mod placed;
 mod platforms;
 mod printed;

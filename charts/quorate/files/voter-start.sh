@@ -1,7 +1,8 @@
 #!/bin/sh
 # Starts a voter: a server of its own that has no data across a restart (an amnesia either way) and evicts nothing.
 # PROGRAM: valkey or redis. SECRETS: a directory with password and, if there is one, previousPassword. KEY_PREFIX: of the elections.
-# PORT. NODE_NAME, if known. No message has any part of a password.
+# PORT. NODE_NAME, if known. CERTIFICATE: a directory with tls.crt and tls.key, for TLS alone. SOCKET: one more way in, for the probes.
+# No message has any part of a password.
 set -eu
 
 # Sets $password to what candidates read from this key of the Secret (crates/host/src/files.rs): the text without a byte-order mark and without
@@ -73,6 +74,14 @@ if [ -n "${NODE_NAME-}" ]; then
     configuration=/tmp/quorate-node=$(printf %.240s "$NODE_NAME")
     : >"$configuration"
 fi
+set -- --port "$PORT"
+if [ -n "${CERTIFICATE-}" ]; then
+    for key in tls.crt tls.key; do
+        [ -s "$CERTIFICATE/$key" ] || refuse "the key $key of the TLS Secret is empty or missing" 'make it with kubectl create secret tls'
+    done
+    set -- --port 0 --tls-port "$PORT" --tls-cert-file "$CERTIFICATE/tls.crt" --tls-key-file "$CERTIFICATE/tls.key" --tls-auth-clients no
+fi
+[ -z "${SOCKET-}" ] || set -- "$@" --unixsocket "$SOCKET"
 # Without the last option a voter counts as having lost its data an hour after a backup.
-exec "$PROGRAM-server" "$configuration" --port "$PORT" --bind '*' '-::*' --protected-mode no --aclfile "$acl" --dir /tmp \
+exec "$PROGRAM-server" "$configuration" "$@" --bind '*' '-::*' --protected-mode no --aclfile "$acl" --dir /tmp \
     --save '' --appendonly no --maxmemory 64mb --maxmemory-policy noeviction --tcp-keepalive 60 --repl-backlog-ttl 0

@@ -1,9 +1,10 @@
 {{/* Whether the voters are bundled. `auto` must never start a second set of voters because somebody has forgotten their values. */}}
 
-{{/* Not empty if they are. */}}
+{{/* Not empty if all of them are. */}}
 {{- define "quorate.isBundled" -}}
 {{- $enabled := toString .Values.bundledVoters.enabled -}}
-{{- if or (eq $enabled "true") (and (eq $enabled "auto") (not .Values.voters) (not (include "quorate.whyNotBundled" .))) }}true{{ end -}}
+{{- if .Values.bundledVoters.only -}}
+{{- else if or (eq $enabled "true") (and (eq $enabled "auto") (not .Values.voters) (not (include "quorate.whyNotBundled" .))) }}true{{ end -}}
 {{- end -}}
 
 {{/* Why `auto` does not bring bundled voters to a release that names no voters; empty if it does. The cluster is asked once. */}}

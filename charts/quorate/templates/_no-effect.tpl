@@ -31,6 +31,9 @@
 {{- if and (not (include "quorate.bundledPods" .)) (or (ne (int $values.bundledVoters.replicas) 3) $values.bundledVoters.existingSecret $values.bundledVoters.separateNodes) -}}
 {{- $found = append $found "the values of bundledVoters have no effect on voters of your own: remove them. The password of those belongs into auth.existingSecret" -}}
 {{- end -}}
+{{- if and $values.bundledVoters.only (ne (int $values.bundledVoters.replicas) 3) -}}
+{{- $found = append $found "bundledVoters.replicas has no effect with bundledVoters.only: install a release for each voter" -}}
+{{- end -}}
 {{- range $found }}
 WARNING: {{ . }}.
 {{ end -}}

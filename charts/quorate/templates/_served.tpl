@@ -59,7 +59,7 @@ Service in another, and only the second is found from everywhere. */}}
 {{- define "quorate.foreignSecrets" -}}
 {{- $names := include "quorate.secrets" . | fromYaml | values -}}
 {{- range (include "quorate.pullSecrets" . | fromYaml).imagePullSecrets }}{{ $names = append $names .name }}{{ end -}}
-{{- if and (include "quorate.bundledPods" .) (not .Values.bundledVoters.existingSecret) -}}
+{{- if include "quorate.makesPasswords" . -}}
 {{- $names = without $names (printf "%s-voters" (include "quorate.fullname" .)) -}}
 {{- end -}}
 {{- $names | uniq | sortAlpha | join ", " -}}

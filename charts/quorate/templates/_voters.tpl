@@ -42,14 +42,19 @@ manifests are applied, if they have the cluster's search domains. */}}
 {{/* How many bundled voters run, for both lists; empty if none does. */}}
 {{- define "quorate.bundledPods" -}}
 {{- $bundled := .Values.bundledVoters -}}
-{{- with max (include "quorate.isBundled" . | empty | ternary 0 $bundled.replicas) (default 0 $bundled.formerReplicas) }}{{ . }}{{ end -}}
+{{- with max (empty $bundled.only | ternary 0 1) (include "quorate.isBundled" . | empty | ternary 0 $bundled.replicas) (default 0 $bundled.formerReplicas) }}{{ . }}{{ end -}}
+{{- end -}}
+
+{{/* Not empty if the chart makes their passwords. */}}
+{{- define "quorate.makesPasswords" -}}
+{{- if and (include "quorate.bundledPods" .) (not (or .Values.bundledVoters.existingSecret .Values.bundledVoters.only)) }}true{{ end -}}
 {{- end -}}
 
 {{/* Which password of the bundled voters it is, the first being 0. Of the chart's own Secret never an earlier one than there
 is: an upgrade whose values lack the number changes nothing. */}}
 {{- define "quorate.passwordRotation" -}}
 {{- $there := lookup "v1" "Secret" .Release.Namespace (printf "%s-voters" (include "quorate.fullname" .)) -}}
-{{- include "quorate.laterRotation" (list .Values.bundledVoters.passwordRotation (ternary $there dict (eq .Values.bundledVoters.existingSecret ""))) -}}
+{{- include "quorate.laterRotation" (list .Values.bundledVoters.passwordRotation (ternary $there dict (include "quorate.makesPasswords" . | eq "true"))) -}}
 {{- end -}}
 
 {{- define "quorate.laterRotation" -}}

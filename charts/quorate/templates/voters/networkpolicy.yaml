@@ -19,6 +19,12 @@ spec:
         - {port: redis, protocol: TCP}
     {{- with .Values.bundledVoters.extraIngress }}
     {{- toYaml . | nindent 4 }}
+    {{- else }}
+    {{- if .Values.bundledVoters.only }}
+    # Candidates elsewhere. Load balancers and nodes may replace their addresses, so the chart cannot name them.
+    - ports:
+        - {port: redis, protocol: TCP}
+    {{- end }}
     {{- end }}
   egress:
     # One another, before they stop.
@@ -28,6 +34,13 @@ spec:
       to:
         - podSelector:
             matchLabels: {{- include "quorate.voter" . | nindent 14 }}
+    {{- with and (include "quorate.onlyVoter" .) (include "quorate.askedVoters" .) }}
+    {{- /* Within a cluster, a policy sees the port of the Pod behind a Service. */}}
+    - ports:
+        {{- range regexReplaceAll `\S*:` (print . " 6379") "" | splitList " " | uniq }}
+        - {port: {{ . }}, protocol: TCP}
+        {{- end }}
+    {{- end }}
     {{- with .Values.bundledVoters.extraEgress }}
     {{- toYaml . | nindent 4 }}
     {{- end }}

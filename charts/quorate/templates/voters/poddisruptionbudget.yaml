@@ -1,4 +1,5 @@
-{{- if include "quorate.bundledPods" . }}
+{{- /* A budget cannot count voters elsewhere. For a single Pod it would only block a drain while that voter is joining. */}}
+{{- if and (include "quorate.bundledPods" .) (not .Values.bundledVoters.only) }}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

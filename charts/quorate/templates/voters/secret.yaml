@@ -1,4 +1,4 @@
-{{- if and (include "quorate.bundledPods" .) (not .Values.bundledVoters.existingSecret) }}
+{{- if include "quorate.makesPasswords" . }}
 {{- $name := printf "%s-voters" (include "quorate.fullname" .) }}
 apiVersion: v1
 kind: Secret

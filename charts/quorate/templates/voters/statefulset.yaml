@@ -16,6 +16,11 @@
 {{- range until ($voters.formerReplicas | default $voters.replicas | int) }}{{ $servers = append $servers (printf "%s-%d.%s-voters:6379" $name . $full) }}{{ end }}
 {{- $environment := dict "PROGRAM" $voters.image.program "SECRETS" "/etc/quorate-secrets" "KEY_PREFIX" .Values.keyPrefix "PORT" "6379"
     "FORGOTTEN_AFTER" $forgottenAfter "PATIENCE" $stopTimeout "VOTERS" (join " " $servers) }}
+{{- $secrets := dict "secrets" (dict "secretName" (include "quorate.bundledAuth" . | fromYaml).existingSecret) }}
+{{- if include "quorate.onlyVoter" . }}
+{{- range $key, $value := include "quorate.onlyVoterEnvironment" . | fromYaml }}{{ $_ := set $environment $key $value }}{{ end }}
+{{- $secrets = include "quorate.onlyVoterSecrets" . | fromYaml }}
+{{- end }}
 # Independent servers, each a primary of its own without replicas: a voter forgets with its Pod, and is let in again.
 apiVersion: apps/v1
 kind: StatefulSet
@@ -69,34 +74,50 @@ spec:
             {{- range $name, $value := $environment }}
             - {name: {{ $name }}, value: {{ $value | toString | quote }}}
             {{- end }}
+            {{- /* Nodes of two clusters may have the same name, which candidates would take for a shared node. */}}
+            {{- if not $voters.only }}
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: NODE_NAME
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
             - {name: SELF, value: "$(POD_NAME).{{ $full }}-voters:6379"}
+            {{- end }}
           ports:
             - {name: redis, containerPort: 6379}
           livenessProbe:
+            {{- $timings := dict "periodSeconds" 10 "failureThreshold" 6 }}
+            {{- if $voters.tlsSecret }}
+            {{- $_ := set $timings "timeoutSeconds" 5 }}
+            # The server would log an error for each connection without a handshake.
+            exec: {command: [sh, /etc/quorate-voter/may-vote.sh, responds]}
+            {{- else }}
             tcpSocket: {port: redis}
-            {{- mergeOverwrite (dict "periodSeconds" 10 "failureThreshold" 6) (default dict $voters.livenessProbe) | toYaml | nindent 12 }}
+            {{- end }}
+            {{- mergeOverwrite $timings (default dict $voters.livenessProbe) | toYaml | nindent 12 }}
           readinessProbe:
             exec: {command: [sh, /etc/quorate-voter/may-vote.sh]}
             {{- mergeOverwrite (dict "periodSeconds" 2 "timeoutSeconds" 2 "failureThreshold" 1) (default dict $voters.readinessProbe) | toYaml | nindent 12 }}
+          {{- if $environment.VOTERS }}
           # An update does not wait for a voter that is missing, and the disruption budget is not asked.
           lifecycle:
             preStop:
               exec: {command: [sh, /etc/quorate-voter/before-stop.sh]}
+          {{- end }}
           resources: {{- include "quorate.voterResources" $ | nindent 12 }}
           securityContext: {{- include "quorate.securityWith" (list (include "quorate.restricted" .) (list $voters.securityContext)) | nindent 12 }}
           volumeMounts:
             - {name: scripts, mountPath: /etc/quorate-voter, readOnly: true}
-            - {name: secrets, mountPath: /etc/quorate-secrets, readOnly: true}
+            {{- range $volume, $_ := $secrets }}
+            - {name: {{ $volume }}, mountPath: /etc/quorate-{{ $volume }}, readOnly: true}
+            {{- end }}
             - {name: tmp, mountPath: /tmp}
       volumes:
         - name: scripts
           configMap: {name: {{ $full }}-voters}
-        - name: secrets
-          secret: {secretName: {{ (include "quorate.bundledAuth" . | fromYaml).existingSecret }}, defaultMode: {{ include "quorate.secretMode" (dict "Values" $voters) }}}
+        {{- range $volume, $secret := $secrets }}
+        - name: {{ $volume }}
+          secret: {secretName: {{ $secret.secretName }}, defaultMode: {{ include "quorate.secretMode" (dict "Values" $voters) }}{{ with $secret.items }}, items: {{ toJson . }}{{ end }}}
+        {{- end }}
         - name: tmp
           emptyDir: {medium: Memory, sizeLimit: 8Mi}
       # Required only on request: on a small cluster, a voter that shares a node is better than one that stays Pending.

@@ -1,0 +1,4 @@
+cluster: west
+bundledVoters:
+  only: west
+  service: {loadBalancerIP: 10.2.0.10}
