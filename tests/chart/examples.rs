@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use quorate_local::ReservedPort;
 use quorate_testkit::Version;
 use quorate_testkit::candidate::{Launch, Voters, boot, children, eventually, since};
 use serde_json::Value;
@@ -20,14 +19,7 @@ const TTL: Duration = Duration::from_secs(3);
 
 fn manifests() -> Vec<PathBuf> {
     let folder = package().join("deploy/examples");
-    let files = [
-        "nightly.yaml",
-        "queue-consumer.yaml",
-        "python-worker.yaml",
-        "two-clusters/candidate.yaml",
-        "two-clusters/voter.yaml",
-        "prometheus.yaml",
-    ];
+    let files = ["nightly.yaml", "queue-consumer.yaml", "python-worker.yaml", "prometheus.yaml"];
     files.iter().map(|file| folder.join(file)).collect()
 }
 
@@ -57,7 +49,7 @@ fn the_program_takes_their_configurations_and_finds_its_files() {
         let name = file.display().to_string();
         let all = objects(&fs::read_to_string(&file).unwrap());
         let Some(text) = all.iter().find_map(|one| one["data"]["quorate.yaml"].as_str()) else {
-            assert!(name.ends_with("voter.yaml") || name.ends_with("prometheus.yaml"), "{name}");
+            assert!(name.ends_with("prometheus.yaml"), "{name}");
             continue;
         };
         assert_taken(&name, text);
@@ -69,12 +61,9 @@ fn the_program_takes_their_configurations_and_finds_its_files() {
         let candidate = containers(pod).find(is_candidate).unwrap();
         assert_mounted(text, candidate, pod);
         // A shorter one would cut off the drain: see the chart's template quorate.leastGrace.
-        let min = match name.rsplit('/').next().unwrap() {
-            "nightly.yaml" => 600 + 3 + 2,
-            "candidate.yaml" => 30 + 9 + 2,
-            _ => continue,
-        };
-        assert_eq!(pod["terminationGracePeriodSeconds"], min, "{name}");
+        if name.ends_with("nightly.yaml") {
+            assert_eq!(pod["terminationGracePeriodSeconds"], 600 + 3 + 2, "{name}");
+        }
     }
 }
 
@@ -110,11 +99,11 @@ fn the_example_prometheus_takes_its_configuration_and_the_rules() {
     }
 }
 
-/// Both clusters name the same election and voters, so that there is one leader for both.
 #[test]
-fn the_second_cluster_differs_in_its_name_alone() {
-    let text = fs::read_to_string(package().join("deploy/examples/two-clusters/candidate.yaml")).unwrap();
-    assert_eq!(text.matches("    cluster: east\n").count(), 1, "the line that the second cluster changes");
+fn the_labelled_workloads_are_valid() {
+    for name in ["two-clusters/ledger.yaml", "two-clusters/report.yaml"] {
+        validate(&example(name)[0].to_string(), &[]).unwrap();
+    }
 }
 
 /// What a container would run; ended with its value.
@@ -140,52 +129,6 @@ impl Drop for Running {
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
-}
-
-/// The server's own arguments and users, with our certificate and port: `quorate check` finds nothing wrong with it.
-#[test]
-fn the_voter_s_arguments_and_users_are_what_a_candidate_wants() {
-    let text = fs::read_to_string(package().join("deploy/examples/two-clusters/voter.yaml")).unwrap();
-    let users =
-        text.lines().filter_map(|line| line.strip_prefix("#   user ")).map(|line| format!("user {line}\n"));
-    let hash_of_sesame = "d0c04f4b1951e4aeaaec8223ed2039e542f3aae805a6fa7f6d794e5afff5d272";
-    let folder = tempfile::tempdir().unwrap();
-    let path = |name: &str| folder.path().join(name);
-    let certified = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
-    fs::write(path("users.acl"), users.collect::<String>().replace("HASH", hash_of_sesame)).unwrap();
-    fs::write(path("tls.crt"), certified.cert.pem()).unwrap();
-    fs::write(path("tls.key"), certified.signing_key.serialize_pem()).unwrap();
-    fs::write(path("password"), "sesame").unwrap();
-
-    let reserved = ReservedPort::new().unwrap();
-    let port = reserved.number().to_string();
-    let all = objects(&text);
-    let arguments =
-        object(&all, "StatefulSet", "")["spec"]["template"]["spec"]["containers"][0]["args"].clone();
-    let arguments = arguments.as_array().unwrap().iter().map(|argument| {
-        let own = argument.as_str().unwrap().replace("/etc/voter", folder.path().to_str().unwrap());
-        if own == "6380" { port.clone() } else { own }
-    });
-    // The one of the tests' servers that knows TLS.
-    let server =
-        Command::new(Version::Redis70.binary()).args(arguments).stdout(Stdio::null()).spawn().unwrap();
-    let _server = Running(server);
-
-    let mut reported = String::new();
-    eventually("nothing is wrong with it", || {
-        let output = Command::new(env!("CARGO_BIN_EXE_quorate"))
-            .args(["check", "--election", "ledger", "--allow-single-voter", "--username", "quorate"])
-            .args(["--voter", &format!("a=rediss://localhost:{port}")])
-            .arg("--password-file")
-            .arg(path("password"))
-            .arg("--ca-file")
-            .arg(path("tls.crt"))
-            .output()
-            .unwrap();
-        reported = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-        output.status.success()
-    });
-    assert!(reported.contains("primary") && reported.contains("noeviction"), "{reported}");
 }
 
 /// The consumer's script, as its container runs it.
