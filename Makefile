@@ -10,6 +10,8 @@ TEST_LIMIT ?= 30m
 RUNS ?= 1
 # So many tests run at a time on a cluster, where a test has some ten pods.
 CLUSTER_THREADS ?= 3
+# How much of docs/two-clusters.md `make test-cluster` follows: `short` or `whole`.
+DRILL ?= short
 # The Kubernetes of the tests, if not the usual one: a version that conda-forge has, or `source` to build 1.36.
 KUBERNETES ?=
 # How many seeds `make simulate` takes of each size, and the one it replays: 177, or 5:177 for five voters.
@@ -89,7 +91,7 @@ SUITES = test-servers test-gates test-chart test-go check-macos test-more test-p
 .PHONY: test-all
 test-all: ## all tests, which takes over an hour on two cores and needs root
 	@scripts/tools.sh root
-	for target in tools test $(SUITES); do $(MAKE) --no-print-directory $$target PROFILE=dev OLDER=yes; done
+	for target in tools test $(SUITES); do $(MAKE) --no-print-directory $$target PROFILE=dev OLDER=yes DRILL=whole; done
 	@[ ! -s target/not-tested ] || { printf '\nSome tests could not try these cases here:\n'; sort --unique target/not-tested; }
 
 MORE_TOOLS = rust namespaces nextest servers scripting neighbours resources registry chart network browser nodejs jdk
@@ -275,6 +277,7 @@ TEST_CLUSTER = NEXTEST_CONFIG=tests/cluster/nextest.toml NEXTEST_TEST_THREADS=$(
     RUST_TEST_THREADS=$(CLUSTER_THREADS) RUST_TEST_NOCAPTURE=1 $(RUN_TESTS) --test cluster -- $(SELECTED)
 # These run no Quorate.
 TESTBED_TESTS = lifecycle:: compared::kubernetes_alone
+OTHER_DRILL = the_$(if $(filter short,$(DRILL)),whole,short)_drill
 CLUSTER_SH = CLUSTER='$(CLUSTER)' scripts/cluster.sh
 
 .PHONY: cluster-up
@@ -287,8 +290,8 @@ cluster-up: ## a real Kubernetes with two nodes on this machine, for `make test-
 
 .PHONY: test-cluster
 .PHONY: test-testbed
-test-cluster test-testbed: TEST_LIMIT = 45m
-test-cluster: SELECTED = $(SKIP_OLDER) $(or $(TESTS),$(addprefix --skip ,$(TESTBED_TESTS)))
+test-cluster test-testbed: TEST_LIMIT = $(if $(filter short,$(DRILL)),45m,55m)
+test-cluster: SELECTED = $(SKIP_OLDER) $(or $(TESTS),$(addprefix --skip ,$(TESTBED_TESTS) $(OTHER_DRILL)))
 test-testbed: SELECTED = $(or $(TESTS),$(TESTBED_TESTS))
 test-cluster: ## the chart and real pods on that cluster, or on one of yours (KUBECONFIG=file, TESTS=part_of_a_name)
 test-testbed: ## what those tests rely on: the scripts of that cluster, and how Kubernetes behaves without Quorate

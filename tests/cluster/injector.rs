@@ -54,7 +54,7 @@ fn layer_with_redis() -> Vec<u8> {
 }
 
 /// Removes what the release has outside of its namespaces, however the test ends.
-struct ClusterObjects;
+pub struct ClusterObjects;
 
 impl Drop for ClusterObjects {
     fn drop(&mut self) {

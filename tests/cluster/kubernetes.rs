@@ -75,32 +75,32 @@ pub struct Space {
 
 impl Space {
     pub fn new(test: &str) -> Self {
-        Self::of(env::var_os("KUBECONFIG").unwrap_or_default(), test)
-    }
-
-    /// In the cluster that a kubeconfig names.
-    pub fn of(kubeconfig: OsString, test: &str) -> Self {
         static NEXT: AtomicU32 = AtomicU32::new(1);
-        Self::create(
-            kubeconfig,
-            format!("{test}-{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed)),
-        )
+        let name = format!("{test}-{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed));
+        Self::own(env::var_os("KUBECONFIG").unwrap_or_default(), name).created()
     }
 
     /// With exactly the name that a page has.
     pub fn named(name: &str) -> Self {
+        Self::expected(env::var_os("KUBECONFIG").unwrap_or_default(), name).created()
+    }
+
+    /// One that a command of a page is going to create, in the cluster that a kubeconfig names.
+    pub fn expected(kubeconfig: OsString, name: &str) -> Self {
         eventually("that of an earlier run is gone", TEST_TIMEOUT, || {
             !ending_spaces().iter().any(|one| one == name)
         });
-        Self::create(env::var_os("KUBECONFIG").unwrap_or_default(), name.to_owned())
+        Self::own(kubeconfig, name.to_owned())
     }
 
-    fn create(kubeconfig: OsString, name: String) -> Self {
+    fn own(kubeconfig: OsString, name: String) -> Self {
         remember_panics();
-        let share = Share::new();
-        let space = Self { name, kubeconfig, _share: share };
-        said(space.names(kubectl()).args(["create", "namespace", &space.name]));
-        space
+        Self { name, kubeconfig, _share: Share::new() }
+    }
+
+    fn created(self) -> Self {
+        said(self.names(kubectl()).args(["create", "namespace", &self.name]));
+        self
     }
 
     /// A command that is told by its environment which cluster is meant.

@@ -40,14 +40,8 @@ pub struct Onlookers {
 
 impl Onlookers {
     pub fn of(ours: &Ours, space: &Space, selector: &str) -> Self {
-        Self::over(&[(ours, space)], selector)
-    }
-
-    /// In several clusters.
-    pub fn over(places: &[(&Ours, &Space)], selector: &str) -> Self {
         let seen = Arc::default();
-        let nodes = places.iter().flat_map(|place| ["1", "2"].map(|node| (place, node)));
-        let askers = nodes.map(|((ours, space), node)| {
+        let askers = ["1", "2"].into_iter().map(|node| {
             let mut here = space.pods(selector);
             here.retain(|pod| pod["spec"]["nodeName"] == format!("node-{node}").as_str());
             let pair = |pod| format!("{}={}", name(pod), pod["status"]["podIP"].as_str().unwrap());

@@ -3,7 +3,7 @@
 use std::env;
 use std::ffi::OsString;
 use std::fs::{self, File};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use quorate_testkit::alone::Alone;
@@ -48,9 +48,14 @@ impl Ours {
         self.run(&["kubeconfig"]).trim().into()
     }
 
+    /// Where it keeps its state and its logs.
+    pub fn folder(&self) -> PathBuf {
+        package().join("target/cluster").join(&self.name)
+    }
+
     /// The network namespace of its control plane, which reaches all pods.
     pub fn network(&self) -> File {
-        let holder = fs::read_to_string(Path::new(&self.kubeconfig()).with_file_name("holder")).unwrap();
+        let holder = fs::read_to_string(self.folder().join("holder")).unwrap();
         File::open(format!("/proc/{}/ns/net", holder.split(' ').next().unwrap())).unwrap()
     }
 

@@ -1,88 +1,249 @@
-//! One election over two clusters, with voters outside of both.
+//! docs/two-clusters.md on two real clusters. `make test-cluster` runs the short drill, and with `DRILL=whole` the other one.
 
+mod journal;
+mod network;
+mod sites;
+
+use std::thread::{scope, sleep};
 use std::time::Duration;
 
-use quorate_testkit::candidate::{LETTERS, Voters, boot, since};
-use quorate_testkit::tunnel::Tunnel;
+use quorate_testkit::manual::Shown;
 
+use self::journal::Journal;
+use self::sites::{CLUSTERS, Sites};
+use super::acts::until_old_pods_are_gone;
 use super::gates::routed;
-use super::kubernetes::{Space, TEST_TIMEOUT, eventually};
-use super::onlookers::Onlookers;
-use super::ours::{Ours, SecondCluster};
-use super::release::{HELMS, Release};
-use super::watch::CANDIDATES;
+use super::kubernetes::{Space, TEST_TIMEOUT, eventually, name};
 
-/// Of the preset `fast`.
-const TTL: Duration = Duration::from_secs(5);
+/// Two and a half ttls: a leader that could not renew would have been replaced.
+const FAULT_DURATION: Duration = Duration::from_secs(25);
 
-/// A cluster whose nodes nobody reaches, until the end of the test at the latest.
-struct CutOff<'a>(&'a Ours);
+const TO_WEST: [&str; 2] = ["east", "west"];
+const TO_EAST: [&str; 2] = ["west", "east"];
 
-impl<'a> CutOff<'a> {
-    fn new(ours: &'a Ours) -> Self {
-        let cut_off = Self(ours);
-        for node in ["1", "2"] {
-            ours.run(&["cut", node]);
-        }
-        cut_off
-    }
-}
-
-impl Drop for CutOff<'_> {
-    fn drop(&mut self) {
-        for node in ["1", "2"] {
-            let _ = self.0.script(&["repair", node]).output();
-        }
-    }
-}
-
-/// Candidates over voters outside, with a Service that leads to the leader.
-fn install<'a>(space: &'a Space, voters: &[Tunnel]) -> Release<'a> {
-    let mut values = vec![
-        "--set=election=orders,timing.preset=fast,timing.voterTimeout=1s,replicas=2".to_owned(),
-        "--set=gates.endpointSlice.enabled=true".to_owned(),
-    ];
-    for (number, (name, Tunnel { address, .. })) in LETTERS.into_iter().zip(voters).enumerate() {
-        values.push(format!("--set=voters[{number}].name={name},voters[{number}].url=redis://{address}"));
-    }
-    Release::over(space, HELMS[1], &values.iter().map(String::as_str).collect::<Vec<_>>())
+#[test]
+fn the_short_drill_moves_the_work_by_hand_and_when_its_cluster_is_cut_off() {
+    let Some(sites) = Sites::or_not_tested() else { return };
+    // These are separate elections, and each mostly waits.
+    let ledger = scope(|scope| {
+        scope.spawn(|| label_the_operator(&sites));
+        scope.spawn(|| start_report_in_west_first(&sites));
+        deploy(&sites)
+    });
+    ledger.moves("switchover", TO_WEST, || switch_over(&sites, "ledger", "west"));
+    ledger.moves("switchover back", TO_EAST, || switch_over(&sites, "ledger", "east"));
+    assert_report_ran_once(&sites);
+    lose_east(&sites, &ledger);
 }
 
 #[test]
-fn the_passive_cluster_takes_over_when_the_active_one_is_cut_off_and_its_service_follows() {
-    let Some(second_cluster) = SecondCluster::or_not_tested("one election over two clusters") else { return };
-    let active = Ours::or_not_tested("one election over two clusters").unwrap();
-    let passive = &second_cluster.0;
-    passive.run(&["up"]);
-    let voters = Voters::experienced(3, TTL);
-    let spaces = [&active, passive].map(|cluster| Space::of(cluster.kubeconfig(), "two"));
-    let ways = [&active, passive]
-        .map(|cluster| voters.servers.iter().map(|server| cluster.reach(server.port())).collect::<Vec<_>>());
-    let first = install(&spaces[0], &ways[0]);
-    let former = first.await_leader();
-    eventually("its Service leads to it", TEST_TIMEOUT, || routed_pods(&spaces[0]) == [former.clone()]);
-    let second = install(&spaces[1], &ways[1]);
-    assert_eq!(second.await_leader(), former, "a second cluster takes nothing from the first");
-    assert!(routed_pods(&spaces[1]).is_empty());
+fn the_whole_drill_never_has_two_at_work() {
+    let Some(mut sites) = Sites::or_not_tested() else { return };
+    let ledger = deploy(&sites);
+    schedule_one_report(&sites);
+    label_the_operator(&sites);
+    switch_over_and_back(&sites, &ledger);
+    release(&sites, &ledger);
+    assert_report_ran_once(&sites);
 
-    let onlookers = Onlookers::over(&[(&active, &spaces[0]), (passive, &spaces[1])], CANDIDATES);
-    eventually("they see who leads", TEST_TIMEOUT, || onlookers.newest().is_some());
-    let term = onlookers.newest().unwrap().term;
-    let begun = boot();
-    let cut_off = CutOff::new(&active);
-    eventually("somebody leads in the other cluster", TEST_TIMEOUT, || {
-        onlookers.newest().unwrap().term > term
+    install_candidates_with_a_service(&sites);
+    await_endpoints(&sites, [1, 0]);
+    lose_east(&sites, &ledger);
+    await_endpoints(&sites, [0, 1]);
+    ledger.moves("failback", TO_EAST, || sites.network.repair());
+    assert_operator_moves(&sites.billing[1], &sites.billing[0]);
+    await_endpoints(&sites, [1, 0]);
+    sites.follow("--voters-back");
+
+    ledger.stays("link cut", "east", || {
+        sites.network.cut_link();
+        sleep(FAULT_DURATION);
+        assert_one_voter_is_missing(&sites);
+        sites.network.repair();
+        sites.follow("--voters-back");
     });
-    let next = onlookers.newest().unwrap().pod;
-    println!("measured: active cluster cut off: the passive one led after {:.1?}", since(begun));
-    eventually("its Service leads there", TEST_TIMEOUT, || routed_pods(&spaces[1]) == [next.clone()]);
-    drop(cut_off);
-    eventually("the one that was cut off leads nowhere", TEST_TIMEOUT, || routed_pods(&spaces[0]).is_empty());
-    assert_eq!(second.await_leader(), next, "a cluster that comes back takes nothing");
-    let pods: Vec<_> = onlookers.end().into_iter().map(|leadership| leadership.pod).collect();
-    assert_eq!(pods, [former, next]);
+    ledger.stays("third voter stopped", "east", || {
+        sites.stop_third_voter();
+        sleep(FAULT_DURATION);
+        assert_one_voter_is_missing(&sites);
+        sites.start_third_voter();
+        sites.follow("--voters-back");
+    });
+    ledger.stays("certificates renewed", "east", || renew_certificates(&sites));
+    ledger.stays("voters deleted together", "east", || delete_both_voters(&sites));
+    ledger.stays("API server stopped", "east", || stop_api_server(&sites));
 }
 
-fn routed_pods(space: &Space) -> Vec<String> {
-    routed(space).into_iter().map(|(pod, _)| pod).collect()
+fn deploy(sites: &Sites) -> Journal {
+    let status = Shown::on("two-clusters.md", "status");
+    let (deployment, query) = status.commands().trim().rsplit_once('\n').unwrap();
+    sites.run(deployment);
+    status.assert_becomes(|| sites.attempt(query).unwrap_or_else(|error| error));
+    sites.journal("ledger")
+}
+
+fn switch_over(sites: &Sites, app: &str, cluster: &str) {
+    let block = sites.terminal.block_with("switchover --to");
+    sites.run(&block.replace("to=west", &format!("to={cluster}")).replace("ledger", app));
+}
+
+fn switch_over_and_back(sites: &Sites, ledger: &Journal) {
+    ledger.moves("switchover", TO_WEST, || switch_over(sites, "ledger", "west"));
+    // The passive cluster now has the higher priority, so no priority protects the leader from a trial.
+    ledger.stays("release in the passive cluster", "west", || {
+        let block = sites.terminal.block_with("VERSION=2");
+        sites.run(&block.replace("in east west", "in east").replace("VERSION=2", "VERSION=1"));
+        until_old_pods_are_gone(&sites.billing[0], "app=ledger");
+    });
+    ledger.moves("switchover back", TO_EAST, || switch_over(sites, "ledger", "east"));
+}
+
+fn release(sites: &Sites, ledger: &Journal) {
+    let terms = ledger.measure("release in both clusters", ["east"; 2], || sites.follow("VERSION=2"));
+    assert!(terms.len() > 1 && !terms.contains(&"west"), "{terms:?}");
+}
+
+fn lose_east(sites: &Sites, ledger: &Journal) {
+    let [east, west] = &sites.billing;
+    assert_eq!(lease_time(west, "renewTime"), "", "the operator has run in the passive cluster");
+    ledger.moves("active cluster cut off", TO_WEST, || sites.network.cut_east_off());
+    assert_operator_moves(east, west);
+    ledger.assert_one_at_a_time();
+}
+
+fn assert_one_voter_is_missing(sites: &Sites) {
+    for cluster in CLUSTERS {
+        let query = format!(
+            "kubectl --context {cluster} -n billing exec deploy/ledger -- /opt/quorate/quorate status"
+        );
+        eventually(&query, TEST_TIMEOUT, || {
+            sites.attempt(&query).is_ok_and(|text| text.contains("2 of 3 can vote"))
+        });
+    }
+}
+
+fn renew_certificates(sites: &Sites) {
+    let block = sites.terminal.block_with("openssl rand");
+    sites.run(&block[block.find("certify()").unwrap()..]);
+    sites.follow("rollout restart statefulset");
+}
+
+/// As two drains at the same time do. One voter has to wait until the other is back.
+fn delete_both_voters(sites: &Sites) {
+    let voters = "app.kubernetes.io/component=voter";
+    for release in &sites.releases {
+        release.said(&["delete", "pods", "--selector", voters, "--wait=false"]);
+    }
+    for release in &sites.releases {
+        until_old_pods_are_gone(release, voters);
+    }
+    sites.follow("--voters-back");
+}
+
+fn stop_api_server(sites: &Sites) {
+    let [east, west] = &sites.billing;
+    let operator = name(&east.pods("app=operator")[0]);
+    sites.east.run(&["stop", "apiserver"]);
+    sleep(FAULT_DURATION);
+    // The operator has lost its Lease and ended. As the guide warns, its pod takes the election back all the same.
+    west.said(&[
+        "exec",
+        "deploy/operator",
+        "--",
+        "/opt/quorate/quorate",
+        "wait",
+        "--timeout=3m",
+        "--leader",
+        &operator,
+    ]);
+    switch_over(sites, "operator", "west");
+    sites.east.run(&["start", "apiserver"]);
+    eventually("the API server is back", TEST_TIMEOUT, || {
+        east.kubectl(&["get", "--raw=/readyz"]).output().unwrap().status.success()
+    });
+    assert_operator_moves(east, west);
+}
+
+/// It starts without pods, so that no Lease is left from before the label.
+fn label_the_operator(sites: &Sites) {
+    for billing in &sites.billing {
+        billing.apply(include_str!("two_clusters/operator.yaml"));
+    }
+    sites.follow("patch deployment operator");
+    eventually("the operator has its Lease", TEST_TIMEOUT, || {
+        !lease_time(&sites.billing[0], "renewTime").is_empty()
+    });
+}
+
+/// A time of the operator's own Lease, which compares as text. It is empty if the operator has never run there.
+fn lease_time(billing: &Space, field: &str) -> String {
+    billing.said(&[
+        "get",
+        "lease/operator",
+        "--ignore-not-found",
+        &format!("--output=jsonpath={{.spec.{field}}}"),
+    ])
+}
+
+/// An operator that still ran in the former cluster would renew its Lease there.
+fn assert_operator_moves(from: &Space, to: &Space) {
+    let has_moved = || lease_time(to, "acquireTime") > lease_time(from, "renewTime");
+    eventually("the operator has moved", TEST_TIMEOUT, has_moved);
+    for _ in 0..2 {
+        let renewed = lease_time(to, "renewTime");
+        eventually("it renews its Lease", TEST_TIMEOUT, || lease_time(to, "renewTime") > renewed);
+    }
+    assert!(has_moved(), "the operator runs in both clusters");
+}
+
+/// Both `CronJob`s become due at the same minute, at least 10 s from now.
+fn schedule_one_report(sites: &Sites) {
+    sites.follow("report.yaml");
+    sites.run(
+        r#"schedule=$(date --utc --date='70 seconds' '+%M %H * * *')
+        for cluster in east west; do
+            kubectl --context $cluster -n billing patch cronjob report --patch "spec: {suspend: false, schedule: $schedule}"
+        done"#,
+    );
+}
+
+/// The preferred cluster has to stand back, too.
+fn start_report_in_west_first(sites: &Sites) {
+    let [east, west] = &sites.billing;
+    let create = ["create", "job", "report-now", "--from=cronjob/report"];
+    sites.follow("report.yaml");
+    west.said(&create);
+    eventually("the report has run", TEST_TIMEOUT, || !sites.journal("report").acts().is_empty());
+    east.said(&create);
+}
+
+fn assert_report_ran_once(sites: &Sites) {
+    for billing in &sites.billing {
+        eventually("the Job has succeeded", TEST_TIMEOUT, || {
+            let jobs = billing.get(&["jobs"]);
+            let status = &jobs["items"][0]["status"];
+            assert!(status["failed"].is_null(), "{jobs}");
+            status["succeeded"] == 1
+        });
+    }
+    let runs = sites.journal("report").acts();
+    assert_eq!(runs.len(), 1, "{runs:?}");
+}
+
+/// A second release, whose own candidates use the same voters.
+fn install_candidates_with_a_service(sites: &Sites) {
+    for cluster in CLUSTERS {
+        sites.run(&format!(
+            "helm --kube-context {cluster} -n billing install elector ./quorate -f values.yaml -f {cluster}.yaml --wait \
+             --set replicas=1,gates.endpointSlice.enabled=true,injector.enabled=false \
+             --set bundledVoters.only=,bundledVoters.tlsSecret=,bundledVoters.service.type=ClusterIP"
+        ));
+    }
+}
+
+/// Waits until the Service of that release has so many endpoints in east and in west.
+fn await_endpoints(sites: &Sites, counts: [usize; 2]) {
+    eventually("only the active cluster has an endpoint", TEST_TIMEOUT, || {
+        sites.billing.each_ref().map(|billing| routed(billing).len()) == counts
+    });
 }
