@@ -47,6 +47,10 @@ fn once_conflict(settings: &ExecSettings, config: &Config) -> Option<&'static st
             "--once: it is for one election, and several are given. Start one exec for each job",
         ),
         (settings.roles.is_some(), "--once: it is for jobs, and not for a command that can be promoted"),
+        (
+            settings.on_exit == OnExit::Restart && !settings.hold_at_least.is_zero(),
+            "--once keeps a command from running again, and --on-exit restart runs it again; remove one of the two",
+        ),
     ];
     is_given.into_iter().find_map(|(is_given, message)| (is_given && settings.is_once).then_some(message))
 }
