@@ -105,6 +105,7 @@ paths:
           schema: { type: boolean, default: true }
       responses:
         "204": { description: "Others can take the name, once `holdAtLeastMs` has passed. Also if the lease was over or unknown." }
+        "400": { $ref: "#/components/responses/Error", description: "`bad-request`: an unknown query during a hold. The work counts as ended, and the hold goes on." }
         "403": { $ref: "#/components/responses/Error", description: "`forbidden`: see who may ask in docs/leases.md." }
 
   /holder:
@@ -499,7 +500,7 @@ components:
           enum: [locked, voters-missing, voters-started, undecided, paused, other-voters, other-format, other-trust-servers]
         holder: { $ref: "#/components/schemas/Leader" }
         holders: { type: array, items: { $ref: "#/components/schemas/Leader" }, description: "With a `limit`: one for each slot." }
-        retryInMs: { $ref: "#/components/schemas/Milliseconds", description: From when another try can succeed. }
+        retryInMs: { $ref: "#/components/schemas/Milliseconds", description: "From when another try can succeed, unless the lease is renewed. It is renewed during a hold, too." }
 
     Leader:
       description: Who leads, or holds a name; null if nobody is known to.

@@ -55,10 +55,12 @@ pub(super) fn chosen_id(headers: &HeaderMap) -> Result<Option<LeaseId>, Refusal>
     })
 }
 
-/// Whether a `DELETE` also ends the hold of `holdAtLeastMs`. Released agents ignore the query, so nothing in it is refused.
-pub(super) fn ends_hold(uri: &Uri) -> bool {
+/// Whether a `DELETE` also ends the hold of `holdAtLeastMs`. `None`: its query is not understood.
+pub(super) fn ends_hold(uri: &Uri) -> Option<bool> {
     let query = uri.query().unwrap_or_default().to_ascii_lowercase();
-    query.split('&').any(|pair| matches!(pair, "hold=false" | "hold=0" | "hold=no"))
+    let ends = query.split('&').any(|pair| matches!(pair, "hold=false" | "hold=0" | "hold=no"));
+    let keeps = query.split('&').all(|pair| matches!(pair, "" | "hold=true" | "hold=1" | "hold=yes"));
+    (ends || keeps).then_some(ends)
 }
 
 impl Wanted {

@@ -91,11 +91,17 @@ async fn keep(State(leases): State<Leases>, id: IdInPath, request: Request) -> R
     Ok(json(Times::from(held.keep(received, timeout).await.ok_or_else(over)?)))
 }
 
-async fn release(State(leases): State<Leases>, id: IdInPath, uri: Uri) -> StatusCode {
-    if let Some(id) = parse(id) {
-        leases.delete(id, ends_hold(&uri)).await;
+async fn release(State(leases): State<Leases>, id: IdInPath, uri: Uri) -> Result<StatusCode, Refusal> {
+    let Some(id) = parse(id) else { return Ok(StatusCode::NO_CONTENT) };
+    let ends_hold = ends_hold(&uri);
+    leases.delete(id, ends_hold == Some(true)).await;
+    // Version 0.2.0 ignores the query and has no holds, so a query is refused only during a hold.
+    if ends_hold.is_none() && leases.find(id).is_some_and(|held| held.min_hold.lasts()) {
+        return Err(Refusal::bad_request(
+            "the query must be hold=false or hold=true. The work counts as ended, but its hold goes on",
+        ));
     }
-    StatusCode::NO_CONTENT
+    Ok(StatusCode::NO_CONTENT)
 }
 
 async fn holder(State(leases): State<Leases>, uri: Uri) -> Result<Response, Refusal> {

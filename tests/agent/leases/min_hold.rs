@@ -34,6 +34,9 @@ fn the_hold_ends_on_request_at_a_pause_and_with_the_agent() {
     let path = format!("/leases/{}", lease.id);
     lease.delete();
     assert_eq!(a.send_request("POST", &format!("{path}/keep"), &[], b"").code, 410);
+    for (query, code) in [("hold=flase", 400), ("hodl=false", 400), ("hold=true", 204)] {
+        assert_eq!(a.send_request("DELETE", &format!("{path}?{query}"), &[], b"").code, code, "{query}");
+    }
     for host in [&a, &b] {
         assert_eq!(
             host.try_take(&json!({ "name": "orders", "onlyIfFree": true })).refusal(),
@@ -41,6 +44,8 @@ fn the_hold_ends_on_request_at_a_pause_and_with_the_agent() {
         );
     }
     assert_eq!(a.send_request("DELETE", &format!("{path}?hold=false"), &[], b"").code, 204);
+    let plain = a.take(&lock());
+    assert_eq!(a.send_request("DELETE", &format!("/leases/{}?any=1", plain.id), &[], b"").code, 204);
 
     a.take(&held_for(HOUR, campaign())).delete();
     said(&mut command(&["pause", "--for=10m"], &voters));

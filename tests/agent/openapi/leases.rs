@@ -50,6 +50,10 @@ pub fn taken_and_refused(recorder: &Recorder, voters: &Voters, routes: &[String]
     waiting.finish();
     recorder.send_request(&agent, "GET /holder?name=campaign&limit=2");
     recorder.send_request(&agent, &format!("DELETE {lease}"));
+    let job = take(recorder, &agent, &json!({"name": "job", "waitMs": 20_000, "holdAtLeastMs": 600_000}));
+    for hold in ["flase", "false"] {
+        recorder.send_request(&agent, &format!("DELETE {job}?hold={hold}"));
+    }
 
     let slot = |wait_ms| json!({"name": "exports", "limit": 2, "ttlMs": 10_000, "waitMs": wait_ms, "onlyIfFree": null});
     take(recorder, &agent, &slot(20_000));
