@@ -69,3 +69,28 @@ fn what_could_not_run_once_is_refused() {
         assert!(refusal.contains(message), "{refusal}");
     }
 }
+
+#[test]
+fn a_hold_must_end_before_the_next_run() {
+    let with_hold = |schedule: &str, minutes: u32| {
+        let object = json!({"apiVersion": "batch/v1", "kind": "CronJob", "metadata": {"name": "report"},
+            "spec": {"schedule": schedule, "jobTemplate": {"spec": job(json!({}))["spec"]}}});
+        changed(&object, &["--release=leader", "--once", &format!("--options=--hold-at-least {minutes}m")])
+    };
+    for (schedule, minutes) in [
+        ("*/5 * * * *", 5),
+        ("*/25 * * * *", 10),
+        ("TZ=UTC 5/25 3 1 * ?", 25),
+        ("@hourly", 60),
+        ("@every 7m", 7),
+        ("0 1,23 * * MON-FRI", 120),
+        ("0 1,23 * * 6,0", 120),
+        ("0 1,23 * * 1", 22 * 60),
+    ] {
+        assert!(with_hold(schedule, minutes).unwrap_err().contains("would skip runs"), "{schedule}");
+        with_hold(schedule, minutes - 1).unwrap();
+    }
+    for schedule in ["@monthly", "0 0 1 * *", "*/0 * * * *", "0-99 * * * *", "${SCHEDULE}"] {
+        with_hold(schedule, 600).unwrap();
+    }
+}

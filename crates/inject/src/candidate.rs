@@ -8,6 +8,7 @@ pub(crate) mod leader_label;
 mod once;
 mod parts;
 pub(crate) mod pod;
+mod schedule;
 
 use serde_json::{Value, json};
 

@@ -1,6 +1,7 @@
 //! Adapts `quorate exec --once`, whose defaults are for cron, to the pods of a Job.
 //!
-//! It reads only the Job and the pod, because the injector may not read a `CronJob`. The default hold fits any schedule.
+//! The options depend only on the Job and the pod, because the injector may not read a `CronJob`. The default hold fits
+//! any schedule.
 
 use std::time::Duration;
 
@@ -8,6 +9,7 @@ use quorate_config::duration;
 use quorate_config::once::{JOB_SEPARATOR, default_hold};
 
 use super::parts::Parts;
+use super::schedule;
 use crate::Report;
 use crate::fields::{self, items};
 use crate::handlers::Options;
@@ -55,7 +57,13 @@ fn hold(parts: &Parts) -> Result<Duration, String> {
     let given = |flag| parts.settings.option_values(flag).find_map(duration::parse);
     let deadlines = [parts.job_spec(), parts.pod].map(|spec| spec["activeDeadlineSeconds"].as_u64());
     let limit = deadlines.into_iter().flatten().min().map_or(Duration::MAX, Duration::from_secs) / 2;
+    let interval = parts.spec["schedule"].as_str().and_then(schedule::min_interval).unwrap_or(Duration::MAX);
     match given("--hold-at-least") {
+        Some(hold) if hold >= interval => Err(format!(
+            "--hold-at-least {} would skip runs, because the schedule has only {} between two: give about half of that",
+            duration::format(hold),
+            duration::format(interval)
+        )),
         Some(hold) if hold > limit => Err(format!(
             "--hold-at-least {} is more than half of activeDeadlineSeconds, so a Job that has succeeded could fail: give \
              at most {}, or raise the deadline",
