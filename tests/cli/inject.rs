@@ -152,3 +152,23 @@ fn a_probe_that_the_pods_would_refuse_is_refused_without_its_secret() {
         assert!(message.contains("\"Authorization\"") && !message.contains("sesame"), "{message}");
     }
 }
+
+#[test]
+fn a_name_for_the_cluster_is_suggested_only_if_another_cluster_could_share_the_voters() {
+    let manifest = "{apiVersion: apps/v1, kind: Deployment, metadata: {name: ledger},
+        spec: {template: {spec: {containers: [{name: work, command: [work]}]}}}}";
+    for (domain, flag, is_suggested) in [
+        (".example.internal", "--mode=exec", true),
+        (".example.internal", "--options=--cluster east", false),
+        (".example.internal", "--no-trials", false),
+        (".redis.svc", "--mode=exec", false),
+        (".redis.svc.cluster.local", "--mode=exec", false),
+        ("", "--mode=exec", false),
+    ] {
+        let [a, b, c] = ["a", "b", "c"].map(|name| format!("--voter={name}=redis://{name}{domain}:6379"));
+        let output = inject(format!("---\n{manifest}").as_bytes(), &[&a, &b, &c, flag]);
+        let report = reported(&output);
+        assert!(output.status.success(), "{report}");
+        assert_eq!(report.contains("--cluster"), is_suggested, "{domain} {flag}: {report}");
+    }
+}

@@ -2,6 +2,7 @@
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where something is not what it must be")]
 
 mod backups;
+mod clusters;
 mod decisions;
 mod demotions;
 mod ends;

@@ -11,23 +11,23 @@ use crate::harness::{Stage, tolerant_quorate};
 use crate::lifecycle::{hook, needs, serves};
 use crate::work_state::switch_over;
 
-const STAYS: &str = "exec sleep 600";
-const QUICK: &str = "--min-ready=200ms";
+pub const STAYS: &str = "exec sleep 600";
+pub const QUICK: &str = "--min-ready=200ms";
 
 /// A pod whose name begins with its revision. Each start of its work adds the revision to the file `runs`.
-fn pod(stage: &Stage, name: &str, more: &[&str], line: &str) -> Launch {
+pub fn pod(stage: &Stage, name: &str, more: &[&str], line: &str) -> Launch {
     let revision = name.split('-').next().unwrap();
     let options = ["--workload=shop/deployment/billing", "--revision", revision];
     stage.launch(name, &[&options, more].concat(), &format!("echo {revision} >> runs; {line}"))
 }
 
-fn ready(launch: Launch) -> Agent {
+pub fn ready(launch: Launch) -> Agent {
     let agent = launch.start();
     eventually("it is Ready", || agent.code("/readyz") == 200);
     agent
 }
 
-fn status(stage: &Stage, format: &str) -> String {
+pub fn status(stage: &Stage, format: &str) -> String {
     let mut command = tolerant_quorate(&["status", "--election=orders", "-o", format], &stage.voters);
     String::from_utf8(command.output().unwrap().stdout).unwrap()
 }

@@ -24,7 +24,7 @@ pub struct ClientConfig {
     pub key_prefix: String,
     /// The name of a candidate, for people.
     pub identity: String,
-    /// The name of its cluster, for people.
+    /// The name of its cluster.
     pub cluster: Option<String>,
     /// Durations that leave room for one missed renewal.
     pub timing: ElectionTiming,

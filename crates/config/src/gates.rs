@@ -39,6 +39,8 @@ pub struct PodInfo {
     pub uid: Option<String>,
     /// `POD_IP` and `POD_IPS`. Only the first address of each family is used.
     pub addresses: Vec<IpAddr>,
+    /// `KUBERNETES_SERVICE_HOST`, unless it is a host name, which some platforms give to only some of their pods.
+    pub api_address: Option<IpAddr>,
 }
 
 impl PodInfo {
@@ -94,6 +96,7 @@ pub(super) fn pod(environment: &Environment) -> Option<PodInfo> {
         workload: None,
         node: text("NODE_NAME"),
         uid: text("POD_UID"),
+        api_address: text("KUBERNETES_SERVICE_HOST").and_then(|host| host.parse().ok()),
         addresses: addresses.filter_map(|address| address.trim().parse().ok()).collect(),
     })
 }

@@ -106,7 +106,7 @@ pub const KEYS: &[Key] = &[
     key("identity", "`$POD_NAME`, else the host name", "at most 253 bytes, no control characters", |c| Some(text(&c.identity)),
         "The candidate's name. Shown to people; `switchover` finds a candidate by it").flag("--identity", "NAME").for_candidates(),
     key("cluster", "none", "at most 253 bytes, no control characters", |c| c.cluster.as_ref().map(text),
-        "The name of the candidate's cluster. Shown to people").flag("--cluster", "NAME").for_candidates(),
+        "The name of the candidate's cluster. Give each cluster its own, so that a rollout leaves a leader in another cluster alone, and alerts know the other clusters").flag("--cluster", "NAME").for_candidates(),
     key("sharedElection", "`false`", "`true`, `false`", |c| c.shared_election.then_some(PrintedValue::Switch(true)),
         "Pods of other workloads or namespaces are meant to [share the election](inject.md#share-an-election), so `quorate status` does not warn of them"),
     key("advertise", "`$POD_IP`, else the host name, with the port of `http.listen`", "at most 253 bytes, no control characters", |c| Some(text(c.advertise.address(c.http.listen.port()))),

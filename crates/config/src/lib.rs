@@ -77,7 +77,7 @@ pub struct Config {
     pub key_prefix: String,
     /// The name of this candidate, for people.
     pub identity: String,
-    /// The name of its cluster, for people.
+    /// The name of its cluster.
     pub cluster: Option<String>,
     /// Whether pods of other workloads or namespaces are meant to take part in the election.
     pub shared_election: bool,

@@ -101,7 +101,8 @@ impl ElectionBuilder {
         self
     }
 
-    /// The name of the candidate's cluster. Shown to people.
+    /// The name of the candidate's cluster. Give each cluster its own, so that metrics and alerts know the candidates
+    /// of the other clusters.
     pub fn cluster(mut self, cluster: impl Into<String>) -> Self {
         self.cluster = Some(cluster.into());
         self

@@ -16,7 +16,7 @@ pub struct CandidateInfo {
     pub election: String,
     /// The candidate's name, for people.
     pub identity: String,
-    /// Its cluster, for people.
+    /// The name of its cluster.
     pub cluster: Option<String>,
     /// Its namespace in that cluster, for people.
     pub namespace: Option<String>,

@@ -26,7 +26,7 @@ use super::candidate_info::CandidateInfo;
 use super::events::{ElectionEvent, Leader, rfc3339};
 use super::observed::Observations;
 use super::status::{InertReason, Phase, Role, Snapshot};
-use super::steering::EventPort;
+use super::steering::{EventPort, OtherClusters};
 use super::waiting::Wait;
 use crate::Claim;
 
@@ -58,6 +58,7 @@ struct HandleState {
     /// Its command has not been seen to work, here or elsewhere.
     is_work_untried: AtomicBool,
     observed: Mutex<Observations>,
+    other_clusters: Mutex<OtherClusters>,
     /// Made for the first watcher: its queue is larger than all else that is kept for an election.
     events: OnceLock<broadcast::Sender<ElectionEvent>>,
     /// Gets every event, for the candidacy of this election.
@@ -72,6 +73,25 @@ impl ElectionHandle {
     #[must_use]
     pub fn candidate_info(&self) -> &CandidateInfo {
         &self.shared.candidate_info
+    }
+
+    /// Whether a leader is seen to renew, if only at a minority of the voters. That is all that a passive cluster sees
+    /// while its link to the active one is cut. It proves no leadership, so only metrics may use it.
+    #[must_use]
+    pub fn sees_renewals(&self, now: Moment) -> bool {
+        let idle_ns = now.boot_ns().saturating_sub(self.shared.stepped_boot_ns.load(Ordering::Relaxed));
+        Duration::from_nanos(idle_ns) < self.candidate_info().ttl
+            && self.observations().shows_renewals(self.list())
+    }
+
+    /// The candidates of other clusters, as the voters listed them last.
+    #[must_use]
+    pub fn other_clusters(&self) -> OtherClusters {
+        *self.shared.other_clusters.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn set_other_clusters(&self, count: OtherClusters) {
+        *self.shared.other_clusters.lock().unwrap_or_else(PoisonError::into_inner) = count;
     }
 
     /// The claim as of the last renewal. It may have lapsed.
@@ -242,6 +262,7 @@ impl ElectionHandle {
             failed_until_boot_ns: AtomicU64::new(0),
             failed_term: AtomicU64::new(0),
             is_work_untried: AtomicBool::new(false),
+            other_clusters: Mutex::default(),
             events: OnceLock::new(),
             steering: OnceLock::new(),
             moved: OnceLock::new(),

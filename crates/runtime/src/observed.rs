@@ -106,10 +106,16 @@ struct LastObservation {
     holder: Option<Ballot>,
     is_own: bool,
     is_released: bool,
+    version: u64,
+    /// How many polls have shown a new version with this holder.
+    changes: u8,
 }
 
+/// After its grant, an attempt changes a record at most twice (protocol.md §4, rules 4 and 5). Only a leader goes on.
+const MAX_CHANGES_BY_ATTEMPT: u8 = 2;
+
 impl Voter {
-    fn new(state: VoterState) -> Self {
+    fn new(state: VoterState, before: Option<LastObservation>) -> Self {
         let VoterState { view, is_own, clock_offset, version, node, error } = state;
         let shown = view.observation.map(|observation| LastObservation {
             standing: observation.standing,
@@ -117,6 +123,10 @@ impl Voter {
             holder: observation.seen.holder,
             is_own,
             is_released: observation.seen.released,
+            version: observation.seen.version,
+            changes: before.filter(|before| before.holder == observation.seen.holder).map_or(0, |before| {
+                before.changes.saturating_add((before.version != observation.seen.version).into())
+            }),
         });
         let is_reachable = view.reachable;
         let is_duplicate = view.same_server.is_some();
@@ -239,7 +249,7 @@ impl Observations {
 
     pub(super) fn set_voter(&mut self, voter: VoterIndex, state: VoterState) {
         if let Some(place) = self.voters.get_mut(voter) {
-            *place = Voter::new(state);
+            *place = Voter::new(state, place.shown);
         }
     }
 
@@ -278,6 +288,16 @@ impl Observations {
             })
         };
         self.voters_that(is_taken)
+    }
+
+    /// Whether another candidate renews a lease at voters that are a quorum together with those out of reach.
+    pub(super) fn shows_renewals(&self, list: VoterList) -> bool {
+        let is_renewed = |shown: &LastObservation| !shown.is_own && shown.changes > MAX_CHANGES_BY_ATTEMPT;
+        let holder =
+            |voter: &Voter| voter.shown.filter(is_renewed)?.holder.filter(|ballot| voter.holds(*ballot));
+        let may_lead =
+            |ballot| list.is_quorum(self.voters_that(|voter| !voter.is_reachable || voter.holds(ballot)));
+        list.is_quorum(self.voters_answering()) && self.voters.iter().filter_map(holder).any(may_lead)
     }
 
     /// The voters that can vote, whatever leases they hold.

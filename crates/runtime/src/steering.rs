@@ -7,6 +7,7 @@
 
 mod candidacy;
 mod change_log;
+mod cluster_mark;
 mod digest;
 mod handover;
 mod history;
@@ -44,6 +45,7 @@ use std::time::Duration;
 
 use quorate_proto::balance::MemberId;
 
+pub use self::cluster_mark::{AMBIGUOUS_CLUSTERS, ClusterMark, InCluster, OtherClusters};
 pub use self::history::{Tenure, gap_text};
 pub use self::history_query::{
     read as read_history, read_last_failure, read_settled as read_settled_history,

@@ -20,16 +20,18 @@ fn name(CandidateReport { identity, priority, unable, .. }: &CandidateReport) ->
     if more.is_empty() { identity.clone() } else { format!("{identity} ({})", more.join("; ")) }
 }
 
-/// A warning if the candidates are of several workloads or namespaces, and have not declared that.
+/// A warning if the candidates are of several workloads or namespaces, and have not declared that. The same
+/// goes for several clusters.
 pub(super) fn undeclared_sharing(candidates: &[CandidateReport]) -> Option<String> {
     let owners = CandidateReport::undeclared_owners(candidates);
-    (!owners.is_empty()).then(|| {
-        format!(
-            "{} compete for the same lease. Give each an election of its own, or declare that they share one \
+    if owners.is_empty() {
+        return CandidateReport::cluster_warning(candidates).map(str::to_owned);
+    }
+    Some(format!(
+        "{} compete for the same lease. Give each an election of its own, or declare that they share one \
              (docs/inject.md#share-an-election)",
-            some_of(&owners)
-        )
-    })
+        some_of(&owners)
+    ))
 }
 
 /// Shows each revision that has candidates, once, and then those whose pods are down after a trial.

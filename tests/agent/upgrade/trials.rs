@@ -12,7 +12,11 @@ const PROBE: &str =
 /// A pod that is named like its revision.
 fn pod(voters: &Voters, revision: &str, more: &[&str], command: &[&str]) -> Launch {
     let options = [&["--workload=shop/deployment/billing", "--revision", revision, PROBE], more].concat();
+    // With these variables, the present version adds a mark of its cluster to its note.
     Launch::exec(revision, voters.urls(), LONG_TTL, &options, command)
+        .environment("POD_NAME", revision)
+        .environment("POD_NAMESPACE", "shop")
+        .environment("KUBERNETES_SERVICE_HOST", "127.0.1.1")
 }
 
 fn good(voters: &Voters, revision: &str) -> Launch {

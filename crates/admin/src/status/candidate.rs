@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use quorate_runtime::steering::{CandidateStatus, RevisionStatus};
+use quorate_runtime::steering::{AMBIGUOUS_CLUSTERS, CandidateStatus, ClusterMark, RevisionStatus};
 use serde::Serialize;
 
 /// A candidate, as it describes itself.
@@ -23,9 +23,18 @@ pub struct CandidateReport {
     /// The revision of its work, if it has one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub revision: Option<RevisionStatus>,
+    #[serde(skip)]
+    cluster: Option<Box<ClusterMark>>,
 }
 
 impl CandidateReport {
+    /// A warning if these candidates seem to run in several clusters that rollouts cannot tell apart.
+    #[must_use]
+    pub fn cluster_warning(candidates: &[Self]) -> Option<&'static str> {
+        let marks = || candidates.iter().filter_map(|one| one.cluster.as_deref());
+        marks().any(|one| marks().any(|other| one.is_ambiguous(other))).then_some(AMBIGUOUS_CLUSTERS)
+    }
+
     /// The workloads or namespaces of these candidates, if there are several that have not declared that they share.
     #[must_use]
     pub fn undeclared_owners(candidates: &[Self]) -> Vec<&str> {
@@ -41,8 +50,8 @@ impl CandidateReport {
 impl From<CandidateStatus> for CandidateReport {
     fn from(candidate: CandidateStatus) -> Self {
         let revision = candidate.revision_status();
-        let CandidateStatus { identity, address, owner, priority, unable, .. } = candidate;
-        Self { identity, address, owner, priority, unable, revision }
+        let CandidateStatus { identity, address, owner, priority, unable, cluster, .. } = candidate;
+        Self { identity, address, owner, priority, unable, revision, cluster }
     }
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_config::{Config, Readiness, Watchdog};
-use quorate_runtime::steering::{Revision, TrialTimeout, WorkPolicy};
+use quorate_runtime::steering::{InCluster, Revision, TrialTimeout, WorkPolicy};
 use quorate_supervisor::gate::health::Check;
 use quorate_supervisor::gate::lifecycle::Lifecycle;
 use quorate_supervisor::gate::runner::{Acquire, Backoffs, CommandPlan, OnExit, OnLost, Roles};
@@ -149,6 +149,7 @@ impl ExecSettings {
             has_set: config.election_set.is_some() && self.limit == 1,
             needs_trial: config.readiness == Readiness::Leader,
             state_dir: self.state_dir.clone(),
+            in_cluster: config.pod.as_ref().map(|pod| InCluster { api_address: pod.api_address }),
         });
         let allowance = lifecycle.start_allowance() + TRIAL_MARGIN;
         WorkPolicy {

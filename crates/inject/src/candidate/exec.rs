@@ -7,6 +7,7 @@ use super::{PROGRAM, capabilities, command, once, options};
 use crate::fields::{self, Object, items};
 use crate::handlers::{self, Options};
 use crate::record::{self, Record};
+use crate::settings::Voters;
 use crate::{Report, health, other_containers, termination};
 
 /// The default of `--min-ready`.
@@ -99,6 +100,12 @@ fn supervision(
         let seconds = parts.spec["minReadySeconds"].as_u64().filter(|seconds| *seconds > MIN_READY_SECONDS);
         derived.extend(seconds.map(|seconds| ("--min-ready", format!("{seconds}s"))));
         report.change("the pods of a new revision are Ready only after its work has run (docs/rollouts.md)");
+        if may_need_cluster_name(parts) {
+            report.note(
+                "if it also runs in another cluster, give each its own --options '--cluster NAME'. Otherwise a rollout \
+                 in one may take the work from the other (docs/rollouts.md#several-clusters)",
+            );
+        }
     }
     termination::warn_of_changes(parts.pod, work, settings, report);
     if workload.is_job() {
@@ -126,4 +133,19 @@ fn probes(parts: &Parts, report: &mut Report) -> Result<Options, String> {
     }
     handlers::warn_of_replaced_probes(work, cause, report);
     Ok(derived)
+}
+
+/// Whether the cluster has no name, and another one could use the same voters. A release has the name in its values.
+fn may_need_cluster_name(Parts { work, settings, .. }: &Parts) -> bool {
+    let is_named = settings.has_option("--cluster")
+        || items(&work["env"]).iter().any(|own| fields::name(own) == "QUORATE_CLUSTER");
+    !is_named && matches!(&settings.voters, Voters::Own(urls) if !urls.iter().all(|url| is_service(url)))
+}
+
+/// Whether the first host of a voter's URL is a name that only its own cluster resolves.
+fn is_service(url: &str) -> bool {
+    let authority = url.split('/').nth(2).and_then(|authority| authority.rsplit('@').next());
+    let host = authority.and_then(|hosts| hosts.split([':', ',', '?']).next()).unwrap_or_default();
+    let labels: Vec<_> = host.trim_end_matches('.').split('.').collect();
+    !host.starts_with('[') && matches!(labels[..], [_] | [.., "svc"] | [.., "svc", "cluster", "local"])
 }

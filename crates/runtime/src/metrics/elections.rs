@@ -18,6 +18,8 @@ pub(super) struct ElectionSeries {
     size: Gauge,
     led: Gauge,
     able: Gauge,
+    able_elsewhere: Gauge,
+    unable_elsewhere: Gauge,
     leaderless: Gauge,
     leaderless_time: Gauge,
     /// With more elections than this, none has series of its own.
@@ -44,10 +46,14 @@ struct Named {
 impl ElectionSeries {
     pub(super) fn new(families: &Families, info: &CandidateInfo, max_named: usize) -> MetricResult<Self> {
         let gauge = |family: &GaugeVec| family.get_metric_with_label_values(&[&info.election]);
+        let elsewhere =
+            |state| families.other_clusters.get_metric_with_label_values(&[info.election.as_str(), state]);
         Ok(Self {
             size: gauge(&families.set_size)?,
             led: gauge(&families.set_led)?,
             able: gauge(&families.set_able)?,
+            able_elsewhere: elsewhere("able")?,
+            unable_elsewhere: elsewhere("unable")?,
             leaderless: gauge(&families.set_leaderless)?,
             leaderless_time: gauge(&families.set_leaderless_time)?,
             max_named,
@@ -77,7 +83,8 @@ impl ElectionSeries {
                 Named::remove(families, name);
             }
             let leader = handle.leader(now.at);
-            let is_missed = leader.is_none() && handle.pause().is_none() && !has_slot;
+            let is_led = leader.is_some() || handle.sees_renewals(now.at);
+            let is_missed = !is_led && handle.pause().is_none() && !has_slot;
             seen.leaderless_since = is_missed.then(|| seen.leaderless_since.unwrap_or(now.at));
             if let Some(since) = seen.leaderless_since {
                 leaderless += 1;
@@ -85,6 +92,7 @@ impl ElectionSeries {
             }
             if let Some(named) = &seen.named {
                 named.read(handle, leader.map(|leader| leader.term), now.at);
+                named.observed_leader.set(bool_value(is_led));
             }
             self.seen.insert(name.clone(), seen);
         }
@@ -94,6 +102,11 @@ impl ElectionSeries {
         self.size.set(count(elections.len()));
         self.led.set(count(led));
         self.able.set(count(elections.iter().filter(|handle| can_lead(handle, now.at)).count()));
+        // An agent may also have elections that only its own cluster takes part in.
+        let elsewhere = elections.iter().map(ElectionHandle::other_clusters);
+        let elsewhere = elsewhere.max_by_key(|count| (count.able, count.unable)).unwrap_or_default();
+        self.able_elsewhere.set(elsewhere.able.into());
+        self.unable_elsewhere.set(elsewhere.unable.into());
         self.leaderless.set(count(leaderless));
         self.leaderless_time.set(longest.as_secs_f64());
         Ok(())
@@ -136,7 +149,6 @@ impl Named {
             reason = "terms stay below 2^53, which a double carries exactly"
         )]
         self.term.set(term.map_or(0.0, |term| term as f64));
-        self.observed_leader.set(bool_value(term.is_some()));
     }
 }
 

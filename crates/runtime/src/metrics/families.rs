@@ -49,6 +49,7 @@ families! {
     observed_leader: GaugeVec = gauge("observed_leader", "1 while this candidate leads or sees a live leader anywhere, else 0", &[]);
     set_size: GaugeVec = gauge("set_size", "The number of elections that this candidate takes part in", &[]);
     set_led: GaugeVec = gauge("set_led", "The number of elections that this candidate leads", &[]);
+    other_clusters: GaugeVec = gauge("other_cluster_candidates", "The number of candidates that are known to run in other clusters, by whether they could lead", &["state"]);
     set_able: GaugeVec = gauge("set_able", "The number of elections that this candidate leads, or could take over now", &[]);
     set_leaderless: GaugeVec = gauge("set_leaderless", "The number of elections for which this candidate sees no live leader anywhere, except for paused ones", &[]);
     set_leaderless_time: GaugeVec = gauge("set_leaderless_seconds", "How long this candidate has seen no leader for the election that has lacked one for the longest time, counted from a scrape; 0 if each has one", &[]);

@@ -3,6 +3,7 @@
 //! It has no task and no timer. The scheduler calls it, and runs the futures that it returns. One read has these steps:
 //! `prepare_read`, `begin_read`, `on_quorum` and `end_read`.
 
+mod clusters;
 mod view;
 
 use std::collections::BTreeSet;
@@ -14,6 +15,7 @@ use quorate_proto::Moment;
 use quorate_redis::{Audience, Note};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
+use self::clusters::ClusterWatch;
 use self::view::VoterView;
 use super::change_log::ChangeLog;
 use super::known_requests::{KnownRequests, Topics};
@@ -50,6 +52,7 @@ pub(super) struct Steering {
     /// The switchover to request at the end of the present read.
     wanted_move: Option<Box<Move>>,
     view: VoterView,
+    clusters: ClusterWatch,
     pending_actions: PendingActions,
     /// The status of this candidate has changed since its last note.
     is_note_outdated: bool,
@@ -94,6 +97,7 @@ impl Steering {
             left_store: None,
             entries: SteeringEntries::default(),
             view: VoterView::default(),
+            clusters: ClusterWatch::default(),
             pending_actions: PendingActions::default(),
             is_note_outdated: false,
             called: None,
@@ -300,6 +304,7 @@ impl Steering {
         requests: &KnownRequests,
         now: Moment,
     ) -> Option<BoxFuture<'static, ()>> {
+        self.clusters.refresh(&mut self.local.candidate, &self.directory, now);
         self.refresh(requests, now);
         if let Some(left_store) = self.left_store.take() {
             let tombstone = left_store.announcement(Some(self.local.candidate.tombstone()), None);
@@ -372,6 +377,7 @@ impl Steering {
         }
         self.view.learn(now.at, read, index, &self.directory);
         self.view.end_read();
+        self.clusters.report(election, &self.local.candidate, &self.view.roster, &self.entries, now.at);
         // The list has shown a rival that has not understood the hint.
         self.pending_actions.calls |= self.called == Some(Audience::Election) && self.has_earlier_rival();
         self.view.log_refusal(read, index, election, log);

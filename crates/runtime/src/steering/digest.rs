@@ -8,8 +8,18 @@ pub(crate) struct Digest(u64);
 
 impl Digest {
     pub(crate) fn of(name: &str) -> Self {
+        Self::of_bytes(name.as_bytes())
+    }
+
+    /// 16 of its bits, for uses in which a collision does no harm.
+    pub(crate) fn short(self) -> u16 {
+        let [.., high, low] = self.0.to_be_bytes();
+        u16::from_be_bytes([high, low])
+    }
+
+    pub(crate) fn of_bytes(bytes: &[u8]) -> Self {
         let mix = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
-        let hash = name.bytes().fold(0xcbf2_9ce4_8422_2325, mix);
+        let hash = bytes.iter().copied().fold(0xcbf2_9ce4_8422_2325, mix);
         Self((hash ^ (hash >> 48)) & ((1 << 48) - 1))
     }
 }

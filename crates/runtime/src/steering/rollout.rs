@@ -31,6 +31,7 @@ pub use self::timeouts::TrialTimeout;
 use self::timeouts::seconds_rounded_up;
 pub use self::trials::MAX_TRIALS;
 use self::trials::Trials;
+use super::cluster_mark::InCluster;
 use super::operator_requests::SwitchoverCause;
 use super::roster::CandidateStatus;
 use super::work_note::OwnWork;
@@ -72,6 +73,8 @@ pub struct Revision {
     pub has_set: bool,
     /// Where proofs and verdicts outlive this process.
     pub state_dir: Option<PathBuf>,
+    /// `None` outside Kubernetes.
+    pub in_cluster: Option<InCluster>,
 }
 
 /// An election that another candidate leads, or nobody.

@@ -9,6 +9,7 @@ use quorate_proto::{Moment, Term};
 use quorate_redis::{MAX_NOTES, Note};
 use serde::{Deserialize, Serialize};
 
+use super::cluster_mark::ClusterMark;
 use super::local_candidate::{HANDING_OVER, member};
 use super::rollout::{RevisionNote, RevisionStatus};
 use super::work_note::{Listing, WorkNote};
@@ -33,6 +34,10 @@ pub struct CandidateStatus {
     /// Its workload or namespace, unless it shares the election with others on purpose.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owner: Option<String>,
+    /// What tells its cluster from others. `None`: it knows nothing, or is of version 0.2.0 or earlier.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "crate::steering::unknown::as_missing")]
+    pub cluster: Option<Box<ClusterMark>>,
     /// A candidate with a higher priority leads if it is able to.
     #[serde(default)]
     pub priority: u16,
@@ -99,12 +104,13 @@ impl CandidateStatus {
 
     /// The note with this status. What matters least is left out until it fits.
     pub(super) fn note(&self, lasts: Duration) -> Note {
-        let shorten: [fn(&mut Self); 7] = [
+        let shorten: [fn(&mut Self); 8] = [
             |status| status.owner = None,
             |status| status.revision.iter_mut().for_each(|note| note.keep_reports(1)),
             |status| status.address = None,
             |status| status.revision.iter_mut().for_each(RevisionNote::shorten),
             |status| status.revision.iter_mut().for_each(|note| note.keep_reports(0)),
+            |status| status.cluster = None,
             |status| status.work = None,
             |status| status.revision = None,
         ];

@@ -3,6 +3,7 @@
 use super::Revision;
 use super::ledger::Ledger;
 use super::revision::{RevisionNote, RevisionStanding};
+use crate::steering::cluster_mark::ClusterMark;
 use crate::steering::digest::Digest;
 use crate::steering::roster::CandidateStatus;
 use crate::steering::work_note::WorkNote;
@@ -14,6 +15,8 @@ pub(super) struct PodOwner {
     pub(super) workload: Digest,
     pub(super) revision: Digest,
     cluster: Option<String>,
+    /// As of the last step. It is not a part of `workload`, which must match that of earlier versions.
+    pub(super) cluster_mark: Option<Box<ClusterMark>>,
     namespace: Option<String>,
     /// What the names of the workload's pods begin with.
     pod_prefix: String,
@@ -32,6 +35,7 @@ impl PodOwner {
             workload: Digest::of(&format!("{cluster}\n{}", revision.workload)),
             revision: Digest::of(&revision.name),
             cluster: info.cluster.clone(),
+            cluster_mark: None,
             namespace: info.namespace.clone(),
             pod_prefix: name.chars().chain(['-']).take(MAX_POD_PREFIX).collect(),
             needs_trial: revision.needs_trial,
@@ -39,9 +43,19 @@ impl PodOwner {
         }
     }
 
+    fn is_in_other_cluster(&self, candidate: &CandidateStatus) -> bool {
+        self.cluster_mark
+            .as_ref()
+            .zip(candidate.cluster.as_ref())
+            .is_some_and(|(ours, theirs)| ours.differs_from(theirs))
+    }
+
     /// The candidate's revision, if it is one of this workload.
     pub(super) fn revision_of<'a>(&self, candidate: &'a CandidateStatus) -> Option<&'a RevisionNote> {
-        candidate.revision.as_ref().filter(|note| note.workload == self.workload)
+        candidate
+            .revision
+            .as_ref()
+            .filter(|note| note.workload == self.workload && !self.is_in_other_cluster(candidate))
     }
 
     /// The candidate's revision, if it may be [the last old pod](super::last_pod): no other has that revision.

@@ -200,6 +200,7 @@ impl Trials {
     }
 
     pub(super) fn step(&mut self, facts: &Facts<'_>) -> Option<Move> {
+        self.pod_owner.cluster_mark.clone_from(&facts.me.cluster);
         let before = self.record();
         self.learn(facts);
         self.record_own_work(facts);

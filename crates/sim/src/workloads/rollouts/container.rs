@@ -88,6 +88,7 @@ impl Template {
                 needs_trial: self.is_only_leader_ready,
                 has_set: false,
                 state_dir: Some(self.name.as_str().into()),
+                in_cluster: None,
             }),
             has_readiness: !matches!(self.behavior, Behavior::CrashesAfter(_)),
             trial_timeout: TrialTimeout::Guessed(TRIAL_TIMEOUT),

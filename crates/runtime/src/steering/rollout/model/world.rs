@@ -274,6 +274,7 @@ impl World {
             has_set: false,
             needs_trial: self.strategy == Strategy::LeaderOnly,
             state_dir: None,
+            in_cluster: None,
         };
         let policy = WorkPolicy {
             revision: Some(revision),

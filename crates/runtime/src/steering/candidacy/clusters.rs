@@ -1,0 +1,53 @@
+//! Keeps a candidate's mark of its cluster current, and reports the candidates of other clusters. It asks no voter.
+
+use quorate_proto::Moment;
+
+use crate::directory::Directory;
+use crate::steering::cluster_mark::{AMBIGUOUS_CLUSTERS, ClusterMark, OtherClusters};
+use crate::steering::interval;
+use crate::steering::placement::SteeringEntries;
+use crate::steering::roster::{CandidateStatus, Roster};
+
+#[derive(Default)]
+pub(super) struct ClusterWatch {
+    last_read: Option<Moment>,
+    has_warned: bool,
+}
+
+impl ClusterWatch {
+    /// Reads the mark once per interval: a pod may outlive a whole rotation of its cluster's credentials.
+    pub(super) fn refresh(&mut self, me: &mut CandidateStatus, directory: &Directory, now: Moment) {
+        let info = directory.candidate_info();
+        if self.last_read.is_none_or(|last| now.observer_elapsed(last) >= interval(info.ttl)) {
+            let pod = directory.work_policy().and_then(|policy| policy.revision.as_ref()?.in_cluster);
+            me.cluster = ClusterMark::read(info.cluster.as_deref(), pod);
+            self.last_read = Some(now);
+        }
+    }
+
+    /// Counts the candidates of other clusters for the metrics, and warns once if clusters cannot be told apart.
+    pub(super) fn report(
+        &mut self,
+        election: &str,
+        me: &CandidateStatus,
+        roster: &Roster,
+        entries: &SteeringEntries,
+        now: Moment,
+    ) {
+        let mut count = OtherClusters::default();
+        for other in roster.present(now).filter(|one| one.id != me.id) {
+            let Some((ours, theirs)) = me.cluster.as_ref().zip(other.cluster.as_ref()) else { continue };
+            if ours.differs_from(theirs) {
+                let has_failed = other.revision_status().is_some_and(|revision| revision.has_failed());
+                if other.is_able_soon() && !has_failed {
+                    count.able += 1;
+                } else {
+                    count.unable += 1;
+                }
+            } else if ours.is_ambiguous(theirs) && !std::mem::replace(&mut self.has_warned, true) {
+                tracing::warn!(%election, other = other.identity, "{AMBIGUOUS_CLUSTERS}");
+            }
+        }
+        entries.iter().for_each(|entry| entry.handle.set_other_clusters(count));
+    }
+}
