@@ -170,6 +170,14 @@ groups:
       - alert: QuorateLeaseChurn
         expr: |-
           quorate:lease_churn{job="quorate"} >= 4
+          unless on (namespace, election)
+          (
+              max_over_time(quorate_other_cluster_candidates{job="quorate"}[15m]) > 0
+            and on (namespace, election)
+              quantile_over_time(0.5, quorate_set_leaderless{job="quorate"}[15m]) == 0
+            unless on (namespace, election)
+              max_over_time(quorate_set_led{job="quorate"}[15m]) > 0
+          )
         labels:
           job: quorate
           severity: warning
@@ -332,6 +340,11 @@ groups:
                 quorate_set_leaderless{job="quorate"} == 0 and quorate_set_size{job="quorate"} > 0 and quorate_paused{job="quorate"} == 0
               )
             ) < 2
+            unless on (namespace, election) (
+              min_over_time(quorate_other_cluster_candidates{job="quorate",state="able"}[2m]) > 0
+                and ignoring (state)
+              min_over_time(quorate_set_able{job="quorate"}[2m]) > 0
+            )
             or
             (
                 min_over_time((
@@ -350,6 +363,11 @@ groups:
               and
                 count by (namespace, election) (quorate_is_leader{job="quorate"} offset 5m)
             )
+            unless on (namespace, election) (
+              min_over_time(quorate_other_cluster_candidates{job="quorate",state="able"}[2m]) > 0
+                and ignoring (state)
+              min_over_time(quorate_set_able{job="quorate"}[2m]) > 0
+            )
           )
           and
           max_over_time((sum_over_time((
@@ -362,6 +380,28 @@ groups:
         annotations:
           "description": "At most one candidate of {{ $labels.namespace }}/{{ $labels.election }} is running and able to lead. If the leader ends, nobody may take over."
           "summary": "There is no standby."
+      - alert: QuorateNoStandbyCluster
+        expr: |-
+          (
+              min_over_time(max by (namespace, election) (quorate_other_cluster_candidates{job="quorate",state="able"})[2m:15s])
+            or
+              max by (namespace, election) (last_over_time(quorate_other_cluster_candidates{job="quorate",state="able"}[6m]))
+          ) == 0
+          and on (namespace, election)
+          max_over_time(quorate_set_able{job="quorate"}[6m]) > 0
+          and on (namespace, election)
+          (
+              max_over_time(count_over_time((max by (namespace, election) (quorate_other_cluster_candidates{job="quorate"}) > 0)[5m:1m])[1h:1m]) >= 5
+            or
+              last_over_time(ALERTS{alertname="QuorateNoStandbyCluster"}[1h])
+          )
+        for: 10m
+        labels:
+          job: quorate
+          severity: warning
+        annotations:
+          "description": "No candidate of {{ $labels.namespace }}/{{ $labels.election }} in another cluster is able to lead. If this cluster fails, the work stops."
+          "summary": "No other cluster can take over."
       - alert: QuorateCandidateInert
         expr: |-
           max by (namespace, pod, election, reason) (quorate_inert{job="quorate"}) == 1
@@ -603,6 +643,14 @@ groups:
       - alert: QuorateLeaseChurn
         expr: |-
           quorate:lease_churn{job="quorate-sets"} >= 4
+          unless on (namespace, election)
+          (
+              max_over_time(quorate_other_cluster_candidates{job="quorate-sets"}[15m]) > 0
+            and on (namespace, election)
+              quantile_over_time(0.5, quorate_set_leaderless{job="quorate-sets"}[15m]) == 0
+            unless on (namespace, election)
+              max_over_time(quorate_set_led{job="quorate-sets"}[15m]) > 0
+          )
         labels:
           job: quorate-sets
           severity: warning
@@ -685,6 +733,11 @@ groups:
                 quorate_set_leaderless{job="quorate-sets"} == 0 and quorate_set_size{job="quorate-sets"} > 0 and quorate_paused{job="quorate-sets"} == 0
               )
             ) < 2
+            unless on (namespace, election) (
+              min_over_time(quorate_other_cluster_candidates{job="quorate-sets",state="able"}[2m]) > 0
+                and ignoring (state)
+              min_over_time(quorate_set_able{job="quorate-sets"}[2m]) > 0
+            )
             or
             (
                 min_over_time((
@@ -703,6 +756,11 @@ groups:
               and
                 count by (namespace, election) (quorate_set_size{job="quorate-sets"} offset 5m)
             )
+            unless on (namespace, election) (
+              min_over_time(quorate_other_cluster_candidates{job="quorate-sets",state="able"}[2m]) > 0
+                and ignoring (state)
+              min_over_time(quorate_set_able{job="quorate-sets"}[2m]) > 0
+            )
           )
           and
           max_over_time((sum_over_time((
@@ -715,6 +773,28 @@ groups:
         annotations:
           "description": "At most one candidate of {{ $labels.namespace }}/{{ $labels.election }} is running and able to lead. If the leader ends, nobody may take over."
           "summary": "There is no standby."
+      - alert: QuorateNoStandbyCluster
+        expr: |-
+          (
+              min_over_time(max by (namespace, election) (quorate_other_cluster_candidates{job="quorate-sets",state="able"})[2m:15s])
+            or
+              max by (namespace, election) (last_over_time(quorate_other_cluster_candidates{job="quorate-sets",state="able"}[6m]))
+          ) == 0
+          and on (namespace, election)
+          max_over_time(quorate_set_able{job="quorate-sets"}[6m]) > 0
+          and on (namespace, election)
+          (
+              max_over_time(count_over_time((max by (namespace, election) (quorate_other_cluster_candidates{job="quorate-sets"}) > 0)[5m:1m])[1h:1m]) >= 5
+            or
+              last_over_time(ALERTS{alertname="QuorateNoStandbyCluster"}[1h])
+          )
+        for: 10m
+        labels:
+          job: quorate-sets
+          severity: warning
+        annotations:
+          "description": "No candidate of {{ $labels.namespace }}/{{ $labels.election }} in another cluster is able to lead. If this cluster fails, the work stops."
+          "summary": "No other cluster can take over."
       - alert: QuorateCandidateInert
         expr: |-
           max by (namespace, pod, election, reason) (quorate_inert{job="quorate-sets"}) == 1

@@ -72,6 +72,13 @@ fn promtool_runs_the_cases_of_a_set() {
     assert_tested_by("alerts-several.yaml", &spec(&SEVERAL));
 }
 
+#[test]
+fn promtool_runs_the_cases_of_one_prometheus_per_cluster() {
+    for more in [&[][..], &SEVERAL] {
+        assert_tested_by("alerts-clusters.yaml", &spec(more));
+    }
+}
+
 pub const INJECTED: [&str; 4] = ["--set", "replicas=0,prometheusRule.injected=auto", "--namespace", "n"];
 
 #[test]

@@ -305,6 +305,21 @@ tests:
               summary: There is no standby.
               description: At most one candidate of n/l is running and able to lead. If the leader ends, nobody may take over.
 
+  - name: the other cluster is gone
+    interval: 1m
+    input_series:
+      - {series: 'quorate_other_cluster_candidates{namespace="n",election="l",pod="a",state="able"}', values: '2x5 0x12'}
+      - {series: 'quorate_set_able{namespace="n",election="l",pod="a"}', values: '1x18'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: QuorateNoStandbyCluster}
+      - eval_time: 17m
+        alertname: QuorateNoStandbyCluster
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: n, election: l}
+            exp_annotations:
+              summary: No other cluster can take over.
+              description: No candidate of n/l in another cluster is able to lead. If this cluster fails, the work stops.
+
   # Where the number of replicas is unknown, as for the sidecar, the alert first expects a standby for five minutes.
   - name: standbys that run, but cannot lead
     interval: 1m

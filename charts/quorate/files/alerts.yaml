@@ -153,7 +153,17 @@
   summary: A leader was suspended past the end of its lease.
   description: A leader of {{ $labels.namespace }}/{{ $labels.election }} was suspended or starved of CPU past the end of its lease. Work that does not check terms may have overlapped with that of the next leader.
 - alert: LeaseChurn
-  expr: quorate:lease_churn{$scope} >= $threshold
+  # A passive cluster sees the terms of the active one, but not the rollouts that excuse them. So it leaves the alert to that one.
+  expr: |
+    quorate:lease_churn{$scope} >= $threshold
+    unless on (namespace, election)
+    (
+        max_over_time(quorate_other_cluster_candidates{$scope}[$window]) > 0
+      and on (namespace, election)
+        quantile_over_time(0.5, quorate_set_leaderless{$scope}[$window]) == 0
+      unless on (namespace, election)
+        max_over_time(quorate_set_led{$scope}[$window]) > 0
+    )
   threshold: 4
   window: 15m
   severity: warning
@@ -407,6 +417,9 @@
     (
       $able
     ) < 2
+    unless on (namespace, election) (
+      $hasPartner
+    )
     or
     (
         min_over_time((
@@ -415,7 +428,15 @@
       and
         count by (namespace, election) ($perPod{$scope} offset 5m)
     )
+    unless on (namespace, election) (
+      $hasPartner
+    )
   parts:
+    # One able candidate here and one in another cluster are a leader and a standby.
+    hasPartner: |
+      min_over_time(quorate_other_cluster_candidates{$scope,state="able"}[2m]) > 0
+        and ignoring (state)
+      min_over_time(quorate_set_able{$scope}[2m]) > 0
     # The candidates that could lead. Version 0.2.0 lacks quorate_set_able, and shows some of its causes in the other series. If
     # no candidate is able, the result is 0 while a leader is seen elsewhere. Without a leader, another alert fires.
     able: |
@@ -440,6 +461,28 @@
     )[5m:1m]))[6h:1m]) >= 5
   summary: There is no standby.
   description: At most one candidate of {{ $labels.namespace }}/{{ $labels.election }} is running and able to lead. If the leader ends, nobody may take over.
+- alert: NoStandbyCluster
+  # Another cluster is expected once it was seen for five minutes: a rollout that renames a cluster looks like two for a while.
+  # From then on the alert is its own memory, which outlasts all pods. Candidates that reach no quorum know nothing of the others.
+  # Neither a restart here, nor a candidate there that never stays for two minutes, resets the alert.
+  expr: |
+    (
+        min_over_time(max by (namespace, election) (quorate_other_cluster_candidates{$scope,state="able"})[2m:15s])
+      or
+        max by (namespace, election) (last_over_time(quorate_other_cluster_candidates{$scope,state="able"}[6m]))
+    ) == 0
+    and on (namespace, election)
+    max_over_time(quorate_set_able{$scope}[6m]) > 0
+    and on (namespace, election)
+    (
+        max_over_time(count_over_time((max by (namespace, election) (quorate_other_cluster_candidates{$scope}) > 0)[5m:1m])[1h:1m]) >= 5
+      or
+        last_over_time(ALERTS{alertname="QuorateNoStandbyCluster"}[1h])
+    )
+  for: 10m
+  severity: warning
+  summary: No other cluster can take over.
+  description: No candidate of {{ $labels.namespace }}/{{ $labels.election }} in another cluster is able to lead. If this cluster fails, the work stops.
 - alert: CandidateInert
   expr: max by (namespace, pod, election, reason) (quorate_inert{$scope}) == 1
   for: 5m

@@ -1,0 +1,102 @@
+# Tests of the alerts of an election or a set called `l`, if each cluster has its own Prometheus; promtool runs them.
+rule_files: [rules.yaml]
+evaluation_interval: 1m
+tests:
+  - name: a passive cluster with one candidate is quiet, until nobody leads
+    interval: 1m
+    input_series:
+      - {series: 'quorate_is_leader{namespace="n",election="l",pod="a"}', values: '0x20'}
+      - {series: 'quorate_set_size{namespace="n",election="l",pod="a"}', values: '1x20'}
+      - {series: 'quorate_set_able{namespace="n",election="l",pod="a"}', values: '1x20'}
+      - {series: 'quorate_other_cluster_candidates{namespace="n",election="l",pod="a",state="able"}', values: '1x20'}
+      - {series: 'quorate_observed_leader{namespace="n",election="l",pod="a"}', values: '1x15 0x4'}
+      - {series: 'quorate_set_leaderless_seconds{namespace="n",election="l",pod="a"}', values: '0x15 60+60x4'}
+    promql_expr_test:
+      - expr: 'group by (alertname, namespace) (count_over_time(ALERTS{alertstate="firing",alertname!="QuorateMetricsAbsent"}[1h]))'
+        eval_time: 15m
+        exp_samples: []
+      - expr: 'group by (alertname, namespace) (count_over_time(ALERTS{alertstate="firing",alertname!="QuorateMetricsAbsent"}[1h]))'
+        eval_time: 19m
+        exp_samples:
+          - {labels: '{alertname="QuorateNoLeader",namespace="n"}', value: 1}
+
+  - name: the warning outlasts every window and the replacement of the only pod, and ends when the other cluster is back
+    interval: 1m
+    input_series:
+      - {series: 'quorate_other_cluster_candidates{namespace="n",election="l",pod="a",state="able"}', values: '2x9 0x69 stale'}
+      - {series: 'quorate_set_able{namespace="n",election="l",pod="a"}', values: '1x79 stale'}
+      - {series: 'quorate_other_cluster_candidates{namespace="n",election="l",pod="b",state="able"}', values: '_x83 0x6 1x4'}
+      - {series: 'quorate_set_able{namespace="n",election="l",pod="b"}', values: '_x83 1x11'}
+    promql_expr_test:
+      - expr: 'group by (alertname, namespace) (ALERTS{alertstate="firing",alertname!="QuorateMetricsAbsent"})'
+        eval_time: 19m
+        exp_samples: []
+      - expr: 'group by (alertname, namespace) (ALERTS{alertstate="firing",alertname!="QuorateMetricsAbsent"})'
+        eval_time: 21m
+        exp_samples:
+          - {labels: '{alertname="QuorateNoStandbyCluster",namespace="n"}', value: 1}
+      - expr: 'group by (alertname, namespace) (ALERTS{alertstate="firing",alertname!="QuorateMetricsAbsent"})'
+        eval_time: 82m
+        exp_samples:
+          - {labels: '{alertname="QuorateNoStandbyCluster",namespace="n"}', value: 1}
+      - expr: 'group by (alertname, namespace) (ALERTS{alertstate="firing",alertname!="QuorateMetricsAbsent"})'
+        eval_time: 84m
+        exp_samples:
+          - {labels: '{alertname="QuorateNoStandbyCluster",namespace="n"}', value: 1}
+      - expr: 'group by (alertname, namespace) (ALERTS{alertstate="firing",alertname!="QuorateMetricsAbsent"})'
+        eval_time: 89m
+        exp_samples:
+          - {labels: '{alertname="QuorateNoStandbyCluster",namespace="n"}', value: 1}
+      - expr: 'group by (alertname, namespace) (ALERTS{alertstate="firing",alertname!="QuorateMetricsAbsent"})'
+        eval_time: 93m
+        exp_samples: []
+
+  - name: only a cluster that was there, and stays away or unable, is missed
+    interval: 1m
+    input_series:
+      - {series: 'quorate_other_cluster_candidates{namespace="alone",election="l",pod="a",state="able"}', values: '0x30'}
+      - {series: 'quorate_set_able{namespace="alone",election="l",pod="a"}', values: '1x30'}
+      - {series: 'quorate_other_cluster_candidates{namespace="renamed",election="l",pod="a",state="able"}', values: '0 1 1 1 0x26'}
+      - {series: 'quorate_set_able{namespace="renamed",election="l",pod="a"}', values: '1x30'}
+      - {series: 'quorate_other_cluster_candidates{namespace="restarted",election="l",pod="a",state="able"}', values: '1x9 0x4 1x15'}
+      - {series: 'quorate_set_able{namespace="restarted",election="l",pod="a"}', values: '1x30'}
+      - {series: 'quorate_other_cluster_candidates{namespace="cut-off",election="l",pod="a",state="able"}', values: '1x9 0x20'}
+      - {series: 'quorate_set_able{namespace="cut-off",election="l",pod="a"}', values: '1x9 0x20'}
+      - {series: 'quorate_other_cluster_candidates{namespace="crash-loop",election="l",pod="a",state="able"}', values: '1x9 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1'}
+      - {series: 'quorate_set_able{namespace="crash-loop",election="l",pod="a"}', values: '1x30'}
+      - {series: 'quorate_other_cluster_candidates{namespace="never-able",election="l",pod="a",state="able"}', values: '0x30'}
+      - {series: 'quorate_set_able{namespace="never-able",election="l",pod="a"}', values: '1x30'}
+      - {series: 'quorate_other_cluster_candidates{namespace="never-able",election="l",pod="a",state="unable"}', values: '2x30'}
+    promql_expr_test:
+      - expr: 'group by (alertname, namespace) (count_over_time(ALERTS{alertstate="firing",alertname!="QuorateMetricsAbsent"}[1h]))'
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="QuorateNoStandbyCluster",namespace="crash-loop"}', value: 1}
+          - {labels: '{alertname="QuorateNoStandbyCluster",namespace="never-able"}', value: 1}
+
+  - name: changes of the leader are left to the cluster that leads
+    interval: 1m
+    input_series:
+      - {series: 'quorate:lease_churn{namespace="passive",election="l"}', values: '0x4 5x5'}
+      - {series: 'quorate_other_cluster_candidates{namespace="passive",election="l",pod="a",state="able"}', values: '2x10'}
+      - {series: 'quorate_set_led{namespace="passive",election="l",pod="a"}', values: '0x10'}
+      - {series: 'quorate_set_leaderless{namespace="passive",election="l",pod="a"}', values: '0x5 1 0x3'}
+      - {series: 'quorate:lease_churn{namespace="takes-turns",election="l"}', values: '0x4 5x5'}
+      - {series: 'quorate_other_cluster_candidates{namespace="takes-turns",election="l",pod="a",state="able"}', values: '2x10'}
+      - {series: 'quorate_set_led{namespace="takes-turns",election="l",pod="a"}', values: '0 1 0x8'}
+      - {series: 'quorate_set_leaderless{namespace="takes-turns",election="l",pod="a"}', values: '0x10'}
+      - {series: 'quorate:lease_churn{namespace="alone",election="l"}', values: '0x4 5x5'}
+      - {series: 'quorate_other_cluster_candidates{namespace="alone",election="l",pod="a",state="able"}', values: '0x10'}
+      - {series: 'quorate_set_led{namespace="alone",election="l",pod="a"}', values: '0x10'}
+      - {series: 'quorate_set_leaderless{namespace="alone",election="l",pod="a"}', values: '0x10'}
+      - {series: 'quorate:lease_churn{namespace="leaderless",election="l"}', values: '0x4 5x5'}
+      - {series: 'quorate_other_cluster_candidates{namespace="leaderless",election="l",pod="a",state="able"}', values: '2x10'}
+      - {series: 'quorate_set_led{namespace="leaderless",election="l",pod="a"}', values: '0x10'}
+      - {series: 'quorate_set_leaderless{namespace="leaderless",election="l",pod="a"}', values: '0 1x9'}
+    promql_expr_test:
+      - expr: 'group by (alertname, namespace) (count_over_time(ALERTS{alertstate="firing",alertname="QuorateLeaseChurn"}[1h]))'
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="QuorateLeaseChurn",namespace="takes-turns"}', value: 1}
+          - {labels: '{alertname="QuorateLeaseChurn",namespace="alone"}', value: 1}
+          - {labels: '{alertname="QuorateLeaseChurn",namespace="leaderless"}', value: 1}
