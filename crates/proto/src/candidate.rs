@@ -230,15 +230,20 @@ impl Candidate {
     /// What is known about one voter. Only `handle` changes this.
     #[must_use]
     pub fn voter(&self, voter: VoterIndex) -> VoterView {
-        let acknowledged = self.leader().and_then(|leader| leader.lease().acknowledged_at(voter));
         let tracked = &self.voters[voter];
         VoterView {
             reachable: tracked.polls.is_reachable(),
             observation: tracked.observation().copied(),
-            held_until: acknowledged.map(|sent| sent.plus(self.voters.settings().validity())),
+            held_until: self.held_until(voter),
             same_server: tracked.same_server(),
             round_trip: tracked.polls.last_round_trip(),
         }
+    }
+
+    /// Until when this leader can rely on the voter.
+    #[must_use]
+    pub fn held_until(&self, voter: VoterIndex) -> Option<Moment> {
+        Some(self.leader()?.lease().acknowledged_at(voter)?.plus(self.voters.settings().validity()))
     }
 
     /// The voters whose usual round trip is not known to be longer than `limit`.
@@ -260,6 +265,21 @@ impl Candidate {
     pub fn settled_until(&self) -> Option<Moment> {
         let is_settled = |voter| self.shares_poll(voter).is_some() && !self.voters[voter].clock.ran_ahead();
         self.list().asked().iter().all(is_settled).then(|| self.wake.next_but_round())?
+    }
+
+    /// Replaces the round of polls that is due at `now` by what other elections have `known` of each voter, if all polls
+    /// [can be shared](Self::shares_poll). It saves a step for each. [`Event::Wake`] has to follow.
+    pub fn share_round(&mut self, now: Moment, known: impl Fn(VoterIndex) -> Option<KnownVoter>) {
+        if !self.engine.is_round_due(&self.voters, now) {
+            return;
+        }
+        for voter in self.list().asked().iter() {
+            let same_memory =
+                known(voter).filter(|known| self.shares_poll(voter) == Some(known.memory.instance));
+            let Some(KnownVoter { reading, .. }) = same_memory else { return };
+            self.voters[voter].clock.record(reading.time_us, reading.sent, reading.received);
+        }
+        self.engine.skip_round(&self.voters, now);
     }
 
     /// The ballot that a quorum of voters shows as their live holder, with its term and one voter that stores the

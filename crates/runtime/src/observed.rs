@@ -253,6 +253,12 @@ impl Observations {
         }
     }
 
+    pub(super) fn set_held_until(&mut self, voter: VoterIndex, until: Option<Moment>) {
+        if let Some(voter) = self.voters.get_mut(voter) {
+            voter.held_until = until;
+        }
+    }
+
     fn voters_that(&self, is_wanted: impl Fn(&Voter) -> bool) -> VoterSet {
         (0..self.voters.len()).filter(|&voter| is_wanted(&self.voters[voter])).collect()
     }

@@ -136,6 +136,13 @@ impl VoterHealth {
         self.voters.get(voter)?.warnings.hidden_sentinels.as_deref()
     }
 
+    pub(super) fn has_error(&self, voter: VoterIndex) -> bool {
+        self.voters
+            .get(voter)
+            .and_then(|entry| entry.errors.as_ref())
+            .is_some_and(|errors| errors.ongoing.is_some())
+    }
+
     pub(super) fn who(&self, voter: VoterIndex) -> Option<&str> {
         self.voters.get(voter)?.who.as_deref()
     }

@@ -68,6 +68,15 @@ impl Engine {
         }
     }
 
+    pub(super) fn is_round_due(&self, voters: &Voters, now: Moment) -> bool {
+        self.poller.next_round(voters, self.state.role()).is_at_or_before(now)
+    }
+
+    /// See [`super::Candidate::share_round`].
+    pub(super) fn skip_round(&mut self, voters: &Voters, now: Moment) {
+        self.poller.skip_round(voters, now);
+    }
+
     /// See [`super::Candidate::promise`].
     pub(super) fn promise(
         &mut self,
@@ -150,7 +159,7 @@ impl Engine {
         if self.helps_to_rejoin(cx) {
             rejoin::wakes(cx.voters, &mut wake);
         }
-        wake.finish_with_round(self.poller.next_round());
+        wake.finish_with_round(self.poller.next_round(cx.voters, self.state.role()));
         wake
     }
 
@@ -167,6 +176,8 @@ impl Engine {
     ) -> bool {
         let Some(request) = &cx.outbox.take_pending(id) else { return false };
         let response = if response.is_plausible() { response } else { &VoterResponse::Silent };
+        let only_renews = matches!(response, VoterResponse::Confirmed { .. })
+            && self.state.leader().is_some_and(|leader| leader.only_renews(cx.voters));
         if let VoterResponse::Granted { term, .. } | VoterResponse::Confirmed { term } = response {
             cx.voters.record_acknowledgement(request.voter, *term, received.leader_elapsed(request.sent));
         }
@@ -177,6 +188,7 @@ impl Engine {
             (RequestKind::Grant(_) | RequestKind::Confirm(_) | RequestKind::Adopt(_), _) => {
                 let progress = self.state.on_ballot_response(cx, request, received, response);
                 self.on_progress(cx, progress);
+                return !only_renews;
             }
             (RequestKind::Join, VoterResponse::Joined | VoterResponse::Refused(_)) => {
                 cx.voters[request.voter].record_join_answered(received);
@@ -240,7 +252,9 @@ impl Engine {
         let matters_to_leader = self.state.leader_mut().is_some_and(|leader| leader.on_observed(cx, poll));
         // An attempt may wait for a poll that was sent after a notification, whatever it shows.
         let matters_to_attempt = self.state.role() == Role::Electing;
-        is_news || matters_to_leader || matters_to_attempt || cx.voters.any_lacks_floor()
+        let moves_round =
+            polling::quiet_until(cx.voters, self.state.role()).is_some_and(|until| now.is_before(until));
+        is_news || matters_to_leader || matters_to_attempt || moves_round || cx.voters.any_lacks_floor()
     }
 
     /// Rule C2: a voter has done nothing, because it has a later version. That is not a loss: a leader keeps its term.

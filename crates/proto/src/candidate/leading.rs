@@ -83,6 +83,17 @@ impl Leader {
         self.lease.counts(voter) && !self.renewals.is_unconfirmed(voter)
     }
 
+    /// Whether no rule waits for a confirm, and the end of validity that it moves is no reason to wake.
+    pub(super) fn only_renews(&self, voters: &Voters) -> bool {
+        self.verifications.is_empty()
+            && self.renewals.next().is_before(self.lease.until())
+            && voters
+                .list()
+                .asked()
+                .iter()
+                .all(|voter| self.holds_firmly(voter) && voters[voter].polls.due().is_none())
+    }
+
     /// Checked before each event: the validity must not be over, and the clocks must not have diverged.
     pub(super) fn check_time(&self, now: Now) -> Result<(), EndReason> {
         if !now.at.is_before(self.lease.until()) {

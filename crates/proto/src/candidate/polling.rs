@@ -3,7 +3,7 @@
 use super::context::Context;
 use super::requests::RequestKind;
 use super::state::Role;
-use super::voters::Voters;
+use super::voters::{VoterTracker, Voters};
 use super::{inert, marks};
 use crate::event::VoterIndex;
 use crate::record::{LeaseKey, Operation};
@@ -15,6 +15,8 @@ use crate::time::Moment;
 const SPREAD_ROUND_TRIPS: u32 = 1;
 /// A notified release puts the poll off by this many round trips: a grant mostly makes it unnecessary.
 const NOTIFIED_ROUND_TRIPS: u32 = 4;
+/// A renewal that is late by this part of the polling interval is still seen by the poll that waits for it.
+const LATE_RENEWAL_OF_INTERVAL: u32 = 10;
 
 /// The instants at which several voters are polled together.
 #[derive(Debug, Default)]
@@ -29,7 +31,7 @@ impl Poller {
     /// Observes every voter about every L/20.
     pub(super) fn poll_round(&mut self, cx: &mut Context<'_>, role: Role) {
         let now = cx.now();
-        if !self.next_round.is_at_or_before(now) {
+        if !self.next_round(cx.voters, role).is_at_or_before(now) {
             return;
         }
         let timing = *cx.timing();
@@ -54,6 +56,11 @@ impl Poller {
     /// takes many short locks still notices and helps voters that lost their data.
     pub(super) fn skip_first_round(&mut self, voters: &Voters, now: Moment) {
         self.next_round = voters.timing().tick(now, voters.timing().observe_interval / 2);
+    }
+
+    /// Leaves out the round that is due.
+    pub(super) fn skip_round(&mut self, voters: &Voters, now: Moment) {
+        self.next_round = voters.timing().tick(now, voters.timing().observe_interval);
     }
 
     /// Polls a voter that has notified a release. `released` is what a grant may rely on before that poll.
@@ -88,8 +95,8 @@ impl Poller {
         }
     }
 
-    pub(super) fn next_round(&self) -> Moment {
-        self.next_round
+    pub(super) fn next_round(&self, voters: &Voters, role: Role) -> Moment {
+        quiet_until(voters, role).map_or(self.next_round, |until| until.latest(self.next_round))
     }
 
     /// Polls one voter after a random part of a round trip. Voters that become free together are polled together: it is
@@ -108,6 +115,32 @@ impl Poller {
         }
         cx.voters[voter].polls.schedule(due);
     }
+}
+
+/// For a standby of thousands of elections whose leader holds all voters: the polling instant after its next renewal. An
+/// earlier poll would show the same record. Other standbys poll anyway, to see a renewal out of turn as soon.
+pub(super) fn quiet_until(voters: &Voters, role: Role) -> Option<Moment> {
+    let timing = voters.timing();
+    if role != Role::Standby || timing.standby_interval <= timing.observe_interval {
+        return None;
+    }
+    let longest =
+        Some(timing.longest_standby_interval()).filter(|&longest| longest > timing.standby_interval)?;
+    let asked = voters.list().asked();
+    let holder = voters[asked.iter().next()?].observation()?.seen.holder?;
+    let after_renewal = |tracked: &VoterTracker| {
+        let shown = &tracked.record().filter(|watch| watch.is_held_by(holder))?.observation;
+        let LeaseKey::Holders { left } = shown.key else { return None };
+        let polled = tracked.polls.responded().filter(|_| tracked.is_usable() && !tracked.lacks_floor())?;
+        let to_renewal = timing.renew_interval.checked_sub(shown.ttl?.saturating_sub(left))?;
+        // `tick` rounds to the nearest instant.
+        let margin = timing.observe_interval / 2 + timing.observe_interval / LATE_RENEWAL_OF_INTERVAL;
+        Some(timing.tick(polled, (to_renewal + margin).min(longest)))
+    };
+    asked
+        .iter()
+        .map(|voter| after_renewal(&voters[voter]))
+        .reduce(|one, other| Some(one?.earliest(other?)))?
 }
 
 /// Sends the polls that were scheduled for now.

@@ -287,3 +287,45 @@ fn a_record_that_was_left_at_one_voter_is_not_a_crash_while_another_voter_is_ren
     let wait_estimate = lab.participants[1].candidate.as_ref().unwrap().wait_estimate(lab.moment(1)).unwrap();
     assert_eq!((wait_estimate.held_at, wait_estimate.is_overdue), (Some(2), false));
 }
+
+/// Participant 1 begins to stand by, `offset` later, as one of so many elections.
+fn standby_of(elections: usize, offset: Duration) -> Lab {
+    let mut lab = Lab::with_leader(3, 2, Mutation::none());
+    lab.pass(10 * TTL + offset);
+    let timing = Timing { phase: offset, ..lab.settings().timing.of_many(elections) };
+    lab.start_with(1, CandidateSettings { timing, ..lab.settings() });
+    lab.pass(TTL);
+    lab
+}
+
+fn polls_within_a_ttl(lab: &mut Lab) -> usize {
+    let since = lab.now();
+    lab.pass(TTL);
+    lab.count_asked(since, |participant, voter, op| {
+        (participant, voter) == (1, 0) && matches!(op, Operation::Observe { .. })
+    })
+}
+
+#[test]
+fn a_standby_of_many_elections_polls_once_for_each_renewal_and_succeeds_a_crashed_leader_in_time() {
+    for offset in (0..40).map(|step| TTL / 190 * step) {
+        let [(of_few, usual), (of_many, took)] = [1000, 2000].map(|elections| {
+            let mut lab = standby_of(elections, offset);
+            let polls = polls_within_a_ttl(&mut lab);
+            lab.crash(0);
+            (polls, lab.pass_until(2 * TTL, |lab| lab.leads(1)))
+        });
+        assert!(of_few >= 20 && of_many <= 7, "{offset:?}: {of_few} and {of_many} polls");
+        assert!(took <= usual + TTL / 10, "{offset:?}: {took:?}, and usually {usual:?}");
+    }
+}
+
+#[test]
+fn a_standby_of_many_elections_skips_no_polls_while_a_voter_is_not_renewed_or_silent() {
+    for cut_off in [0, 1] {
+        let mut lab = standby_of(2000, Duration::ZERO);
+        lab.cut(cut_off, [2], Link::Cut);
+        lab.pass(TTL / 2);
+        assert!(polls_within_a_ttl(&mut lab) >= 10);
+    }
+}

@@ -47,7 +47,12 @@ impl<W: Work> Driver<W> {
                 self.verify();
             }
             WakeReason::Resign(resignation) => self.on_resignation(resignation),
-            WakeReason::Alarm | WakeReason::Permitted => self.turn_at(now, Event::Wake),
+            WakeReason::Alarm | WakeReason::Permitted => {
+                if self.rest.is_asleep() {
+                    self.core.share_round(now.at, |voter| self.in_flight.known(voter));
+                }
+                self.turn_at(now, Event::Wake);
+            }
         }
     }
 
@@ -69,6 +74,10 @@ impl<W: Work> Driver<W> {
         }
         let who = completed.reply.details.as_ref().map(|details| details.who.as_str());
         let is_same_holder = who == self.reporter.voters.who(sent.voter);
+        let only_renews = self.rest.is_asleep()
+            && matches!(response, VoterResponse::Confirmed { .. })
+            && !self.reporter.voters.has_error(sent.voter)
+            && self.quorum_log.has_logged_quorum();
         let renewed = self.reporter.record_response(now, completed, self.in_flight.warnings(sent.voter));
         self.attempts.record_response(completed);
         if let Some(releasing) = &mut self.releasing {
@@ -79,6 +88,9 @@ impl<W: Work> Driver<W> {
         }
         // With a new reading of the clocks: the program's subscriber may have blocked on a log line above.
         self.turn(event);
+        if only_renews && self.leadership.is_leading() {
+            return self.reporter.handle.set_held_until(sent.voter, self.core.held_until(sent.voter));
+        }
         // Before the holder shows: a job on another thread gives up at that, and says when to try again.
         if !(is_same_holder && self.waits.is_for_holder()) {
             self.waits.publish(now.at, &self.core, &self.reporter);

@@ -67,6 +67,10 @@ impl Rest {
         matches!(self.state, State::Lookout(_))
     }
 
+    pub(super) fn is_asleep(&self) -> bool {
+        matches!(self.state, State::Asleep(..))
+    }
+
     pub(super) fn record_renewal(&mut self) {
         if matches!(self.state, State::Unsettled) {
             self.state = State::Alert;
@@ -94,7 +98,7 @@ impl Rest {
             self.state =
                 State::Asleep(Box::pin(self.lookouts.duty(interval).acquire_owned()), WakeFilter::default());
         }
-        matches!(self.state, State::Asleep(..))
+        self.is_asleep()
     }
 
     /// Returns when the lookout wakes this candidate, or there is none. Dropping the future loses nothing.

@@ -19,6 +19,11 @@ pub(super) struct QuorumLog {
 }
 
 impl QuorumLog {
+    /// Whether its last word is that a quorum responds.
+    pub(super) fn has_logged_quorum(&self) -> bool {
+        self.logged == Some(true)
+    }
+
     /// Reports whether a quorum of the `asked` voters responds, if that is news.
     pub(super) fn report(&mut self, now: Now, is_quorate: bool, asked: VoterSet, reporter: &Reporter) {
         if !self.is_due(now.at, is_quorate, reporter.voters.is_complete(asked)) {

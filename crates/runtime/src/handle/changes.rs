@@ -137,6 +137,11 @@ impl ElectionHandle {
         is_quorate
     }
 
+    /// The part of [`Self::set_voter`] that a renewal changes.
+    pub(crate) fn set_held_until(&self, voter: VoterIndex, until: Option<Moment>) {
+        self.observations().set_held_until(voter, until);
+    }
+
     /// Stores which other candidate leads, according to the voters.
     pub(crate) fn observe(&self, now: Now, observed: Option<ObservedLeader>) -> LeaderChange {
         let mut observations = self.observations();

@@ -38,3 +38,19 @@ fn all_step_down_if_their_clock_has_stood_also_after_the_lookout_has_ended() {
         });
     }
 }
+
+#[test]
+fn a_sleeper_does_not_take_the_drift_of_a_minute_for_a_clock_that_has_stood() {
+    run_program_on_old_voters(async |process| {
+        let mut locks = settled_locks(&process).await;
+        for seconds in 1..=60 {
+            for voter in 0..3 {
+                Fault::VoterClockStep(voter, seconds * 50_000).inject(&process.world, 10 * TTL);
+            }
+            sleep(SECOND).await;
+        }
+        locks.remove(0).release().await;
+        sleep(TTL).await;
+        assert!(locks.iter().all(Lock::holds));
+    });
+}

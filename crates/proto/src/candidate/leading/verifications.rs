@@ -15,6 +15,10 @@ const MAX_WAITING: usize = 16;
 pub(super) struct Verifications(Vec<(u64, Moment)>);
 
 impl Verifications {
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     pub(super) fn begin(&mut self, cx: &mut Context<'_>, lease: &OwnLease, request: u64) {
         if self.0.len() >= MAX_WAITING {
             return cx.report(Action::Verified { request, term: None });
