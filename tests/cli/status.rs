@@ -339,6 +339,10 @@ async fn a_member_that_could_not_stand_in_for_another_voter_is_not_back() {
     set_age("700000");
     assert_eq!(wait(), Some(0));
 
+    // On a busy machine, the commands above outlast the lease.
+    for index in 0..2 {
+        trio.send_request(index, Operation::Confirm { ballot: Ballot(1), term: 101, ttl: TTL }).await;
+    }
     trio.send_request(2, Operation::Release { ballot: Ballot(1) }).await;
     let seen = trio.propose(2).await.seen;
     trio.send_request(2, quorate_testkit::grant(2, GrantTerm::Proposed(102), seen)).await;
