@@ -112,10 +112,13 @@ fn each_cluster_reports_whether_the_other_could_lead() {
     let west = Launch::new("west", urls, STEADY).environment("QUORATE_CLUSTER", "west").start();
     counts_elsewhere(&leader, 1, 0);
     counts_elsewhere(&west, 2, 0);
-    links[1..].iter().for_each(Forwarder::cut);
-    counts_elsewhere(&leader, 0, 1);
-    links.iter().for_each(Forwarder::heal);
-    counts_elsewhere(&leader, 1, 0);
+    // With two voters, it may need the one that is lost together with east.
+    for reached in [1, 2] {
+        links[reached..].iter().for_each(Forwarder::cut);
+        counts_elsewhere(&leader, 0, 1);
+        links.iter().for_each(Forwarder::heal);
+        counts_elsewhere(&leader, 1, 0);
+    }
     said(&mut tolerant_quorate(&["pause", "--election=orders", "--for=10m"], &stage.voters));
     throughout(STEADY, || counts_elsewhere(&leader, 1, 0));
     west.end();

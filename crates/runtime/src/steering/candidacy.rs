@@ -304,7 +304,7 @@ impl Steering {
         requests: &KnownRequests,
         now: Moment,
     ) -> Option<BoxFuture<'static, ()>> {
-        self.clusters.refresh(&mut self.local.candidate, &self.directory, now);
+        self.clusters.refresh(&mut self.local.candidate, &self.directory, &self.entries, now);
         self.refresh(requests, now);
         if let Some(left_store) = self.left_store.take() {
             let tombstone = left_store.announcement(Some(self.local.candidate.tombstone()), None);

@@ -35,6 +35,9 @@ pub struct ClusterMark {
     signing_key: Option<Digest>,
     #[serde(rename = "api", skip_serializing_if = "Option::is_none")]
     api_address: Option<u16>,
+    /// It reaches no more than a quorum of voters. Only set next to another cluster, so that other notes stay the same.
+    #[serde(rename = "bare", skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_bare_quorum: bool,
 }
 
 /// A pod of Kubernetes, which may have the files of a service account.

@@ -12,16 +12,26 @@ use crate::steering::roster::{CandidateStatus, Roster};
 pub(super) struct ClusterWatch {
     last_read: Option<Moment>,
     has_warned: bool,
+    sees_other_cluster: bool,
 }
 
 impl ClusterWatch {
     /// Reads the mark once per interval: a pod may outlive a whole rotation of its cluster's credentials.
-    pub(super) fn refresh(&mut self, me: &mut CandidateStatus, directory: &Directory, now: Moment) {
+    pub(super) fn refresh(
+        &mut self,
+        me: &mut CandidateStatus,
+        directory: &Directory,
+        entries: &SteeringEntries,
+        now: Moment,
+    ) {
         let info = directory.candidate_info();
         if self.last_read.is_none_or(|last| now.observer_elapsed(last) >= interval(info.ttl)) {
             let pod = directory.work_policy().and_then(|policy| policy.revision.as_ref()?.in_cluster);
             me.cluster = ClusterMark::read(info.cluster.as_deref(), pod);
             self.last_read = Some(now);
+        }
+        if let Some(mark) = &mut me.cluster {
+            mark.has_bare_quorum = self.sees_other_cluster && !has_spare_voter(entries);
         }
     }
 
@@ -39,7 +49,9 @@ impl ClusterWatch {
             let Some((ours, theirs)) = me.cluster.as_ref().zip(other.cluster.as_ref()) else { continue };
             if ours.differs_from(theirs) {
                 let has_failed = other.revision_status().is_some_and(|revision| revision.has_failed());
-                if other.is_able_soon() && !has_failed {
+                // Its quorum may rest on this cluster's voter. If both lack a voter, the alert about that fires here, too.
+                let may_need_us = theirs.has_bare_quorum && has_spare_voter(entries);
+                if other.is_able_soon() && !has_failed && !may_need_us {
                     count.able += 1;
                 } else {
                     count.unable += 1;
@@ -48,6 +60,14 @@ impl ClusterWatch {
                 tracing::warn!(%election, other = other.identity, "{AMBIGUOUS_CLUSTERS}");
             }
         }
+        self.sees_other_cluster = count.able + count.unable > 0;
         entries.iter().for_each(|entry| entry.handle.set_other_clusters(count));
     }
+}
+
+fn has_spare_voter(entries: &SteeringEntries) -> bool {
+    entries.iter().any(|entry| {
+        let (responding, _) = entry.handle.voters_responding();
+        responding > entry.handle.candidate_info().quorum()
+    })
 }
