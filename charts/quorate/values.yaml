@@ -210,7 +210,7 @@ bundledVoters:
   enabled: auto
   ## @param bundledVoters.replicas 3 or 5
   replicas: 3
-  ## @param bundledVoters.only Run only the entry of `voters` with this name, while the others run elsewhere (`docs/two-clusters.md`). It takes its password from `auth`, for the user `quorate`
+  ## @param bundledVoters.only Run only the entry of `voters` with this name, while the others run elsewhere (`docs/two-clusters.md`). It takes its password from `auth`, for the user `quorate`. The CA in `tls` must sign only voters, because its scripts check no host name
   only: ""
   ## @param bundledVoters.tlsSecret A Secret with `tls.crt` and `tls.key` of that voter, if its URL begins with `rediss://`. The server reads it when it starts
   tlsSecret: ""

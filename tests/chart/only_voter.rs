@@ -136,6 +136,29 @@ fn the_notes_name_its_service_and_warn_of_what_it_lacks() {
     }
 }
 
+const WITHOUT_VOTER: &str =
+    "bundledVoters.only=,bundledVoters.tlsSecret=,bundledVoters.service.type=ClusterIP";
+
+#[test]
+fn the_notes_ask_for_a_name_if_another_cluster_could_use_the_voters() {
+    let services = "voters[0].url=rediss://a,voters[1].url=rediss://b.redis.svc,voters[2].url=rediss://c.redis.svc.cluster.local";
+    for (set, asks) in [("cluster=", true), ("cluster=east", false), (&format!("cluster=,{services}"), false)]
+    {
+        assert_eq!(notes(&format!("{WITHOUT_VOTER},{set}")).contains("#several-clusters"), asks, "{set}");
+    }
+}
+
+#[test]
+fn candidates_of_another_release_may_reach_its_pod() {
+    let all = east(WITHOUT_VOTER);
+    let egress = object(&all, "NetworkPolicy", "release-quorate")["spec"]["egress"].as_array().unwrap();
+    let rule = egress.iter().find(|rule| rule["ports"][0]["port"] == 6379).unwrap();
+    let voter = object(&east(""), "StatefulSet", "-voter")["spec"]["template"]["metadata"].clone();
+    for (label, value) in rule["to"][0]["podSelector"]["matchLabels"].as_object().unwrap() {
+        assert!(voter["labels"][label] == *value && !label.ends_with("instance"), "{label}");
+    }
+}
+
 #[test]
 fn a_change_of_voters_does_not_restart_it_even_if_it_retires() {
     let former = [(0, "east"), (1, "west"), (2, "third")].map(|(index, name)| {
@@ -176,6 +199,10 @@ fn values_with_which_it_could_not_vote_are_refused() {
         ("auth.existingSecret=", "name its Secret in auth.existingSecret"),
         ("auth.username=", "set auth.username=quorate"),
         ("voters[0].url=redis://east.test", "begin its URL with rediss://"),
+        (
+            "voters[0].url=redis://east.test,bundledVoters.tlsSecret=,bundledVoters.service.loadBalancerSourceRanges=null",
+            "plain text from any address",
+        ),
         ("voters[0].url=rediss://east.test/2", "without a database"),
         ("voters[0].url=unix:///run/voter", "as a single server"),
         ("voters[0].url=rediss://quorate:sesame@east.test", "not a place for secrets"),

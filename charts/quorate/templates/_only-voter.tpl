@@ -99,5 +99,16 @@ tls: {secretName: {{ quote $.Values.tls.existingSecret }}}
 {{- fail (printf "quorate: the URL of voter %s asks for TLS: name a Secret with its tls.crt and tls.key in bundledVoters.tlsSecret" $voter.name) -}}
 {{- else if and $bundled.tlsSecret (not (include "quorate.isTlsUrl" $voter.url)) -}}
 {{- fail (printf "quorate: with bundledVoters.tlsSecret, voter %s speaks only TLS: begin its URL with rediss://" $voter.name) -}}
+{{- else if and (eq (toString ($bundled.service).type) "LoadBalancer") (not $bundled.tlsSecret) (not $bundled.service.loadBalancerSourceRanges) -}}
+{{- fail (printf "quorate: voter %s would take its password in plain text from any address: set bundledVoters.tlsSecret, or name your private networks in bundledVoters.service.loadBalancerSourceRanges" $voter.name) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Not empty if the cluster has no name, and another one could use the same voters, because one is no Service of this cluster. */}}
+{{- define "quorate.mayNeedClusterName" -}}
+{{- if not (or .Values.cluster .Values.bundledVoters.only) -}}
+{{- range .Values.voters -}}
+{{- if not (regexMatch `^$|^([^.\[]+|\S+\.svc(\.cluster\.local)?\.?):` (include "quorate.hosts" .url)) }}true{{ end -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}

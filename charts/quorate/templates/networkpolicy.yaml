@@ -54,6 +54,15 @@ spec:
         - podSelector:
             matchLabels: {{- include "quorate.voter" . | nindent 14 }}
     {{- end }}
+    {{- if and .Values.cluster (include "quorate.hasOwnVoters" .) (not .Values.bundledVoters.only) }}
+    # Another release may run this cluster's voter. A policy sees the port of the Pod behind its Service.
+    - ports:
+        - {port: 6379, protocol: TCP}
+      to:
+        - namespaceSelector: {}
+          podSelector:
+            matchLabels: {app.kubernetes.io/name: quorate, app.kubernetes.io/component: voter}
+    {{- end }}
     {{- if include "quorate.hasToken" . }}
     # The API server, which no policy can name.
     - ports:
