@@ -48,7 +48,9 @@ fn the_whole_drill_never_has_two_at_work() {
 
     install_candidates_with_a_service(&sites);
     await_endpoints(&sites, [1, 0]);
+    await_standbys_elsewhere(&sites.billing[0], 2);
     lose_east(&sites, &ledger);
+    await_standbys_elsewhere(&sites.billing[1], 0);
     await_endpoints(&sites, [0, 1]);
     ledger.moves("failback", TO_EAST, || sites.network.repair());
     assert_operator_moves(&sites.billing[1], &sites.billing[0]);
@@ -109,6 +111,17 @@ fn lose_east(sites: &Sites, ledger: &Journal) {
     ledger.moves("active cluster cut off", TO_WEST, || sites.network.cut_east_off());
     assert_operator_moves(east, west);
     ledger.assert_one_at_a_time();
+}
+
+/// The alert `QuorateNoStandbyCluster` reads this series.
+fn await_standbys_elsewhere(billing: &Space, count: u8) {
+    until_old_pods_are_gone(billing, "app=ledger");
+    eventually(&format!("{count} pods of the other cluster can lead"), TEST_TIMEOUT, || {
+        let metrics = billing.said(&["exec", "deploy/ledger", "--", "curl", "-s", "127.0.0.1:9797/metrics"]);
+        let mut series = metrics.lines().filter(|line| line.starts_with("quorate_other_cluster_candidates"));
+        let able = series.find(|line| line.contains(r#"state="able""#));
+        able.and_then(|line| line.rsplit(' ').next()?.parse().ok()) == Some(f64::from(count))
+    });
 }
 
 fn assert_one_voter_is_missing(sites: &Sites) {
