@@ -104,7 +104,7 @@ tls: {secretName: {{ quote $.Values.tls.existingSecret }}}
 {{- end -}}
 {{- end -}}
 
-{{/* Not empty if the cluster has no name, and another one could use the same voters, because one is no Service of this cluster. */}}
+{{/* Not empty if the cluster has no name, and another one could use the same voters, because one is not a Service of this cluster. */}}
 {{- define "quorate.mayNeedClusterName" -}}
 {{- if not (or .Values.cluster .Values.bundledVoters.only) -}}
 {{- range .Values.voters -}}
