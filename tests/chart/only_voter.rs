@@ -190,6 +190,7 @@ fn reused_values_of_an_earlier_chart_give_it_the_same_service() {
 fn values_with_which_it_could_not_vote_are_refused() {
     let cases = [
         ("bundledVoters.only=East", "no entry of that name"),
+        ("bundledVoters.only=west", "is the address of voter east"),
         ("bundledVoters.only=", "name it in bundledVoters.only"),
         ("bundledVoters.enabled=false", "set bundledVoters.enabled=true"),
         ("bundledVoters.formerReplicas=3", "a release of its own"),

@@ -81,7 +81,7 @@ tls: {secretName: {{ quote $.Values.tls.existingSecret }}}
 {{- $voter := include "quorate.onlyVoter" . | fromYaml -}}
 {{- if not $bundled.only -}}
 {{- if or $bundled.tlsSecret (ne (default "ClusterIP" ($bundled.service).type) "ClusterIP") -}}
-{{- fail "quorate: bundledVoters.tlsSecret and bundledVoters.service are for one voter of a list: name it in bundledVoters.only, or remove them" -}}
+{{- fail "quorate: bundledVoters.tlsSecret and bundledVoters.service are for one voter of a list: name it in bundledVoters.only, or remove them (docs/two-clusters.md)" -}}
 {{- end -}}
 {{- else if not $voter -}}
 {{- fail (printf "quorate: bundledVoters.only is %s, and voters has no entry of that name: list the voters of all places there, including this one" $bundled.only) -}}
@@ -96,11 +96,18 @@ tls: {secretName: {{ quote $.Values.tls.existingSecret }}}
 {{- else if ne (toString $voter.auth.username) "quorate" -}}
 {{- fail (printf "quorate: voter %s admits only the user quorate: set auth.username=quorate" $voter.name) -}}
 {{- else if and (include "quorate.isTlsUrl" $voter.url) (not $bundled.tlsSecret) -}}
-{{- fail (printf "quorate: the URL of voter %s asks for TLS: name a Secret with its tls.crt and tls.key in bundledVoters.tlsSecret" $voter.name) -}}
+{{- fail (printf "quorate: the URL of voter %s asks for TLS: name a Secret with its tls.crt and tls.key in bundledVoters.tlsSecret. If it is a server of your own, remove bundledVoters.only" $voter.name) -}}
 {{- else if and $bundled.tlsSecret (not (include "quorate.isTlsUrl" $voter.url)) -}}
 {{- fail (printf "quorate: with bundledVoters.tlsSecret, voter %s speaks only TLS: begin its URL with rediss://" $voter.name) -}}
 {{- else if and (eq (toString ($bundled.service).type) "LoadBalancer") (not $bundled.tlsSecret) (not $bundled.service.loadBalancerSourceRanges) -}}
 {{- fail (printf "quorate: voter %s would take its password in plain text from any address: set bundledVoters.tlsSecret, or name your private networks in bundledVoters.service.loadBalancerSourceRanges" $voter.name) -}}
+{{- else if ($bundled.service).loadBalancerIP -}}
+{{- $prefix := print $bundled.service.loadBalancerIP ":" -}}
+{{- range .Values.voters -}}
+{{- if and (hasPrefix $prefix (include "quorate.hosts" .url)) (not (hasPrefix $prefix $voter.address)) -}}
+{{- fail (printf "quorate: bundledVoters.service.loadBalancerIP is the address of voter %s, but bundledVoters.only is %s: correct one of them" .name $voter.name) -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 

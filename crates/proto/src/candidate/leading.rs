@@ -83,7 +83,7 @@ impl Leader {
         self.lease.counts(voter) && !self.renewals.is_unconfirmed(voter)
     }
 
-    /// Whether no rule waits for a confirm, and the end of validity that it moves is no reason to wake.
+    /// Whether no rule waits for a confirm, and the end of validity that it moves is not a reason to wake.
     pub(super) fn only_renews(&self, voters: &Voters) -> bool {
         self.verifications.is_empty()
             && self.renewals.next().is_before(self.lease.until())
