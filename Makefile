@@ -323,7 +323,7 @@ lint: ## formatting, clippy, both feature sets, documentation, scripts, words, a
 	RUSTDOCFLAGS='-D warnings' cargo doc $(EVERYTHING) --no-deps --quiet
 	cargo clippy --locked --lib --no-default-features -- -D warnings
 	shellcheck scripts/*.sh scripts/cluster/*.sh bench/*.sh proof/spin/*.sh charts/quorate/files/*.sh deploy/debian/* .ci/run
-	luacheck --quiet crates/redis/src
+	luacheck --quiet crates/library/redis/src
 	.tools/actionlint/bin/actionlint
 	scripts/check-tree.sh
 	scripts/check-words.py

@@ -22,7 +22,8 @@ refuse 'left for later: do it, or file it' \
     '\b(tod[o]!|unimplemente[d]!|db[g]!)|\b(TO[D]O|FIXM[E]|XX[X])\b|#\[ignor[e]\]' '*.rs' '*.go' '*.sh' '*.toml' '*.md' Makefile .ci
 refuse 'a check that cannot fail' '\|\| *true\b' '*.sh' Makefile .ci
 refuse 'the simulation would not control this: take it from quorate_host' \
-    'tokio::(task::)?spawn\(|getrandom::|RandomState::new' crates/{redis,runtime,library,leases,admin}/src ':!*/tests/*'
+    'tokio::(task::)?spawn\(|getrandom::|RandomState::new' \
+    crates/library/{redis,runtime,steering,api}/src crates/program/{leases,admin}/src ':!*/tests/*'
 
 # `make` alone teaches; a target that it does not name is one that nobody finds.
 help=$(make --no-print-directory help)

@@ -71,8 +71,8 @@
 //! later, and Linux. Without default features it also compiles for macOS, where it has not been run.
 
 #[cfg(feature = "metrics")]
-pub use quorate_library::Metrics;
-pub use quorate_library::{
+pub use quorate_api::Metrics;
+pub use quorate_api::{
     Assignment, Balance, Election, ElectionBuilder, Elections, ElectionsBuilder, Error, Event, EventKind,
     Events, Leadership, Lock, LockBuilder, Locks, LocksBuilder, NotAcquired, Onlooker, Voters, VotersBuilder,
 };

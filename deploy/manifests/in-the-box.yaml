@@ -254,7 +254,7 @@ data:
     # No message has any part of a password.
     set -eu
     
-    # Sets $password to what candidates read from this key of the Secret (crates/host/src/files.rs): the text without a byte-order mark and without
+    # Sets $password to what candidates read from this key of the Secret (crates/library/host/src/files.rs): the text without a byte-order mark and without
     # one line end. It is empty if the key is empty or missing. Fails, with the reason in $problem, if the key holds no usable password.
     read_password() { # key
         password=
@@ -316,7 +316,7 @@ data:
         printf 'user probe on %s ~%s:memory ~%s:*:record resetchannels +scan +hget +hmget +info +ping\n' \
             "$present" "$KEY_PREFIX" "$KEY_PREFIX"
     } >"$acl"
-    # INFO shows the name of this empty file, and so candidates know which voters share a node (crates/redis/src/location.rs).
+    # INFO shows the name of this empty file, and so candidates know which voters share a node (crates/library/redis/src/location.rs).
     configuration=/dev/null
     if [ -n "${NODE_NAME-}" ]; then
         # The name of a file has at most 255 bytes.

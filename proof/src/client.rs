@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_model::{Caller, ModelReply, Server, VoterModel};
+use quorate_fakes::{Caller, ModelReply, Server, VoterModel};
 
 use quorate_proto::{
     Action, Candidate, CandidateSettings, Event, Instance, KnownVoter, ListStage, Moment, Now, Term,

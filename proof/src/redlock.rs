@@ -7,7 +7,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use quorate_model::Server;
+use quorate_fakes::Server;
 use quorate_proto::{
     Action, Ballot, Cooldown, EndReason, Event, GrantTerm, Instance, Moment, Now, Operation, Randomness,
     RecordVersion, Refusal, RequestId, ServerLife, Timing, VoterRequest, VoterResponse, nanos, whole_ms,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_model::Server;
+use quorate_fakes::Server;
 use quorate_proto::{Ballot, Instance, Randomness, ServerLife};
 
 use crate::client::VoterStore;

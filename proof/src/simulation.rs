@@ -36,7 +36,7 @@ mod witnessed;
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use quorate_model::VoterModel;
+use quorate_fakes::VoterModel;
 use quorate_proto::{
     Event, Moment, Operation, ReleasedRecord, RequestId, Term, VoterRequest, VoterResponse, observer_wait,
 };

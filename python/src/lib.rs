@@ -59,12 +59,12 @@ mod native {
 
     // The package checks these ranges itself, because a Python integer may not fit into the Rust type.
     #[pymodule_export]
-    const PRIORITY: (u16, u16) = (*quorate_settings::PRIORITY.start(), *quorate_settings::PRIORITY.end());
+    const PRIORITY: (u16, u16) = (*quorate_validation::PRIORITY.start(), *quorate_validation::PRIORITY.end());
     #[pymodule_export]
-    const WEIGHT: (u16, u16) = (*quorate_settings::WEIGHT.start(), *quorate_settings::WEIGHT.end());
+    const WEIGHT: (u16, u16) = (*quorate_validation::WEIGHT.start(), *quorate_validation::WEIGHT.end());
     #[pymodule_export]
     const LOCK_LIMIT: (usize, usize) =
-        (*quorate_settings::LOCK_LIMIT.start(), *quorate_settings::LOCK_LIMIT.end());
+        (*quorate_validation::LOCK_LIMIT.start(), *quorate_validation::LOCK_LIMIT.end());
 
     #[pymodule_init]
     fn init() {

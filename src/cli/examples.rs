@@ -117,7 +117,7 @@ fn the_crontab_of_the_documentation_can_be_pasted() {
 /// Scripts select findings by topic.
 #[test]
 fn every_topic_of_check_has_a_row_in_the_documentation() {
-    let source = include_str!("../../crates/admin/src/check/finding.rs");
+    let source = include_str!("../../crates/program/admin/src/check/finding.rs");
     let (_, topics) = source.split_once("enum Topic {").unwrap_or_default();
     let variants = topics.lines().map(str::trim).take_while(|line| *line != "}");
     let topics: BTreeSet<String> = variants

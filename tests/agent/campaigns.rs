@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use quorate::{Election, ElectionBuilder};
-use quorate_local::LocalServer;
+use quorate_local_redis::LocalServer;
 use quorate_testkit::candidate::{Voters, eventually, voter_timeout};
 use quorate_testkit::process;
 use serde_json::Value;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::time::Duration;
 
-use quorate_local::LocalServer;
+use quorate_local_redis::LocalServer;
 
 use quorate_testkit::candidate::{Launch, Voters, boot, count, eventually, lines, since};
 use quorate_testkit::manual::Shown;

@@ -4,7 +4,7 @@ use std::process::Output;
 use std::time::Duration;
 
 use quorate::{Election, Voters};
-use quorate_local::LocalServer;
+use quorate_local_redis::LocalServer;
 use quorate_testkit::candidate::{Agent, Launch, Voters as Servers, eventually, voter_timeout};
 use quorate_testkit::process;
 use serde_json::{Value, json};

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use quorate_local::{LocalServer, RestartData};
+use quorate_local_redis::{LocalServer, RestartData};
 use quorate_proto::observer_wait;
 use quorate_testkit::candidate::{
     Agent, Launch, Voters, boot, eventually, field, is_held, leader_and_standby, lines,

@@ -41,8 +41,9 @@ fn routes(folder: &Path) -> Vec<String> {
 #[test]
 #[ignore = "needs Python packages"]
 fn the_document_describes_every_route_and_response_and_no_other() {
-    let routes =
-        ["crates/agent/src", "crates/leases/src"].map(|folder| routes(&package().join(folder))).concat();
+    let routes = ["crates/program/agent/src", "crates/program/leases/src"]
+        .map(|folder| routes(&package().join(folder)))
+        .concat();
     let recorder = Recorder::default();
     let voters = Voters::experienced(3, TTL);
     thread::scope(|scope| {

@@ -13,7 +13,7 @@ mod table;
 use std::process::Command;
 use std::time::Duration;
 
-use quorate_local::LocalServer;
+use quorate_local_redis::LocalServer;
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 use quorate_testkit::process;
 use serde_json::Value;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_local::{LocalServer, RestartData};
+use quorate_local_redis::{LocalServer, RestartData};
 use quorate_testkit::Version;
 use quorate_testkit::candidate::{Agent, LETTERS, Launch, eventually, field, throughout};
 use quorate_testkit::forwarder::Forwarder;

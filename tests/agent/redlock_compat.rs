@@ -8,7 +8,7 @@ mod lock;
 use std::time::Duration;
 
 use lock::{Kind, Lock};
-use quorate_local::RestartData;
+use quorate_local_redis::RestartData;
 use quorate_testkit::candidate::{
     Agent, Launch, Voters, boot, count, eventually, field, has_lease, since, throughout,
 };

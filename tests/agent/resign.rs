@@ -5,7 +5,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::process::Command;
 use std::time::Duration;
 
-use quorate_local::ReservedPort;
+use quorate_local_redis::ReservedPort;
 use quorate_testkit::TEST_TIMEOUT;
 use quorate_testkit::candidate::{
     Agent, Launch, Voters, boot, count, eventually, leader_and_standby, response, since, throughout,

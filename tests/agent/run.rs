@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate_local::{ReservedPort, RestartData};
+use quorate_local_redis::{ReservedPort, RestartData};
 use quorate_testkit::candidate::{
     Agent, Launch, NOWHERE, Voters, boot, count, eventually, has_lease, is_held, leader_and_standby, lines,
     send_request, since, throughout,

@@ -122,7 +122,7 @@ impl Load {
     }
 }
 
-fn is_primary(server: &quorate_local::LocalServer) -> bool {
+fn is_primary(server: &quorate_local_redis::LocalServer) -> bool {
     server.command(&["ROLE"]).unwrap().starts_with("master")
 }
 
@@ -243,7 +243,7 @@ fn the_leader_keeps_its_term_if_one_of_three_voters_fails_over() {
     let leader = Launch::new("leader", none, 3 * TTL).environment("QUORATE_VOTERS", &list).start();
     eventually("it holds all voters", || leader.holds(3));
     let term = leader.term();
-    let holds = |server: &quorate_local::LocalServer, key: &str| {
+    let holds = |server: &quorate_local_redis::LocalServer, key: &str| {
         let field = |name| server.command(&["HGET", key, name]).unwrap_or_default();
         let run = field(":run");
         // A new memory, and then a record in it: the status alone may still count the old primary.

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use quorate_local::ReservedPort;
+use quorate_local_redis::ReservedPort;
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 
 use super::alerts::spec;

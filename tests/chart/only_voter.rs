@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::{Command, Stdio};
 
-use quorate_local::ReservedPort;
+use quorate_local_redis::ReservedPort;
 use quorate_testkit::candidate::eventually;
 use quorate_testkit::process::{outcome, said};
 use serde_json::{Value, json};

@@ -5,7 +5,7 @@ use std::os::unix::fs::symlink;
 use std::process::{Child, Command, Output};
 use std::time::Duration;
 
-use quorate_local::ReservedPort;
+use quorate_local_redis::ReservedPort;
 use quorate_testkit::Version;
 use quorate_testkit::candidate::{Launch, NOWHERE, eventually, throughout};
 use serde_json::Value;

@@ -8,7 +8,7 @@ mod groups;
 use std::process::Command;
 use std::time::Duration;
 
-use quorate_local::{LocalServer, RestartData, ServerOptions};
+use quorate_local_redis::{LocalServer, RestartData, ServerOptions};
 use quorate_testkit::candidate::{LETTERS, Launch, Voters, eventually};
 use quorate_testkit::mock::{Mock, like_redis};
 use quorate_testkit::process::quorate;

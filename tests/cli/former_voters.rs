@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_local::RestartData;
+use quorate_local_redis::RestartData;
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually, field};
 use quorate_testkit::process::quorate;
 use serde_json::{Value, json};
@@ -138,7 +138,7 @@ fn status_and_check_lead_through_a_change() {
         &found,
         &["warning a is retired, but still runs", "failure b is retired", "turn off a, b, then remove"],
     );
-    servers.0.servers[..2].iter_mut().for_each(quorate_local::LocalServer::kill);
+    servers.0.servers[..2].iter_mut().for_each(quorate_local_redis::LocalServer::kill);
     let (code, checked) = servers.run(&["check"], BOTH);
     says(&checked, &["3 of 3 answer, quorum 2", "`formerVoters` can be removed", "no failure"]);
     assert_eq!(code, Some(0));
@@ -176,7 +176,7 @@ fn a_reset_during_a_change_needs_both_lists_and_undoes_it() {
         says(&said, &[hidden, "Reset with both lists (voters c,d,e; formerVoters a,b,c)"]);
         assert_eq!((code, servers.remember()), (Some(1), 5));
     }
-    servers.0.servers[..2].iter_mut().for_each(quorate_local::LocalServer::kill);
+    servers.0.servers[..2].iter_mut().for_each(quorate_local_redis::LocalServer::kill);
     let (code, said) = servers.run(&["reset", "--yes", "--gone=a", "--gone=b"], BOTH);
     says(&said, &["1 of 3 former voters can be read", "remove formerVoters"]);
     assert_eq!(code, Some(69));
@@ -189,7 +189,7 @@ fn a_reset_during_a_change_needs_both_lists_and_undoes_it() {
     eventually("it leads", || next.leads());
     assert_eq!(servers.json("status", BOTH)["voterChange"]["stage"], "prepared");
 
-    servers.0.servers[3..5].iter_mut().for_each(quorate_local::LocalServer::kill);
+    servers.0.servers[3..5].iter_mut().for_each(quorate_local_redis::LocalServer::kill);
     says(&servers.run(&["status"], BOTH).1, &["no majority of the new list answers"]);
 }
 

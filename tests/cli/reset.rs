@@ -4,7 +4,7 @@ use std::fmt::Display;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use quorate_local::{LocalServer, RestartData};
+use quorate_local_redis::{LocalServer, RestartData};
 use quorate_proto::{MAX_TTL, observer_wait};
 use quorate_testkit::candidate::{Agent, LETTERS, Launch, Voters, boot, count, eventually, lines, since};
 use quorate_testkit::forwarder::Forwarder;

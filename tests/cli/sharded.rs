@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_local::LocalServer;
+use quorate_local_redis::LocalServer;
 use quorate_testkit::candidate::{Launch, eventually, field, leader_and_standby, throughout, voter_timeout};
 use quorate_testkit::lease_client::Client;
 use quorate_testkit::onlookers::Onlookers;

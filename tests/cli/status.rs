@@ -4,7 +4,7 @@ use std::io::{BufRead as _, BufReader};
 use std::process::{Command, Output, Stdio};
 
 use nix::sys::signal::Signal;
-use quorate_local::{LocalServer, RestartData};
+use quorate_local_redis::{LocalServer, RestartData};
 use quorate_proto::{Ballot, GrantTerm, Operation, VoterRequest, VoterResponse};
 use quorate_redis::{Scope, Voter};
 use quorate_testkit::process::{Process, quorate};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_local::LocalServer;
+use quorate_local_redis::LocalServer;
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 use quorate_testkit::lease_client::Client;
 use quorate_testkit::process::quorate;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_local::RestartData;
+use quorate_local_redis::RestartData;
 use quorate_testkit::candidate::{Agent, Launch, Voters, boot, eventually, field, is_held};
 use quorate_testkit::process::quorate;
 use quorate_testkit::{RIGHTS, Version, start};

@@ -21,7 +21,7 @@ fn names(tokens: TokenStream) -> Vec<String> {
 
 #[test]
 fn the_admin_crate_uses_no_terminal_and_no_exit_code() {
-    let sources = texts(&["crates/admin/src"]);
+    let sources = texts(&["crates/program/admin/src"]);
     assert!(sources.len() > 20);
     for (path, source) in sources {
         let mut found = names(source.parse().unwrap());

@@ -3,7 +3,7 @@
 
 use std::process::Command;
 
-use quorate_local::LocalServer;
+use quorate_local_redis::LocalServer;
 use quorate_testkit::back_up;
 use quorate_testkit::candidate::{Agent, count, eventually, record};
 

@@ -4,7 +4,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate_local::RestartData;
+use quorate_local_redis::RestartData;
 use quorate_testkit::candidate::{Agent, Voters, count, eventually};
 use quorate_testkit::process::said;
 

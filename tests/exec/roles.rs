@@ -5,7 +5,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use nix::sys::signal::Signal;
 use quorate_host::clock;
-use quorate_local::ReservedPort;
+use quorate_local_redis::ReservedPort;
 use quorate_testkit::candidate::{Agent, boot, count, eventually, lines, since};
 
 use crate::freezer::Freezer;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use quorate_local::LocalServer;
+use quorate_local_redis::LocalServer;
 use quorate_testkit::candidate::{Launch, Voters, boot, children, eventually, since, throughout};
 use quorate_testkit::process::{Process, said};
 use tempfile::TempDir;

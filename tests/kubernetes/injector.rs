@@ -8,7 +8,7 @@ mod warnings;
 
 use std::process::Command;
 
-use quorate_local::ReservedPort;
+use quorate_local_redis::ReservedPort;
 use quorate_testkit::candidate::eventually;
 use quorate_testkit::process::outcome;
 use quorate_testkit::registry::{Image, PASSWORD, Registry, RegistryOptions};

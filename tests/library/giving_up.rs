@@ -1,4 +1,4 @@
-//! How a leadership or a campaign ends without success. crates/sim tests the order of events.
+//! How a leadership or a campaign ends without success. crates/testing/sim tests the order of events.
 
 use quorate::{EndReason, Error};
 use quorate_testkit::candidate::{Voters as Servers, boot, eventually};

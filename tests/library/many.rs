@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use quorate::{Election, ElectionBuilder, Leadership, Voters};
-use quorate_local::{LocalServer, RestartData};
+use quorate_local_redis::{LocalServer, RestartData};
 use quorate_testkit::candidate::{Voters as Servers, boot, eventually, field};
 
 use crate::{TTL, block_on, candidate, connect, elected, soon, with_long_timeouts};

@@ -1,7 +1,7 @@
 //! Short-lived names, such as those of invoices or tenants: free at once, and nothing remains of them.
 
 use quorate::Election;
-use quorate_local::LocalServer;
+use quorate_local_redis::LocalServer;
 use quorate_proto::{
     Ballot, GrantTerm, Instance, MAX_TTL, Operation, RecordVersion, TERM_LIMIT, VoterRequest, VoterResponse,
 };

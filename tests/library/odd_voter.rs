@@ -1,7 +1,7 @@
 //! Voters with the data of another list of voters: one of them stops nobody, and inertness ends with its cause.
 
 use quorate::{Assignment, Elections, Error};
-use quorate_local::LocalServer;
+use quorate_local_redis::LocalServer;
 use quorate_testkit::candidate::{Launch, Voters as Servers, count, eventually, lines};
 
 use crate::{LONG_TTL, TTL, VOTER_TIMEOUT, WAIT_TIMEOUT, block_on, candidate, connect, soon};

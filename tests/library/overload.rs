@@ -36,7 +36,7 @@ where
 
 /// How often the scripts of all servers have called this command.
 fn calls(servers: &Servers, command: &str) -> usize {
-    let of_server = |server: &quorate_local::LocalServer| {
+    let of_server = |server: &quorate_local_redis::LocalServer| {
         let statistics = server.command(&["INFO", "commandstats"]).unwrap();
         let (_, rest) = statistics.split_once(&format!("cmdstat_{command}:calls="))?;
         rest.split(',').next()?.parse::<usize>().ok()

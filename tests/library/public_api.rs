@@ -103,7 +103,7 @@ fn nothing_that_is_shipped_or_measured_has_planted_bugs_or_test_code() {
     for arguments in [&[][..], &["--package=quorate-python"], &["--package=bench-quorate"]] {
         let tree = built_with(arguments);
         assert!(tree.contains("quorate-proto"), "{tree}");
-        for unwanted in ["planted-bugs", "quorate-model", "quorate-testkit"] {
+        for unwanted in ["planted-bugs", "quorate-fakes", "quorate-testkit"] {
             assert!(!tree.contains(unwanted), "{unwanted} with {arguments:?}");
         }
     }
@@ -166,7 +166,7 @@ fn surface() -> String {
     let mut items = Vec::new();
     let mut exported = Vec::from_iter(exported());
     // From the lowest layer up.
-    exported.sort_by_key(|(module, _)| module == "quorate_library");
+    exported.sort_by_key(|(module, _)| module == "quorate_api");
     for (module, names) in exported {
         let files: Vec<_> = sources(&module);
         let all: Vec<Item> = files.iter().flat_map(|file| parse_file(file).items).collect();
@@ -271,7 +271,7 @@ fn is_hidden(attribute: &Attribute) -> bool {
 /// The files of a top-level module or of one of the workspace's crates, in order.
 fn sources(module: &str) -> Vec<PathBuf> {
     let (mut found, folder) = match module.strip_prefix("quorate_") {
-        Some(name) => (Vec::new(), format!("crates/{name}/src")),
+        Some(name) => (Vec::new(), format!("crates/library/{}/src", name.replace('_', "-"))),
         None => (vec![package().join(format!("src/{module}.rs"))], format!("src/{module}")),
     };
     let mut folders = vec![package().join(folder)];

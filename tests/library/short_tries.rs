@@ -6,7 +6,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use quorate::{Error, NotAcquired, Voters};
-use quorate_local::LocalServer;
+use quorate_local_redis::LocalServer;
 use quorate_testkit::candidate::{Agent, Launch, Voters as Servers, boot, count, eventually, lines, since};
 use quorate_testkit::process::quorate;
 use quorate_testkit::{RIGHTS, Version, start};

@@ -1,4 +1,4 @@
-//! Sets of elections, each with one leader. crates/sim tests their shares.
+//! Sets of elections, each with one leader. crates/testing/sim tests their shares.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};

@@ -1,7 +1,7 @@
 //! `examples/stream.rs`: the shards of a Redis stream, read by programs that start and stop.
 
 use nix::sys::signal::Signal;
-use quorate_local::LocalServer;
+use quorate_local_redis::LocalServer;
 use quorate_testkit::Version;
 use quorate_testkit::candidate::{Voters as Servers, boot, eventually};
 use quorate_testkit::forwarder::Forwarder;

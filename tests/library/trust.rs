@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use quorate::{Election, Elections, Error, ResetPolicy, TrustServers, Voters};
-use quorate_local::LocalServer;
+use quorate_local_redis::LocalServer;
 use quorate_testkit::{Version, start};
 
 use super::{block_on, candidate, elected, soon};

@@ -1,10 +1,10 @@
-//! Those who wait for a lock take turns: programs, tasks of one program, and `exec`. crates/sim tests the order of programs.
+//! Those who wait for a lock take turns: programs, tasks of one program, and `exec`. crates/testing/sim tests the order of programs.
 
 use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use quorate::{LockBuilder, Voters};
-use quorate_local::LocalServer;
+use quorate_local_redis::LocalServer;
 use quorate_testkit::candidate::{Agent, Launch, Voters as Servers, children};
 use tokio::task::JoinHandle;
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 use std::{fs, thread};
 
-use quorate_local::RestartData;
+use quorate_local_redis::RestartData;
 use quorate_testkit::candidate::{Launch, Voters};
 use quorate_testkit::logs;
 

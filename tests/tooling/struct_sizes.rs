@@ -9,7 +9,7 @@ use syn::Item;
 const MAX_FIELDS: usize = 20;
 
 /// A table with one field for each metric. It has no logic that parts could own.
-const EXEMPT: [&str; 1] = ["crates/runtime/src/metrics/series.rs: Series"];
+const EXEMPT: [&str; 1] = ["crates/library/runtime/src/metrics/series.rs: Series"];
 
 fn sources(path: PathBuf) -> Vec<PathBuf> {
     if path.is_dir() {
@@ -35,8 +35,9 @@ fn large_structs(items: &[Item]) -> Vec<String> {
 fn no_struct_of_the_core_or_the_runtime_has_more_than_twenty_fields() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut large = Vec::new();
-    for path in
-        ["crates/proto/src", "crates/runtime/src"].into_iter().flat_map(|folder| sources(root.join(folder)))
+    for path in ["crates/library/proto/src", "crates/library/runtime/src"]
+        .into_iter()
+        .flat_map(|folder| sources(root.join(folder)))
     {
         let file = syn::parse_file(&fs::read_to_string(&path).unwrap()).unwrap();
         let shown = path.strip_prefix(root).unwrap().display();

@@ -1,6 +1,6 @@
 //! What `quorate reset` and `quorate check` do at a voter, script by script.
 
-use quorate_local::RestartData;
+use quorate_local_redis::RestartData;
 use quorate_proto::{Ballot, Operation, VoterRequest, VoterResponse};
 use quorate_redis::{Inspection, Removal, Scope, Survey, SurveyedKey, Voter, VoterErrorKind};
 use quorate_testkit::on_every_server;

@@ -13,8 +13,8 @@ use std::time::Duration;
 
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
-use quorate_local::RestartData;
-use quorate_model::{Caller, Server, VoterModel};
+use quorate_fakes::{Caller, Server, VoterModel};
+use quorate_local_redis::RestartData;
 use quorate_proto::{
     Ballot, ClockId, GrantTerm, HighWater, HostReading, LeaseKey, ListVersion, Memory as Remembered,
     Mutation, Observation, Operation, PollOptions, RecordLocation, RecordVersion, ServerLife, TrustServers,
@@ -515,7 +515,7 @@ fn the_model_answers_as_the_script_does_on_valkey_8_1() {
 }
 
 #[test]
-#[ignore = "needs a program of crates/sim, which only `cargo test --workspace` builds"]
+#[ignore = "needs a program of crates/testing/sim, which only `cargo test --workspace` builds"]
 fn the_model_answers_as_the_script_does_on_the_simulated_server() {
     the_model_answers_as_the_script_does(Version::Simulated, TrustServers::None);
 }

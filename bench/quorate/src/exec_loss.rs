@@ -15,7 +15,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use quorate_local::{LocalServer, ServerOptions};
+use quorate_local_redis::{LocalServer, ServerOptions};
 use serde_json::Value;
 
 use crate::agent::{Agent, Spec, Work};

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use nix::sys::signal::Signal;
-use quorate_local::{LocalServer, ServerOptions};
+use quorate_local_redis::{LocalServer, ServerOptions};
 use serde_json::{Value, json};
 
 use crate::figure::{Figure, OUR_HAND_OVER, OUR_HAND_OVER_ON_THREE, samples};

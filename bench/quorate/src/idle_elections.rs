@@ -6,7 +6,7 @@ use std::time::Duration;
 use std::{env, thread};
 
 use anyhow::Result;
-use quorate_local::{LocalServer, ServerOptions};
+use quorate_local_redis::{LocalServer, ServerOptions};
 
 use crate::figure::{Line, samples};
 use crate::member::Member;

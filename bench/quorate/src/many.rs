@@ -6,7 +6,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use quorate_local::{LocalServer, ServerOptions};
+use quorate_local_redis::{LocalServer, ServerOptions};
 
 use crate::figure::{Line, quantile, samples};
 use crate::member::Member;

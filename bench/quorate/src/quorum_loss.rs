@@ -13,7 +13,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use quorate_local::{LocalServer, RestartData, ServerOptions};
+use quorate_local_redis::{LocalServer, RestartData, ServerOptions};
 use quorate_proto::leader_validity;
 use tokio::runtime::{Builder, Runtime};
 

@@ -1,5 +1,5 @@
 {{/* Mode `exec`: the candidate needs the capability KILL to signal work that changes its user. It is added only next to an added SETUID,
-so the Pod keeps its Pod Security level. crates/inject/src/candidate/capabilities.rs has the same rules, and their reasons. Returns JSON:
+so the Pod keeps its Pod Security level. crates/program/inject/src/candidate/capabilities.rs has the same rules, and their reasons. Returns JSON:
 `context` is the security context of the work's container, and `warnings` are for the notes. */}}
 {{- define "quorate.workSecurity" -}}
 {{- $context := include "quorate.candidateSecurity" (list . .Values.work.securityContext) | fromYaml -}}

@@ -30,7 +30,7 @@ static PROGRAMS: LazyLock<Vec<PathBuf>> = LazyLock::new(|| {
 
 /// The directed tests of each bug: those that name it.
 fn directed() -> BTreeMap<String, BTreeSet<String>> {
-    let core = Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates/proto");
+    let core = Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates/library/proto");
     let beside = fs::read_dir(core.join("tests/rules")).unwrap().map(|entry| entry.unwrap().path());
     let mut directed: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for file in beside.chain([core.join("src/ledger/tests.rs")]) {

@@ -1,6 +1,6 @@
 //! Exhaustive search of a change of voters (protocol.md §11): two attempts, the command, and one loss of data.
 //!
-//! Voters, lists and the command are the product's own: [`VoterModel`](quorate_model::VoterModel),
+//! Voters, lists and the command are the product's own: [`VoterModel`](quorate_fakes::VoterModel),
 //! [`VoterList`] and [`VoterChange`](quorate_proto::VoterChange). The rules for candidates are written again in
 //! `rules.rs`. Anybody may use any version of the lists that was ever used, and nobody is inert. A voter is
 //! moved on only by a request that it acts on: to move it earlier would only make it refuse more.

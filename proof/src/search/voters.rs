@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use quorate_model::{Caller, Server, VoterModel};
+use quorate_fakes::{Caller, Server, VoterModel};
 use quorate_proto::{
     Ballot, GrantTerm, Mutation, Observation, Operation, RecordVersion, ServerLife, VoterResponse,
     observer_wait,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_model::Caller;
+use quorate_fakes::Caller;
 use quorate_proto::{
     Action, Ballot, Event, GrantTerm, KnownVoter, Moment, Operation, RequestId, VoterRequest, VoterResponse,
 };

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use quorate_model::Caller;
+use quorate_fakes::Caller;
 use quorate_proto::{
     Ballot, GrantTerm, KnownVoter, Operation, Randomness, RecordVersion, VoterRequest, VoterResponse,
 };

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate_local::RestartData;
+use quorate_local_redis::RestartData;
 use quorate_testkit::candidate::{boot, eventually, since};
 
 use crate::chaos::world::{CANDIDATES, TTL, VOTERS, World};

@@ -7,7 +7,7 @@ use std::process::{Child, Command, Output, Stdio};
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate_local::{LocalServer, RestartData};
+use quorate_local_redis::{LocalServer, RestartData};
 use quorate_testkit::Version;
 use quorate_testkit::candidate::{Agent, LETTERS, Launch, boot, eventually, field};
 use quorate_testkit::failover::follow;

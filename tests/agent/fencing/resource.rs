@@ -8,7 +8,7 @@ use std::process::{Child, Command, Output, Stdio};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use quorate_local::LocalServer;
+use quorate_local_redis::LocalServer;
 use quorate_testkit::Version;
 use quorate_testkit::candidate::eventually;
 use quorate_testkit::forwarder::Forwarder;

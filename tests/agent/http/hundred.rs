@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use quorate_local::{LocalServer, RestartData};
+use quorate_local_redis::{LocalServer, RestartData};
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 use quorate_testkit::process::{quorate, said};
 use serde_json::{Value, json};

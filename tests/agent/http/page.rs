@@ -266,7 +266,7 @@ fn page_status_and_metric_follow_a_change_of_voters_and_retired_ones_are_not_mis
     let mut former = Voters::experienced(3, TTL);
     let present = Voters::new(3);
     let urls =
-        || ["d", "e", "f"].into_iter().zip(present.servers.iter().map(quorate_local::LocalServer::url));
+        || ["d", "e", "f"].into_iter().zip(present.servers.iter().map(quorate_local_redis::LocalServer::url));
     let both = former.urls().iter().map(|(name, url)| format!("{name}={url}")).collect::<Vec<_>>().join(",");
     let agent = Launch::new("one", urls(), TTL).environment("QUORATE_FORMER_VOTERS", &both).start();
     let mut page = open(&agent);
@@ -296,7 +296,7 @@ fn page_status_and_metric_follow_a_change_of_voters_and_retired_ones_are_not_mis
     fits(&mut page, "changed");
 
     // They keep their ports, which the servers of another test could get otherwise.
-    former.servers.iter_mut().for_each(quorate_local::LocalServer::kill);
+    former.servers.iter_mut().for_each(quorate_local_redis::LocalServer::kill);
     let metrics = agent.send_request("/metrics").1;
     assert_eq!(metrics.lines().filter(|line| line.starts_with("quorate_voter_up{")).count(), 3, "{metrics}");
     // A new process begins with the former list.

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate_local::RestartData;
+use quorate_local_redis::RestartData;
 use quorate_testkit::TEST_TIMEOUT;
 use quorate_testkit::candidate::{Agent, Voters, eventually};
 

@@ -50,7 +50,7 @@ fn a_pause_whose_voters_fail_meanwhile_invents_no_leaders() {
         })
     });
     worker.logged("handing over");
-    voters.servers[..2].iter_mut().for_each(quorate_local::LocalServer::kill);
+    voters.servers[..2].iter_mut().for_each(quorate_local_redis::LocalServer::kill);
     for command in running {
         let paused = command.join().unwrap();
         assert!(paused.code == Some(69) && paused.err.contains("work may still run"), "{paused:?}");

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate_local::RestartData;
+use quorate_local_redis::RestartData;
 use quorate_testkit::candidate::{
     Agent, LETTERS, Launch, Voters, boot, count, eventually, since, throughout,
 };

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_host::clock;
-use quorate_local::LocalServer;
+use quorate_local_redis::LocalServer;
 use quorate_testkit::candidate::{Agent, LETTERS, Launch, Voters, eventually, throughout};
 use quorate_testkit::forwarder::Forwarder;
 use serde_json::{Value, json};

@@ -1,6 +1,6 @@
 use std::process::{Command, Stdio};
 
-use quorate_local::ReservedPort;
+use quorate_local_redis::ReservedPort;
 use quorate_testkit::process::Process;
 
 /// examples/roles/signer.py: `exec` kills a promotion that takes too long, and what that has sent may arrive later.

@@ -3,7 +3,7 @@ use std::net::{Shutdown, TcpStream};
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate_local::LocalServer;
+use quorate_local_redis::LocalServer;
 use quorate_testkit::candidate::{Agent, Launch, Voters, boot, eventually, lines, since, throughout};
 use quorate_testkit::onlookers::Onlookers;
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_local::{LocalServer, RestartData};
+use quorate_local_redis::{LocalServer, RestartData};
 use quorate_testkit::candidate::{LETTERS, Launch, Voters, boot, count, eventually, has_lease, lines, since};
 use quorate_testkit::onlookers::Onlookers;
 

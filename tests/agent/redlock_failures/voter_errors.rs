@@ -4,7 +4,7 @@ use std::io::Write;
 use std::os::unix::net::UnixStream;
 use std::time::Duration;
 
-use quorate_local::{LocalServer, RestartData};
+use quorate_local_redis::{LocalServer, RestartData};
 use quorate_testkit::candidate::{Agent, LETTERS, Launch, Voters, boot, eventually, lines, since};
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::{Version, port_that_says, start};
@@ -53,7 +53,7 @@ fn logged_once_and_counted(leader: &Agent, started: Duration, term: Option<u64>,
 }
 
 /// A server that takes seconds to load its data, and answers all the while.
-fn slow_to_load() -> quorate_local::ServerOptions {
+fn slow_to_load() -> quorate_local_redis::ServerOptions {
     let options = Version::Redis70.options().line("key-load-delay 100").line("rdbcompression no");
     options.line("loading-process-events-interval-bytes 65536")
 }

@@ -62,7 +62,7 @@ fn released_and_present_candidates_take_turns_through_a_change(release: Program)
     let former_urls = former_urls.join(",");
     let wires: Vec<_> = present.servers.iter().map(|server| Forwarder::to(server.port())).collect();
     let direct =
-        || ["d", "e", "f"].into_iter().zip(present.servers.iter().map(quorate_local::LocalServer::url));
+        || ["d", "e", "f"].into_iter().zip(present.servers.iter().map(quorate_local_redis::LocalServer::url));
     let by_wire = ["d", "e", "f"].into_iter().zip(wires.iter().map(Forwarder::url));
     let with_former = |launch: Launch| launch.environment("QUORATE_FORMER_VOTERS", &former_urls);
 

@@ -1,6 +1,6 @@
 //! This version and an earlier one, in any mixture.
 
-use quorate_local::RestartData;
+use quorate_local_redis::RestartData;
 use quorate_testkit::candidate::{Launch, eventually, field, record, throughout};
 
 use crate::upgrade::harness::Program::{Format1, Format2, Present};

@@ -1,6 +1,6 @@
 //! What the released programs stored opens whole.
 
-use quorate_local::RestartData;
+use quorate_local_redis::RestartData;
 use quorate_testkit::candidate::{boot, eventually, field, record, since};
 
 use crate::upgrade::harness::Program::{Format1, Format2, Last, Present};

@@ -3,7 +3,7 @@
 
 use std::net::Ipv4Addr;
 
-use quorate_local::{LocalServer, ReservedPort, RestartData};
+use quorate_local_redis::{LocalServer, ReservedPort, RestartData};
 use quorate_testkit::candidate::{Agent, Launch, eventually};
 use quorate_testkit::failover::follow;
 use quorate_testkit::forwarder::Forwarder;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use quorate_local::ReservedPort;
+use quorate_local_redis::ReservedPort;
 use quorate_testkit::candidate::{Agent, LETTERS, Launch, Voters, children, eventually};
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::manual::blocks;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_local::{LocalServer, RestartData};
+use quorate_local_redis::{LocalServer, RestartData};
 use quorate_testkit::TTL;
 use quorate_testkit::candidate::eventually;
 use quorate_testkit::forwarder::Forwarder;

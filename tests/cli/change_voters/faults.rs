@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_local::RestartData;
+use quorate_local_redis::RestartData;
 use quorate_testkit::candidate::{Agent, eventually};
 use quorate_testkit::forwarder::Forwarder;
 

@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 use std::sync::mpsc::Receiver;
 use std::time::Duration;
 
-use quorate_local::{LocalServer, RestartData};
+use quorate_local_redis::{LocalServer, RestartData};
 use quorate_testkit::candidate::{LETTERS, Launch, Voters, field, voter_timeout};
 use quorate_testkit::process::{Process, quorate};
 use quorate_testkit::{TEST_TIMEOUT, Version};

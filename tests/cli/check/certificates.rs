@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use quorate_local::LocalServer;
+use quorate_local_redis::LocalServer;
 use quorate_testkit::{Version, start};
 use serde_json::Value;
 

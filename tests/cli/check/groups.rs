@@ -38,7 +38,7 @@ fn run(words: &[&str], url: &str, timeout: &str) -> (String, Option<i32>) {
 #[test]
 fn each_sentinel_is_shown_and_what_is_wrong_with_the_list_is_found() {
     let mut group = Sentinels::new(Version::Redis70);
-    let knows_all = |one: &quorate_local::LocalServer| {
+    let knows_all = |one: &quorate_local_redis::LocalServer| {
         one.command(&["INFO", "sentinel"]).unwrap().contains("sentinels=3")
     };
     eventually("the Sentinels know each other", || group.sentinels.iter().all(knows_all));

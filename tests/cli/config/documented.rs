@@ -14,7 +14,7 @@ fn rows() -> Vec<Vec<String>> {
         .collect()
 }
 
-/// As the page has it: a row for each key, in the order of the table in crates/config/src/keys.rs. A new key comes after the one before it.
+/// As the page has it: a row for each key, in the order of the table in crates/library/config/src/keys.rs. A new key comes after the one before it.
 fn page() -> String {
     let row = |key: &Key| {
         let flag = key.flag.map_or_else(|| "–".to_owned(), |flag| format!("`{flag}`"));
@@ -46,7 +46,7 @@ fn every_key_has_its_row() {
     } else {
         assert!(
             page() == PAGE,
-            "docs/configuration.md is not what crates/config/src/keys.rs says: run `make pages`"
+            "docs/configuration.md is not what crates/library/config/src/keys.rs says: run `make pages`"
         );
     }
 }

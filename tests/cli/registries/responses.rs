@@ -3,7 +3,7 @@
 use std::net::{Ipv4Addr, TcpListener};
 use std::time::Duration;
 
-use quorate_local::ReservedPort;
+use quorate_local_redis::ReservedPort;
 use quorate_registry::{Credentials, Error};
 use quorate_testkit::TEST_TIMEOUT;
 use quorate_testkit::registry::{Image, digest_of};

@@ -1,7 +1,7 @@
 //! The injector's certificate, as a real API server checks it.
 
 use nix::sys::signal::Signal;
-use quorate_local::ReservedPort;
+use quorate_local_redis::ReservedPort;
 use quorate_testkit::candidate::{boot, eventually, since};
 use serde_json::json;
 use std::time::Duration;

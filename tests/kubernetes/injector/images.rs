@@ -3,7 +3,7 @@
 use std::net::TcpListener;
 use std::process::{Command, Stdio};
 
-use quorate_local::ReservedPort;
+use quorate_local_redis::ReservedPort;
 use quorate_testkit::candidate::eventually;
 use quorate_testkit::process::Process;
 use quorate_testkit::registry::{Image, Registry, RegistryOptions};

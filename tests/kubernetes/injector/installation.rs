@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
 use kube::config::Kubeconfig;
-use quorate_local::ReservedPort;
+use quorate_local_redis::ReservedPort;
 use quorate_testkit::candidate::eventually;
 use quorate_testkit::process::{Process, outcome, said};
 use quorate_testkit::tunnel::Tunnel;

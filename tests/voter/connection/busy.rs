@@ -3,7 +3,7 @@
 use std::io::Write as _;
 use std::os::unix::net::UnixStream;
 
-use quorate_local::{LocalError, LocalServer, RestartData};
+use quorate_local_redis::{LocalError, LocalServer, RestartData};
 use quorate_redis::{Voter, VoterErrorKind};
 use quorate_testkit::on_every_server;
 use quorate_testkit::{TEST_TIMEOUT, eventually, settings, start};

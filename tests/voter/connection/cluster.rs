@@ -128,7 +128,7 @@ async fn a_failover_is_a_loss_of_trusted_data_also_without_witnesses() {
 #[ignore = "needs other versions of the server"]
 async fn a_node_that_lists_itself_at_an_address_that_it_has_left_is_found() {
     let cluster = Cluster::new(quorate_testkit::Version::Valkey81);
-    let left = quorate_local::ReservedPort::new().unwrap();
+    let left = quorate_local_redis::ReservedPort::new().unwrap();
     cluster.cut();
     cluster.nodes[0]
         .command(&["CONFIG", "SET", "cluster-announce-port", &left.number().to_string()])

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_local::RestartData;
+use quorate_local_redis::RestartData;
 use quorate_redis::{Voter, VoterErrorKind};
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::{Sentinels, TEST_TIMEOUT, Version, on_every_server, scope, settings};

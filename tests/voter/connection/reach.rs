@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use quorate_local::{LocalServer, RestartData};
+use quorate_local_redis::{LocalServer, RestartData};
 use quorate_proto::VoterResponse;
 use quorate_redis::{Voter, VoterErrorKind};
 use quorate_testkit::on_every_server;

@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use quorate_local::LocalServer;
+use quorate_local_redis::LocalServer;
 use quorate_proto::{GrantTerm, Operation, VoterRequest, VoterResponse};
 use quorate_redis::{Scope, Voter, VoterErrorKind};
 use quorate_testkit::candidate;

@@ -1,6 +1,6 @@
 //! A primary under Sentinel: it answers only while a majority of the Sentinels names it.
 
-use quorate_local::RestartData;
+use quorate_local_redis::RestartData;
 use quorate_proto::{Operation, PollOptions, ServerUse, TrustServers, VoterRequest, VoterResponse};
 use quorate_redis::{Voter, VoterErrorKind, VoterSettings};
 use quorate_testkit::candidate::field;

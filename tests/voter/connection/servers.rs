@@ -3,7 +3,7 @@
 use std::io::{Read as _, Write as _};
 use std::os::unix::net::UnixStream;
 
-use quorate_local::RestartData;
+use quorate_local_redis::RestartData;
 use quorate_proto::{GrantTerm, VoterResponse};
 use quorate_redis::{Voter, VoterErrorKind};
 use quorate_testkit::on_every_server;

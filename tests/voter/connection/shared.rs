@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use quorate::Voters;
-use quorate_local::LocalServer;
+use quorate_local_redis::LocalServer;
 use quorate_proto::{Ballot, MAX_TTL, Operation, VoterRequest, VoterResponse};
 use quorate_redis::{NotesAbout, Scope, Voter, VoterErrorKind};
 use quorate_testkit::candidate::{LETTERS, Voters as Servers};

@@ -1,6 +1,6 @@
 //! The certificates of the server and of the client.
 
-use quorate_local::{LocalServer, ServerOptions};
+use quorate_local_redis::{LocalServer, ServerOptions};
 use quorate_redis::{Address, TlsIdentity, TlsSettings, Voter, VoterErrorKind};
 use quorate_testkit::{Cluster, Sentinels, TEST_TIMEOUT, Version, settings, start};
 

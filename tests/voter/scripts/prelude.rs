@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_local::RestartData;
+use quorate_local_redis::RestartData;
 use quorate_proto::{
     Ballot, GrantTerm, LeaseKey, MAX_TTL, Operation, RecordLocation, Refusal, Standing, TERM_LIMIT,
     VoterRequest, VoterResponse,

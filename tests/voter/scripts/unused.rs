@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_local::RestartData;
+use quorate_local_redis::RestartData;
 use quorate_proto::{Operation, PollOptions, ServerUse, VoterResponse};
 use quorate_redis::Voter;
 use quorate_testkit::on_every_server;

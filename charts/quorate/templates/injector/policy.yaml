@@ -2,7 +2,7 @@
 {{- $name := include "quorate.injectorClusterName" . }}
 {{- $kept := dict "helm.sh/resource-policy" "keep" "argocd.argoproj.io/sync-options" "Prune=false,Delete=false" | toYaml -}}
 # Refuses a labelled Pod that no injector has seen: in a namespace that is not listed, or after an uninstall, which keeps it.
-# `has_candidate` in crates/inject/src/pod.rs has the same rule.
+# `has_candidate` in crates/program/inject/src/pod.rs has the same rule.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

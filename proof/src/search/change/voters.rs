@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use quorate_model::{Caller, Server, VoterModel};
+use quorate_fakes::{Caller, Server, VoterModel};
 use quorate_proto::{
     Ballot, GrantTerm, ListStage, ListVersion, Memory, Mutation, Observation, Operation, RecordLocation,
     ServerLife, VoterRequest, VoterResponse, observer_wait,

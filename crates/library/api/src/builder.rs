@@ -1,0 +1,370 @@
+//! How a candidate is described and started.
+
+mod configured;
+mod defaults;
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
+
+use quorate_host::task;
+use quorate_proto::{LeasePolicy, ResetPolicy, Timing};
+use quorate_redis::{DEFAULT_KEY_PREFIX, check_display_text, check_election, check_key_prefix, slot_name};
+use quorate_runtime::{
+    self as driver, CandidateInfo, Directory, ElectionSet, LockLog, Margins, MetricsSink, Mode, Preference,
+};
+use quorate_validation::timing::{ElectionTiming, TTL, VOTER_TIMEOUT, is_valid_ttl};
+use quorate_validation::{PRIORITY, would_never_halt};
+use tokio::runtime::Handle;
+use tracing::Dispatch;
+use tracing::subscriber::NoSubscriber;
+
+pub(super) use self::configured::Configured;
+pub(super) use self::defaults::Defaults;
+use super::election::Election;
+use super::error::Error;
+use super::lock::LockRequest;
+#[cfg(feature = "metrics")]
+use super::metrics::Metrics;
+use super::voters::Voters;
+
+/// The log subscriber of locks, which discards everything. Not `Dispatch::none()`: tracing does not register that one,
+/// so a log statement that first runs under it would stay disabled for the rest of the program.
+pub(super) static SILENCE: LazyLock<Dispatch> = LazyLock::new(|| Dispatch::new(NoSubscriber::new()));
+
+/// Describes a candidate before it starts. Voters from `Voters::from_env` bring their own defaults.
+#[derive(Clone, Debug)]
+#[must_use]
+pub struct ElectionBuilder {
+    election: String,
+    /// Which slot of a lock with a limit; else 0.
+    slot: usize,
+    identity: Option<String>,
+    cluster: Option<String>,
+    address: Option<String>,
+    key_prefix: Option<String>,
+    ttl: Option<Duration>,
+    voter_timeout: Option<Duration>,
+    stop_grace: Option<Duration>,
+    on_epoch_reset: Option<ResetPolicy>,
+    priority: Option<u16>,
+    failback: Option<Duration>,
+    #[cfg(feature = "metrics")]
+    metrics: Option<Metrics>,
+    /// Only in `quorate agent`.
+    configured: Option<Arc<Configured>>,
+}
+
+/// Keeps an election or a set in the program's metrics, if it has any, until this is dropped.
+type InMetrics = Option<Box<dyn Send>>;
+
+/// A set that has joined its node.
+pub(super) struct StartedSet {
+    pub(super) set: ElectionSet,
+    pub(super) directory: Directory,
+    pub(super) timing: Timing,
+    pub(super) in_metrics: InMetrics,
+}
+
+impl ElectionBuilder {
+    pub(super) fn new(election: String) -> Self {
+        Self {
+            election,
+            slot: 0,
+            identity: None,
+            cluster: None,
+            address: None,
+            key_prefix: None,
+            ttl: None,
+            voter_timeout: None,
+            stop_grace: None,
+            on_epoch_reset: None,
+            priority: None,
+            failback: None,
+            #[cfg(feature = "metrics")]
+            metrics: None,
+            configured: None,
+        }
+    }
+
+    /// How long a lease lasts without renewal: 1 s to 10 min in whole milliseconds, 10 s by default. If the leader
+    /// crashes, the next one takes over about one ttl later. All other durations derive from the ttl. Candidates of one
+    /// election may differ by at most a factor of two.
+    pub fn ttl(mut self, ttl: Duration) -> Self {
+        self.ttl = Some(ttl);
+        self
+    }
+
+    /// The candidate's name, the host name by default. Shown to people, decides nothing.
+    pub fn identity(mut self, identity: impl Into<String>) -> Self {
+        self.identity = Some(identity.into());
+        self
+    }
+
+    /// The name of the candidate's cluster. Give each cluster its own, so that metrics and alerts know the candidates
+    /// of the other clusters.
+    pub fn cluster(mut self, cluster: impl Into<String>) -> Self {
+        self.cluster = Some(cluster.into());
+        self
+    }
+
+    /// The address at which others reach this program. Shown to people.
+    pub fn address(mut self, address: impl Into<String>) -> Self {
+        self.address = Some(address.into());
+        self
+    }
+
+    /// The prefix of every key on the voters: `quorate` by default, the same at all candidates.
+    pub fn key_prefix(mut self, prefix: impl Into<String>) -> Self {
+        self.key_prefix = Some(prefix.into());
+        self
+    }
+
+    /// How long one request to a voter may take, connecting included: 10 ms to a quarter of the ttl. The default is a
+    /// twentieth of the ttl, but at least 50 ms.
+    pub fn voter_timeout(mut self, timeout: Duration) -> Self {
+        self.voter_timeout = Some(timeout);
+        self
+    }
+
+    /// Time for the work to stop, three tenths of the ttl by default. [`Leadership::wait`](crate::Leadership::wait)
+    /// returns this time, and a twentieth of the ttl, before the validity ends.
+    pub fn stop_grace(mut self, grace: Duration) -> Self {
+        self.stop_grace = Some(grace);
+        self
+    }
+
+    /// What to do after a majority of voters lost its data: begin a new epoch above the highest known term, which is
+    /// the default, or wait for an operator. A candidate that starts when all voters are empty cannot tell that from a
+    /// first start, so it begins a new epoch in any case.
+    pub fn on_epoch_reset(mut self, policy: ResetPolicy) -> Self {
+        self.on_epoch_reset = Some(policy);
+        self
+    }
+
+    /// A candidate with a higher priority leads if it is able to: 0 to 1000, 0 by default. Others leave a free election
+    /// to it for a fifth of the ttl. In a set, the programs of the highest priority share the elections.
+    pub fn priority(mut self, priority: u16) -> Self {
+        self.priority = Some(priority);
+        self
+    }
+
+    /// Takes the leadership back from a lower priority, once this candidate has been able to lead for so long. By
+    /// default it waits until that leadership ends.
+    pub fn failback_after(mut self, after: Duration) -> Self {
+        self.failback = Some(after);
+        self
+    }
+
+    /// Counts this candidate in these metrics. Without them nothing is counted.
+    #[cfg(feature = "metrics")]
+    pub fn metrics(mut self, metrics: &Metrics) -> Self {
+        self.metrics = Some(metrics.clone());
+        self
+    }
+
+    /// Starts to watch the voters, in a task on the current tokio runtime. Several elections may share the voters and
+    /// their connections.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::Setting`] for the first invalid setting, [`Error::NoRuntime`].
+    pub fn start(mut self, voters: &Voters) -> Result<Election, Error> {
+        self = self.or(&voters.defaults);
+        let settings = self.settings(voters, &self.election, LeasePolicy::Election)?;
+        let voter_timeout = settings.timing.voter_timeout;
+        let (joined, in_metrics) = self.with_metrics(&settings.candidate_info, voters, |sink| {
+            let joined = voters
+                .node(self.prefix())
+                .join(settings.clone(), self.preference(), sink)
+                .map_err(|error| Error::for_election(&error))?;
+            let directory = joined.directory().cloned();
+            Ok((joined, directory))
+        })?;
+        let (election, run) = Election::new(joined, voter_timeout);
+        // Boxed, because an async block would have room for this future twice.
+        let run = Box::pin(run);
+        task::spawn(async move {
+            run.await;
+            drop(in_metrics);
+        });
+        Ok(election)
+    }
+
+    /// What the candidate of a lock is started from, with checked settings.
+    pub(super) fn lock_request(
+        &self,
+        voters: &Voters,
+        is_one_try: bool,
+        takes_turns: bool,
+    ) -> Result<LockRequest, Error> {
+        Ok(LockRequest {
+            settings: self.lock_settings(voters)?,
+            node: voters.node(self.prefix()),
+            lock_log: LockLog { dispatch: tracing::dispatcher::get_default(Dispatch::clone), is_one_try },
+            takes_turns,
+            metrics_sink: self.configured.as_ref().map(|configured| Arc::clone(&configured.lock_sink)),
+        })
+    }
+
+    /// As [`start`](Self::start), for a set of elections.
+    pub(super) fn start_set(
+        mut self,
+        voters: &Voters,
+        name: &str,
+        names: BTreeSet<String>,
+        weight: Option<u16>,
+    ) -> Result<StartedSet, Error> {
+        self = self.or(&voters.defaults);
+        let settings = self.settings(voters, name, LeasePolicy::Election)?;
+        let ((set, directory), in_metrics) = self.with_metrics(&settings.candidate_info, voters, |sink| {
+            let directory = Directory::new(settings.candidate_info.clone(), Mode::Set { weight }, sink);
+            let node = voters.node(self.prefix());
+            let set = node
+                .join_set(names, settings.clone(), self.preference(), directory.clone())
+                .map_err(|error| Error::for_election(&error))?;
+            Ok(((set, directory.clone()), Some(directory)))
+        })?;
+        Ok(StartedSet { set, directory, timing: settings.timing, in_metrics })
+    }
+
+    /// The same candidate for another lock, or for another slot of a lock.
+    pub(super) fn for_lock(&self, name: Option<&str>, slot: usize) -> Self {
+        Self { election: name.unwrap_or(&self.election).to_owned(), slot, ..self.clone() }
+    }
+
+    /// The checked name of a lock, whichever the slot.
+    pub(super) fn lock_name(&self) -> Result<String, Error> {
+        check_election(&self.election).map_err(|unfit| Error::unfit("lock", &self.election, unfit))
+    }
+
+    pub(super) fn prefix(&self) -> &str {
+        self.key_prefix.as_deref().unwrap_or(DEFAULT_KEY_PREFIX)
+    }
+
+    fn preference(&self) -> Preference {
+        Preference { priority: self.priority.unwrap_or_default(), failback: self.failback }
+    }
+
+    /// Takes from `defaults` what it was not given. The durations are in [`timing`](Self::timing).
+    pub(super) fn or(self, defaults: &Defaults) -> Self {
+        Self {
+            identity: self.identity.or_else(|| defaults.identity.clone()),
+            cluster: self.cluster.or_else(|| defaults.cluster.clone()),
+            key_prefix: self.key_prefix.or_else(|| defaults.key_prefix.clone()),
+            on_epoch_reset: self.on_epoch_reset.or(defaults.on_epoch_reset),
+            priority: self.priority.or(defaults.priority),
+            failback: self.failback.or(defaults.failback),
+            ..self
+        }
+    }
+
+    /// The checked settings of a lock.
+    pub(super) fn lock_settings(&self, voters: &Voters) -> Result<driver::ElectionSettings, Error> {
+        self.settings(voters, &self.election, LeasePolicy::Lock)
+    }
+
+    /// Calls `start` with the sink for this candidate's metrics, which then show the directory that it returns.
+    #[cfg_attr(
+        not(feature = "metrics"),
+        expect(unused_variables, clippy::unused_self, reason = "there are no metrics to register with")
+    )]
+    fn with_metrics<T>(
+        &self,
+        info: &CandidateInfo,
+        voters: &Voters,
+        start: impl FnOnce(Arc<dyn MetricsSink>) -> Result<(T, Option<Directory>), Error>,
+    ) -> Result<(T, InMetrics), Error> {
+        #[cfg(feature = "metrics")]
+        if let Some(metrics) = &self.metrics {
+            let (started, registration) = metrics.register(info, voters, start)?;
+            return Ok((started, Some(Box::new(registration))));
+        }
+        Ok((start(Arc::new(()))?.0, None))
+    }
+
+    /// The checked settings, if there is a runtime for them.
+    fn settings(
+        &self,
+        voters: &Voters,
+        name: &str,
+        policy: LeasePolicy,
+    ) -> Result<driver::ElectionSettings, Error> {
+        let election = check_election(name).map_err(|unfit| Error::unfit(policy.noun(), name, unfit))?;
+        let Preference { priority, .. } = self.preference();
+        if !PRIORITY.contains(&priority) {
+            let error = Error::out_of_range("priority", &PRIORITY, "give the preferred candidates 100");
+            return Err(error.with_value(&priority.to_string()));
+        }
+        let on_epoch_reset = self.on_epoch_reset.unwrap_or_default();
+        if would_never_halt(on_epoch_reset, voters.trust()) {
+            let rule = "would never halt: TrustServers::All takes voters that lost their data for new ones";
+            return Err(Error::setting("on_epoch_reset", rule, "leave it out, or trust the servers less"));
+        }
+        check_key_prefix(self.prefix()).map_err(|unfit| Error::unfit("key_prefix", self.prefix(), unfit))?;
+        for (setting, text) in
+            [("identity", &self.identity), ("cluster", &self.cluster), ("address", &self.address)]
+        {
+            let text = text.as_deref().unwrap_or_default();
+            check_display_text(text).map_err(|unfit| Error::unfit(setting, text, unfit))?;
+        }
+        let (timing, margins) = self.timing(&voters.defaults)?;
+        if let Some(configured) = &self.configured {
+            return Ok(configured.settings_of(slot_name(&election, self.slot), timing, margins, policy));
+        }
+        let info = CandidateInfo {
+            election: slot_name(&election, self.slot),
+            identity: self.identity.clone().map_or_else(host_name, Ok)?,
+            cluster: self.cluster.clone(),
+            namespace: None,
+            owner: None,
+            node: None,
+            address: self.address.clone(),
+            voters: Arc::clone(voters.node(self.prefix()).lists()),
+            ttl: timing.ttl,
+            margins,
+        };
+        Handle::try_current().map_err(|_| Error::NoRuntime)?;
+        // The task shuts down after the last `Leadership` is dropped, when no work is left to drain.
+        let drain_timeout = Duration::ZERO;
+        Ok(driver::ElectionSettings { candidate_info: info, timing, on_epoch_reset, drain_timeout, policy })
+    }
+
+    fn timing(&self, defaults: &Defaults) -> Result<(Timing, Margins), Error> {
+        let ttl = self.ttl.unwrap_or_else(|| defaults.ttl());
+        let refuse = |setting, value, rule: String, remedy| {
+            Err(Error::setting(setting, rule, remedy).with_value(&format!("{value:?}")))
+        };
+        if !is_valid_ttl(ttl) {
+            let rule = format!("must be whole milliseconds from {:?} to {:?}", TTL.start(), TTL.end());
+            return refuse("ttl", ttl, rule, "10 s is right for most");
+        }
+        let mut timing = defaults.timing_for(ttl);
+        timing.core.voter_timeout = self.voter_timeout.unwrap_or(timing.core.voter_timeout);
+        timing.stop_grace = self.stop_grace.unwrap_or(timing.stop_grace);
+        let ElectionTiming { core, stop_grace, fence_margin, drain_timeout: _ } = timing;
+        let allowed = VOTER_TIMEOUT.at(ttl);
+        if !allowed.contains(&core.voter_timeout) {
+            let share = VOTER_TIMEOUT.max.word();
+            let rule = format!("must be {:?} to {:?}, {share} of the ttl", allowed.start(), allowed.end());
+            return refuse(
+                "voter_timeout",
+                core.voter_timeout,
+                rule,
+                "leave it out: it derives from the ttl",
+            );
+        }
+        if !timing.survives_missed_renewal() {
+            let limit = timing.stop_grace_limit();
+            let rule =
+                format!("must be less than {limit:?}, so that one missed renewal does not end a leadership");
+            return refuse("stop_grace", stop_grace, rule, "lower it, or raise the ttl");
+        }
+        Ok((core, Margins { stop_grace, fence_margin }))
+    }
+}
+
+fn host_name() -> Result<String, Error> {
+    let unknown = || Error::setting("identity", "must be given where there is no host name", "call identity");
+    nix::unistd::gethostname().ok().and_then(|name| name.into_string().ok()).ok_or_else(unknown)
+}

@@ -1,0 +1,253 @@
+//! Many elections at once, spread over the programs that take part in them.
+//!
+//! The node decides when each election is asked for, and what is handed over (`quorate_runtime::steering`). Here each
+//! has a task that campaigns and passes its leaderships to the program.
+
+mod worker;
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use quorate_host::task;
+use quorate_proto::{EndReason, Term, Timing};
+use quorate_runtime::{Directory, ElectionSet};
+use quorate_validation::WEIGHT;
+use tokio::sync::{mpsc, watch};
+use tokio::task::{JoinHandle, JoinSet};
+
+use self::worker::{AssignmentSender, ElectionWorker};
+use super::builder::{ElectionBuilder, StartedSet};
+use super::election::Election;
+use super::error::Error;
+use super::events::Events;
+use super::leadership::Leadership;
+use super::onlooker::Onlooker;
+use super::voters::Voters;
+
+/// What a set is called in metrics, as in the agent.
+const DEFAULT_NAME: &str = "several";
+/// For this part of the ttl a program does not campaign for an election that it has resigned by itself.
+const PAUSE_PART_OF_TTL: u32 = 4;
+
+/// What the program has to do about one of its elections.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum Assignment {
+    /// The program leads this election from now on: start the work, and pass the leadership to it.
+    Lead(Leadership),
+    /// The program must stop leading this election: stop the work, then resign or drop the leadership. Follows the
+    /// [`Lead`](Self::Lead) of the same term, and reports the same as [`Leadership::wait`].
+    Stop {
+        /// The name of the election.
+        election: String,
+        /// The term of the leadership.
+        term: Term,
+        /// Why.
+        reason: EndReason,
+    },
+}
+
+/// How elections are spread over the programs that take part in them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Balance {
+    /// Each program leads its share by weight, rounded up or down. One that joins gets its share by handovers.
+    #[default]
+    Share,
+    /// First come, first served: nothing is handed over.
+    None,
+}
+
+/// A set of elections, shared with all programs that name the same set.
+///
+/// Each election has at most one leader, by the same rules as a single [`Election`]. The even spread
+/// is not guaranteed: for a while after a program has joined, left or crashed, one may lead more than its share.
+///
+/// Dropping it hands all elections over, as [`end`](Self::end) does, without waiting for it.
+pub struct Elections {
+    names: watch::Sender<BTreeSet<String>>,
+    assignments: mpsc::UnboundedReceiver<Result<Assignment, Error>>,
+    directory: Directory,
+    task: JoinHandle<()>,
+}
+
+impl Elections {
+    /// Describes a set of elections by their names, the same ones at all programs that share them.
+    pub fn builder<N: Into<String>>(names: impl IntoIterator<Item = N>) -> ElectionsBuilder {
+        ElectionsBuilder {
+            names: names.into_iter().map(Into::into).collect(),
+            each: ElectionBuilder::new(String::new()),
+            name: DEFAULT_NAME.to_owned(),
+            weight: 1,
+            balance: Balance::default(),
+        }
+    }
+
+    /// Waits for the next assignment. Dropping the future loses nothing.
+    ///
+    /// Call it in a loop: an election that is won, and not yet returned here, has a leader that does nothing.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::OtherVoters`] or [`Error::OtherFormat`] for one of the elections, in which this program then takes no
+    /// part until that is repaired; [`Error::Ended`].
+    pub async fn next(&mut self) -> Result<Assignment, Error> {
+        let ended = || Error::Ended { cause: "because its runtime is shutting down".to_owned() };
+        self.assignments.recv().await.unwrap_or_else(|| Err(ended()))
+    }
+
+    /// Replaces the names. Elections in both sets go on undisturbed. If the program leads one that is removed,
+    /// [`next`](Self::next) tells it to stop. Programs with different names do not spread the elections evenly.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::Setting`] for the first invalid name; then nothing changes.
+    pub fn set_names<N: Into<String>>(&self, names: impl IntoIterator<Item = N>) -> Result<(), Error> {
+        let names = checked(names.into_iter().map(Into::into))?;
+        self.names.send_if_modified(|before| std::mem::replace(before, names) != *before);
+        Ok(())
+    }
+
+    /// Reads what this program sees of one of its elections: who leads, a pause, the history. `None` if it takes no part
+    /// in that election, or has not begun to yet.
+    #[must_use]
+    pub fn onlooker(&self, election: &str) -> Option<Onlooker> {
+        self.directory.find(election).map(|entry| Onlooker::new(entry.handle.clone(), entry.progress.clone()))
+    }
+
+    /// The events of all its elections, also of those that are added later, until the set has ended. Those of an
+    /// election begin with its state when the reader first waits after the election has joined.
+    pub fn events(&self) -> Events {
+        Events::for_set(&self.directory)
+    }
+
+    /// Hands all elections over to the other programs, which take a share each. [`Leadership::wait`] returns
+    /// everywhere, and each election is released once its leadership is resigned or dropped. Returns when all are
+    /// released, so stop the work at the same time.
+    pub async fn end(mut self) {
+        self.leave();
+        // An error means that the runtime is shutting down.
+        let _ = (&mut self.task).await;
+    }
+
+    fn leave(&mut self) {
+        self.assignments.close();
+        while let Ok(assignment) = self.assignments.try_recv() {
+            if let Ok(Assignment::Lead(leadership)) = assignment {
+                // The program has not received it, so no work has begun.
+                leadership.has_stopped();
+            }
+        }
+    }
+}
+
+impl Drop for Elections {
+    fn drop(&mut self) {
+        self.leave();
+    }
+}
+
+impl fmt::Debug for Elections {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Elections").field("names", &*self.names.borrow()).finish_non_exhaustive()
+    }
+}
+
+/// Describes how a program takes part in a set of elections.
+#[derive(Clone, Debug)]
+#[must_use]
+pub struct ElectionsBuilder {
+    names: Vec<String>,
+    each: ElectionBuilder,
+    name: String,
+    weight: u16,
+    balance: Balance,
+}
+
+impl ElectionsBuilder {
+    /// Sets what all elections have in common: the ttl, the identity of this candidate, and so on.
+    pub fn each(mut self, describe: impl FnOnce(ElectionBuilder) -> ElectionBuilder) -> Self {
+        self.each = describe(self.each);
+        self
+    }
+
+    /// The label `election` of the metrics that the elections of this set share: `several` by default. It decides nothing.
+    pub fn name(mut self, name: impl Into<String>) -> Self {
+        self.name = name.into();
+        self
+    }
+
+    /// The capacity of this program, compared to the others: 1 to 1000, 1 by default. A program of weight 2 leads twice
+    /// as many elections as one of weight 1.
+    pub fn weight(mut self, weight: u16) -> Self {
+        self.weight = weight;
+        self
+    }
+
+    /// How the elections are spread: by [`Balance::Share`] unless given, the same at all programs.
+    pub fn balance(mut self, balance: Balance) -> Self {
+        self.balance = balance;
+        self
+    }
+
+    /// Starts to take part, in tasks on the current tokio runtime.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::Setting`] for the first invalid setting, [`Error::NoRuntime`], [`Error::Ended`] if the operating system
+    /// gives no random number.
+    pub fn start(self, voters: &Voters) -> Result<Elections, Error> {
+        let Self { names, each, name, weight, balance } = self;
+        if !WEIGHT.contains(&weight) {
+            return Err(
+                Error::out_of_range("weight", &WEIGHT, "leave it out for 1").with_value(&weight.to_string())
+            );
+        }
+        let names = checked(names.into_iter())?;
+        let StartedSet { set, directory, timing, in_metrics } =
+            each.start_set(voters, &name, names.clone(), (balance == Balance::Share).then_some(weight))?;
+        let (sender, assignments) = mpsc::unbounded_channel();
+        let (names, changes) = watch::channel(names);
+        let task = task::spawn(async move {
+            take_part(set, timing, changes, sender).await;
+            drop(in_metrics);
+        });
+        Ok(Elections { names, assignments, directory, task })
+    }
+}
+
+/// Runs until [`Elections`] is dropped or ended, and everything is released.
+async fn take_part(
+    mut set: ElectionSet,
+    timing: Timing,
+    mut names: watch::Receiver<BTreeSet<String>>,
+    assignments: AssignmentSender,
+) {
+    let mut workers = JoinSet::new();
+    loop {
+        tokio::select! {
+            biased;
+            () = assignments.closed() => break,
+            Ok(()) = names.changed() => set.set_names(names.borrow_and_update().clone()),
+            Some(ended) = workers.join_next() => if let Err(error) = ended {
+                let _ = assignments.send(Err(Error::Ended { cause: format!("because {error}") }));
+            },
+            (joined, removed) = set.next() => {
+                let (election, run) = Election::new(joined, timing.voter_timeout);
+                workers.spawn(task::own(run));
+                let assignments = assignments.clone();
+                let pause = timing.ttl / PAUSE_PART_OF_TTL;
+                workers.spawn(task::own(ElectionWorker { election, removed, assignments, pause }.run()));
+            }
+        }
+    }
+    tokio::join!(set.end(), async { while workers.join_next().await.is_some() {} });
+}
+
+/// The normalized names without duplicates.
+fn checked(names: impl Iterator<Item = String>) -> Result<BTreeSet<String>, Error> {
+    let check = |name: String| {
+        quorate_redis::check_election(&name).map_err(|unfit| Error::unfit("election", &name, unfit))
+    };
+    names.map(check).collect()
+}

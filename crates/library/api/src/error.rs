@@ -1,0 +1,279 @@
+//! What can go wrong for a program that takes part in an election.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use quorate_proto::{TRUST_REMEDY, TrustServers};
+use quorate_redis::InvalidText;
+use quorate_runtime::{ElectionError, Leader, seconds};
+
+/// Why there is no [`Voters`](crate::Voters), [`Election`](crate::Election), [`Leadership`](crate::Leadership) or
+/// [`Lock`](crate::Lock).
+///
+/// The error of a single voter is none of these: it is logged and shown by
+/// [`Election::status`](crate::Election::status), and the voter is polled again. No message holds a password.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum Error {
+    /// A setting is invalid.
+    #[error("{setting}{} {rule}: {remedy}", shown(value.as_deref()))]
+    Setting {
+        /// The setting, named like the method that sets it.
+        setting: String,
+        /// Its value, unless that may be a secret.
+        value: Option<String>,
+        /// What it must be; continues an error message that begins with the setting.
+        rule: String,
+        /// What to do.
+        remedy: String,
+    },
+    /// The variables or the file that `Voters::from_env` reads are invalid.
+    #[error("{message}")]
+    Configuration {
+        /// One line for each problem, with the key, where it was set, and what to do.
+        message: String,
+    },
+    /// The call was made outside of a tokio runtime.
+    #[error("there is no tokio runtime here: start the election inside one that has I/O and time enabled")]
+    NoRuntime,
+    /// This candidate cannot campaign again before its former leadership is over and the work has stopped.
+    #[error("the leadership of term {term} is still held: stop its work, then resign or drop all its clones")]
+    StillHeld {
+        /// Its term.
+        term: u64,
+    },
+    /// The voters serve an election of the same name for another list of voters. This candidate can campaign again
+    /// once that is repaired.
+    #[error(
+        "the voters serve this election for other voters ({theirs}) than the configured ones ({ours}): correct \
+         the list, or stop the candidates that use the other one and run `quorate reset`. If a stray client wrote to \
+         one voter, which `quorate check` names, restart that voter empty"
+    )]
+    OtherVoters {
+        /// The list in the record that was read.
+        theirs: String,
+        /// The configured list.
+        ours: String,
+    },
+    /// The voters' records are written by another version of Quorate. This candidate can campaign again once that is
+    /// repaired.
+    #[error(
+        "the voters' records have the format {theirs} of another version of Quorate: run one version everywhere"
+    )]
+    OtherFormat {
+        /// The format of the record that was read.
+        theirs: String,
+    },
+    /// The voters store data of clients with another [`VotersBuilder::trust_servers`](crate::VotersBuilder::trust_servers).
+    #[error(
+        "the voters' data was written with trustServers: {theirs}, and this program has {ours}: {TRUST_REMEDY}"
+    )]
+    OtherTrustServers {
+        /// The mode of the data that was read.
+        theirs: TrustServers,
+        /// This program's mode.
+        ours: TrustServers,
+    },
+    /// Somebody else has the lock, or leads the election.
+    #[error("{lock} is locked{}", holder.as_deref().map_or_else(String::new, by))]
+    Locked {
+        /// Its name.
+        lock: String,
+        /// The holder, with when it last renewed and from when a try can succeed. `None`: it is
+        /// another kind of Redis lock, it passes to an earlier waiter, or too few voters have shown the holder yet.
+        holder: Option<Box<Leader>>,
+    },
+    /// Others have all slots of a lock with a [`limit`](crate::LockBuilder::limit) above 1.
+    #[error("all {} slots of {lock} are locked, by {}", holders.len(), named(holders))]
+    AllLocked {
+        /// Its name.
+        lock: String,
+        /// The holder of each slot, as in [`Error::Locked`].
+        holders: Vec<Option<Leader>>,
+    },
+    /// The voters that respond do not show whether somebody [has the lock](crate::LockBuilder::holder).
+    #[error("cannot tell who has {lock}, because too few voters answer: {}", listed(missing))]
+    HolderUnknown {
+        /// The lock's name.
+        lock: String,
+        /// Each voter that does not respond, by name, and why.
+        missing: BTreeMap<String, String>,
+    },
+    /// Fewer than a majority of the voters respond, so nobody can lock anything.
+    #[error("{lock} cannot be locked, because too few voters answer: {}", listed(missing))]
+    VotersMissing {
+        /// The lock's name.
+        lock: String,
+        /// Each voter that does not respond, by name, and why.
+        missing: BTreeMap<String, String>,
+    },
+    /// A majority of the voters have just been started, or have lost their data. [`NotAcquired`] says for how long that
+    /// prevents locks.
+    #[error(
+        "{lock} cannot be locked yet, because the voters have just been started or have lost their data: \
+         try again after about one ttl, or wait longer"
+    )]
+    VotersStarted {
+        /// The lock's name.
+        lock: String,
+    },
+    /// The limit passed before the lock was taken or another holder was seen.
+    #[error("{lock} was not locked within {waited:?}, and nobody is seen to have it: wait longer")]
+    Undecided {
+        /// The lock's name.
+        lock: String,
+        /// The limit.
+        waited: Duration,
+    },
+    /// This program asks for more locks than it can handle. That says nothing about the name or the voters.
+    #[error("{lock} was not locked, because {}", overload(*requests, *are_for_name, *waited))]
+    Overloaded {
+        /// The lock's name.
+        lock: String,
+        /// How many requests of this program were open, or still queued after the wait.
+        requests: usize,
+        /// They are all for this name.
+        are_for_name: bool,
+        /// Zero if the request was refused at once.
+        waited: Duration,
+    },
+    /// An operator has paused the election. Locks are never paused.
+    #[error("{election} is paused {details}; wait until then, or run `quorate resume`")]
+    Paused {
+        /// Its name.
+        election: String,
+        /// By whom, until when and why, for people.
+        details: String,
+    },
+    /// The election's task has ended: the runtime is shutting down, or the operating system refused something.
+    #[error("the election's task has ended, {cause}: start the election anew")]
+    Ended {
+        /// Why.
+        cause: String,
+    },
+}
+
+/// An [`Error`], and when to try again.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct NotAcquired {
+    /// Why there is no lock or leadership.
+    pub error: Error,
+    /// From when a try on this host can succeed, unless a holder renews or releases its lease before. `None` if the
+    /// voters do not show that.
+    pub retry_in: Option<Duration>,
+}
+
+impl fmt::Display for NotAcquired {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (&self.error, self.retry_in.map(seconds)) {
+            (Error::VotersStarted { lock }, Some(wait)) => write!(
+                f,
+                "{lock} cannot be locked yet, because the voters have just been started or have lost their data: \
+                 a try can succeed in {wait}"
+            ),
+            (error @ (Error::Locked { holder: None, .. } | Error::Undecided { .. }), Some(wait)) => {
+                write!(f, "{error}; a try can succeed in {wait}")
+            }
+            (error, _) => error.fmt(f),
+        }
+    }
+}
+
+impl std::error::Error for NotAcquired {}
+
+impl From<Error> for NotAcquired {
+    fn from(error: Error) -> Self {
+        Self { error, retry_in: None }
+    }
+}
+
+impl Error {
+    /// Not `From`, which would make the engine's error a part of the API.
+    pub(super) fn for_election(error: &ElectionError) -> Self {
+        Self::Ended { cause: format!("because {error}") }
+    }
+}
+
+impl Error {
+    pub(super) fn setting(
+        setting: impl Into<String>,
+        rule: impl Into<String>,
+        remedy: impl Into<String>,
+    ) -> Self {
+        Self::Setting { setting: setting.into(), value: None, rule: rule.into(), remedy: remedy.into() }
+    }
+
+    pub(super) fn out_of_range(
+        setting: &str,
+        range: &RangeInclusive<impl fmt::Display>,
+        remedy: &str,
+    ) -> Self {
+        Self::setting(setting, format!("must be {} to {}", range.start(), range.end()), remedy)
+    }
+
+    /// Adds the value to the message. It must not be a secret.
+    pub(super) fn with_value(self, shown: &str) -> Self {
+        match self {
+            Self::Setting { setting, value: _, rule, remedy } => {
+                let value = Some(shown.chars().flat_map(char::escape_debug).collect());
+                Self::Setting { setting, value, rule, remedy }
+            }
+            other => other,
+        }
+    }
+
+    pub(super) fn unfit(setting: &str, value: &str, InvalidText { rule, remedy }: InvalidText) -> Self {
+        Self::setting(setting, rule, remedy).with_value(value)
+    }
+
+    /// Leaves the URL out of the message, because it may contain a password.
+    pub(super) fn url(voter: &str, InvalidText { rule, remedy }: InvalidText) -> Self {
+        Self::setting(format!("the URL of voter {}", voter.escape_debug()), rule, remedy)
+    }
+}
+
+fn by(holder: &Leader) -> String {
+    let identity = holder.identity.as_deref().unwrap_or("somebody unknown");
+    let renewed = holder.renewed_ago.map(|ago| format!(", last renewed {} ago", seconds(ago)));
+    let retry =
+        holder.retry_in.map(|wait| format!("; unless it is renewed, a try can succeed in {}", seconds(wait)));
+    format!(
+        " by {identity} (term {}){}{}",
+        holder.term,
+        renewed.unwrap_or_default(),
+        retry.unwrap_or_default()
+    )
+}
+
+fn overload(requests: usize, are_for_name: bool, waited: Duration) -> String {
+    let process = format!("this process (pid {})", std::process::id());
+    if !waited.is_zero() {
+        let waited = seconds(waited);
+        return format!(
+            "{process} is overloaded: the request waited in its queue for {waited} (queued now: {requests}); wait \
+             longer, or ask for fewer locks at a time"
+        );
+    }
+    let what = if are_for_name { "this name" } else { "locks" };
+    format!("{process} has {requests} open requests for {what}, which is its limit: ask for fewer at a time")
+}
+
+fn named(holders: &[Option<Leader>]) -> String {
+    let name = |holder: &Option<Leader>| match holder {
+        Some(Leader { identity: Some(identity), term, .. }) => format!("{identity} (term {term})"),
+        _ => "somebody unknown".to_owned(),
+    };
+    holders.iter().map(name).collect::<Vec<_>>().join(", ")
+}
+
+fn listed(missing: &BTreeMap<String, String>) -> String {
+    let voters: Vec<_> = missing.iter().map(|(voter, cause)| format!("{voter} ({cause})")).collect();
+    voters.join(", ")
+}
+
+fn shown(value: Option<&str>) -> String {
+    value.map_or_else(String::new, |value| format!(" = \"{value}\""))
+}

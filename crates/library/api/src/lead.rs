@@ -1,0 +1,105 @@
+//! Runs work whenever this program leads.
+//!
+//! Promise: the work is not polled once it must stop, and the lease is released only after the work and every clone of its
+//! leadership are dropped. That holds on every way out: a stop, a result, a panic, or a caller that drops the future.
+
+use std::future::poll_fn;
+use std::pin::pin;
+use std::task::Poll;
+
+use tracing::warn;
+
+use super::election::Election;
+use super::error::Error;
+use super::leadership::Leadership;
+
+/// Resigns when it is dropped, without waiting for the voters.
+struct ResignOnDrop<'a>(&'a Leadership);
+
+impl Election {
+    /// Runs `work` whenever this candidate leads. It campaigns, calls `work`, and **drops its future** as soon as
+    /// [`Leadership::wait`] returns. Then it resigns and campaigns again. If the work returns while it
+    /// [may still work](Leadership::may_work), this resigns and returns the result.
+    ///
+    /// Dropping this future drops the work and resigns, too. So a program stops like this:
+    ///
+    /// ```no_run
+    /// # use quorate_api as quorate;
+    /// # async fn run(mut election: quorate::Election) -> Result<(), quorate::Error> {
+    /// let leading = election.lead(|leadership| async move {
+    ///     while leadership.may_work() {
+    ///         write_one_order(leadership.term()).await;
+    ///     }
+    /// });
+    /// tokio::select! {
+    ///     result = leading => result?,
+    ///     _ = tokio::signal::ctrl_c() => {}
+    /// }
+    /// election.end().await;
+    /// # Ok(())
+    /// # }
+    /// # async fn write_one_order(_: u64) {}
+    /// ```
+    ///
+    /// **Dropping a future does not stop the tasks and threads that it has spawned**, and a task that is aborted runs on
+    /// until its next await. Give each of them a clone of the [`Leadership`]: the lease is kept, and the next campaign
+    /// waits, until all clones are gone. That is also how an act gets time to finish. Keep no clone anywhere else, such as
+    /// in the result.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`campaign`](Self::campaign).
+    pub async fn lead<W: Future>(
+        &mut self,
+        mut work: impl FnMut(Leadership) -> W,
+    ) -> Result<W::Output, Error> {
+        loop {
+            let leadership = self.campaign().await?;
+            let result = run_while_allowed(&leadership, &mut work).await;
+            resign_with_warning(leadership).await;
+            if let Some(result) = result {
+                return Ok(result);
+            }
+        }
+    }
+}
+
+/// Returns `None` if the work had to stop.
+async fn run_while_allowed<W: Future>(
+    leadership: &Leadership,
+    work: impl FnOnce(Leadership) -> W,
+) -> Option<W::Output> {
+    // Declared first, so that it is dropped after the work.
+    let _resign = ResignOnDrop(leadership);
+    let mut working = pin!(async { work(leadership.clone()).await });
+    // After a pause of the process, the work may be woken before the timer of `wait` is.
+    let allowed = poll_fn(|context| {
+        if leadership.may_work() { working.as_mut().poll(context).map(Some) } else { Poll::Ready(None) }
+    });
+    tokio::select! {
+        // A loop on `may_work` also returns when it must stop, and has not finished then.
+        result = allowed => result.filter(|_| leadership.may_work()),
+        _ = leadership.wait() => None,
+    }
+}
+
+/// A clone that is never dropped would keep everybody from leading, and nothing else would show why.
+async fn resign_with_warning(leadership: Leadership) {
+    let term = leadership.term();
+    let inner = leadership.inner();
+    let info = inner.handle.candidate_info();
+    let mut resigning = pin!(leadership.resign());
+    if tokio::time::timeout(info.ttl, &mut resigning).await.is_err() {
+        warn!(election = %info.election, term,
+            "the work was dropped a ttl ago, and the lease is not released yet: end the tasks that it has spawned, \
+             and drop every clone of its `Leadership`");
+        resigning.await;
+    }
+}
+
+impl Drop for ResignOnDrop<'_> {
+    fn drop(&mut self) {
+        self.0.has_stopped();
+        self.0.inner().give_up(self.0.term());
+    }
+}

@@ -1,0 +1,378 @@
+//! Locks: short exclusive work on any name.
+//!
+//! A lock is a leadership of its name, by the same records, terms and rules. So locks, elections and `quorate exec` of
+//! one name exclude each other. In addition a lock has a limit for the wait, errors that name the holder, and a guard
+//! that releases it when it goes out of scope.
+
+mod admit;
+mod holder;
+mod look_ahead;
+mod own;
+mod several;
+mod slots;
+mod waiting_room;
+
+use std::fmt;
+use std::pin::pin;
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_proto::EndReason;
+use quorate_runtime::CandidateInfo;
+use quorate_runtime::admission::Caller;
+
+pub(super) use self::admit::LockRequest;
+pub(super) use self::look_ahead::WatchedNames;
+use self::own::HeldLock;
+pub(super) use self::own::HeldLocks;
+pub use self::several::{Locks, LocksBuilder};
+use self::slots::left_of;
+pub(super) use self::waiting_room::WaitingRooms;
+use super::builder::{ElectionBuilder, SILENCE};
+use super::error::{Error, NotAcquired};
+use super::leadership::Leadership;
+use super::overload::{may_be_due_to_load, name_overload};
+use super::voters::Voters;
+
+/// How often a single try goes back into the queue of its process, after the load there has used up its time.
+const MAX_REQUEUES: u32 = 2;
+
+impl Voters {
+    /// Describes a lock on `name`: an invoice, a tenant, tonight's job. Nothing has to be set up for a name, and
+    /// nothing is left of it at the voters once it is released.
+    ///
+    /// The name is any printable text of 1 to 200 bytes. All who lock the same thing use the same name.
+    ///
+    /// ```no_run
+    /// # use quorate_api as quorate;
+    /// # use std::time::Duration;
+    /// # async fn pay(voters: &quorate::Voters) -> Result<(), quorate::Error> {
+    /// let lock = voters.lock("invoice-42").wait(Duration::from_secs(5)).take().await?;
+    /// // Nobody else has the lock now. The token lets the database refuse writes that arrive too late.
+    /// write_payment(lock.term()).await;
+    /// lock.release().await;
+    /// # Ok(())
+    /// # }
+    /// # async fn write_payment(_: u64) {}
+    /// ```
+    pub fn lock(&self, name: impl Into<String>) -> LockBuilder {
+        // Not in a task: if the process forks during the initialization, the child gets a mutex that nobody unlocks.
+        LazyLock::force(&SILENCE);
+        LockBuilder {
+            candidate: ElectionBuilder::new(name.into()).or(&self.defaults),
+            voters: self.clone(),
+            wait: None,
+            hold_at_most: None,
+            limit: 1,
+            caller: Caller::Prompt,
+        }
+    }
+}
+
+/// Describes a lock before it is taken.
+#[derive(Clone, Debug)]
+#[must_use = "nothing is locked before `take` or `try_take`"]
+pub struct LockBuilder {
+    candidate: ElectionBuilder,
+    voters: Voters,
+    wait: Option<Duration>,
+    hold_at_most: Option<Duration>,
+    limit: usize,
+    caller: Caller,
+}
+
+/// What a taker does about another holder.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum IfHeld {
+    Wait,
+    GiveUp,
+    /// Gives up, and also if the lock is free but others wait for it.
+    Yield,
+}
+
+impl LockBuilder {
+    /// How long to wait for the lock at most, even if no voter responds. Then [`take`](Self::take) takes one more
+    /// round trip, so that the next try of this host counts on from here, and returns why it has no lock.
+    /// Without a limit it waits until it has the lock. Zero is one try, as [`try_take`](Self::try_take).
+    pub fn wait(mut self, limit: Duration) -> Self {
+        self.wait = Some(limit);
+        self
+    }
+
+    /// How long the name stays locked after this process crashes: 1 s to 10 min, 10 s by default. While the process
+    /// runs, the lock is extended automatically, so the ttl does not limit how long the work may take.
+    ///
+    /// All who lock one name use the same ttl, or at most twice the shortest: after a voter has lost its data, nobody
+    /// waits for longer than twice its own.
+    pub fn ttl(mut self, ttl: Duration) -> Self {
+        self.candidate = self.candidate.ttl(ttl);
+        self
+    }
+
+    /// Ends the lock of work that hangs. So long after the lock was taken, [`Lock::lost`] returns
+    /// [`EndReason::HeldTooLong`]. The work then has 0.35 of the ttl to stop. After that [`Lock::holds`] is false and the
+    /// lock is released, even if it was not dropped. [`Lock::remaining`] never reaches beyond that instant.
+    pub fn hold_at_most(mut self, longest: Duration) -> Self {
+        self.hold_at_most = Some(longest);
+        self
+    }
+
+    /// The holder's name, shown to others who want the lock. The host name by default.
+    pub fn identity(mut self, identity: impl Into<String>) -> Self {
+        self.candidate = self.candidate.identity(identity);
+        self
+    }
+
+    /// The prefix of every key on the voters: `quorate` by default, the same for all who lock the same things.
+    pub fn key_prefix(mut self, prefix: impl Into<String>) -> Self {
+        self.candidate = self.candidate.key_prefix(prefix);
+        self
+    }
+
+    /// For the Python package.
+    #[doc(hidden)]
+    pub fn caller(mut self, caller: Caller) -> Self {
+        self.caller = caller;
+        self
+    }
+
+    /// Takes the lock, and waits while somebody else has it. Those who wait take turns, in the order of their
+    /// arrival; tasks of one program share one place in that queue. It logs a warning if it waits for voters that have
+    /// just been started or for a holder that may have crashed, or without a limit for voters that do not respond.
+    ///
+    /// Dropping the future gives up; what it had taken by then is released.
+    ///
+    /// # Errors
+    ///
+    /// Once the limit of [`wait`](Self::wait) has passed: [`Error::Locked`], [`Error::AllLocked`],
+    /// [`Error::VotersMissing`], [`Error::VotersStarted`], [`Error::Undecided`] or [`Error::Overloaded`].
+    /// At once: [`Error::Overloaded`] with 250,000 open requests, or 100,000 for this name; [`Error::Setting`], [`Error::NoRuntime`],
+    /// [`Error::OtherVoters`], [`Error::OtherFormat`], [`Error::OtherTrustServers`].
+    pub async fn take(self) -> Result<Lock, Error> {
+        self.take_explained().await.map_err(|refused| refused.error)
+    }
+
+    /// As [`take`](Self::take), with an error that also says when to try again.
+    ///
+    /// # Errors
+    ///
+    /// The same, in a [`NotAcquired`].
+    pub async fn take_explained(self) -> Result<Lock, NotAcquired> {
+        self.acquire(IfHeld::Wait).await
+    }
+
+    /// Takes the lock if it is free, and gives up as soon as another holder is seen.
+    ///
+    /// That takes a few round trips, or a fifth of the ttl if voters do not respond, and longer if the program
+    /// asks for thousands of locks at once. Time passes between tries: the lock
+    /// of a crashed process is free one ttl after the crash on the same host, and one ttl after its first try on another.
+    /// With a limit of [`wait`](Self::wait) it waits so long for voters, and for a crashed holder whose lease has expired.
+    ///
+    /// # Errors
+    ///
+    /// As [`take`](Self::take).
+    pub async fn try_take(self) -> Result<Lock, Error> {
+        self.try_take_explained().await.map_err(|refused| refused.error)
+    }
+
+    /// As [`try_take`](Self::try_take), with an error that also says when to try again.
+    ///
+    /// # Errors
+    ///
+    /// The same, in a [`NotAcquired`].
+    pub async fn try_take_explained(self) -> Result<Lock, NotAcquired> {
+        self.acquire(IfHeld::GiveUp).await
+    }
+
+    pub(super) fn of_candidate(self, candidate: ElectionBuilder) -> Self {
+        Self { candidate, ..self }
+    }
+
+    async fn acquire(&self, if_held: IfHeld) -> Result<Lock, NotAcquired> {
+        self.check_limit()?;
+        self.check_hold()?;
+        let taken = self.warn_if_own(if_held, pin!(self.take_any_slot(if_held))).await;
+        if matches!(taken, Err(NotAcquired { error: Error::Overloaded { .. }, .. })) {
+            self.voters.admission.record_refusal();
+        }
+        let lock = taken?;
+        lock.leadership.hold_at_most(self.hold_at_most);
+        Ok(lock)
+    }
+
+    /// Takes one name at the voters. Every way to lock comes here.
+    async fn take_slot(
+        &self,
+        slot: usize,
+        if_held: IfHeld,
+        wait: Option<Duration>,
+    ) -> Result<Lock, NotAcquired> {
+        let node = || self.voters.node(self.candidate.prefix());
+        let mut requeues_left = if is_one_try(if_held, wait) { MAX_REQUEUES } else { 0 };
+        // The last tries of a burst leave no queue behind them.
+        let has_met_queue = self.voters.admission.watch_queue();
+        let taken = loop {
+            match self.campaign_for_slot(slot, if_held, wait).await {
+                Err(refused)
+                    if requeues_left > 0
+                        && has_met_queue()
+                        && may_be_due_to_load(&node(), &refused.error) =>
+                {
+                    requeues_left -= 1;
+                }
+                taken => break taken,
+            }
+        };
+        let leadership = taken.map_err(|refused| match wait.filter(|limit| !limit.is_zero()) {
+            Some(limit) => name_overload(&node(), refused, limit),
+            None => refused,
+        })?;
+        Ok(Lock { _held: self.record_held(&leadership), leadership, slot })
+    }
+
+    async fn campaign_for_slot(
+        &self,
+        slot: usize,
+        if_held: IfHeld,
+        wait: Option<Duration>,
+    ) -> Result<Leadership, NotAcquired> {
+        let begun = clock::now().at;
+        let is_one_try = is_one_try(if_held, wait);
+        let wait = wait.filter(|_| !is_one_try);
+        let waits_in_room = if_held == IfHeld::Wait && !is_one_try;
+        let takes_turns = waits_in_room || if_held == IfHeld::Yield;
+        let request = Box::new(self.candidate.for_lock(None, slot).lock_request(
+            &self.voters,
+            is_one_try,
+            takes_turns,
+        )?);
+        let CandidateInfo { election, ttl, .. } = &request.settings.candidate_info;
+        let _place = self.take_place(election)?;
+        let room = (self.candidate.prefix().to_owned(), election.clone(), *ttl);
+        if waits_in_room {
+            let start = || self.start_admitted(request, left_of(wait, begun));
+            return self.voters.rooms.take(room, wait, start).await;
+        }
+        if if_held == IfHeld::Yield && self.voters.rooms.is_occupied(&room) {
+            return Err(Error::Locked { lock: room.1, holder: None }.into());
+        }
+        let mut election = self.start_admitted(request, wait).await?;
+        // Boxed, so that a request that waits for a permit stays small.
+        Box::pin(election.try_once(left_of(wait, begun))).await
+    }
+
+    fn check_hold(&self) -> Result<(), Error> {
+        if self.hold_at_most == Some(Duration::ZERO) {
+            let remedy = "give the longest time that the work may take, or leave it out";
+            return Err(Error::setting("hold_at_most", "must be more than zero", remedy));
+        }
+        Ok(())
+    }
+}
+
+/// Whether a taker waits for nothing but responses.
+fn is_one_try(if_held: IfHeld, wait: Option<Duration>) -> bool {
+    wait.map_or(if_held != IfHeld::Wait, |limit| limit.is_zero())
+}
+
+/// A lock that this program has, until it is released or goes out of scope.
+///
+/// It is extended automatically for as long as it exists. [`holds`](Self::holds) reads the clocks at each call, so it
+/// is right also after this process was suspended, and while no voter can be reached.
+///
+/// **Dropping it releases it**, in the background: so does an early return by `?`, a panic, or a future that is
+/// cancelled. Requests sent by then may still arrive; [`term`](Self::term) lets a resource refuse them.
+#[must_use = "a lock is released when it is dropped"]
+pub struct Lock {
+    leadership: Leadership,
+    slot: usize,
+    _held: HeldLock,
+}
+
+impl Lock {
+    /// The name that is locked, in composed characters (NFC). Terms are ordered within one such name. With a
+    /// [`limit`](LockBuilder::limit) it is the name of the slot: `exports`, `exports #1`, `exports #2`.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        self.leadership.election()
+    }
+
+    /// Which slot this is: from 0 to one less than the [`limit`](LockBuilder::limit). No two holders have the same.
+    #[must_use]
+    pub fn slot(&self) -> usize {
+        self.slot
+    }
+
+    /// The fencing token: larger than that of everybody who had the lock before. Send it with every write, and let the
+    /// resource refuse smaller ones. Stays below 2⁵³.
+    #[must_use]
+    pub fn term(&self) -> u64 {
+        self.leadership.term()
+    }
+
+    /// Whether nobody else can have the lock now.
+    #[must_use]
+    pub fn holds(&self) -> bool {
+        self.leadership.holds()
+    }
+
+    /// The lock as a leadership, of which each part of the work can keep a clone. The lock is released only after the
+    /// last clone is dropped.
+    pub fn leadership(&self) -> Leadership {
+        self.leadership.clone()
+    }
+
+    /// For work that does not stop when a guard is dropped, because it runs in another process.
+    pub(crate) fn into_leadership(self) -> Leadership {
+        let leadership = self.leadership();
+        drop(self);
+        leadership.set_stopped(false);
+        leadership
+    }
+
+    /// How long nobody else can have the lock from now on, extended or not; zero once it is lost. Use it to limit the
+    /// timeout of every request that must not outlive the lock.
+    #[must_use]
+    pub fn remaining(&self) -> Duration {
+        self.leadership.remaining()
+    }
+
+    /// Asks the voters: true only if a majority of them confirmed the lock after the call. Use it before acts that no
+    /// resource can refuse. It takes a round trip, and at most a tenth of the ttl if voters are silent.
+    ///
+    /// Keep the lock during the act, and finish within [`remaining`](Self::remaining). The call does not delay a
+    /// [`release`](Self::release).
+    #[must_use]
+    pub async fn verify(&self) -> bool {
+        self.leadership.verify().await
+    }
+
+    /// Returns the reason when the lock is lost or about to be: the voters could not be reached for too long, this
+    /// process did not run, or [`hold_at_most`](LockBuilder::hold_at_most) has passed. Stop the work then.
+    /// At least three tenths of the ttl are left for that, unless the process
+    /// was suspended or a majority of voters lost its data.
+    pub async fn lost(&self) -> EndReason {
+        self.leadership.wait().await
+    }
+
+    /// Releases the lock. Returns as soon as others can take it, which takes one round trip; it is released at the
+    /// remaining voters in the background.
+    pub async fn release(self) {
+        let leadership = self.leadership.clone();
+        drop(self);
+        leadership.hand_over().await;
+    }
+}
+
+impl Drop for Lock {
+    fn drop(&mut self) {
+        self.leadership.has_stopped();
+    }
+}
+
+impl fmt::Debug for Lock {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Lock").field("leadership", &self.leadership).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,117 @@
+//! At most N holders at a time: any one of N names.
+//!
+//! Each slot is an ordinary lock with terms of its own, so nothing is counted at the voters. The name of a slot does
+//! not depend on N: processes that disagree about N are never more than the largest N.
+
+use std::time::Duration;
+
+use futures_util::stream::{FuturesUnordered, StreamExt};
+use quorate_host::clock;
+use quorate_proto::Moment;
+use quorate_validation::LOCK_LIMIT;
+
+use super::{IfHeld, Lock, LockBuilder, is_one_try};
+use crate::error::{Error, NotAcquired};
+
+impl LockBuilder {
+    /// Lets up to `holders` have the lock at a time: 1 to 64, 1 by default. Each holder has a [slot](Lock::slot) of its
+    /// own, and each slot has its own terms. Slot 0 is the lock without a limit.
+    ///
+    /// A taker gets the lowest free slot, or waits for whichever is released first. If processes give different limits,
+    /// the largest applies.
+    pub fn limit(mut self, holders: usize) -> Self {
+        self.limit = holders;
+        self
+    }
+
+    pub(super) fn check_limit(&self) -> Result<(), Error> {
+        if LOCK_LIMIT.contains(&self.limit) {
+            return Ok(());
+        }
+        let remedy = "give how many may have the lock at a time";
+        let error = Error::out_of_range("limit", &LOCK_LIMIT, remedy);
+        Err(error.with_value(&self.limit.to_string()))
+    }
+
+    pub(super) async fn take_any_slot(&self, if_held: IfHeld) -> Result<Lock, NotAcquired> {
+        if self.limit == 1 {
+            return self.take_slot(0, if_held, self.wait).await;
+        }
+        // Boxed, so that the future of a plain lock stays small.
+        Box::pin(async {
+            if is_one_try(if_held, self.wait) {
+                return self.try_each_slot(IfHeld::GiveUp).await;
+            }
+            let begun = clock::now().at;
+            // The other half is left to wait in, and to find out who has the slots.
+            let for_tries = self.wait.map_or(Duration::MAX, |limit| limit / 2);
+            let each = if if_held == IfHeld::Wait { IfHeld::Yield } else { if_held };
+            if let Ok(Ok(lock)) = tokio::time::timeout(for_tries, self.try_each_slot(each)).await {
+                return Ok(lock);
+            }
+            self.wait_for_all_slots(if_held, left_of(self.wait, begun)).await
+        })
+        .await
+    }
+
+    /// One after the other: a taker that asked for all at once would hold every free slot for a moment, and the tries
+    /// of others would fail.
+    async fn try_each_slot(&self, if_held: IfHeld) -> Result<Lock, NotAcquired> {
+        let mut refusals = Vec::new();
+        for slot in 0..self.limit {
+            match self.take_slot(slot, if_held, None).await {
+                Err(refused) if matches!(refused.error, Error::Locked { .. } | Error::Undecided { .. }) => {
+                    refusals.push(refused);
+                }
+                // Other errors are about the voters, and would be the same for each slot.
+                result => return result,
+            }
+        }
+        Err(self.summary(refusals)?)
+    }
+
+    /// Returns the first slot that is taken. Dropping the other futures releases what they have taken.
+    async fn wait_for_all_slots(&self, if_held: IfHeld, wait: Option<Duration>) -> Result<Lock, NotAcquired> {
+        let take = |slot| async move { (slot, self.take_slot(slot, if_held, wait).await) };
+        let mut takers: FuturesUnordered<_> = (0..self.limit).map(take).collect();
+        let mut refusals = Vec::new();
+        while let Some((slot, result)) = takers.next().await {
+            match result {
+                Err(refused) if may_pass(&refused.error) => refusals.push((slot, refused)),
+                result => return result,
+            }
+        }
+        refusals.sort_by_key(|(slot, _)| *slot);
+        Err(self.summary(refusals.into_iter().map(|(_, refused)| refused).collect())?)
+    }
+
+    /// One error for the refusals of all slots, which are in their order.
+    fn summary(&self, refusals: Vec<NotAcquired>) -> Result<NotAcquired, Error> {
+        let retry_in = refusals.iter().filter_map(|refused| refused.retry_in).min();
+        let mut holders = Vec::new();
+        for refused in refusals {
+            let Error::Locked { holder, .. } = refused.error else { return Ok(refused) };
+            holders.push(holder.map(|holder| *holder));
+        }
+        let lock = self.candidate.lock_name()?;
+        Ok(NotAcquired { error: Error::AllLocked { lock, holders }, retry_in })
+    }
+}
+
+/// The rest of a limit for the wait. Never zero unless the limit is: zero means one try, which may take longer.
+pub(super) fn left_of(wait: Option<Duration>, begun: Moment) -> Option<Duration> {
+    let waited = clock::now().at.leader_elapsed(begun);
+    wait.map(|limit| limit.saturating_sub(waited).max(limit.min(Duration::from_millis(1))))
+}
+
+/// Whether waiting may help against this error.
+fn may_pass(error: &Error) -> bool {
+    matches!(
+        error,
+        Error::Locked { .. }
+            | Error::Undecided { .. }
+            | Error::Overloaded { .. }
+            | Error::VotersMissing { .. }
+            | Error::VotersStarted { .. }
+    )
+}

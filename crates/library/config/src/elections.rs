@@ -1,0 +1,199 @@
+//! The names of elections: one name, a range in a name, a list, or a file.
+//!
+//! A legal name is never read in another way. If it looks like a mistake, there is a warning. Limits are checked before
+//! ranges are expanded, so that a small file cannot take much memory or time.
+
+mod pattern;
+#[cfg(test)]
+mod tests;
+mod typos;
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use quorate_host::files;
+use quorate_redis::{InvalidText, check_election};
+use quorate_validation::WEIGHT;
+
+use self::pattern::Pattern;
+use super::problem::{Origin, shown};
+use super::validator::Validator;
+use super::values::{LIST, SourcedValue};
+
+/// More elections are a typing error in a range.
+const MAX_ELECTIONS: usize = 10_000;
+/// Ranges may overlap, and then stand for more names than there are elections. This limits the work of expanding them.
+const MAX_EXPANDED: usize = 10 * MAX_ELECTIONS;
+/// Room for the most names of the greatest length, in UTF-16 with `\r\n`.
+const FILE_LIMIT_BYTES: u64 = 4 * 1024 * 1024;
+
+/// Several elections.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ElectionSet {
+    /// Their names; none if the file has only comments.
+    pub names: BTreeSet<String>,
+    /// The file that has the names, if one does. It is read again when it changes.
+    pub file: Option<PathBuf>,
+    /// Whether each candidate leads its share. If not, the first one that asks for an election keeps it.
+    pub is_balanced: bool,
+    /// How many this candidate leads, compared to others: with 2 twice as many as with 1.
+    pub weight: u16,
+}
+
+/// What a file of names says.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ElectionNames {
+    /// The names; none if the file has only comments.
+    pub names: BTreeSet<String>,
+    /// Messages about lines that look like a mistake, with the path and the line's number.
+    pub warnings: Vec<String>,
+}
+
+/// Whether a command needs the name of an election.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ElectionName {
+    /// It is about the configured elections.
+    Required,
+    /// It is about all elections of the key prefix, or only about the voters.
+    Optional,
+    /// Its clients name their elections. The file may be shared with commands that need one.
+    Ignored,
+}
+
+/// The election; of several elections the first one, and all of them. The name is empty if there is none.
+pub(super) fn elections(
+    validator: &mut Validator<'_>,
+    name: ElectionName,
+    warnings: &mut Vec<String>,
+) -> Option<(String, Option<ElectionSet>)> {
+    let is_balanced = validator.one_of("balance", true, &[("share", true), ("none", false)]);
+    let weight = validator.number("weight", 1, WEIGHT);
+    let several = |names: BTreeSet<String>, file| {
+        let is_balanced = is_balanced?;
+        let weight = weight?;
+        let first = names.first().cloned().unwrap_or_default();
+        Some((first, Some(ElectionSet { names, file, is_balanced, weight })))
+    };
+    // The later source wins.
+    let written = match (validator.text("election"), validator.text("electionFile")) {
+        (Some(election), Some(file)) if file.origin.is_stronger_than(&election.origin) => (None, Some(file)),
+        (Some(election), Some(file)) if election.origin.is_stronger_than(&file.origin) => {
+            (Some(election), None)
+        }
+        written => written,
+    };
+    let is_for_this_process = |given: &SourcedValue| !matches!(given.origin, Origin::File { .. });
+    if name == ElectionName::Ignored && written.0.or(written.1).is_some_and(is_for_this_process) {
+        warnings.push("election is ignored: the clients of an agent name theirs".to_owned());
+    }
+    match written {
+        (None, None) if name != ElectionName::Required => Some((String::new(), None)),
+        (None, None) => {
+            validator.refuse(
+                "election",
+                "must be given",
+                "name the election, by the key election, QUORATE_ELECTION or --election",
+            );
+            None
+        }
+        (Some(_), Some(_)) => {
+            validator.refuse("electionFile", "cannot be given next to election", "remove one of the two");
+            None
+        }
+        (None, Some(file)) => {
+            let path = PathBuf::from(&file.value);
+            let read = read(&path)
+                .map_err(|InvalidText { rule, remedy }| validator.refuse("electionFile", rule, remedy))
+                .ok()?;
+            warnings.extend(read.warnings);
+            several(read.names, Some(path))
+        }
+        (Some(election), None) => {
+            let refuse = |InvalidText { rule, remedy }| validator.refuse("election", rule, remedy);
+            let texts = election.value.split(LIST);
+            warnings.extend(typos::warnings(texts.clone().map(|text| (&election.origin, text))));
+            if !election.value.contains(LIST) && !Pattern::parse(&election.value).has_range() {
+                return check_election(&election.value).map_err(refuse).ok().map(|name| (name, None));
+            }
+            several(names(texts).map_err(refuse).ok()?, None)
+        }
+    }
+}
+
+/// Reads names from a file: one a line, ranges too. Lines that begin with `#` are comments. Blocks.
+///
+/// # Errors
+///
+/// The file cannot be read, or its names are invalid. Also if it has neither a name nor a comment: a file is empty while
+/// it is written, and after a failure of the program that writes it.
+pub fn read(path: &Path) -> Result<ElectionNames, InvalidText> {
+    let unreadable = |why: String| InvalidText {
+        rule: format!("names a file that {why}"),
+        remedy: "give a file that this process may read, with one name a line",
+    };
+    let bytes = files::read_at_most(path, FILE_LIMIT_BYTES)
+        .map_err(|error| unreadable(format!("cannot be read, {error}")))?;
+    let text = files::text(bytes).ok_or_else(|| unreadable("is not text in UTF-8 or UTF-16".to_owned()))?;
+    parse_file(path, &text)
+}
+
+fn parse_file(path: &Path, text: &str) -> Result<ElectionNames, InvalidText> {
+    if text.trim().is_empty() {
+        return Err(InvalidText {
+            rule: "names a file that is empty".to_owned(),
+            remedy: "write one name a line, or only a comment (`# none`) to take part in no election",
+        });
+    }
+    // A carriage return alone ends a line, too: otherwise a first comment would hide all names.
+    let lines = text.lines().flat_map(|line| line.split('\r')).map(str::trim).zip(1_usize..);
+    let lines = lines.filter(|(line, _)| !line.is_empty() && !line.starts_with('#'));
+    let names = names(lines.clone().map(|(line, _)| line))?;
+    let located = lines.map(|(line, number)| (format!("{}:{number}", path.display()), line));
+    Ok(ElectionNames { names, warnings: typos::warnings(located) })
+}
+
+/// Expands ranges, and checks the names.
+///
+/// # Errors
+///
+/// A name is invalid, or there are too many.
+pub fn names<'a>(written: impl Iterator<Item = &'a str>) -> Result<BTreeSet<String>, InvalidText> {
+    let mut names = BTreeSet::new();
+    for pattern in patterns(written)? {
+        for name in pattern.names() {
+            let unfit = |InvalidText { rule, remedy }| InvalidText {
+                rule: format!("has the name \"{}\", which {rule}", shown(&name)),
+                remedy,
+            };
+            names.insert(check_election(&name).map_err(unfit)?);
+            if names.len() > MAX_ELECTIONS {
+                return Err(too_many());
+            }
+        }
+    }
+    Ok(names)
+}
+
+/// Parses each different text, and refuses those that stand for far too many names.
+fn patterns<'a>(written: impl Iterator<Item = &'a str>) -> Result<Vec<Pattern<'a>>, InvalidText> {
+    let mut patterns = Vec::new();
+    let mut known = BTreeSet::new();
+    let mut total = 0_usize;
+    for text in written.filter(|text| known.insert(*text)) {
+        let pattern = Pattern::parse(text);
+        let count = pattern.count()?;
+        total = total.saturating_add(count);
+        if count > MAX_ELECTIONS || total > MAX_EXPANDED {
+            return Err(too_many());
+        }
+        patterns.push(pattern);
+    }
+    Ok(patterns)
+}
+
+fn too_many() -> InvalidText {
+    InvalidText {
+        rule: format!("must be at most {MAX_ELECTIONS} elections"),
+        remedy: "divide them between several sets of candidates",
+    }
+}

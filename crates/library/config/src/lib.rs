@@ -1,0 +1,382 @@
+//! Configuration: a YAML file, then the environment, then flags, become a [`Config`], which is always valid.
+//!
+//! Each error is a message with key, value, origin, what is allowed and what to do ([`ConfigError`]). All errors are
+//! reported together. Files that are named here could be read when the configuration was loaded; the servers are
+//! checked at run time. Keys, defaults and ranges: docs/configuration.md. Rules that the libraries have, too, are in
+//! [`quorate_validation`].
+
+mod advertise;
+mod client;
+mod credentials;
+pub mod duration;
+mod elections;
+mod environment;
+mod fields;
+mod gates;
+pub mod keys;
+mod log;
+pub mod masking;
+pub mod once;
+mod preference;
+mod print;
+mod problem;
+mod socket;
+mod timing;
+mod validator;
+mod values;
+mod voters;
+mod yaml;
+
+use quorate_proto::words;
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use advertise::default_advertise;
+use keys::{CONFIG_ENVIRONMENT, FORMER_VOTERS, VOTERS};
+use problem::Problems;
+use quorate_host::files;
+use quorate_proto::{ResetPolicy, TrustServers};
+use quorate_redis::{Listed, PasswordSource, VoterSettings};
+pub use quorate_work_contract::Watchdog;
+use validator::Validator;
+pub use values::LIST;
+use values::Values;
+
+pub use advertise::Advertise;
+pub use client::{ClientConfig, load_client};
+pub use elections::{
+    ElectionName, ElectionNames, ElectionSet, names as election_names, read as read_elections,
+};
+pub use environment::Environment;
+pub use fields::listen_address;
+pub use gates::{GateSettings, PodInfo};
+pub use log::{Log, LogFormat, LogLevel};
+pub use problem::{ConfigError, Origin, Problem};
+pub use quorate_validation::risk_of_trust;
+pub use quorate_validation::timing::ElectionTiming;
+pub use socket::Socket;
+
+/// Read if no other file is named and this one exists.
+pub const DEFAULT_FILE: &str = "/etc/quorate/quorate.yaml";
+
+/// A valid configuration.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Config {
+    /// The name of the election: a line of printable text of at most 200 bytes, in NFC. Empty if there is none: in
+    /// a set without names, and with [`ElectionName::Optional`].
+    pub election: String,
+    /// All elections, if there are several. `election` is then the first one.
+    pub election_set: Option<ElectionSet>,
+    /// A candidate leads only if no candidate with a higher priority is able to.
+    pub priority: u16,
+    /// How long this candidate must be able to lead before it replaces a leader with a lower priority; `None`: never.
+    pub failback: Option<Duration>,
+    /// What every key on the voters begins with.
+    pub key_prefix: String,
+    /// The name of this candidate, for people.
+    pub identity: String,
+    /// The name of its cluster.
+    pub cluster: Option<String>,
+    /// Whether pods of other workloads or namespaces are meant to take part in the election.
+    pub shared_election: bool,
+    /// The address of its HTTP API, for people.
+    pub advertise: Advertise,
+    /// Those of `voters`, then those that are only in `formerVoters`, with different names and addresses. Each list has
+    /// an odd number from 1 to 9.
+    pub voters: Vec<VoterSettings>,
+    /// Whether a single voter is allowed.
+    pub allow_single_voter: bool,
+    /// What is assumed of the voters' servers. Each of [`Self::voters`] has it, too.
+    pub trust_servers: TrustServers,
+    /// Durations that leave room for one missed renewal.
+    pub timing: ElectionTiming,
+    /// When `/readyz` answers 200, unless the request names a role.
+    pub readiness: Readiness,
+    /// What happens if work has not stopped in time; `None`: the default of the command.
+    pub watchdog: Option<Watchdog>,
+    /// The key that gave the watchdog: the present name, or the former one.
+    pub watchdog_name: &'static str,
+    /// Where the status file is written.
+    pub status_file: Option<PathBuf>,
+    /// What to do when a majority of voters has lost its data.
+    pub on_epoch_reset: ResetPolicy,
+    /// The HTTP API.
+    pub http: Http,
+    /// The metrics of several elections.
+    pub metrics: MetricsConfig,
+    /// What Kubernetes shows of leadership.
+    pub gates: GateSettings,
+    /// The pod of this process, if the environment names one.
+    pub pod: Option<PodInfo>,
+    /// How and how much is logged.
+    pub log: Log,
+}
+
+/// The HTTP API.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Http {
+    /// Where it listens; port 0 lets the kernel choose.
+    pub listen: SocketAddr,
+    /// Whether `listen` was configured.
+    pub is_listen_given: bool,
+    /// The file with the token that lets other hosts ask for a handover.
+    pub resign_token_file: Option<PathBuf>,
+    /// The Unix socket of `quorate agent`.
+    pub socket: Option<Socket>,
+}
+
+/// The metrics of several elections.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MetricsConfig {
+    /// The label `election` of the metrics that they share.
+    pub set_name: String,
+    /// With more elections than this, none has metrics of its own.
+    pub own_series: usize,
+}
+
+/// What identifies the agent of this host.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OwnAgent {
+    /// Its HTTP API.
+    pub http: Http,
+    /// The elections that it takes part in, if they are configured here.
+    pub elections: BTreeSet<String>,
+    /// Its name, if that is configured here.
+    pub identity: Option<String>,
+}
+
+words! {
+    /// When `/readyz` answers 200.
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+    pub enum Readiness {
+        /// While the candidate is able to take part.
+        #[default]
+        Candidate = "candidate",
+        /// While it leads.
+        Leader = "leader",
+    }
+}
+
+/// The command line: the path of the file, and the keys that flags have set.
+#[derive(Clone, Debug, Default)]
+pub struct Flags {
+    /// `--config`.
+    pub file: Option<PathBuf>,
+    /// Keys of [`keys::KEYS`] with their texts, for the flags that were given.
+    pub values: Vec<(&'static keys::Key, String)>,
+    /// Each `--voter name=url`. They replace the list of voters, unless there are none.
+    pub voters: Vec<String>,
+    /// The same for `--former-voter`. One that is empty stands for an empty list.
+    pub former_voters: Vec<String>,
+}
+
+/// A configuration, and what to log about its sources.
+#[derive(Clone, Debug)]
+pub struct Loaded {
+    /// The configuration.
+    pub config: Config,
+    /// The file that was read.
+    pub file: Option<PathBuf>,
+    /// Warnings for the log.
+    pub warnings: Vec<String>,
+    /// There is a password on the command line, which every user of this host may read.
+    pub shows_password: bool,
+}
+
+/// Reads and validates the configuration from all sources.
+///
+/// # Errors
+///
+/// Everything that is wrong, without secrets.
+pub fn load(flags: &Flags, environment: &Environment) -> Result<Loaded, ConfigError> {
+    load_with(flags, environment, ElectionName::Required)
+}
+
+/// Like [`load`], for a command that may not need the name of an election.
+///
+/// # Errors
+///
+/// As [`load`].
+pub fn load_with(
+    flags: &Flags,
+    environment: &Environment,
+    name: ElectionName,
+) -> Result<Loaded, ConfigError> {
+    let mut values = Values::default();
+    let mut problems = Problems::default();
+    let file = read_file(flags, environment, &mut values, &mut problems)?;
+    let mut warnings = environment::read(environment, &mut values, &mut problems);
+    read_flags(flags, &mut values);
+    let config = validate(&values, environment, name, &mut problems, &mut warnings);
+    problems.into_result()?;
+    match config {
+        Some(config) => {
+            let shows_password = config.voters.iter().any(|voter| {
+                let given = if voter.listed == Listed::Former { &flags.former_voters } else { &flags.voters };
+                !given.is_empty() && matches!(voter.credentials.password, Some(PasswordSource::Literal(_)))
+            });
+            Ok(Loaded { config, file, warnings, shows_password })
+        }
+        None => {
+            Err(Problem::new("the configuration", "could not be validated", "report this as a bug").into())
+        }
+    }
+}
+
+/// Reads from all sources what identifies the agent of this host, and validates nothing else.
+///
+/// # Errors
+///
+/// What is wrong with these keys, or with the format of a source.
+pub fn load_own_agent(flags: &Flags, environment: &Environment) -> Result<OwnAgent, ConfigError> {
+    let mut values = Values::default();
+    let mut problems = Problems::default();
+    read_file(flags, environment, &mut values, &mut problems)?;
+    // The agent itself has logged these warnings.
+    let mut ignored = environment::read(environment, &mut values, &mut problems);
+    read_flags(flags, &mut values);
+    let mut validator = Validator::new(&values, &mut problems);
+    let http = fields::http(&mut validator);
+    let elections = elections::elections(&mut validator, ElectionName::Optional, &mut ignored);
+    let names = |(name, several): (String, Option<ElectionSet>)| match several {
+        Some(several) => several.names,
+        None if name.is_empty() => BTreeSet::new(),
+        None => BTreeSet::from([name]),
+    };
+    let elections = elections.map(names).unwrap_or_default();
+    let identity = fields::display_name(&mut validator, "identity").unwrap_or_default();
+    problems.into_result()?;
+    let http = http.ok_or_else(|| Problem::new("http", "could not be validated", "report this as a bug"))?;
+    Ok(OwnAgent { http, elections, identity })
+}
+
+/// Reads the file that `--config` names, else that of the variable, else the default one, which may be missing.
+fn read_file(
+    flags: &Flags,
+    environment: &Environment,
+    values: &mut Values,
+    problems: &mut Problems,
+) -> Result<Option<PathBuf>, ConfigError> {
+    let (path, origin, is_optional) = match (&flags.file, environment.raw(CONFIG_ENVIRONMENT)) {
+        (Some(path), _) => (path.clone(), Origin::Flag { name: "--config".to_owned() }, false),
+        (None, Some(path)) => {
+            (path.into(), Origin::Environment { name: CONFIG_ENVIRONMENT.to_owned() }, false)
+        }
+        (None, None) => {
+            let path = PathBuf::from(DEFAULT_FILE);
+            let origin = Origin::File { path: path.clone(), line: 1, column: 1 };
+            (path, origin, true)
+        }
+    };
+    let refuse = |rule: String, remedy: &str| {
+        ConfigError::from(
+            Problem::new("config", rule, remedy).with_value(&path.display().to_string()).at(&origin),
+        )
+    };
+    let bytes = match files::read_once(&path) {
+        Ok(bytes) => bytes,
+        Err(error) if is_optional && error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
+        Err(error) => {
+            let remedy = "give the path of a YAML file that this process may read";
+            return Err(refuse(format!("names a file that cannot be read, {error}"), remedy));
+        }
+    };
+    let text = files::text(bytes)
+        .ok_or_else(|| refuse("is not text in UTF-8 or UTF-16".to_owned(), "save it as UTF-8"))?;
+    yaml::read(&text, &path, values, problems)?;
+    Ok(Some(path))
+}
+
+fn read_flags(flags: &Flags, values: &mut Values) {
+    for (key, text) in &flags.values {
+        let name = key.flag.unwrap_or(key.path).to_owned();
+        values.set(key.path, text, Origin::Flag { name });
+    }
+    if !flags.voters.is_empty() {
+        let origin = Origin::Flag { name: "--voter".to_owned() };
+        values.set_voters(VOTERS, flags.voters.iter().map(String::as_str), &origin);
+    }
+    if !flags.former_voters.is_empty() {
+        let origin = Origin::Flag { name: "--former-voter".to_owned() };
+        let pairs = flags.former_voters.iter().map(String::as_str).filter(|pair| !pair.is_empty());
+        values.set_voters(FORMER_VOTERS, pairs, &origin);
+    }
+}
+
+/// Validates all keys, and notes every problem. Returns `None` if there is one.
+fn validate(
+    values: &Values,
+    environment: &Environment,
+    name: ElectionName,
+    problems: &mut Problems,
+    warnings: &mut Vec<String>,
+) -> Option<Config> {
+    let mut validator = Validator::new(values, problems);
+    let (election, several) = elections::elections(&mut validator, name, warnings).unzip();
+    let priority = preference::priority(&mut validator);
+    let failback = preference::failback(&mut validator);
+    let key_prefix = fields::key_prefix(&mut validator);
+    let identity = fields::identity(&mut validator, environment);
+    let cluster = fields::display_name(&mut validator, "cluster");
+    let shared_election = validator.switch("sharedElection", false);
+    let advertise = fields::display_name(&mut validator, "advertise");
+    let allow_single = validator.switch("allowSingleVoter", false);
+    let timing = timing::validate(&mut validator);
+    let readiness = validator.choice("readiness", Readiness::default(), Readiness::ALL, Readiness::word);
+    let on_epoch_reset = fields::on_epoch_reset(&mut validator);
+    let trust = fields::trust_servers(&mut validator, on_epoch_reset);
+    let watchdog = fields::watchdog(&mut validator);
+    let status_file = fields::status_file(&mut validator);
+    let http = fields::http(&mut validator);
+    let metrics = fields::metrics(&mut validator);
+    let log = fields::log(&mut validator);
+    let gates = gates::gates(&mut validator, election.as_deref());
+    let voters = voters::validate(values, environment, allow_single.unwrap_or(true), problems, warnings);
+    let (watchdog_name, watchdog) = watchdog.ok()?;
+    let trust = trust?;
+    Some(Config {
+        election: election?,
+        election_set: several?,
+        priority: priority?,
+        failback,
+        key_prefix: key_prefix?,
+        identity: identity?,
+        cluster: cluster.ok()?,
+        shared_election: shared_election?,
+        advertise: advertise.ok()?.map_or_else(|| default_advertise(environment), Advertise::Given),
+        voters: voters?.into_iter().map(|voter| VoterSettings { trust, ..voter }).collect(),
+        trust_servers: trust,
+        allow_single_voter: allow_single?,
+        timing: timing?,
+        readiness: readiness?,
+        watchdog,
+        watchdog_name,
+        status_file: status_file.ok()?,
+        on_epoch_reset: on_epoch_reset?,
+        http: http?,
+        metrics: metrics?,
+        gates: gates.ok()?,
+        pod: gates::pod(environment),
+        log: log?,
+    })
+}
+
+const RESET_POLICIES: &[ResetPolicy] = &[ResetPolicy::Continue, ResetPolicy::Halt];
+
+/// The word for it in the configuration.
+fn reset_policy(policy: ResetPolicy) -> &'static str {
+    match policy {
+        ResetPolicy::Continue => "continue",
+        ResetPolicy::Halt => "halt",
+    }
+}
+
+impl Config {
+    /// The name of the election, or of the first of several, if there is one.
+    #[must_use]
+    pub fn named_election(&self) -> Option<&str> {
+        Some(self.election.as_str()).filter(|name| !name.is_empty())
+    }
+}

@@ -1,0 +1,230 @@
+//! The lists of voters: each an odd number of different servers.
+
+use quorate_proto::{MAX_VOTERS, TrustServers};
+use quorate_redis::{Credentials, Endpoint, InvalidText, Listed, TlsSettings, VoterSettings, check_voter};
+use quorate_validation::{
+    CredentialsError, Duplicate, VoterCountError, check_voter_count, duplicates, lacks_password,
+    merge_credentials, with_former_voters,
+};
+
+use super::credentials::{AuthSection, credentials_or, tls_or};
+use super::environment::Environment;
+use super::keys::{FORMER_VOTERS, VOTERS};
+use super::masking::masked_url;
+use super::problem::{Origin, Problem, Problems};
+use super::values::{Values, WrittenVoter, WrittenVoters};
+
+const EXAMPLE: &str =
+    "`--voter a=redis://host:6379`, QUORATE_VOTERS=\"a=redis://…,b=redis://…,c=redis://…\" or the key voters";
+
+/// The voters of both lists. Every problem is noted.
+pub(super) fn validate(
+    values: &Values,
+    environment: &Environment,
+    allow_single: bool,
+    problems: &mut Problems,
+    warnings: &mut Vec<String>,
+) -> Option<Vec<VoterSettings>> {
+    let place = AuthSection { label: "", entries: &values.entries, environment };
+    let auth = place.auth(problems);
+    let tls = place.tls(problems);
+    let Some(written) = values.lists.get(VOTERS) else {
+        problems.push(Problem::new(
+            VOTERS,
+            "must be given",
+            format!("name 3, 5, 7 or 9 servers by {EXAMPLE}"),
+        ));
+        return None;
+    };
+    let counted = problems.record(check_count(written.voters.len(), allow_single, &written.origin));
+    let common = Common { auth: auth.clone().unwrap_or_default(), tls: tls.clone().unwrap_or_default() };
+    let validated = written.voters.iter().take(MAX_VOTERS).enumerate().filter_map(|(index, voter)| {
+        let label = format!("{VOTERS}[{index}].");
+        Some((one(voter, &label, &common, environment, problems)?, &voter.origin))
+    });
+    let (mut voters, origins): (Vec<_>, Vec<_>) = validated.unzip();
+    check_distinct(&voters, &origins, problems);
+    if let Some(former) = values.lists.get(FORMER_VOTERS)
+        && voters.len() == written.voters.len()
+        && let Some(all) = with_former(&voters, former, &common, environment, problems)
+    {
+        voters = all;
+    }
+    if let Some(username) = values.get("auth.username")
+        && voters.iter().any(|voter| lacks_password(&voter.credentials))
+    {
+        let rule = "needs a password";
+        let remedy = "give auth.passwordFile (--password-file) or auth.passwordEnv (--password-env)";
+        problems.push(
+            Problem::new("auth.username", rule, remedy).with_value(&username.value).at(&username.origin),
+        );
+    }
+    if place.has("tls.") && !voters.is_empty() && !voters.iter().any(is_tls) {
+        warnings.push(
+            "tls is configured, but no voter's URL begins with rediss://, so nothing is encrypted".to_owned(),
+        );
+    }
+    counted?;
+    (auth.is_some() && tls.is_some()).then_some(voters)
+}
+
+/// `voters` together with the former ones. Every problem is noted.
+fn with_former(
+    voters: &[VoterSettings],
+    written: &WrittenVoters,
+    common: &Common,
+    environment: &Environment,
+    problems: &mut Problems,
+) -> Option<Vec<VoterSettings>> {
+    let validated = written.voters.iter().enumerate().map(|(index, former)| {
+        let label = format!("{FORMER_VOTERS}[{index}].");
+        let name = former.entries.get("name").map(|entry| &entry.value);
+        match voters.iter().find(|voter| Some(&voter.name) == name) {
+            // Its credentials need not be repeated.
+            Some(same) => {
+                Some(VoterSettings { endpoint: problems.record(url(former, &label))?.0, ..same.clone() })
+            }
+            None => one(former, &label, common, environment, problems),
+        }
+    });
+    let validated: Vec<Option<VoterSettings>> = validated.collect();
+    let all = with_former_voters(voters.to_vec(), validated.into_iter().collect::<Option<_>>()?);
+    problems.record(all.map_err(|InvalidText { rule, remedy }| {
+        Problem::new(FORMER_VOTERS, rule, remedy).at(&written.origin)
+    }))
+}
+
+fn check_count(count: usize, allow_single: bool, origin: &Origin) -> Result<(), Problem> {
+    let Err(error) = check_voter_count(count, allow_single) else { return Ok(()) };
+    let (rule, remedy) = match error {
+        VoterCountError::Empty => ("must be 3, 5, 7 or 9 servers, and none is given".to_owned(), format!("name them by {EXAMPLE}")),
+        VoterCountError::Single => (
+            "must be 3, 5, 7 or 9 servers, and 1 is given, whose every restart loses the memory of the election".to_owned(),
+            "add two, or set allowSingleVoter: true".to_owned(),
+        ),
+        VoterCountError::TooMany => {
+            (format!("must be 3, 5, 7 or 9 servers, and {count} are given"), "remove some".to_owned())
+        }
+        VoterCountError::Even => (
+            format!(
+                "must be an odd number of servers, 3, 5, 7 or 9, and {count} are given, which tolerate no more \
+                 failures than {}",
+                count - 1
+            ),
+            "add or remove one".to_owned(),
+        ),
+    };
+    Err(Problem::new(VOTERS, rule, remedy).at(origin))
+}
+
+struct Common {
+    auth: Credentials,
+    tls: TlsSettings,
+}
+
+fn one(
+    written: &WrittenVoter,
+    label: &str,
+    common: &Common,
+    environment: &Environment,
+    problems: &mut Problems,
+) -> Option<VoterSettings> {
+    let place = AuthSection { label, entries: &written.entries, environment };
+    let name = problems.record(name(written, label));
+    let parsed = problems.record(url(written, label));
+    let auth = place.auth(problems);
+    let tls = place.tls(problems);
+    let name = name?;
+    let (mut endpoint, from_url) = parsed?;
+    let own_auth = auth?;
+    let own_tls = tls?;
+    let joined = joined(from_url, own_auth, &common.auth, label, &written.origin);
+    let credentials = problems.record(joined)?;
+    if place.has("tls.") && endpoint.address.tls().is_none() {
+        let rule = "is given for a voter whose URL is not rediss://";
+        let remedy = "write rediss:// in its URL, or remove its tls";
+        problems.push(Problem::new(format!("{label}tls"), rule, remedy).at(&written.origin));
+        return None;
+    }
+    problems.record(endpoint.add_tls(&tls_or(own_tls, &common.tls)).map_err(
+        |InvalidText { rule, remedy }| Problem::new(format!("{label}url"), rule, remedy).at(&written.origin),
+    ))?;
+    Some(VoterSettings { name, endpoint, credentials, trust: TrustServers::None, listed: Listed::Present })
+}
+
+fn name(written: &WrittenVoter, label: &str) -> Result<String, Problem> {
+    let key = format!("{label}name");
+    let Some(entry) = written.entries.get("name") else {
+        let remedy = "write name=url, or name and url in the file";
+        return Err(Problem::new(key, "is missing", remedy).at(&written.origin));
+    };
+    let name = &entry.value;
+    check_voter(name).map_err(|InvalidText { rule, remedy }| {
+        Problem::new(key, rule, remedy).with_value(&masked_url(name)).at(&entry.origin)
+    })?;
+    Ok(name.clone())
+}
+
+fn url(written: &WrittenVoter, label: &str) -> Result<(Endpoint, Credentials), Problem> {
+    let key = format!("{label}url");
+    let Some(entry) = written.entries.get("url") else {
+        return Err(Problem::new(key, "is missing", "write redis://host:port").at(&written.origin));
+    };
+    Endpoint::parse(&entry.value).map_err(|InvalidText { rule, remedy }| {
+        Problem::new(key, rule, remedy).with_value(&masked_url(&entry.value)).at(&entry.origin)
+    })
+}
+
+/// A voter's credentials from its URL, its own keys and the common keys.
+fn joined(
+    from_url: Credentials,
+    own: Credentials,
+    common: &Credentials,
+    label: &str,
+    origin: &Origin,
+) -> Result<Credentials, Problem> {
+    let problem = |rule: &str, remedy: &str| Problem::new(format!("{label}url"), rule, remedy).at(origin);
+    let auth = merge_credentials(credentials_or(own, common), from_url).map_err(|error| match error {
+        CredentialsError::TwoUsernames => {
+            problem("has a username, and auth has one too", "remove one of the two")
+        }
+        CredentialsError::TwoPasswords => {
+            problem("has a password, and auth has one too", "remove one of the two, best that in the URL")
+        }
+        CredentialsError::Sentinels(InvalidText { rule, remedy }) => problem(&rule, remedy),
+    })?;
+    // If the username is the common one, this is reported once for all voters.
+    if lacks_password(&auth) && common.username.is_none() {
+        let rule = "must have a password, because the voter has a username";
+        let remedy = "give auth.passwordFile or auth.passwordEnv; in a URL a password follows a colon: redis://:PASSWORD@HOST";
+        return Err(Problem::new(format!("{label}auth"), rule, remedy).at(origin));
+    }
+    Ok(auth)
+}
+
+fn check_distinct(voters: &[VoterSettings], origins: &[&Origin], problems: &mut Problems) {
+    for (index, (voter, origin)) in voters.iter().zip(origins).enumerate() {
+        for duplicate in duplicates(voter, &voters[..index]) {
+            let problem = match duplicate {
+                Duplicate::Name => {
+                    Problem::new(VOTERS, "must have different names", "give each voter a name of its own")
+                        .with_value(&voter.name)
+                }
+                Duplicate::Server(first) => {
+                    let server = voter.endpoint.address.server();
+                    let rule = format!(
+                        "must be different servers, and {} and {} ({} and {}) are both {server}, which would vote twice; \
+                         another database or scheme does not make another server",
+                        first.name, voter.name, first.endpoint, voter.endpoint
+                    );
+                    Problem::new(VOTERS, rule, "give each voter a server of its own")
+                }
+            };
+            problems.push(problem.at(origin));
+        }
+    }
+}
+
+fn is_tls(voter: &VoterSettings) -> bool {
+    voter.endpoint.address.tls().is_some()
+}

@@ -1,0 +1,295 @@
+//! Reads files that the configuration names: secrets, certificates, and the configuration itself. Also replaces files.
+//!
+//! The configuration reads them once, so that a missing one is reported at the start and not at the first rotation. The
+//! voters read them again at every connection. All calls but [`store`] block.
+//!
+//! Text may be in UTF-8, UTF-16 or UTF-32, with a byte-order mark or without: editors and shells on Windows write all
+//! of these, and YAML allows them.
+
+use std::fs::File;
+use std::fs::{self, OpenOptions};
+use std::io::Write;
+use std::io::{self, Read};
+use std::os::unix::fs::FileTypeExt;
+use std::path::{Path, PathBuf};
+
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+
+/// The most bytes that are read. The largest file in use, a bundle of all public authorities, has about 230 KiB.
+pub const FILE_LIMIT_BYTES: u64 = 1024 * 1024;
+
+/// Marks a key in PEM that needs a passphrase.
+const ENCRYPTED: &[u8] = b"ENCRYPTED";
+
+/// Why a file cannot be used; continues an error message that begins with the file.
+#[derive(Debug, thiserror::Error)]
+pub enum FileError {
+    /// It does not exist, is not a regular file, is too long, or may not be read.
+    #[error("cannot be read, {0}")]
+    Unreadable(#[source] io::Error),
+    /// A pipe can be read only once, and these files are read at every connection.
+    #[error("is a pipe, and it is read again at every connection")]
+    Pipe,
+    /// A password that is not text.
+    #[error("is not text in UTF-8 or UTF-16")]
+    NotText,
+    /// An empty password.
+    #[error("is empty")]
+    Empty,
+    /// No certificate, or a broken one.
+    #[error("holds no certificate in PEM")]
+    NoCertificate,
+    /// No private key.
+    #[error("holds no private key in PEM")]
+    NoPrivateKey,
+    /// A private key that needs a passphrase.
+    #[error("holds a private key that is encrypted")]
+    EncryptedKey,
+}
+
+impl FileError {
+    /// What to do about it.
+    #[must_use]
+    pub fn remedy(&self) -> &'static str {
+        match self {
+            Self::Unreadable(_) => "give the path of a file that this process may read",
+            Self::Pipe => "write it to a file, and give the path of that",
+            Self::NotText | Self::Empty => "write the password into it, and nothing else",
+            Self::EncryptedKey => {
+                "write the key without its passphrase to another file, by `openssl pkey -in KEY -out NEW`, and name that"
+            }
+            Self::NoCertificate => {
+                "give the path of a PEM file, with a line -----BEGIN CERTIFICATE-----. Convert DER or a TRUSTED CERTIFICATE by \
+                 `openssl x509 -in FILE -out NEW`, PKCS #12 by `openssl pkcs12 -in FILE -nodes -out NEW`"
+            }
+            Self::NoPrivateKey => {
+                "give the path of a PEM file, with a line -----BEGIN PRIVATE KEY-----. Convert DER by \
+                 `openssl pkey -in FILE -out NEW`, PKCS #12 by `openssl pkcs12 -in FILE -nodes -out NEW`"
+            }
+        }
+    }
+}
+
+/// Reads a whole file of at most [`FILE_LIMIT_BYTES`].
+///
+/// # Errors
+///
+/// The system's error, or that the file is too long or no regular file.
+pub fn read(path: &Path) -> io::Result<Vec<u8>> {
+    #[cfg(feature = "simulation")]
+    if let Some(process) = crate::simulated::current() {
+        return process.read_file(path).ok_or(io::ErrorKind::NotFound.into());
+    }
+    read_at_most(path, FILE_LIMIT_BYTES)
+}
+
+/// Like [`read`], with another limit.
+///
+/// # Errors
+///
+/// As [`read`].
+pub fn read_at_most(path: &Path, limit_bytes: u64) -> io::Result<Vec<u8>> {
+    if !std::fs::metadata(path)?.is_file() {
+        return Err(io::Error::new(io::ErrorKind::InvalidInput, "it is not a regular file"));
+    }
+    read_to_end(path, limit_bytes)
+}
+
+/// Like [`read`], for a file that is read once and may be a pipe (`/dev/stdin`, `<(…)` in a shell). Waits for its end.
+///
+/// # Errors
+///
+/// As [`read`].
+pub fn read_once(path: &Path) -> io::Result<Vec<u8>> {
+    if is_pipe(path) { read_to_end(path, FILE_LIMIT_BYTES) } else { read(path) }
+}
+
+/// Puts a text back into the pipe that it was read from, for a child that opens the same path.
+///
+/// # Errors
+///
+/// If the pipe cannot be written to, or has no room for all of the text.
+pub fn put_back(path: &Path, text: &[u8]) -> io::Result<()> {
+    use std::os::unix::fs::OpenOptionsExt;
+    let flags = nix::fcntl::OFlag::O_NONBLOCK.bits();
+    OpenOptions::new().write(true).custom_flags(flags).open(path)?.write_all(text)
+}
+
+/// Whether this is a pipe.
+#[must_use]
+pub fn is_pipe(path: &Path) -> bool {
+    std::fs::metadata(path).is_ok_and(|metadata| metadata.file_type().is_fifo())
+}
+
+fn read_to_end(path: &Path, limit_bytes: u64) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    File::open(path)?.take(limit_bytes + 1).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 > limit_bytes {
+        let message = format!("it is longer than {} KiB", limit_bytes / 1024);
+        return Err(io::Error::new(io::ErrorKind::FileTooLarge, message));
+    }
+    Ok(bytes)
+}
+
+/// Replaces a file at once: at any instant there is either the old or the new one, whole, and after an error only the
+/// old one. The new file is first written next to it, under a random name: nobody can have put a link there, and no two
+/// processes write into one file.
+///
+/// # Errors
+///
+/// The system's error.
+pub fn replace(path: &Path, fill: impl FnOnce(&mut File) -> io::Result<()>) -> io::Result<()> {
+    let name = path.file_name().ok_or(io::ErrorKind::InvalidInput)?.to_string_lossy();
+    let number = getrandom::u64().map_err(|error| io::Error::other(error.to_string()))?;
+    let fresh = path.with_file_name(format!(".{name}.{number:016x}"));
+    let mut new = OpenOptions::new().write(true).create_new(true).open(&fresh)?;
+    fill(&mut new).and_then(|()| fs::rename(&fresh, path)).inspect_err(|_| {
+        // The first error is the one to report.
+        let _ = fs::remove_file(&fresh);
+    })
+}
+
+/// As [`replace`], on a thread that may block.
+///
+/// # Errors
+///
+/// The system's error.
+pub async fn store(path: PathBuf, bytes: Vec<u8>) -> io::Result<()> {
+    #[cfg(feature = "simulation")]
+    if let Some(process) = crate::simulated::current() {
+        process.replace_file(path, bytes);
+        return Ok(());
+    }
+    tokio::task::spawn_blocking(move || replace(&path, |file| file.write_all(&bytes))).await?
+}
+
+/// The password in a file: its text without the line end that editors add.
+///
+/// # Errors
+///
+/// If the file cannot be read, is not text, or is empty.
+pub fn read_password(path: &Path) -> Result<String, FileError> {
+    let text = text(read_again(path)?).ok_or(FileError::NotText)?;
+    let password = without_line_end(&text);
+    if password.is_empty() { Err(FileError::Empty) } else { Ok(password.to_owned()) }
+}
+
+/// A value without the one line end that editors, `echo` and many Kubernetes Secrets add.
+#[must_use]
+pub fn without_line_end(value: &str) -> &str {
+    let value = value.strip_suffix('\n').unwrap_or(value);
+    value.strip_suffix('\r').unwrap_or(value)
+}
+
+/// Decodes a text and removes its byte-order mark. Its first character must be in ASCII: then the zeros in the first
+/// four bytes show the encoding (YAML 1.2, section 5.2).
+#[must_use]
+pub fn text(bytes: Vec<u8>) -> Option<String> {
+    let (width, is_little, mark) = match bytes.as_slice() {
+        [0, 0, 0xFE, 0xFF, ..] => (4, false, 4),
+        [0xFF, 0xFE, 0, 0, ..] => (4, true, 4),
+        [0xFE, 0xFF, ..] => (2, false, 2),
+        [0xFF, 0xFE, ..] => (2, true, 2),
+        [0, 0, 0, 1..=0xFF, ..] => (4, false, 0),
+        [1..=0xFF, 0, 0, 0, ..] => (4, true, 0),
+        [0, 1..=0xFF, ..] => (2, false, 0),
+        [1..=0xFF, 0, ..] => (2, true, 0),
+        [0xEF, 0xBB, 0xBF, rest @ ..] => return String::from_utf8(rest.to_vec()).ok(),
+        _ => return String::from_utf8(bytes).ok(),
+    };
+    let units = bytes[mark..].chunks(width).map(|unit| {
+        let number = |number: u32, byte: &u8| (number << 8) | u32::from(*byte);
+        let is_whole = unit.len() == width;
+        is_whole
+            .then(|| if is_little { unit.iter().rev().fold(0, number) } else { unit.iter().fold(0, number) })
+    });
+    let units = units.collect::<Option<Vec<u32>>>()?;
+    if width == 4 {
+        return units.into_iter().map(char::from_u32).collect();
+    }
+    char::decode_utf16(units.into_iter().filter_map(|unit| u16::try_from(unit).ok()))
+        .collect::<Result<_, _>>()
+        .ok()
+}
+
+/// Reads a file that is read at every connection.
+fn read_again(path: &Path) -> Result<Vec<u8>, FileError> {
+    if is_pipe(path) { Err(FileError::Pipe) } else { read(path).map_err(FileError::Unreadable) }
+}
+
+/// The PEM in a file. Between its sections may be anything, so the file need not be text.
+fn read_pem(path: &Path) -> Result<Vec<u8>, FileError> {
+    let bytes = read_again(path)?;
+    Ok(text(bytes.clone()).map_or(bytes, String::into_bytes))
+}
+
+/// All certificates in a PEM file, at least one.
+///
+/// # Errors
+///
+/// If the file cannot be read, or has no certificate or a broken one.
+pub fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, FileError> {
+    let bytes = read_pem(path)?;
+    match CertificateDer::pem_slice_iter(&bytes).collect::<Result<Vec<_>, _>>() {
+        Ok(certificates) if !certificates.is_empty() => Ok(certificates),
+        Ok(_) | Err(_) => Err(FileError::NoCertificate),
+    }
+}
+
+/// The first private key in a PEM file.
+///
+/// # Errors
+///
+/// If the file cannot be read, or has no private key or an encrypted one.
+pub fn read_private_key(path: &Path) -> Result<PrivateKeyDer<'static>, FileError> {
+    let bytes = read_pem(path)?;
+    // `BEGIN ENCRYPTED PRIVATE KEY` of PKCS #8, and `Proc-Type: 4,ENCRYPTED` of older formats.
+    let is_encrypted = || bytes.windows(ENCRYPTED.len()).any(|word| word == ENCRYPTED);
+    PrivateKeyDer::from_pem_slice(&bytes)
+        .map_err(|_| if is_encrypted() { FileError::EncryptedKey } else { FileError::NoPrivateKey })
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use super::*;
+
+    #[test]
+    fn text_is_read_in_every_encoding_that_yaml_allows_with_a_mark_or_without() {
+        let text = "a: \u{e9}\u{1F600}\r\n";
+        let wide = |bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect::<Vec<u8>>();
+        let wider =
+            |bytes: fn(u32) -> [u8; 4]| text.chars().flat_map(|c| bytes(c.into())).collect::<Vec<u8>>();
+        for (mark, bytes) in [
+            (&b"\xEF\xBB\xBF"[..], text.as_bytes().to_vec()),
+            (b"\xFF\xFE", wide(u16::to_le_bytes)),
+            (b"\xFE\xFF", wide(u16::to_be_bytes)),
+            (b"\xFF\xFE\0\0", wider(u32::to_le_bytes)),
+            (b"\0\0\xFE\xFF", wider(u32::to_be_bytes)),
+        ] {
+            assert_eq!(super::text([mark, &bytes].concat()).as_deref(), Some(text), "{mark:?}");
+            assert_eq!(super::text(bytes).as_deref(), Some(text), "{mark:?} left out");
+        }
+        for broken in [&b"\xFF\xFEa"[..], b"\xFF\xFE\0\xD8", b"a\xE9"] {
+            assert_eq!(super::text(broken.to_vec()), None, "{broken:?}");
+        }
+        assert_eq!(super::text(Vec::new()).as_deref(), Some(""));
+    }
+
+    #[test]
+    fn what_cannot_be_replaced_stays_and_nothing_else_is_left() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("file");
+        replace(&path, |file| file.write_all(b"old")).unwrap();
+        let full = |file: &mut File| {
+            file.write_all(b"ne")?;
+            Err(io::ErrorKind::StorageFull.into())
+        };
+        assert_eq!(replace(&path, full).unwrap_err().kind(), io::ErrorKind::StorageFull);
+        assert_eq!(fs::read(&path).unwrap(), b"old");
+        let names: Vec<_> =
+            fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap().file_name()).collect();
+        assert_eq!(names, ["file"]);
+    }
+}

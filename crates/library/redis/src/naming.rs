@@ -1,0 +1,126 @@
+//! Rules for the names of elections, key prefixes and voters, and which addresses are the same server. The
+//! configuration and the library share them.
+
+mod election;
+
+use std::net::{IpAddr, Ipv6Addr};
+
+use super::settings::Address;
+
+pub use self::election::{MAX_SLOTS, check_election, is_dns_label, object_name, slot_name, without_slot};
+pub(super) use self::election::{from_key, in_key};
+
+const KEY_PREFIX_LIMIT: usize = 64;
+/// A voter's name is a label of metrics, and every voter stores it.
+const VOTER_LIMIT: usize = 63;
+/// The length of the longest DNS name; names for people need no more.
+const MAX_DISPLAY_NAME_LENGTH: usize = 253;
+
+/// A name that breaks a rule.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{rule}: {remedy}")]
+pub struct InvalidText {
+    /// The rule; continues an error message that begins with the setting.
+    pub rule: String,
+    /// The remedy.
+    pub remedy: &'static str,
+}
+
+fn fit(is_fit: bool, rule: impl FnOnce() -> String, remedy: &'static str) -> Result<(), InvalidText> {
+    if is_fit { Ok(()) } else { Err(InvalidText { rule: rule(), remedy }) }
+}
+
+/// Checks the prefix of all keys on the voters. Braces would move the hash tag of the keys; blanks and glob characters
+/// would break ACL rules.
+///
+/// # Errors
+///
+/// If it is empty, too long, or has other characters than these.
+pub fn check_key_prefix(prefix: &str) -> Result<(), InvalidText> {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-' | ':' | '/');
+    let is_fit = (1..=KEY_PREFIX_LIMIT).contains(&prefix.len()) && prefix.chars().all(is_allowed);
+    let rule = || format!("must be 1 to {KEY_PREFIX_LIMIT} letters, digits, `.`, `_`, `-`, `:` or `/`");
+    fit(is_fit, rule, "choose a name such as quorate, without braces and blanks")
+}
+
+/// Checks the name of a voter.
+///
+/// # Errors
+///
+/// If it is empty, too long, or has other characters than these.
+pub fn check_voter(name: &str) -> Result<(), InvalidText> {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
+    let is_fit = (1..=VOTER_LIMIT).contains(&name.len()) && name.chars().all(is_allowed);
+    let rule = || format!("must be 1 to {VOTER_LIMIT} letters, digits, `.`, `_` or `-`");
+    fit(is_fit, rule, "choose a short name such as a, b, c; a voter keeps it for good")
+}
+
+/// Checks a text that people are shown.
+///
+/// # Errors
+///
+/// If it is too long or has control characters.
+pub fn check_display_text(text: &str) -> Result<(), InvalidText> {
+    let is_fit = text.len() <= MAX_DISPLAY_NAME_LENGTH && !text.chars().any(char::is_control);
+    let rule = || format!("must be at most {MAX_DISPLAY_NAME_LENGTH} bytes without control characters");
+    fit(is_fit, rule, "choose a shorter name on one line")
+}
+
+impl Address {
+    /// The same text for all URLs of one server: host and port without scheme and database, and one name for the
+    /// loopback. Host names that resolve to one address are found at run time, by the server's `run_id`.
+    #[must_use]
+    pub fn server(&self) -> String {
+        match self {
+            Self::Tcp { host, port } | Self::Tls { host, port, tls: _ } => {
+                let host = host.to_ascii_lowercase();
+                let host = host.strip_suffix('.').unwrap_or(&host);
+                let host = match host.parse::<IpAddr>() {
+                    Ok(ip) if ip == IpAddr::from(Ipv6Addr::LOCALHOST) => "127.0.0.1".to_owned(),
+                    Ok(IpAddr::V6(ip)) if ip.to_ipv4_mapped().is_none() => format!("[{ip}]"),
+                    Ok(ip) => ip.to_canonical().to_string(),
+                    Err(_) if host == "localhost" => "127.0.0.1".to_owned(),
+                    Err(_) => host.to_owned(),
+                };
+                format!("{host}:{port}")
+            }
+            Self::Unix { path } => std::fs::canonicalize(path)
+                .unwrap_or_else(|_| path.components().collect())
+                .display()
+                .to_string(),
+            Self::Group(group) => {
+                let mut members: Vec<String> = group.members().map(|member| member.server()).collect();
+                members.sort_unstable();
+                let name = group.primary_name.as_ref().map_or_else(String::new, |name| format!("/{name}"));
+                members.join(",") + &name
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use super::super::settings::Endpoint;
+
+    fn server(text: &str) -> String {
+        Endpoint::parse(text).unwrap().0.address.server()
+    }
+
+    #[test]
+    fn one_server_has_one_address_however_it_is_written() {
+        for same in [
+            ["redis://host", "redis://HOST.:6379/3"],
+            ["redis://host:6380", "rediss://host:6380"],
+            ["redis://localhost", "redis://127.0.0.1"],
+            ["redis://localhost", "redis://[::1]:6379"],
+            ["redis://[::ffff:10.0.0.1]", "redis://10.0.0.1"],
+            ["redis://[2001:db8::1]", "redis://[2001:0db8:0::1]"],
+            ["unix:///nowhere/a.sock", "unix:///nowhere/a.sock?db=2"],
+        ] {
+            assert_eq!(server(same[0]), server(same[1]));
+        }
+        assert_ne!(server("redis://host:6379"), server("redis://host:6380"));
+        assert_ne!(server("redis://127.0.0.1"), server("redis://127.0.0.2"));
+    }
+}

@@ -1,0 +1,161 @@
+#![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use prometheus::proto::{Metric, MetricFamily};
+use quorate_proto::{EndReason, Moment, Now};
+
+use super::*;
+use crate::{AttemptResult, CandidateInfo, ElectionReason, Margins, MetricEvent, VoterErrorKind};
+
+const PAGE: &str = include_str!("../../../../../docs/metrics.md");
+
+fn handle(election: &str) -> ElectionHandle {
+    let margins = Margins { stop_grace: Duration::from_secs(3), fence_margin: Duration::from_millis(500) };
+    let info = CandidateInfo {
+        identity: "x".to_owned(),
+        margins,
+        ..CandidateInfo::example(election, Duration::from_secs(10))
+    };
+    ElectionHandle::new(info, clock::now())
+}
+
+/// The metrics of one election, and the election.
+fn one() -> (Metrics, [ElectionHandle; 1]) {
+    let handle = handle("orders");
+    (Metrics::new(handle.candidate_info(), 1).unwrap(), [handle])
+}
+
+/// The row of a family in docs/metrics.md: name, type, labels with the values of the closed ones, meaning.
+fn row(family: &MetricFamily) -> String {
+    let mut labels: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    for label in family.get_metric().iter().flat_map(Metric::get_label) {
+        let is_closed = !["election", "name", "voter", "version"].contains(&label.name());
+        labels.entry(label.name()).or_default().extend(is_closed.then_some(label.value()));
+    }
+    let label = |(name, values): (&str, BTreeSet<&str>)| {
+        let values: Vec<&str> = values.into_iter().collect();
+        if values.is_empty() { name.to_owned() } else { format!("{name}: {}", values.join(" ")) }
+    };
+    let labels: Vec<String> = labels.into_iter().map(label).collect();
+    let kind = format!("{:?}", family.get_field_type()).to_lowercase();
+    format!("| `{}` | {kind} | {} | {} |\n", family.name(), labels.join("; "), family.help())
+}
+
+/// The page with the families that a standby exports from the start, in the order of the page. New ones come last.
+fn page() -> String {
+    let (metrics, elections) = one();
+    metrics.render(&elections).unwrap();
+    let families = metrics.registry.gather();
+    let mut rows: BTreeMap<&str, String> =
+        families.iter().map(|family| (family.name(), row(family))).collect();
+    let (start, rest) = PAGE.split_once("|---|---|---|---|\n").unwrap();
+    let (table, end) = rest.split_once("\n\n").unwrap();
+    let known: String = table.lines().filter_map(|line| rows.remove(line.split('`').nth(1)?)).collect();
+    let new: String = rows.into_values().collect();
+    format!("{start}|---|---|---|---|\n{known}{new}\n{end}")
+}
+
+#[test]
+fn the_documented_families_are_those_that_a_standby_exports_from_the_start() {
+    if std::env::var_os("QUORATE_WRITE_PAGES").is_some() {
+        std::fs::write(concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/metrics.md"), page()).unwrap();
+    } else {
+        assert!(page() == PAGE, "docs/metrics.md is not what /metrics says: run `make pages`");
+    }
+}
+
+#[test]
+fn every_series_but_the_facts_of_configuration_begins_at_zero() {
+    let (metrics, elections) = one();
+    let text = metrics.render(&elections).unwrap();
+    let facts =
+        ["ttl_seconds", "start_timestamp", "voters{", "quorum", "build_info", "set_size", "set_leaderless{"];
+    for line in text.lines().filter(|line| !line.starts_with('#')) {
+        let is_fact = facts.iter().any(|event| line.starts_with(&format!("quorate_{event}")));
+        assert!(is_fact || line.ends_with(" 0"), "{line}");
+    }
+}
+
+#[test]
+fn facts_are_counted_under_their_own_label() {
+    let (metrics, elections) = one();
+    let series = metrics.metrics_sink();
+    series.record(MetricEvent::Attempt(AttemptResult::Won));
+    series.record(MetricEvent::Elected(ElectionReason::Expired));
+    series.record(MetricEvent::Ended(EndReason::ClockStood));
+    series.record(MetricEvent::VoterError { voter: 1, kind: VoterErrorKind::Timeout });
+    series.record(MetricEvent::Renewed { took: Duration::from_millis(1), headroom: 0.79 });
+    let text = metrics.render(&elections).unwrap();
+    for line in [
+        r#"quorate_elections_total{election="orders",result="won"} 1"#,
+        r#"quorate_transitions_total{election="orders",reason="elected_expired"} 1"#,
+        r#"quorate_transitions_total{election="orders",reason="clock_stood"} 1"#,
+        r#"quorate_clock_trips_total{election="orders",kind="stood"} 1"#,
+        r#"quorate_voter_errors_total{election="orders",kind="timeout",voter="b"} 1"#,
+        r#"quorate_renew_headroom_ratio_bucket{election="orders",le="0.75"} 0"#,
+        r#"quorate_renew_headroom_ratio_bucket{election="orders",le="0.8"} 1"#,
+    ] {
+        assert!(text.lines().any(|found| found == line), "{line} is missing in\n{text}");
+    }
+}
+
+#[test]
+fn a_leader_whose_validity_ended_is_not_a_leader_at_the_scrape_even_if_nobody_said_so() {
+    let (metrics, [handle]) = one();
+    let now = clock::now();
+    handle.elected(now, 7, now.at.plus(Duration::from_secs(5)), ElectionReason::Vacant);
+    let has = |line: &str| {
+        metrics.render(std::slice::from_ref(&handle)).unwrap().lines().any(|found| found == line)
+    };
+    assert!(has(r#"quorate_is_leader{election="orders"} 1"#));
+    assert!(has(r#"quorate_term{election="orders"} 7"#));
+    let past = Now { at: Moment::from_nanos(1, 1), ..now };
+    handle.extended(past, past.at);
+    assert!(has(r#"quorate_is_leader{election="orders"} 0"#));
+    assert!(has(r#"quorate_leader_tenure_seconds{election="orders"} 0"#));
+    assert!(has(r#"quorate_validity_remaining_seconds{election="orders"} 0"#));
+    assert!(has(r#"quorate_term{election="orders"} 0"#));
+}
+
+#[test]
+fn several_elections_have_a_few_series_each_up_to_the_limit_and_none_once_their_name_is_gone() {
+    let of = |names: &[&str]| names.iter().map(|name| handle(name)).collect::<Vec<_>>();
+    let metrics = Metrics::new(handle("all").candidate_info(), 2).unwrap();
+    let now = clock::now();
+    let elections = of(&["a", "b"]);
+    elections[1].elected(now, 7, now.at.plus(Duration::from_secs(5)), ElectionReason::Vacant);
+    let text = metrics.render(&elections).unwrap();
+    for line in [
+        r#"quorate_is_leader{election="a"} 0"#,
+        r#"quorate_is_leader{election="b"} 1"#,
+        r#"quorate_term{election="b"} 7"#,
+        r#"quorate_set_size{election="all"} 2"#,
+        r#"quorate_set_led{election="all"} 1"#,
+        r#"quorate_set_leaderless{election="all"} 1"#,
+        r#"quorate_voters{election="all"} 3"#,
+    ] {
+        assert!(text.lines().any(|found| found == line), "{line} is missing in\n{text}");
+    }
+    let of_a = text.lines().filter(|line| line.contains(r#"election="a""#)).count();
+    assert_eq!(of_a, 4, "{text}");
+    for (names, expected) in [(&["a", "b", "c"][..], ""), (&["c"], "c")] {
+        let text = metrics.render(&of(names)).unwrap();
+        let has = |name: &str| text.contains(&format!("{{election=\"{name}\""));
+        let own: String = ["a", "b", "c"].into_iter().filter(|name| has(name)).collect();
+        assert_eq!(own, expected, "{text}");
+    }
+}
+
+#[test]
+fn free_slots_lack_a_leader_only_for_a_process_that_holds_no_slot() {
+    let metrics = Metrics::new(handle("all").candidate_info(), 0).unwrap();
+    let slots = [0, 1, 2].map(|slot| handle(&quorate_redis::slot_name("export", slot)));
+    let has = |line: &str| metrics.render(&slots).unwrap().lines().any(|found| found == line);
+    assert!(has(r#"quorate_set_leaderless{election="all"} 3"#));
+    let now = clock::now();
+    slots[0].elected(now, 7, now.at.plus(Duration::from_mins(1)), ElectionReason::Vacant);
+    assert!(has(r#"quorate_set_leaderless{election="all"} 0"#));
+    assert!(has(r#"quorate_set_able{election="all"} 1"#));
+}

@@ -1,0 +1,39 @@
+//! What needs no voters. The driver is tested in crates/testing/sim.
+
+#![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
+
+use quorate_proto::{EndReason, Now};
+
+use super::*;
+
+const TTL: Duration = Duration::from_secs(10);
+const MARGINS: Margins =
+    Margins { stop_grace: Duration::from_secs(3), fence_margin: Duration::from_millis(500) };
+
+#[test]
+fn a_candidate_that_seals_a_leadership_first_says_why_it_ends() {
+    let now = clock::now();
+    let led = || {
+        let handle = ElectionHandle::new(
+            CandidateInfo { margins: MARGINS, ..CandidateInfo::example("orders", TTL) },
+            now,
+        );
+        handle.elected(now, 7, now.at.plus(TTL), ElectionReason::Vacant);
+        handle
+    };
+    let past_soft = Now { at: now.at.plus(TTL.saturating_sub(MARGINS.stop_grace)), ..now };
+    let handle = led();
+    assert_eq!(handle.seal_past_soft(now), StopDecision::Leads);
+    assert_eq!(handle.seal_past_soft(past_soft), StopDecision::RanOut);
+    assert_eq!(handle.seal_past_soft(past_soft), StopDecision::GivenUp);
+    assert!(handle.holds(past_soft.at) && handle.claim().unwrap().sealed);
+    let handle = led();
+    handle.give_up(now, EndReason::Resigned);
+    assert_eq!(
+        handle.seal_past_soft(past_soft),
+        StopDecision::GivenUp,
+        "it was resigned, and did not run out"
+    );
+    handle.withdraw(now, EndReason::Lost);
+    assert_eq!(handle.seal_past_soft(past_soft), StopDecision::GivenUp);
+}

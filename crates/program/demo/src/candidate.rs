@@ -1,0 +1,100 @@
+//! A real candidate: this program as `quorate run`, in a process of its own.
+
+use std::fs::{self, File};
+use std::net::SocketAddr;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::{Command, ExitStatus, Stdio};
+
+use anyhow::{Context, bail};
+use nix::sys::signal::Signal;
+use quorate_local_redis::Process;
+
+use super::ask::HttpConnection;
+use super::interrupt::Interrupt;
+use super::times::{POLL_INTERVAL, START_LIMIT, now};
+
+/// A running candidate, killed when this is dropped.
+#[derive(Debug)]
+pub(super) struct Candidate {
+    process: Process,
+    pub(super) address: SocketAddr,
+}
+
+impl Candidate {
+    /// Starts it and waits until it listens. The kernel chooses the port, and the log has it.
+    ///
+    /// # Errors
+    ///
+    /// The program cannot be run again, or ended at once; the error has its last log lines.
+    pub(super) fn start(
+        name: &str,
+        config: &Path,
+        log: &Path,
+        interrupt: &Interrupt,
+    ) -> anyhow::Result<Self> {
+        let program = std::env::current_exe().context("cannot find this program's own file")?;
+        // All processes of a candidate write to one log; this one's part begins here.
+        let begin = fs::metadata(log).map_or(0, |file| file.len());
+        let reported = File::options().create(true).append(true).open(log);
+        let reported = reported.with_context(|| format!("cannot write {}", log.display()))?;
+        let child = Command::new(program)
+            .args(["run", "--identity", name, "--log-format", "plain", "--log-level", "info", "--config"])
+            .arg(config)
+            // `QUORATE_*` variables would take precedence over the file.
+            .env_clear()
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(reported)
+            // Ctrl-C must reach only the demo, which then ends all processes.
+            .process_group(0)
+            .spawn()
+            .context("cannot run this program again")?;
+        let mut process = Process::new(child)?;
+        let deadline = now() + START_LIMIT;
+        loop {
+            let has_ended = process.ended().is_some();
+            if let Some(address) = listening_at(log, begin) {
+                return Ok(Self { process, address });
+            }
+            if has_ended || interrupt.has_come() || now() > deadline {
+                bail!("candidate {name} did not start: {}", tail(log, 5).join("\n"));
+            }
+            std::thread::sleep(POLL_INTERVAL);
+        }
+    }
+
+    /// Whether a quorum of voters has responded to it.
+    pub(super) fn is_ready(&self) -> bool {
+        HttpConnection::new(self.address).get("/readyz").is_ok_and(|response| response.code == 200)
+    }
+
+    /// # Errors
+    ///
+    /// It has ended.
+    pub(super) fn signal(&self, signal: Signal) -> anyhow::Result<()> {
+        Ok(self.process.signal(signal)?)
+    }
+
+    pub(super) fn ended(&mut self) -> Option<ExitStatus> {
+        self.process.ended()
+    }
+}
+
+/// From `… INFO listening address=127.0.0.1:43415`.
+fn listening_at(log: &Path, begin: u64) -> Option<SocketAddr> {
+    let text = fs::read_to_string(log).ok()?;
+    let (_, rest) = text.get(usize::try_from(begin).ok()?..)?.split_once(" listening address=")?;
+    let (address, _) = rest.split_once('\n')?;
+    address.parse().ok()
+}
+
+pub(super) fn tail(log: &Path, count: usize) -> Vec<String> {
+    let text = fs::read_to_string(log).unwrap_or_default();
+    let lines: Vec<&str> = text.lines().collect();
+    lines.iter().skip(lines.len().saturating_sub(count)).map(|line| (*line).to_owned()).collect()
+}
+
+pub(super) fn log_in(directory: &Path, name: &str) -> PathBuf {
+    directory.join(format!("{name}.log"))
+}

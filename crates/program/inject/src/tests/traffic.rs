@@ -1,0 +1,166 @@
+//! `--traffic leader`: the pod's label and token, the rights, and the Services.
+
+use serde_json::{Value, json};
+
+use super::{BILLING, documents, injected, pod, refusal, removed, settings, sidecar, work, workload};
+use crate::fields::items;
+use crate::{Settings, Traffic, inject, remove};
+
+const ROLE: &str = "quorate.dev/role";
+
+fn to_leader() -> Settings {
+    Settings { traffic: Traffic::Leader, ..settings() }
+}
+
+fn server(kind: &str, name: &str) -> Value {
+    let mut object = workload(kind, &json!({"ports": [{"containerPort": 80}]}));
+    object["metadata"]["name"] = name.into();
+    object["spec"]["template"]["metadata"] = json!({"labels": {"app": "a", "part": name}});
+    object
+}
+
+fn service(selector: &Value) -> Value {
+    json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "web"}, "spec": {"selector": selector}})
+}
+
+fn kinds(objects: &[Value]) -> Vec<&str> {
+    objects.iter().map(|object| object["kind"].as_str().unwrap()).collect()
+}
+
+fn has_token(container: &Value) -> bool {
+    items(&container["volumeMounts"]).iter().any(|mount| mount["name"] == "quorate-token")
+}
+
+#[test]
+fn the_service_selects_the_leader_which_has_the_least_rights_and_all_pods_stay_ready() {
+    let mut deployment = server("Deployment", "a");
+    deployment["metadata"]["namespace"] = "shop".into();
+    deployment["spec"]["template"]["spec"]["serviceAccountName"] = "own".into();
+    let (all, report) = injected(&json!([service(&json!({"app": "a"})), deployment]), &to_leader());
+    assert_eq!(kinds(items(&all)), ["Service", "Deployment", "Role", "RoleBinding"]);
+    assert_eq!(all[0]["spec"]["selector"], json!({"app": "a", ROLE: "leader"}));
+    for (name, value) in [("QUORATE_GATES_POD_LABEL_ENABLED", "true"), ("QUORATE_READINESS", "candidate")] {
+        assert!(items(&work(&all[1])["env"]).contains(&json!({"name": name, "value": value})), "{name}");
+    }
+    assert!(all[1]["spec"]["strategy"].is_null());
+    assert_eq!(all[2]["rules"], documents(include_str!("../../../../../deploy/rbac/label.yaml"))[1]["rules"]);
+    assert_eq!(all[3]["roleRef"]["name"], all[2]["metadata"]["name"]);
+    assert_eq!(all[3]["subjects"], json!([{"kind": "ServiceAccount", "name": "own"}]));
+    assert!(all[2]["metadata"]["namespace"] == "shop" && all[3]["metadata"]["namespace"] == "shop");
+    assert!(report.contains("`kubectl label pods -l app=a -n shop quorate.dev/role=leader`"), "{report}");
+    assert!(!report.contains("standbys are Ready") && !report.contains("ServiceAccount default"), "{report}");
+}
+
+#[test]
+fn twice_is_once_and_removal_restores_every_byte_in_each_format() {
+    let service = service(&json!({"app": "a"}));
+    let deployment = server("Deployment", "a");
+    let yaml = format!(
+        "apiVersion: v1\nkind: Service\nmetadata:\n  name: web\nspec:\n  selector:\n    app: billing # ours\n---\n\
+         {BILLING}\n---\n# the end\nkind: ConfigMap\n"
+    );
+    let list = json!({"apiVersion": "v1", "kind": "List", "items": [deployment, service]});
+    for text in
+        [yaml.replace('\n', "\r\n"), yaml, format!("{deployment:#}\n{service:#}\n"), format!("{list:#}")]
+    {
+        let once = inject(&text, &[], &to_leader()).unwrap().manifests;
+        assert_eq!(once.matches("RoleBinding").count(), 1, "{once}");
+        assert_eq!(inject(&once, &[], &to_leader()).unwrap().manifests, once);
+        assert_eq!(remove(&once, &[]).unwrap().manifests, text);
+        let for_all = |text: &str| documents(&inject(text, &[], &settings()).unwrap().manifests);
+        assert_eq!(for_all(&once), for_all(&text));
+    }
+}
+
+#[test]
+fn a_service_that_others_need_as_it_is_stays_and_the_report_says_why() {
+    let web = service(&json!({"app": "a"}));
+    let mut headless = web.clone();
+    headless["spec"]["clusterIP"] = "None".into();
+    let mut set = server("StatefulSet", "a");
+    set["spec"]["serviceName"] = "web".into();
+    let mut rollout = server("Rollout", "a");
+    rollout["spec"]["strategy"] = json!({"blueGreen": {"activeService": "web"}});
+    let mut elsewhere = [web.clone(), server("Deployment", "a")];
+    elsewhere[0]["metadata"]["namespace"] = "one".into();
+    elsewhere[1]["metadata"]["namespace"] = "other".into();
+    for (input, said) in [
+        (
+            json!([web, server("Deployment", "a"), server("Deployment", "b")]),
+            "also selects the pods of deployment/b",
+        ),
+        (json!([headless, set]), "have their names"),
+        (json!([web, rollout]), "Argo Rollouts refuses"),
+        (
+            json!([service(&json!({"app": "a", ROLE: "leader"})), server("Deployment", "a")]),
+            "the leader already",
+        ),
+        (json!([service(&json!({"app": "b"})), server("Deployment", "a")]), "kubectl patch service NAME"),
+        (json!([service(&Value::Null), server("Deployment", "a")]), "kubectl patch service NAME"),
+        (json!(elsewhere), "kubectl patch service NAME -n other"),
+    ] {
+        let output = inject(&input.to_string(), &["a".into()], &to_leader()).unwrap();
+        assert_eq!(output.manifests.parse::<Value>().unwrap()[0], input[0], "{said}");
+        assert!(output.reports[0].to_string().contains(said), "{}", output.reports[0]);
+    }
+}
+
+#[test]
+fn a_run_for_another_workload_leaves_service_and_rights_alone() {
+    let input = json!([service(&json!({"part": "a"})), server("Deployment", "a"), server("Deployment", "b")]);
+    let first = inject(&input.to_string(), &["a".into()], &to_leader()).unwrap().manifests;
+    let second = inject(&first, &["b".into()], &settings()).unwrap().manifests;
+    assert_eq!(items(&documents(&second)[0])[..4], items(&documents(&first)[0])[..4]);
+    assert_eq!(remove(&second, &["b".into()]).unwrap().manifests, first);
+}
+
+#[test]
+fn objects_from_the_cluster_can_be_restored_one_by_one() {
+    let mut live = service(&json!({"app": "a"}));
+    live["metadata"]["resourceVersion"] = "7".into();
+    let (all, _) = injected(&json!([live, server("Deployment", "a")]), &to_leader());
+    assert_eq!(removed(&json!([all[0], all[2], all[3]])), json!([service(&json!({"app": "a"}))]));
+    let mut of_helm = all[0].clone();
+    of_helm["metadata"]["uid"] = "7".into();
+    assert!(remove(&of_helm.to_string(), &[]).unwrap().reports[0].to_string().contains("kubectl replace"));
+    let report = remove(&all[1].to_string(), &[]).unwrap().reports[0].to_string();
+    assert!(report.contains(r#"'{"spec":{"selector":{"quorate.dev/role":null}}}'"#), "{report}");
+    assert!(report.contains("kubectl delete role,rolebinding quorate-deployment-a"), "{report}");
+}
+
+#[test]
+fn only_the_container_of_the_candidate_gets_a_token() {
+    let mut object = server("Deployment", "a");
+    let with = |object: &Value, settings: &Settings| {
+        let (all, report) = injected(&json!([object]), settings);
+        (all[0].clone(), report.contains("despite automountServiceAccountToken"))
+    };
+    assert!(!has_token(work(&with(&object, &settings()).0)));
+    assert!(has_token(work(&with(&object, &to_leader()).0)), "its ServiceAccount may turn tokens off");
+
+    object["spec"]["template"]["spec"]["automountServiceAccountToken"] = false.into();
+    let (wrapped, is_warned) = with(&object, &to_leader());
+    assert!(has_token(work(&wrapped)) && is_warned && pod(&wrapped)["automountServiceAccountToken"] == false);
+    let (next_to, is_warned) = with(&object, &Settings { traffic: Traffic::Leader, ..sidecar() });
+    assert!(has_token(&pod(&next_to)["initContainers"][0]) && !has_token(work(&next_to)) && !is_warned);
+
+    // As a webhook sees a pod.
+    let spec = &mut object["spec"]["template"]["spec"];
+    spec["volumes"] = json!([{"name": "access", "projected": {}}]);
+    spec["containers"][0]["volumeMounts"] =
+        json!([{"name": "access", "mountPath": "/var/run/secrets/kubernetes.io/serviceaccount"}]);
+    assert!(!has_token(work(&with(&object, &to_leader()).0)));
+    object["spec"]["template"]["spec"]["volumes"] = json!([{"name": "access", "emptyDir": {}}]);
+    assert!(refusal(&object, &to_leader()).contains("hides its token"));
+}
+
+#[test]
+fn the_label_is_one_that_no_standby_has() {
+    let mut object = server("Deployment", "a");
+    object["spec"]["template"]["metadata"]["labels"][ROLE] = "leader".into();
+    assert!(refusal(&object, &to_leader()).contains("for the leader alone"));
+    object["spec"]["template"]["spec"]["containers"][0]["env"] =
+        json!([{"name": "QUORATE_GATES_POD_LABEL_KEY", "value": "own"}]);
+    let (all, _) = injected(&json!([service(&json!({"app": "a"})), object]), &to_leader());
+    assert_eq!(all[0]["spec"]["selector"], json!({"app": "a", "own": "leader"}));
+}

@@ -1,0 +1,176 @@
+//! The elections for which clients campaign. All clients of one name are one candidate, and take turns in the order of
+//! their arrival. It campaigns only while one of them waits, and ends with the last.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::time::Duration;
+
+use quorate_api::hosting::Host;
+use quorate_api::{Election, Error, Leadership};
+use quorate_host::{clock, task};
+use quorate_proto::Moment;
+use quorate_runtime::metrics::LeaseFailure;
+use quorate_runtime::{Directory, ElectionEntry};
+use tokio::runtime::Handle;
+use tokio::sync::{OwnedMutexGuard, Semaphore};
+use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::{AbortOnDropHandle, TaskTracker};
+
+use super::refusal::Refusal;
+
+/// How long a candidate goes on watching after a limited wait, for its client to ask again. A new one would begin anew to wait
+/// for the lease of a crashed leader.
+const TIME_TO_ASK_AGAIN: Duration = Duration::from_secs(2);
+
+pub(super) struct Campaigns {
+    directory: Directory,
+    tasks: TaskTracker,
+    runtime: Handle,
+    lease_places: Arc<Semaphore>,
+    shutdown: CancellationToken,
+    rooms: Mutex<HashMap<String, Weak<Room>>>,
+    /// Until when `resign` keeps this agent from campaigning for a name. That outlasts the client that was told to stop.
+    away: Mutex<HashMap<String, Moment>>,
+}
+
+/// The candidate of a name, which the client whose turn it is has locked. The lock is fair.
+type Room = tokio::sync::Mutex<Option<Candidate>>;
+
+/// Keeps the other clients of the name waiting, until it is dropped.
+pub(super) type Turn = OwnedMutexGuard<Option<Candidate>>;
+
+pub(super) struct Candidate {
+    /// `None` only while this is dropped.
+    election: Option<Election>,
+    entry: Arc<ElectionEntry>,
+    campaigns: Arc<Campaigns>,
+    /// Keeps it between two limited waits.
+    keeper: Option<AbortOnDropHandle<()>>,
+}
+
+impl Campaigns {
+    /// Must be called within the runtime of the elections. `tasks` gets the ends of candidates.
+    pub(super) fn new(
+        directory: Directory,
+        tasks: TaskTracker,
+        lease_places: Arc<Semaphore>,
+        shutdown: CancellationToken,
+    ) -> Arc<Self> {
+        let rooms = Mutex::default();
+        let away = Mutex::default();
+        Arc::new(Self { directory, tasks, runtime: Handle::current(), lease_places, shutdown, rooms, away })
+    }
+
+    /// Waits for the earlier clients of this name, and then until the agent is elected. `wait` limits both together.
+    pub(super) async fn campaign(
+        self: &Arc<Self>,
+        host: &Host,
+        name: &str,
+        ttl: Duration,
+        wait: Option<Duration>,
+    ) -> Result<(Leadership, Turn), Refusal> {
+        let began = clock::now().at;
+        let left = || wait.map(|limit| limit.saturating_sub(clock::now().at.observer_elapsed(began)));
+        let mut turn = within(wait, self.room(name).lock_owned()).await.ok_or_else(|| {
+            let message = format!("{name} is held or awaited for another client of this agent: ask again");
+            Refusal::failed(LeaseFailure::Locked, message)
+        })?;
+        turn.take_if(|candidate| candidate.entry.handle.candidate_info().ttl != ttl);
+        let room = Arc::clone(OwnedMutexGuard::mutex(&turn));
+        let candidate = match &mut *turn {
+            Some(candidate) => candidate,
+            none => none.insert(self.start(host, name, ttl)?),
+        };
+        candidate.keeper = None;
+        candidate.entry.set_repeats_campaigns(false);
+        let is_away = within(left(), self.stay_away(&candidate.entry)).await.is_none();
+        let election = candidate.election.as_mut().ok_or(Error::NoRuntime)?;
+        let won = match left() {
+            None => Ok(election.campaign().await?),
+            Some(_) if is_away => {
+                let message =
+                    format!("`quorate resign` keeps this agent from campaigning for {name}: ask again");
+                Err(Refusal::failed(LeaseFailure::Paused, message))
+            }
+            Some(left) => {
+                // Who tries once does not mean to be a standby.
+                candidate.entry.set_repeats_campaigns(!left.is_zero());
+                election.campaign_explained(left).await.map_err(Refusal::from)
+            }
+        };
+        if won.is_ok() {
+            candidate.entry.set_repeats_campaigns(false);
+        } else {
+            candidate.keeper = self.keep(room);
+        }
+        Ok((won?, turn))
+    }
+
+    /// Returns when the agent may campaign.
+    async fn stay_away(&self, entry: &ElectionEntry) {
+        // A request to resign all elections is also about those that no client had named yet.
+        while let Some(left) = self.away_for(entry).or_else(|| self.directory.away_for(clock::now().at)) {
+            tokio::time::sleep(left).await;
+        }
+    }
+
+    /// Keeps a candidate without a client. It needs as much memory as a lease, so it counts as one.
+    fn keep(&self, room: Arc<Room>) -> Option<AbortOnDropHandle<()>> {
+        let place = Arc::clone(&self.lease_places).try_acquire_owned().ok()?;
+        let shutdown = self.shutdown.clone();
+        Some(AbortOnDropHandle::new(self.tasks.spawn(task::own(async move {
+            shutdown.run_until_cancelled(tokio::time::sleep(TIME_TO_ASK_AGAIN)).await;
+            drop((room, place));
+        }))))
+    }
+
+    fn room(&self, name: &str) -> Arc<Room> {
+        let mut rooms = locked(&self.rooms);
+        rooms.retain(|_, room| room.strong_count() > 0);
+        let room = rooms.get(name).and_then(Weak::upgrade).unwrap_or_default();
+        rooms.insert(name.to_owned(), Arc::downgrade(&room));
+        room
+    }
+
+    fn start(self: &Arc<Self>, host: &Host, name: &str, ttl: Duration) -> Result<Candidate, Error> {
+        let (election, entry) = host.election(name, ttl, self.directory.metrics_sink())?;
+        self.directory.list(Arc::clone(&entry));
+        Ok(Candidate { election: Some(election), entry, campaigns: Arc::clone(self), keeper: None })
+    }
+
+    /// How long the agent must not campaign for this election, by a request to this candidate or an earlier one.
+    fn away_for(&self, entry: &ElectionEntry) -> Option<Duration> {
+        let name = &entry.handle.candidate_info().election;
+        let now = clock::now().at;
+        let mut away = locked(&self.away);
+        away.retain(|_, until| now.is_before(*until));
+        let requested = entry.away_until().filter(|until| now.is_before(*until));
+        let until = requested.into_iter().chain(away.get(name).copied()).reduce(Moment::latest)?;
+        away.insert(name.clone(), until);
+        Some(until.observer_elapsed(now))
+    }
+}
+
+impl Drop for Candidate {
+    fn drop(&mut self) {
+        let Campaigns { directory, tasks, runtime, .. } = &*self.campaigns;
+        directory.leave(&self.entry);
+        self.campaigns.away_for(&self.entry);
+        if let Some(election) = self.election.take() {
+            tasks.spawn_on(task::own(election.end()), runtime);
+        }
+    }
+}
+
+/// `None` if the limit passes first.
+async fn within<T>(limit: Option<Duration>, future: impl Future<Output = T>) -> Option<T> {
+    match limit {
+        Some(limit) => timeout(limit, future).await.ok(),
+        None => Some(future.await),
+    }
+}
+
+fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

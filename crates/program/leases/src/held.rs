@@ -1,0 +1,210 @@
+//! One lease: connects the rules of [`Lease`] with a leadership, the clocks and the client's requests.
+//!
+//! Promise: every decision reads the clock under the lock of the lease. So no response promises anything after the
+//! lease may be released, whichever thread hangs.
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use quorate_api::Leadership;
+use quorate_api::hosting::{self, LeadershipView};
+use quorate_host::{clock, random};
+use quorate_proto::lease::{Deadlines, Lease, Promise, StopReason};
+use quorate_proto::{Moment, Term};
+use tokio::sync::{Notify, watch};
+use tokio_util::sync::CancellationToken;
+
+use super::min_hold::MinHold;
+
+/// The shortest sleep between two readings of the host's clocks, which decide. tokio's clock may be ahead of them.
+const MIN_SLEEP: Duration = Duration::from_millis(1);
+const ID_DIGITS: usize = 32;
+
+/// Who has it can end the lease, so it has no `Debug` and no `Display`.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) struct LeaseId(u128);
+
+pub(super) struct Held {
+    pub(super) id: LeaseId,
+    /// With the slot.
+    pub(super) name: String,
+    pub(super) slot: usize,
+    pub(super) term: Term,
+    pub(super) ttl: Duration,
+    pub(super) min_hold: MinHold,
+    view: LeadershipView,
+    lease: Mutex<Lease>,
+    deleted: Notify,
+    /// The number of the latest `keep`. Notified also when there may be news.
+    keeps: watch::Sender<u64>,
+    /// Cancelled when others can take the name.
+    released: CancellationToken,
+}
+
+impl LeaseId {
+    pub(super) fn new() -> Result<Self, random::Error> {
+        let mut bits = [0; 16];
+        random::fill(&mut bits)?;
+        Ok(Self(u128::from_ne_bytes(bits)))
+    }
+
+    /// Takes hexadecimal digits in any case, also with the dashes of a UUID.
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        let digits = text.replace('-', "");
+        let is_id = digits.len() == ID_DIGITS && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
+        u128::from_str_radix(&digits, 16).ok().filter(|_| is_id).map(Self)
+    }
+
+    /// For the client alone.
+    pub(super) fn reveal(self) -> String {
+        format!("{:0ID_DIGITS$x}", self.0)
+    }
+}
+
+impl Held {
+    pub(super) fn new(
+        id: LeaseId,
+        leadership: &Leadership,
+        slot: usize,
+        ttl: Duration,
+        lease: Lease,
+        min_hold: MinHold,
+    ) -> Self {
+        Self {
+            id,
+            name: leadership.election().to_owned(),
+            slot,
+            term: leadership.term(),
+            ttl,
+            min_hold,
+            view: LeadershipView::of(leadership),
+            lease: Mutex::new(lease),
+            deleted: Notify::new(),
+            keeps: watch::Sender::new(0),
+            released: CancellationToken::new(),
+        }
+    }
+
+    /// The response to a request that was `received` then; `None` if the lease is over.
+    pub(super) fn promise(&self, received: Moment) -> Option<Promise> {
+        self.decide(|lease, now, claim| lease.keep(received, now, claim))
+    }
+
+    /// The same, as soon as there is news, or a newer `keep`, or after `timeout`.
+    pub(super) async fn keep(&self, received: Moment, timeout: Duration) -> Option<Promise> {
+        let mut own = 0;
+        self.keeps.send_modify(|latest| {
+            *latest += 1;
+            own = *latest;
+        });
+        let mut keeps = self.keeps.subscribe();
+        let update = async {
+            while *keeps.borrow_and_update() == own
+                && !self.decide(|lease, now, claim| lease.has_update(now, claim))
+            {
+                // Cannot fail: `self` has the sender.
+                let _ = keeps.changed().await;
+            }
+        };
+        if !timeout.is_zero() {
+            let _ = tokio::time::timeout(timeout.min(self.ttl / 2), update).await;
+        }
+        self.promise(received)
+    }
+
+    pub(super) fn delete(&self) {
+        self.decide(|lease, _, _| lease.delete());
+        self.deleted.notify_one();
+    }
+
+    /// Returns when others can take the name.
+    pub(super) async fn released(&self) {
+        self.released.cancelled().await;
+    }
+
+    /// Returns the last state of the lease when the name may be released.
+    pub(super) async fn hold(&self, leadership: &Leadership, shutdown: &CancellationToken) -> Lease {
+        let mut renewals = self.view.deadline_changes();
+        let mut is_given_up = false;
+        loop {
+            let (lease, now) = self.decide(|lease, now, _| {
+                if shutdown.is_cancelled() {
+                    lease.stop(now, StopReason::Shutdown);
+                }
+                (*lease, now)
+            });
+            self.keeps.send_modify(|_| ());
+            if lease.may_release(now) {
+                if lease.is_deleted() {
+                    self.min_hold.wait(leadership).await;
+                }
+                return lease;
+            }
+            if let Some(reason) = lease.stop_reason().filter(|_| !is_given_up) {
+                self.view.give_up(reason == StopReason::Shutdown);
+                is_given_up = true;
+            }
+            // Work stops by the clock that is ahead, and the name is released by the one that is behind.
+            let deadline = lease.next_deadline();
+            let left =
+                if is_given_up { deadline.leader_elapsed(now) } else { deadline.observer_elapsed(now) };
+            tokio::select! {
+                biased;
+                () = self.deleted.notified() => {}
+                _ = leadership.wait(), if !is_given_up => {}
+                () = shutdown.cancelled(), if !is_given_up => {}
+                Ok(()) = renewals.changed() => {}
+                () = tokio::time::sleep(left.max(MIN_SLEEP)) => {}
+            }
+        }
+    }
+
+    /// Releases the name, once [`hold`](Self::hold) has returned. Returns when every voter has responded or timed out.
+    pub(super) async fn release(&self, leadership: Leadership) {
+        hosting::hand_over(leadership).await;
+        self.released.cancel();
+        self.view.settled().await;
+    }
+
+    /// Returns when the candidate has ended, as that of a lock does once nothing refers to its lease.
+    pub(super) async fn ended(self: Arc<Self>) {
+        let ended = self.view.ended();
+        drop(self);
+        ended.await;
+    }
+
+    /// Brings the lease up to date, and calls `act` with it, the time and the claim.
+    fn decide<T>(&self, act: impl FnOnce(&mut Lease, Moment, Option<Deadlines>) -> T) -> T {
+        let mut lease = self.lease.lock().unwrap_or_else(PoisonError::into_inner);
+        let claim = self.view.deadlines();
+        let now = clock::now().at;
+        if let Some(reason) = self.view.ending() {
+            lease.stop(now, StopReason::Ended(reason));
+        }
+        lease.check(now, claim);
+        act(&mut lease, now, claim)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_id_is_read_in_each_spelling_and_with_no_character_more_or_less() {
+        let mut bits = 54_u128;
+        for round in 0..1000 {
+            bits = bits.wrapping_mul(0x2360_ed05_1fc6_5da4_4385_df64_9fcc_f645).wrapping_add(1);
+            let text = LeaseId(bits >> (round % 128)).reveal();
+            let uuid = [&text[..8], &text[8..12], &text[12..16], &text[16..20], &text[20..]].join("-");
+            for spelling in [&text, &text.to_uppercase(), &uuid] {
+                assert_eq!(LeaseId::parse(spelling).map(LeaseId::reveal).as_ref(), Some(&text));
+            }
+            let at = round % ID_DIGITS;
+            for wrong in ["", "00", "+", "g", " ", "é"] {
+                let changed = [&text[..at], wrong, &text[at + 1..]].concat();
+                assert!(LeaseId::parse(&changed).is_none(), "{changed}");
+            }
+        }
+    }
+}

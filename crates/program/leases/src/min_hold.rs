@@ -1,0 +1,49 @@
+//! Keeps a name for a while after its work has ended, so that a host whose clock is behind does not do a short job again.
+
+use std::time::Duration;
+
+use quorate_api::Leadership;
+use quorate_host::clock;
+use quorate_proto::{EndReason, Moment};
+use tokio_util::sync::CancellationToken;
+
+pub(super) struct MinHold {
+    until: Moment,
+    ended: CancellationToken,
+}
+
+impl MinHold {
+    /// Begins now, and ends early at `shutdown`.
+    pub(super) fn begin(duration: Duration, shutdown: &CancellationToken) -> Self {
+        Self { until: clock::now().at.plus(duration), ended: shutdown.child_token() }
+    }
+
+    pub(super) fn end(&self) {
+        self.ended.cancel();
+    }
+
+    pub(super) fn lasts(&self) -> bool {
+        !self.ended.is_cancelled() && !self.left().is_zero()
+    }
+
+    /// Returns when the hold is over, or the leadership has to end.
+    pub(super) async fn wait(&self, leadership: &Leadership) {
+        if !self.lasts() {
+            return;
+        }
+        let holding = tokio::time::timeout(self.left(), leadership.wait());
+        if let Some(Ok(reason)) = self.ended.run_until_cancelled(holding).await
+            && reason != EndReason::Resigned
+        {
+            tracing::warn!(
+                election = leadership.election(),
+                term = leadership.term(),
+                "a lease was lost before holdAtLeastMs had passed, so its job may run again"
+            );
+        }
+    }
+
+    fn left(&self) -> Duration {
+        self.until.observer_elapsed(clock::now().at)
+    }
+}

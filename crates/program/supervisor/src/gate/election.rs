@@ -1,0 +1,57 @@
+//! What the supervisor needs from an election. The process that runs the election implements it.
+//!
+//! Assumption: no method waits for the election's task, or for anything else that can hang. The thread that kills the
+//! work calls them, and it must keep its deadlines when that task does not run.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::LocalBoxFuture;
+use quorate_proto::Now;
+use quorate_work_contract::{Claim, StopDecision};
+use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
+
+use super::runner::{Acquire, Obstacle, Report};
+
+/// The deadlines of one election's leaderships. The request to stop comes through a [`Gate`](super::Gate).
+pub trait Leadership: Send + Sync {
+    /// The name of the election, for logs.
+    fn election(&self) -> &str;
+
+    /// The name of the lease, for the environment of the command.
+    fn lease_name(&self) -> LeaseName;
+
+    /// The claim as of the last renewal. It may have lapsed. Must not take a lock.
+    fn claim(&self) -> Option<Claim>;
+
+    /// Whether the work has to stop at `now`. Seals a claim that has passed `soft`, so that no later renewal restores it.
+    fn seal_past_soft(&self, now: Now) -> StopDecision;
+
+    /// Notifies when the claim may have changed.
+    fn deadline_changes(&self) -> watch::Receiver<()>;
+}
+
+/// The election that a command runs for. With `--limit` it stands for the elections of all slots.
+pub trait Election: Send + Sync {
+    /// The leadership for which the gate was opened last. It stays the same until the gate has closed.
+    fn leadership(&self) -> Arc<dyn Leadership>;
+
+    /// Passes on an event of the command.
+    fn report(&self, report: Report);
+
+    /// Completes when a standby should stop waiting to be elected, but never while it leads.
+    fn acquire_failure(&self, acquire: Acquire, hold_at_least: Duration)
+    -> LocalBoxFuture<'static, Obstacle>;
+}
+
+/// How a command knows the lease that it runs under.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LeaseName {
+    /// The election as the user has named it, without the slot.
+    pub election: String,
+    /// The slot; 0 without `--limit`.
+    pub slot: usize,
+    /// Election and slot together, as a DNS label.
+    pub label: String,
+}

@@ -1,0 +1,142 @@
+//! The fence: a kernel timer on `CLOCK_BOOTTIME` that kills this process if it does not run.
+//!
+//! Promise: unless the timer is moved or stopped before, the kernel kills this process in the middle of the fence
+//! margin, even while it is stopped or frozen by cgroup v2. PID 1 of a PID namespace is not killed, and with a cgroup
+//! v1 freezer the kill waits for the thaw: there the guardian, which knows the same instant, kills the work. A process
+//! that runs lowers the fence itself, between `hard` and that instant.
+
+use std::io;
+use std::time::Duration;
+
+use nix::sys::signal::{SigEvent, SigevNotify, Signal};
+use nix::sys::time::TimeSpec;
+use nix::sys::timer::{Expiration, Timer, TimerSetTimeFlags};
+use nix::time::ClockId;
+use quorate_host::alarm::Alarm;
+use quorate_host::clock;
+use quorate_proto::{Moment, nanos};
+use quorate_work_contract::{Claim, Watchdog};
+
+use super::Leadership;
+use crate::guardian::DeadlineSender;
+
+/// The fence around this process. Its timer does not outlast an `execve`.
+pub(super) struct Fence {
+    timer: Option<Timer>,
+    deadline_sender: DeadlineSender,
+    armed: Option<Moment>,
+}
+
+impl Fence {
+    /// A fence that is not raised yet.
+    ///
+    /// # Errors
+    ///
+    /// The kernel has no timer left.
+    pub(super) fn new(kind: Watchdog, deadline_sender: DeadlineSender) -> io::Result<Self> {
+        let kills = SigevNotify::SigevSignal { signal: Signal::SIGKILL, si_value: 0 };
+        let timer = match kind {
+            Watchdog::Kill if is_without_timer() => None,
+            Watchdog::Kill => Some(Timer::new(ClockId::CLOCK_BOOTTIME, SigEvent::new(kills))?),
+            Watchdog::None | Watchdog::Exit => None,
+        };
+        let deadline_sender =
+            if kind == Watchdog::Kill { deadline_sender } else { DeadlineSender::default() };
+        Ok(Self { timer, deadline_sender, armed: None })
+    }
+
+    /// Raises the fence, or moves it, to the instant that this claim requires.
+    ///
+    /// # Errors
+    ///
+    /// The kernel refuses the timer, or the guardian does not read its pipe.
+    pub(super) fn arm(&mut self, claim: &Claim, now: Moment) -> io::Result<()> {
+        let instant = instant(claim);
+        if self.armed == Some(instant) {
+            return Ok(());
+        }
+        self.set(now.boot_ns() + nanos(instant.observer_elapsed(now)).max(1))?;
+        self.armed = Some(instant);
+        Ok(())
+    }
+
+    /// Lowers the fence: no work is left to kill.
+    ///
+    /// # Errors
+    ///
+    /// The same as those of [`Fence::arm`].
+    pub(super) fn disarm(&mut self) -> io::Result<()> {
+        self.armed = None;
+        self.set(0)
+    }
+
+    /// 0 stops the timer.
+    fn set(&mut self, boot_ns: u64) -> io::Result<()> {
+        if let Some(timer) = &mut self.timer {
+            let at = TimeSpec::from_duration(Duration::from_nanos(boot_ns));
+            timer.set(Expiration::OneShot(at), TimerSetTimeFlags::TFD_TIMER_ABSTIME)?;
+        }
+        self.deadline_sender.send(boot_ns)
+    }
+}
+
+/// Set by tests on hosts without a cgroup v1 freezer, which would delay the timer's kill.
+fn is_without_timer() -> bool {
+    cfg!(feature = "planted-bugs") && std::env::var_os("PLANTED_FENCE_WITHOUT_TIMER").is_some()
+}
+
+/// Half-way between `hard`, when a running process begins to kill the work, and `until`, when a guardian must be done.
+fn instant(claim: &Claim) -> Moment {
+    claim.hard.plus(claim.until.leader_elapsed(claim.hard) / 2)
+}
+
+/// For a candidate without a command: keeps the fence around the process itself. Returns when [`Watchdog::Exit`]
+/// requires the process to end, or with an error. The future is not `Send`, because it owns a timer.
+///
+/// # Errors
+///
+/// The kernel refuses a timer.
+pub async fn run_watchdog(
+    leadership: &dyn Leadership,
+    kind: Watchdog,
+    deadline_sender: DeadlineSender,
+) -> io::Result<()> {
+    if kind == Watchdog::None {
+        std::future::pending::<()>().await;
+    }
+    let mut fence = Fence::new(kind, deadline_sender)?;
+    let mut alarm = Alarm::new()?;
+    let mut moves = leadership.deadline_changes();
+    loop {
+        let now = clock::now().at;
+        match leadership.claim() {
+            Some(claim) if !claim.is_past_hard(now) => {
+                fence.arm(&claim, now)?;
+                tokio::select! {
+                    rung = alarm.wait(claim.hard, now) => rung?,
+                    _ = moves.changed() => {}
+                }
+            }
+            Some(_) if kind == Watchdog::Exit => return Ok(()),
+            // This process runs, and has not called itself leader since `soft`.
+            Some(_) | None => {
+                fence.disarm()?;
+                drop(moves.changed().await);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_work_contract::Margins;
+
+    #[test]
+    fn the_fence_is_in_the_middle_of_the_margin() {
+        let at = |ms| Moment::default().plus(Duration::from_millis(ms));
+        let margins =
+            Margins { stop_grace: Duration::from_millis(300), fence_margin: Duration::from_millis(50) };
+        assert_eq!(instant(&Claim::new(1, at(0), 0, at(1000), margins)), at(975));
+    }
+}

@@ -1,0 +1,229 @@
+//! When probes run, and what their verdicts add up to.
+//!
+//! The kubelet's first attempt comes at any time within a period. Work here is never given up sooner than it could be
+//! there, and is asked more often until it is ready, because nobody else serves meanwhile.
+
+use std::convert::Infallible;
+use std::future::pending;
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_proto::Moment;
+use quorate_work_contract::{FailureCause, WorkState};
+use tokio::time::{Interval, MissedTickBehavior, interval, sleep};
+
+use super::handler::{Handlers, Verdict};
+use super::manifest::{Action, ContainerProbe};
+use super::{Lifecycle, unknown};
+
+/// Between two attempts while work is starting. It is the shortest period that Kubernetes has.
+const STARTUP_PERIOD: Duration = Duration::from_secs(1);
+/// A command that probes starting work takes at most this part of the time, unless its own period is shorter. It uses the
+/// processors of the work.
+const COMMAND_SHARE_OF_TIME: u32 = 5;
+
+/// Why work is given up.
+pub(in crate::gate) struct Failure {
+    pub(in crate::gate) cause: FailureCause,
+    pub(in crate::gate) why: String,
+    /// The time to stop that the probe gives it.
+    pub(in crate::gate) grace_period: Option<Duration>,
+}
+
+impl Lifecycle {
+    /// Follows work that has just started, and reports when it becomes ready or unready. Returns when it has failed.
+    pub(in crate::gate) async fn until_failure(
+        &self,
+        handlers: &Handlers,
+        report: impl Fn(WorkState),
+    ) -> Failure {
+        let begun = clock::now().at;
+        for (action, fields) in self.actions_with_unknown_fields() {
+            unknown::warn(&handlers.election, action, fields);
+        }
+        if let Some(hook) = &self.post_start
+            && let Err(why) = handlers.first_hook(hook).await
+        {
+            let why = format!("the postStart hook failed: {why}");
+            return Failure { cause: FailureCause::PostStartHook, why, grace_period: None };
+        }
+        if let Some(probe) = &self.startup
+            && let Err(failure) = Prober::begin("startup", probe, handlers, begun).await.until_started().await
+        {
+            return failure;
+        }
+        let liveness = async {
+            let Some(probe) = &self.liveness else { return pending().await };
+            Prober::begin("liveness", probe, handlers, begun).await.until_dead().await
+        };
+        let readiness = async {
+            // Their initial delays do not apply, because these containers did not start with the work.
+            for probe in &self.other_containers {
+                Prober::new("other-container", probe, handlers).until_passed().await;
+            }
+            let Some(probe) = &self.readiness else {
+                report(WorkState::Ready);
+                return pending().await;
+            };
+            Prober::begin("readiness", probe, handlers, begun).await.follow_readiness(&report).await
+        };
+        tokio::select! {
+            failure = liveness => failure,
+            never = readiness => match never {},
+        }
+    }
+}
+
+/// One probe, for one start of the work.
+struct Prober<'a> {
+    kind: &'static str,
+    probe: &'a ContainerProbe,
+    handlers: &'a Handlers,
+    /// Attempts in a row with the same verdict. One of the two is 0.
+    passed: u32,
+    failed: u32,
+    /// Why the last attempt failed.
+    why: String,
+    has_logged_unknown: bool,
+}
+
+impl<'a> Prober<'a> {
+    fn new(kind: &'static str, probe: &'a ContainerProbe, handlers: &'a Handlers) -> Self {
+        Self { kind, probe, handlers, passed: 0, failed: 0, why: String::new(), has_logged_unknown: false }
+    }
+
+    /// Waits for the end of the initial delay.
+    async fn begin(
+        kind: &'static str,
+        probe: &'a ContainerProbe,
+        handlers: &'a Handlers,
+        begun: Moment,
+    ) -> Self {
+        sleep(begun.plus(probe.initial_delay).observer_elapsed(clock::now().at)).await;
+        Self::new(kind, probe, handlers)
+    }
+
+    async fn until_started(mut self) -> Result<(), Failure> {
+        let allowance = self.probe.period.saturating_mul(self.probe.failure_threshold);
+        let begun = clock::now().at;
+        loop {
+            let pause = self.early_attempt().await;
+            if self.passed > 0 {
+                return Ok(());
+            }
+            if self.has_failed() && clock::now().at.observer_elapsed(begun) >= allowance {
+                return Err(self.failure(FailureCause::StartupProbe));
+            }
+            sleep(pause).await;
+        }
+    }
+
+    async fn until_dead(mut self) -> Failure {
+        let mut ticks = ticks(self.probe.period);
+        // The first tick comes at once.
+        ticks.tick().await;
+        while !self.has_failed() {
+            ticks.tick().await;
+            self.attempt().await;
+        }
+        self.failure(FailureCause::LivenessProbe)
+    }
+
+    async fn until_passed(&mut self) {
+        loop {
+            let pause = self.early_attempt().await;
+            if self.passed > 0 {
+                return;
+            }
+            sleep(pause).await;
+        }
+    }
+
+    /// An attempt while the work is starting. Returns the time until the next one.
+    async fn early_attempt(&mut self) -> Duration {
+        let begun = clock::now().at;
+        self.attempt().await;
+        let took = clock::now().at.observer_elapsed(begun);
+        let period = match self.probe.action {
+            Action::Exec(_) => (took * COMMAND_SHARE_OF_TIME).min(self.probe.period).max(STARTUP_PERIOD),
+            _ => STARTUP_PERIOD,
+        };
+        period.saturating_sub(took)
+    }
+
+    async fn follow_readiness(mut self, report: impl Fn(WorkState)) -> Infallible {
+        self.until_passed().await;
+        let election = &self.handlers.election;
+        let mut ticks = ticks(self.probe.period);
+        ticks.tick().await;
+        let mut is_ready = false;
+        loop {
+            if !is_ready && self.passed >= self.probe.success_threshold {
+                is_ready = true;
+                tracing::info!(election, "the work is ready");
+                report(WorkState::Ready);
+            } else if is_ready && self.has_failed() {
+                is_ready = false;
+                tracing::warn!(
+                    election,
+                    why = self.why,
+                    "the work fails its readiness probe, and gets no traffic"
+                );
+                report(WorkState::Unready);
+            }
+            ticks.tick().await;
+            self.attempt().await;
+        }
+    }
+
+    /// Logs a failure unless it repeats the one before.
+    async fn attempt(&mut self) {
+        let election = &self.handlers.election;
+        let probe = self.kind;
+        let verdict = self.handlers.probe(self.probe).await;
+        let word = verdict.word();
+        match verdict {
+            Verdict::Passed => (self.passed, self.failed) = (self.passed.saturating_add(1), 0),
+            Verdict::Failed(why) => {
+                if self.failed == 0 || why != self.why {
+                    tracing::info!(election, probe, why, "a probe of the work failed");
+                }
+                (self.passed, self.failed, self.why) = (0, self.failed.saturating_add(1), why);
+            }
+            Verdict::Unknown(why) => {
+                if !std::mem::replace(&mut self.has_logged_unknown, true) {
+                    tracing::warn!(
+                        election,
+                        probe,
+                        why,
+                        "a probe of the work neither passes nor fails: check its command or its server"
+                    );
+                }
+            }
+        }
+        tracing::debug!(
+            election,
+            probe,
+            verdict = word,
+            passed = self.passed,
+            failed = self.failed,
+            failure_threshold = self.probe.failure_threshold,
+            "probed the work"
+        );
+    }
+
+    fn has_failed(&self) -> bool {
+        self.failed >= self.probe.failure_threshold
+    }
+
+    fn failure(self, cause: FailureCause) -> Failure {
+        let why = format!("the {} probe failed: {}", self.kind, self.why);
+        Failure { cause, why, grace_period: self.probe.grace_period }
+    }
+}
+
+fn ticks(period: Duration) -> Interval {
+    let mut ticks = interval(period);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    ticks
+}

@@ -1,0 +1,76 @@
+//! Fields and values of probes and hooks that a later Kubernetes may have.
+//!
+//! An unknown field is ignored. An action with an unknown value is left out, because a request in the wrong protocol would
+//! fail, and end healthy work again and again. Both are logged. `crates/program/inject/src/handlers/known.rs` has the same rules.
+
+use serde_json::Value;
+
+use super::manifest::{Action, Grpc, GrpcMode, HttpGet, Protocol, Scheme};
+
+pub(super) const PROBE_FIELDS: &[&str] = &[
+    "exec",
+    "httpGet",
+    "tcpSocket",
+    "grpc",
+    "initialDelaySeconds",
+    "periodSeconds",
+    "timeoutSeconds",
+    "successThreshold",
+    "failureThreshold",
+    "terminationGracePeriodSeconds",
+];
+pub(super) const HOOK_FIELDS: &[&str] = &["exec", "httpGet", "tcpSocket", "sleep"];
+
+fn fields_within(field: &str) -> &'static [&'static str] {
+    match field {
+        "exec" => &["command"],
+        "httpGet" => &["scheme", "host", "port", "path", "httpHeaders", "protocol"],
+        "httpHeaders" => &["name", "value"],
+        "tcpSocket" => &["host", "port"],
+        "grpc" => &["port", "service", "mode"],
+        "sleep" => &["seconds"],
+        _ => &[],
+    }
+}
+
+/// The paths of all unknown fields, such as `httpGet.method`. `known` are those at the top.
+pub(super) fn fields(value: &Value, known: &[&str]) -> Vec<String> {
+    let mut paths: Vec<String> =
+        value.as_array().into_iter().flatten().flat_map(|item| fields(item, known)).collect();
+    for (name, inner) in value.as_object().into_iter().flatten().filter(|(_, inner)| !inner.is_null()) {
+        if known.contains(&name.as_str()) {
+            paths.extend(fields(inner, fields_within(name)).iter().map(|path| format!("{name}.{path}")));
+        } else {
+            paths.push(name.clone());
+        }
+    }
+    paths
+}
+
+/// The field whose value is unknown, if there is one.
+pub(super) fn value(action: &Action) -> Option<&'static str> {
+    match action {
+        Action::HttpGet(HttpGet { scheme: Some(Scheme::Unknown), .. }) => Some("httpGet.scheme"),
+        Action::HttpGet(HttpGet { protocol: Some(Protocol::Unknown), .. }) => Some("httpGet.protocol"),
+        Action::Grpc(Grpc { mode: Some(GrpcMode::Unknown), .. }) => Some("grpc.mode"),
+        _ => None,
+    }
+}
+
+/// Logs names and no values, which may be secret.
+pub(super) fn warn(election: &str, action: &Action, fields: &[String]) {
+    if !fields.is_empty() {
+        tracing::warn!(
+            election,
+            fields = fields.join(", "),
+            "a probe or hook has unknown fields; ignoring them"
+        );
+    }
+    if let Some(field) = value(action) {
+        tracing::warn!(
+            election,
+            field,
+            "a probe or hook has an unknown value; it is not run, and counts as passed"
+        );
+    }
+}

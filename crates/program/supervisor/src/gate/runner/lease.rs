@@ -1,0 +1,119 @@
+//! The lease that work depends on: the fence moves with each renewal, and the end has a reason and a limit.
+
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_proto::{EndReason, Moment, Now, Term, whole_ms};
+use quorate_work_contract::{Claim, StopDecision};
+use tokio::sync::oneshot;
+
+use super::kill_deadline::Limit;
+use super::{GateCommand, Report, Runner};
+
+/// Killed processes that outlive this part of the fence margin are logged. After half of it the fence kills this one.
+const EXIT_TIMEOUT_PART: u32 = 4;
+
+pub(super) struct Lease {
+    pub(super) term: Term,
+    /// The last one seen. It still counts after the election has withdrawn it.
+    pub(super) claim: Claim,
+    /// Where to report "closed", once nothing acts for this term any more.
+    pub(super) closing: Vec<oneshot::Sender<()>>,
+}
+
+impl Lease {
+    /// How long killed processes may take to exit before that is logged.
+    pub(super) fn exit_timeout(&self) -> Duration {
+        self.claim.until.leader_elapsed(self.claim.hard) / EXIT_TIMEOUT_PART
+    }
+}
+
+impl Runner {
+    /// The lease of this term, if work may still start under it.
+    pub(super) fn lease(&self, term: Term, now: Now) -> Option<Lease> {
+        let election = self.leadership.election();
+        let Some(claim) = self.usable_claim(term, now) else {
+            tracing::debug!(
+                election,
+                term,
+                "not starting the work: the term has ended, or its soft deadline has passed"
+            );
+            return None;
+        };
+        log_deadlines(election, &claim, now.at, "elected");
+        Some(Lease { term, claim, closing: Vec::new() })
+    }
+
+    pub(super) fn usable_claim(&self, term: Term, now: Now) -> Option<Claim> {
+        let is_current = |claim: &Claim| claim.term == term && claim.leads_before_soft(now.at);
+        // A late renewal would leave a leader whose work never starts.
+        if self.leadership.claim()?.term == term
+            && self.leadership.seal_past_soft(now) == StopDecision::RanOut
+        {
+            self.report(Report::RanOut(term));
+        }
+        self.leadership.claim().filter(is_current)
+    }
+
+    pub(super) fn apply_renewals(&mut self, lease: &mut Lease, now: Moment) {
+        let before = lease.claim.until;
+        if let Some(claim) = self.leadership.claim().filter(|claim| claim.term == lease.term) {
+            lease.claim = claim;
+        }
+        if let Err(error) = self.fence.arm(&lease.claim, now) {
+            tracing::error!(%error, "cannot set the timer that kills the command in time");
+        }
+        if lease.claim.until != before {
+            log_deadlines(self.leadership.election(), &lease.claim, now, "renewed");
+        }
+    }
+
+    /// Whether the work must stop because of the time: the reason, and when the work is killed.
+    pub(super) fn check_soft_deadline(&mut self, lease: &mut Lease, now: Now) -> Option<(EndReason, Limit)> {
+        match self.leadership.seal_past_soft(now) {
+            StopDecision::Leads => return None,
+            StopDecision::RanOut => self.report(Report::RanOut(lease.term)),
+            // The election has given up the lease. Its reason is queued, or will follow: no need to wait for it.
+            StopDecision::GivenUp => {
+                if let Ok(order) = self.gate_commands.try_recv() {
+                    return self.apply_command(lease, Some(order));
+                }
+            }
+        }
+        Some((EndReason::Lapsed, Limit::hard(&lease.claim)))
+    }
+
+    /// Whether the work must stop because of a command from the election.
+    pub(super) fn apply_command(
+        &self,
+        lease: &mut Lease,
+        order: Option<GateCommand>,
+    ) -> Option<(EndReason, Limit)> {
+        let now = clock::now().at;
+        match order {
+            Some(GateCommand::Close(reason, done)) => {
+                lease.closing.push(done);
+                Some((reason, Limit::of(reason, &lease.claim, now, self.plan.task.drain_timeout)))
+            }
+            // The election closes a gate before it opens it again.
+            Some(GateCommand::Open(_)) => None,
+            // The election has ended without waiting for this gate.
+            None => Some((
+                EndReason::Resigned,
+                Limit::of(EndReason::ClockStood, &lease.claim, now, Duration::ZERO),
+            )),
+        }
+    }
+}
+
+fn log_deadlines(election: &str, claim: &Claim, now: Moment, reason: &'static str) {
+    let left_ms = |deadline: Moment| whole_ms(deadline.observer_elapsed(now));
+    tracing::debug!(
+        election,
+        term = claim.term,
+        reason,
+        stop_in_ms = left_ms(claim.soft),
+        kill_in_ms = left_ms(claim.hard),
+        "deadlines of the work, unless the lease is renewed"
+    );
+}

@@ -1,0 +1,52 @@
+//! What a runner reports to its election.
+//!
+//! A runner reads its lease, and changes the election only by a [`Report`]. So it works in the same way next to the
+//! election and in a child process, which sends its reports to the parent.
+
+use std::time::Duration;
+
+use quorate_proto::Term;
+use quorate_work_contract::{CutOff, FailureCause, JobEnd, RunResult, WorkEnd, WorkState};
+use serde::{Deserialize, Serialize};
+
+use super::policy::Backoffs;
+
+/// An event of the command that concerns its election.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Report {
+    /// Whether the work cannot begin yet. The candidate does not campaign meanwhile.
+    Preparing(bool),
+    /// The candidate has to hand over if it leads, and must not campaign for a pause.
+    HandOver {
+        /// The pause.
+        pause: Duration,
+        /// Whether the work has failed. Then its state is `failed` before the handover begins, and the candidate
+        /// is not ready during the pause.
+        has_failed: bool,
+        /// The pauses that follow, for a runner that takes over from this one.
+        backoffs: Backoffs,
+    },
+    /// The state of this term's work has changed.
+    Work(Term, WorkState),
+    /// This term's work has failed a probe, a hook or a health check.
+    Unhealthy(Term, FailureCause),
+    /// `soft` of this term has passed, and the work is being stopped.
+    RanOut(Term),
+    /// The command has ended, with all its processes.
+    Ended {
+        /// The term for which it worked; `None`: it ran on a standby.
+        term: Option<Term>,
+        /// How it ended.
+        how: WorkEnd,
+        /// Its exit code, as a shell shows it.
+        code: u8,
+        /// Whether it ended by itself with an error.
+        has_failed: bool,
+    },
+    /// The command of this term has ended with 0, and runs again. It says whether its children were cut off.
+    Restarting(Term, Option<CutOff>),
+    /// The result of this term's command. It follows `Ended`.
+    Result(Term, RunResult),
+    /// The command of this term has ended, and is not run again.
+    JobEnded(Term, JobEnd),
+}

@@ -1,0 +1,69 @@
+//! Logs what happens to the command on this host if Quorate is frozen, stopped or killed.
+
+use std::fs;
+
+use quorate_work_contract::Watchdog;
+
+use crate::guardian::{DeadlineSender, Isolation};
+use crate::processes;
+
+/// Logs which of the protections of docs/exec.md hold here.
+pub fn log(election: &str, kind: Watchdog, isolation: Isolation, deadline_sender: &DeadlineSender) {
+    let has_proc = processes::descendants().is_ok();
+    let freezer = freezer();
+    let elector_frozen = match (kind, freezer, deadline_sender.is_heard()) {
+        (Watchdog::Exit | Watchdog::None, ..) => "not killed: watchdog is not kill",
+        (Watchdog::Kill, "v2", _) | (Watchdog::Kill, _, true) => "killed in time",
+        (Watchdog::Kill, _, false) => "killed at the thaw: without /proc our guardian cannot be told when",
+    };
+    let all_frozen = match (kind, freezer) {
+        (Watchdog::Kill, "v1" | "unknown") => "killed at the thaw",
+        _ => stopped(kind, isolation),
+    };
+    tracing::info!(
+        election,
+        hard_fence = kind.word(),
+        pid_namespace = isolation == Isolation::Namespace,
+        finds_descendants = has_proc,
+        freezer,
+        if_our_elector_is_frozen = elector_frozen,
+        if_all_of_us_is_frozen = all_frozen,
+        if_all_of_us_is_stopped = stopped(kind, isolation),
+        if_all_of_us_is_killed = killed(isolation),
+        "protections"
+    );
+    if !has_proc {
+        tracing::warn!(
+            election,
+            "without /proc only the command and its process group can be killed: mount it"
+        );
+    }
+}
+
+fn stopped(kind: Watchdog, isolation: Isolation) -> &'static str {
+    match (kind, isolation) {
+        (Watchdog::Kill, Isolation::Namespace) => "killed in time with everything it has started",
+        (Watchdog::Kill, Isolation::Group) => {
+            "killed in time; what it has started itself dies when our guardian runs again"
+        }
+        (Watchdog::Exit | Watchdog::None, _) => "not killed: watchdog is not kill",
+    }
+}
+
+fn killed(isolation: Isolation) -> &'static str {
+    match isolation {
+        Isolation::Namespace => "killed at once with everything it has started",
+        Isolation::Group => "killed at once; what it has started itself lives on",
+    }
+}
+
+/// The version of the cgroup freezer for this process. With v1, a frozen process that was killed ends only at the thaw.
+fn freezer() -> &'static str {
+    let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
+    let has_v1 = groups.lines().any(|line| line.split(':').nth(1).is_some_and(|names| names == "freezer"));
+    match (groups.is_empty(), has_v1) {
+        (true, _) => "unknown",
+        (false, true) => "v1",
+        (false, false) => "v2",
+    }
+}

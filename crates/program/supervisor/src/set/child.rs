@@ -1,0 +1,389 @@
+//! The parent's side of one election's command: starts a child (`follow`), sends it the lease, and applies its reports.
+//!
+//! Promise: the gate closes only when the child's runner has said so, or its guardian has exited, which it does after
+//! all processes of the command. A guardian that was killed proves nothing: then the gate stays open until the last
+//! deadline that the child knew has passed.
+
+use std::io;
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixStream;
+use std::pin::pin;
+use std::process::{ExitStatus, Stdio};
+use std::sync::Arc;
+use std::time::Duration;
+
+use nix::sys::signal::Signal;
+use nix::unistd::Pid;
+use quorate_host::clock;
+use quorate_proto::{Moment, Term, whole_ms};
+use quorate_work_contract::{CutOff, RunResult, WorkEnd};
+use tokio::sync::{mpsc, oneshot};
+
+use super::Commands;
+use super::link::{Assignment, ChildOutcome, FromChild, Link, ToChild};
+use crate::gate::runner::{Backoffs, ExecOutcome, OnExit, OnLost, Report};
+use crate::gate::{COMMAND_QUEUE_CAPACITY, Election, Gate, GateCommand, GateKind, Leadership, threaded};
+use crate::processes::ProcessExit;
+
+/// The code of a command that was killed.
+const KILLED: u8 = 128 + Signal::SIGKILL as u8;
+
+/// The command of one election, from one child to the next.
+pub(super) struct ElectionCommand {
+    commands: Arc<Commands>,
+    election: Box<dyn Election>,
+    leadership: Arc<dyn Leadership>,
+    /// Closed when the election has ended.
+    gate_commands: mpsc::Receiver<GateCommand>,
+    backoffs: Backoffs,
+    /// With roles: no child is started before.
+    next_start: Moment,
+}
+
+/// A child, until its guardian has been reaped and its connection is closed.
+struct Child {
+    link: Link<FromChild, ToChild>,
+    begun: Moment,
+    /// The term that it may act for, and the last deadline that it was sent.
+    lease: Option<(Term, Moment)>,
+    /// Where to report "closed", once nothing acts for the term any more.
+    closing: Option<oneshot::Sender<()>>,
+    /// The election or the process ends, and the child has been told.
+    is_exit_requested: bool,
+    /// Its guardian was killed, or its elector has ended: it cannot be given work any more.
+    is_gone: bool,
+    /// It has gone although this process had not made it end.
+    has_left_unasked: bool,
+    outcome: Option<ChildOutcome>,
+}
+
+impl ElectionCommand {
+    /// Also returns the gate for the election.
+    pub(super) fn new(commands: Arc<Commands>, election: Box<dyn Election>) -> (Box<dyn Gate>, Self) {
+        let leadership = election.leadership();
+        let (sender, gate_commands) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
+        let gate = threaded(GateKind::Command, move |order| drop(sender.try_send(order)), None);
+        let backoffs = commands.plan.command.backoffs;
+        (
+            gate,
+            Self { commands, election, leadership, gate_commands, backoffs, next_start: Moment::default() },
+        )
+    }
+
+    /// Runs until the election has ended, and with roles until its command has, too.
+    pub(super) async fn run(mut self) {
+        // Boxed, so that thousands of elections without a child need little memory.
+        if self.has_roles() {
+            while Box::pin(self.wait_for_next_start()).await {
+                Box::pin(self.run_child(None)).await;
+            }
+        }
+        while let Some(order) = self.gate_commands.recv().await {
+            match order {
+                // Otherwise `Close` follows at once.
+                GateCommand::Open(term)
+                    if self.gate_commands.is_empty() && !self.commands.shutdown.is_cancelled() =>
+                {
+                    Box::pin(self.run_child(Some(term))).await;
+                }
+                GateCommand::Open(_) => {}
+                GateCommand::Close(_, done) => drop(done.send(())),
+            }
+        }
+    }
+
+    fn has_roles(&self) -> bool {
+        self.commands.plan.command.roles.is_some()
+    }
+
+    fn may_work(&self) -> bool {
+        self.leadership.claim().is_some_and(|claim| claim.leads_before_soft(clock::now().at))
+    }
+
+    /// With roles: waits for the end of the pause. Returns `false` if the election or the process ends.
+    async fn wait_for_next_start(&mut self) -> bool {
+        let election = self.leadership.election().to_owned();
+        let pause = self.next_start.observer_elapsed(clock::now().at);
+        let mut guardians = self.commands.guardians.subscribe();
+        let mut may_start = pin!(async {
+            tokio::time::sleep(pause).await;
+            // A name that was removed and added again may still have its former command.
+            drop(guardians.wait_for(|guardians| !guardians.values().any(|name| *name == election)).await);
+        });
+        loop {
+            tokio::select! {
+                biased;
+                () = self.commands.shutdown.cancelled() => return false,
+                order = self.gate_commands.recv() => match order {
+                    // The candidate has stopped campaigning, which ends this term.
+                    Some(GateCommand::Open(_)) => {}
+                    Some(GateCommand::Close(_, done)) => drop(done.send(())),
+                    None => return false,
+                },
+                () = &mut may_start => return true,
+            }
+        }
+    }
+
+    /// Runs a child, for this term or as a standby, until nothing of it can act any more.
+    async fn run_child(&mut self, term: Option<Term>) {
+        let (mut guardian, mut child) = match self.spawn() {
+            Ok(started) => started,
+            Err(error) => {
+                tracing::error!(election = self.leadership.election(), term, %error, "the command cannot be started: handing over");
+                return self.back_off(Duration::ZERO, true);
+            }
+        };
+        // Not reaped yet, so it has a number.
+        let pid = Pid::from_raw(guardian.id().and_then(|id| i32::try_from(id).ok()).unwrap_or(i32::MAX));
+        self.commands
+            .guardians
+            .send_modify(|all| drop(all.insert(pid, self.leadership.election().to_owned())));
+        tracing::debug!(
+            election = self.leadership.election(),
+            term,
+            pid = pid.as_raw(),
+            "started a child process for the command"
+        );
+        let mut renewals = self.leadership.deadline_changes();
+        if let Some(term) = term {
+            self.open(&mut child, term);
+        }
+        let mut status = None;
+        let mut is_connected = true;
+        let mut has_election = true;
+        while (is_connected || status.is_none()) && (has_election || self.has_roles()) {
+            tokio::select! {
+                biased;
+                message = child.link.next(), if is_connected => if let Some(message) = message {
+                    self.handle_message(&mut child, message);
+                } else {
+                    // The guardian may still wait for killed processes, without limit.
+                    is_connected = false;
+                    self.give_up(&mut child);
+                },
+                ended = guardian.wait(), if status.is_none() => {
+                    self.commands.guardians.send_modify(|all| drop(all.remove(&pid)));
+                    if !ended.as_ref().is_ok_and(|status| status.code().is_some()) {
+                        self.give_up(&mut child);
+                    }
+                    status = Some(ended);
+                }
+                order = self.gate_commands.recv(), if has_election => {
+                    has_election = order.is_some();
+                    self.handle_gate_command(&mut child, order);
+                }
+                () = self.commands.shutdown.cancelled(), if !child.is_exit_requested => child.request_exit(),
+                _ = renewals.changed() => self.send_renewal(&mut child),
+            }
+        }
+        match status {
+            Some(status) => self.finish(child, status).await,
+            // The election has let the lease of a stuck command expire, and has ended.
+            None => self.commands.guardians.send_modify(|all| drop(all.remove(&pid))),
+        }
+    }
+
+    fn spawn(&self) -> io::Result<(tokio::process::Child, Child)> {
+        let election = self.leadership.election();
+        let (ours, theirs) = UnixStream::pair()?;
+        let mut link = Link::new(ours)?;
+        let mut plan = self.commands.plan.command.for_election(election);
+        plan.backoffs = self.backoffs;
+        let assignment = Assignment {
+            plan,
+            lease_name: self.leadership.lease_name(),
+            fence_margin: self.commands.plan.fence_margin,
+        };
+        link.send(&ToChild::Begin(Box::new(assignment)));
+        let command = (self.commands.plan.child)(election);
+        let input = Stdio::from(OwnedFd::from(theirs));
+        let guardian = tokio::process::Command::from(command).stdin(input).process_group(0).spawn()?;
+        let begun = clock::now().at;
+        let child = Child {
+            link,
+            begun,
+            lease: None,
+            closing: None,
+            is_exit_requested: false,
+            is_gone: false,
+            has_left_unasked: false,
+            outcome: None,
+        };
+        Ok((guardian, child))
+    }
+
+    /// Lets the child act for a term. If the term is over already, `Close` follows.
+    fn open(&self, child: &mut Child, term: Term) {
+        match self.leadership.claim().filter(|claim| claim.term == term && !child.is_gone) {
+            Some(claim) => {
+                child.lease = Some((term, claim.until));
+                child.link.send(&ToChild::Lead(term, claim.until));
+            }
+            None if self.has_roles() => {}
+            None => child.request_exit(),
+        }
+    }
+
+    /// A child that misses a renewal stops its command too early, never too late.
+    fn send_renewal(&self, child: &mut Child) {
+        let Some((term, until)) =
+            child.lease.as_mut().filter(|_| !child.is_gone && !child.link.is_congested())
+        else {
+            return;
+        };
+        if let Some(claim) = self.leadership.claim().filter(|claim| claim.term == *term) {
+            *until = claim.until;
+            child.link.send(&ToChild::Until(claim.until));
+        }
+    }
+
+    fn handle_gate_command(&mut self, child: &mut Child, order: Option<GateCommand>) {
+        match order {
+            // This child runs nothing any more, and the next one starts only with the next leadership.
+            Some(GateCommand::Open(_)) if !self.has_roles() && (child.is_exit_requested || child.is_gone) => {
+                self.back_off(Duration::ZERO, false);
+            }
+            Some(GateCommand::Open(term)) => self.open(child, term),
+            Some(GateCommand::Close(reason, done)) if child.lease.is_some() => {
+                child.link.send(&ToChild::Stop(reason));
+                child.closing = Some(done);
+            }
+            Some(GateCommand::Close(_, done)) => drop(done.send(())),
+            None => child.request_exit(),
+        }
+    }
+
+    fn handle_message(&mut self, child: &mut Child, message: FromChild) {
+        match message {
+            FromChild::Report(Report::Preparing(_)) if child.is_gone => {}
+            FromChild::Report(mut report) => {
+                match &mut report {
+                    Report::HandOver { backoffs, .. } => self.backoffs = *backoffs,
+                    // Somebody else has signalled the child: this process has not requested the stop.
+                    Report::Ended { how: how @ WorkEnd::Stopped, .. }
+                        if !child.is_exit_requested && self.may_work() =>
+                    {
+                        *how = WorkEnd::Exited;
+                    }
+                    _ => {}
+                }
+                self.election.report(report);
+            }
+            FromChild::Closed(term) if child.lease.is_some_and(|(open, _)| open == term) => {
+                child.report_closed();
+            }
+            FromChild::Closed(_) => {}
+            FromChild::Exiting(outcome) => child.outcome = Some(outcome),
+        }
+    }
+
+    /// The child does no work any more. Ends the process if an option says so, or hands over.
+    fn give_up(&mut self, child: &mut Child) {
+        if std::mem::replace(&mut child.is_gone, true) {
+            return;
+        }
+        child.link.close();
+        // Without roles, the end of its term ends a child.
+        let is_expected = child.is_exit_requested || !self.has_roles() && child.closing.is_some();
+        child.has_left_unasked = !is_expected;
+        tracing::debug!(election = self.leadership.election(), is_expected, outcome = ?child.outcome,
+            "the child process for the command has ended");
+        let plan = &self.commands.plan.command;
+        if child.outcome.is_none() {
+            let term = child.lease.map(|(term, _)| term);
+            self.election.report(Report::Ended {
+                term,
+                how: WorkEnd::Killed,
+                code: KILLED,
+                has_failed: !is_expected,
+            });
+            if let Some(term) = term {
+                self.election.report(Report::Result(
+                    term,
+                    RunResult { exit_code: None, cut_off: Some(CutOff::Killed) },
+                ));
+            }
+        }
+        match child.outcome {
+            _ if child.is_exit_requested => {}
+            Some(ChildOutcome::Command(code)) if plan.on_exit == OnExit::Exit => {
+                let outcome = ExecOutcome::Command(ProcessExit { code, signal: None });
+                self.commands.end_process(self.leadership.election(), outcome, "--on-exit");
+            }
+            Some(ChildOutcome::Lost) | None if plan.on_lost == OnLost::Exit && child.has_lost_lease() => {
+                self.commands.end_process(self.leadership.election(), ExecOutcome::Lost, "--on-lost");
+            }
+            _ if is_expected => {}
+            outcome => self.back_off(clock::now().at.observer_elapsed(child.begun), outcome.is_none()),
+        }
+    }
+
+    /// Hands over after the end of a child, as a runner does after the end of its command.
+    fn back_off(&mut self, lasted: Duration, has_failed: bool) {
+        let pause = self.backoffs.exit.after(lasted);
+        self.next_start = clock::now().at.plus(pause);
+        self.election.report(Report::HandOver { pause, has_failed, backoffs: self.backoffs });
+        tracing::debug!(
+            election = self.leadership.election(),
+            pause_ms = whole_ms(pause),
+            has_failed,
+            "backing off: no child process is started before the pause is over"
+        );
+        if self.has_roles() {
+            // Until the next child has run its first demotion.
+            self.election.report(Report::Preparing(true));
+        }
+    }
+
+    /// The guardian has ended, and its elector, too. Reports "closed" when that is safe.
+    async fn finish(&mut self, mut child: Child, status: io::Result<ExitStatus>) {
+        if let Some((term, until)) = child.lease {
+            let election = self.leadership.election();
+            if status.as_ref().ok().and_then(ExitStatus::code).is_some() {
+                tracing::info!(
+                    election,
+                    term,
+                    "the command and all its processes have ended; releasing the lease"
+                );
+            } else {
+                let status = status.map_or_else(|error| error.to_string(), |status| status.to_string());
+                tracing::error!(
+                    election,
+                    term,
+                    status,
+                    "the guardian of the command was killed: the lease is kept until it expires"
+                );
+                // Processes of the command may still run, and may rely on the lease until then.
+                while !until.is_at_or_before(clock::now().at) {
+                    tokio::time::sleep(until.leader_elapsed(clock::now().at)).await;
+                }
+            }
+        }
+        if child.has_left_unasked && self.commands.all_exited_after_signal() {
+            self.commands.shutdown.cancel();
+        }
+        child.report_closed();
+    }
+}
+
+impl Child {
+    /// Whether it has said so, or was killed while it had a lease, as by its fence.
+    fn has_lost_lease(&self) -> bool {
+        self.outcome == Some(ChildOutcome::Lost) || self.lease.is_some()
+    }
+
+    fn request_exit(&mut self) {
+        if !std::mem::replace(&mut self.is_exit_requested, true) {
+            self.link.send(&ToChild::End);
+        }
+    }
+
+    fn report_closed(&mut self) {
+        self.lease = None;
+        if let Some(done) = self.closing.take() {
+            // The election may have ended.
+            let _ = done.send(());
+        }
+    }
+}

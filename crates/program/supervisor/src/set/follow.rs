@@ -1,0 +1,235 @@
+//! The child process that runs the command of one election of a set. Its parent takes part in the election.
+//!
+//! The runner, its fence and its guardian are those of a single election. The lease is what the parent sends, and the
+//! runner's reports go to the parent. If the parent sends nothing any more, the command is still stopped in time.
+//! Without roles a child serves one leadership. With roles it lives as long as the election.
+
+use std::io;
+use std::os::unix::net::UnixStream;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::{BoxFuture, LocalBoxFuture, OptionFuture};
+use quorate_host::clock;
+use quorate_proto::{EndReason, Moment, Term};
+use quorate_work_contract::Margins;
+use tokio::sync::{mpsc, oneshot};
+use tokio_util::sync::CancellationToken;
+
+use super::link::{Assignment, ChildOutcome, FromChild, Link, ToChild};
+use super::relayed::RelayedLeadership;
+use crate::gate::runner::{self, Acquire, ExecOutcome, Obstacle, Report};
+use crate::gate::{Election, Gate, Leadership};
+use crate::guardian::{DeadlineSender, StopListener, Stops};
+use crate::processes;
+
+/// Why a child cannot follow its parent.
+#[derive(Debug, thiserror::Error)]
+pub enum FollowError {
+    /// The system refuses the connection.
+    #[error(transparent)]
+    Connection(io::Error),
+    /// The connection has ended before the first message.
+    #[error("the parent process is gone")]
+    ParentGone,
+    /// The system refuses a signal handler.
+    #[error("cannot listen for signals")]
+    Signals(#[source] io::Error),
+    /// The runner cannot be started.
+    #[error("no thread for the command")]
+    NoThread(#[source] io::Error),
+    /// The runner has ended without an outcome.
+    #[error("the thread of the command broke")]
+    RunnerBroke(#[from] oneshot::error::RecvError),
+}
+
+/// Runs the command that the parent assigns over `socket`. Returns how it ended, once all its processes have.
+///
+/// # Errors
+///
+/// See [`FollowError`].
+pub async fn follow_parent(
+    socket: UnixStream,
+    stops: Stops,
+    deadline_sender: DeadlineSender,
+) -> Result<ExecOutcome, FollowError> {
+    let mut link = Link::new(socket).map_err(FollowError::Connection)?;
+    let Some(ToChild::Begin(assignment)) = link.next().await else { return Err(FollowError::ParentGone) };
+    let stops = stops.listen().map_err(FollowError::Signals)?;
+    let follower = Follower::start(*assignment, link, deadline_sender).map_err(FollowError::NoThread)?;
+    follower.follow(stops).await
+}
+
+/// The parent's election, as the runner of a child sees it.
+struct ParentElection {
+    leadership: Arc<RelayedLeadership>,
+    reports: mpsc::UnboundedSender<Report>,
+}
+
+impl Election for ParentElection {
+    fn leadership(&self) -> Arc<dyn Leadership> {
+        self.leadership.clone()
+    }
+
+    fn report(&self, report: Report) {
+        // The receiver is dropped only when the process exits.
+        let _ = self.reports.send(report);
+    }
+
+    /// The elections of a set wait without a limit.
+    fn acquire_failure(&self, _: Acquire, _: Duration) -> LocalBoxFuture<'static, Obstacle> {
+        Box::pin(std::future::pending())
+    }
+}
+
+/// Stands in for the election: opens and closes the runner's gate.
+struct Follower {
+    link: Link<ToChild, FromChild>,
+    /// The lease, as far as the parent has sent it.
+    leadership: Arc<RelayedLeadership>,
+    shutdown: CancellationToken,
+    has_roles: bool,
+    /// Dropped to end the runner.
+    gate: Option<Box<dyn Gate>>,
+    /// The term for which the gate is open, or is closing.
+    term: Option<Term>,
+    /// `Some` while the gate is closing.
+    closed: Option<BoxFuture<'static, ()>>,
+    /// Not bounded: each report takes the end of a process or a health check, and they are read without waiting.
+    reports: mpsc::UnboundedReceiver<Report>,
+    outcome: oneshot::Receiver<ExecOutcome>,
+}
+
+impl Follower {
+    fn start(
+        Assignment { mut plan, lease_name, fence_margin }: Assignment,
+        link: Link<ToChild, FromChild>,
+        deadline_sender: DeadlineSender,
+    ) -> io::Result<Self> {
+        let margins = Margins { stop_grace: plan.task.stop_grace, fence_margin };
+        let leadership = Arc::new(RelayedLeadership::new(lease_name, margins));
+        let shutdown = CancellationToken::new();
+        let (sender, reports) = mpsc::unbounded_channel();
+        let election = Box::new(ParentElection { leadership: Arc::clone(&leadership), reports: sender });
+        // For this thread, and for the command's thread, which it starts.
+        plan.task.nice = processes::raise_priority();
+        let has_roles = plan.roles.is_some();
+        let (gate, outcome) = runner::start(plan, election, shutdown.clone(), deadline_sender)?;
+        let gate = Some(gate);
+        Ok(Self { link, leadership, shutdown, has_roles, gate, term: None, closed: None, reports, outcome })
+    }
+
+    /// Returns how the command ended, once all its processes have.
+    async fn follow(mut self, mut stops: StopListener) -> Result<ExecOutcome, FollowError> {
+        let mut has_parent = true;
+        let mut is_ending = false;
+        let mut was_signalled = false;
+        let outcome = loop {
+            tokio::select! {
+                biased;
+                Some(report) = self.reports.recv() => self.relay(report),
+                outcome = &mut self.outcome => break outcome?,
+                Some(()) = OptionFuture::from(self.closed.as_mut()) => self.report_closed(),
+                message = self.link.next(), if has_parent => {
+                    has_parent = message.is_some();
+                    self.handle(message.as_ref());
+                }
+                () = self.shutdown.cancelled(), if !is_ending => {
+                    is_ending = true;
+                    self.stop(EndReason::Resigned);
+                    if self.has_roles {
+                        // The command may take long to end, and cannot be promoted any more.
+                        self.link.send(&FromChild::Report(Report::Preparing(true)));
+                    }
+                }
+                signal = stops.next() => {
+                    if std::mem::replace(&mut was_signalled, true) {
+                        std::process::exit(128 + signal as i32);
+                    }
+                    self.shutdown.cancel();
+                }
+            }
+            if is_ending && self.term.is_none() {
+                self.gate = None;
+            }
+        };
+        while let Ok(report) = self.reports.try_recv() {
+            self.relay(report);
+        }
+        self.link.send(&FromChild::Exiting(match outcome {
+            ExecOutcome::ShutDown | ExecOutcome::NotElected(_) => ChildOutcome::Done,
+            ExecOutcome::Command(ended) => ChildOutcome::Command(ended.code),
+            ExecOutcome::Failed(code) => ChildOutcome::Command(code),
+            ExecOutcome::Lost => ChildOutcome::Lost,
+        }));
+        self.link.finish().await;
+        Ok(outcome)
+    }
+
+    fn relay(&mut self, report: Report) {
+        let is_outdated = report == Report::Preparing(false) && self.shutdown.is_cancelled();
+        if !is_outdated {
+            self.link.send(&FromChild::Report(report));
+        }
+    }
+
+    /// `None`: the parent has closed the connection, so no renewal will arrive.
+    fn handle(&mut self, message: Option<&ToChild>) {
+        match message {
+            Some(&ToChild::Lead(term, _)) if self.shutdown.is_cancelled() => {
+                self.link.send(&FromChild::Closed(term));
+            }
+            Some(&ToChild::Lead(term, until)) => {
+                self.leadership.begin(clock::now(), term, until);
+                self.term = Some(term);
+                self.gate.iter_mut().for_each(|gate| gate.open(term));
+            }
+            Some(&ToChild::Until(until)) => self.renew(until),
+            Some(&ToChild::Stop(reason)) => self.stop(reason),
+            Some(ToChild::End) => self.shutdown.cancel(),
+            // It is sent only once.
+            Some(ToChild::Begin(_)) => {}
+            None => {
+                self.stop(EndReason::Lost);
+                self.shutdown.cancel();
+                tracing::debug!(
+                    election = self.leadership.election(),
+                    term = self.term,
+                    "ending: the parent process has closed the connection"
+                );
+            }
+        }
+    }
+
+    /// A renewal that is read after `hard` does not bring the work back. The parent, whose renewals were in time, has to
+    /// learn that: it would go on leading without work.
+    fn renew(&mut self, until: Moment) {
+        let claim = self.leadership.extend(clock::now().at, until);
+        if let Some(claim) =
+            claim.filter(|claim| claim.sealed && self.term.is_some() && self.closed.is_none())
+        {
+            self.relay(Report::RanOut(claim.term));
+        }
+    }
+
+    /// Closes the gate if it is open. A second reason can only shorten the command's time.
+    fn stop(&mut self, reason: EndReason) {
+        let (Some(gate), Some(_)) = (&mut self.gate, self.term) else { return };
+        if self.closed.is_none() || reason != EndReason::Resigned {
+            let closed = gate.close(reason);
+            self.closed.get_or_insert(closed);
+            self.leadership.give_up(clock::now().at);
+        }
+    }
+
+    fn report_closed(&mut self) {
+        self.closed = None;
+        let Some(term) = self.term.take() else { return };
+        if self.has_roles {
+            self.link.send(&FromChild::Closed(term));
+        } else {
+            // The end of the guardian tells the parent.
+            self.shutdown.cancel();
+        }
+    }
+}

@@ -1,0 +1,196 @@
+//! The connection between the process that takes part in a set of elections and the child that runs one command: a
+//! socket pair with a line of JSON for each message.
+//!
+//! Both sides are the same build of the program, so the format is free to change. Instants are those of this host's
+//! clocks, which all of its processes share.
+
+use std::io;
+use std::marker::PhantomData;
+use std::os::unix::net::UnixStream;
+
+use quorate_proto::{EndReason, Moment, Term};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
+use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
+
+use crate::gate::LeaseName;
+use crate::gate::runner::{CommandPlan, Report};
+
+/// If more bytes than this wait behind the kernel's buffer, the other side has not read for hundreds of messages.
+const MAX_BACKLOG_BYTES: usize = 4096;
+
+/// A message from the parent.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum ToChild {
+    /// The first message: all that the child needs. It reads no configuration.
+    Begin(Box<Assignment>),
+    /// The command may act in this term, until this instant.
+    Lead(Term, #[serde(with = "moment")] Moment),
+    /// The lease has been renewed until this instant.
+    Until(#[serde(with = "moment")] Moment),
+    /// The command must stop acting for the term.
+    Stop(#[serde(with = "end_reason")] EndReason),
+    /// The election or the parent ends: the child has to stop its command, and exit.
+    End,
+}
+
+/// The command of one election, and the name and the margin of its lease.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Assignment {
+    pub(super) plan: CommandPlan,
+    pub(super) lease_name: LeaseName,
+    pub(super) fence_margin: std::time::Duration,
+}
+
+/// A message from the child.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum FromChild {
+    /// A report of its runner.
+    Report(Report),
+    /// Nothing acts for this term any more.
+    Closed(Term),
+    /// The last message: why the child exits.
+    Exiting(ChildOutcome),
+}
+
+/// Why a child exits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum ChildOutcome {
+    /// It was asked to, or its only leadership is over.
+    Done,
+    /// Its command has ended with this code: under `--on-exit exit`, or after a signal.
+    Command(u8),
+    /// Leadership was lost, and `--on-lost` or the watchdog ends the child then.
+    Lost,
+}
+
+/// One end of the connection. Sending never waits: a suspended process must not stop the other one.
+pub(super) struct Link<In, Out> {
+    lines: Lines<BufReader<OwnedReadHalf>>,
+    /// `None` once this side has closed, or the other one is gone.
+    writer: Option<OwnedWriteHalf>,
+    /// Written while [`Link::next`] is awaited.
+    backlog: Vec<u8>,
+    messages: PhantomData<fn(Out) -> In>,
+}
+
+impl<In: DeserializeOwned, Out: Serialize> Link<In, Out> {
+    /// Must be called within a tokio runtime.
+    pub(super) fn new(socket: UnixStream) -> io::Result<Self> {
+        socket.set_nonblocking(true)?;
+        let (reader, writer) = tokio::net::UnixStream::from_std(socket)?.into_split();
+        let lines = BufReader::new(reader).lines();
+        Ok(Self { lines, writer: Some(writer), backlog: Vec::new(), messages: PhantomData })
+    }
+
+    pub(super) fn send(&mut self, message: &Out) {
+        // Serializing fails only for maps whose keys are not strings, which no message has.
+        if let (Some(_), Ok(line)) = (&self.writer, serde_json::to_vec(message)) {
+            self.backlog.extend(line.into_iter().chain([b'\n']));
+        }
+    }
+
+    /// Whether the other side does not read, so that messages that can be left out should be.
+    pub(super) fn is_congested(&self) -> bool {
+        self.backlog.len() > MAX_BACKLOG_BYTES
+    }
+
+    /// Sends nothing any more. The other side reads the end of the connection, and can still write.
+    pub(super) fn close(&mut self) {
+        self.writer = None;
+        self.backlog.clear();
+    }
+
+    /// The next message; `None` once the other side has closed. Dropping the future loses nothing.
+    pub(super) async fn next(&mut self) -> Option<In> {
+        loop {
+            let writing = async {
+                match self.writer.as_mut().filter(|_| !self.backlog.is_empty()) {
+                    Some(writer) => writer.write(&self.backlog).await,
+                    None => std::future::pending().await,
+                }
+            };
+            tokio::select! {
+                biased;
+                written = writing => match written {
+                    Ok(length) => drop(self.backlog.drain(..length)),
+                    Err(_) => self.close(),
+                },
+                line = self.lines.next_line() => return serde_json::from_str(&line.ok()??).ok(),
+            }
+        }
+    }
+
+    /// Waits until the kernel has taken all messages, and closes.
+    pub(super) async fn finish(mut self) {
+        if let Some(writer) = &mut self.writer {
+            // The other side may be gone.
+            let _ = writer.write_all(&self.backlog).await;
+        }
+    }
+}
+
+mod moment {
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    use quorate_proto::Moment;
+
+    pub(super) fn serialize<S: Serializer>(moment: &Moment, to: S) -> Result<S::Ok, S::Error> {
+        (moment.boot_ns(), moment.raw_ns()).serialize(to)
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Moment, D::Error> {
+        Deserialize::deserialize(from).map(|(boot_ns, raw_ns)| Moment::from_nanos(boot_ns, raw_ns))
+    }
+}
+
+mod end_reason {
+    use serde::de::Error;
+    use serde::{Deserialize, Deserializer, Serializer};
+
+    use quorate_proto::{EndReason, end_word};
+    use quorate_work_contract::ENDS;
+
+    #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde calls it with a reference")]
+    pub(super) fn serialize<S: Serializer>(reason: &EndReason, to: S) -> Result<S::Ok, S::Error> {
+        to.serialize_str(end_word(*reason))
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<EndReason, D::Error> {
+        let word = String::deserialize(from)?;
+        ENDS.into_iter().find(|reason| end_word(*reason) == word).ok_or_else(|| Error::custom(word))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use super::*;
+    use quorate_work_contract::ENDS;
+
+    #[tokio::test]
+    async fn a_message_that_is_larger_than_the_kernels_buffer_arrives_whole_and_then_the_end() {
+        let (one, other) = UnixStream::pair().unwrap();
+        let mut sender = Link::<String, String>::new(one).unwrap();
+        let mut receiver = Link::<String, String>::new(other).unwrap();
+        let message = "two\nlines".repeat(100_000);
+        sender.send(&message);
+        assert!(sender.is_congested());
+        tokio::select! {
+            _ = sender.next() => unreachable!("nothing is sent back"),
+            line = receiver.next() => assert_eq!(line, Some(message)),
+        }
+        sender.close();
+        assert_eq!(receiver.next().await, None);
+    }
+
+    #[test]
+    fn instants_and_reasons_arrive_unchanged() {
+        let until = Moment::from_nanos(u64::MAX, 7);
+        for sent in ENDS.map(ToChild::Stop).into_iter().chain([ToChild::Lead(3, until)]) {
+            let received: ToChild = serde_json::from_str(&serde_json::to_string(&sent).unwrap()).unwrap();
+            assert_eq!(format!("{received:?}"), format!("{sent:?}"));
+        }
+    }
+}

@@ -1,0 +1,158 @@
+//! Programs as people write them, on the public API. They record what they see.
+
+pub mod agent;
+pub mod elections;
+pub mod locks;
+pub mod operator;
+pub mod rollouts;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_api::{Leadership, Voters};
+use quorate_config::{Config, Environment, Flags};
+use quorate_proto::EndReason;
+use tokio::time::sleep;
+use tracing::info;
+
+use crate::history::{Tenure, Wait};
+use crate::process::Process;
+use crate::time::{self, NEVER, draw_ms};
+
+/// Of the election or the lock, and the first of a set.
+pub const NAME: &str = "orders";
+/// How often work acts.
+const ACT_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Records that a process wants a name, until it is dropped.
+struct Waiting {
+    process: Arc<Process>,
+    index: usize,
+}
+
+impl Waiting {
+    fn new(process: &Arc<Process>, name: &str) -> Self {
+        let waits = &mut process.world.history().waits;
+        waits.push(Wait {
+            name: name.to_owned(),
+            process: process.number,
+            host: process.host.number,
+            span: time::now()..NEVER,
+        });
+        Self { process: Arc::clone(process), index: waits.len() - 1 }
+    }
+}
+
+impl Drop for Waiting {
+    fn drop(&mut self) {
+        self.process.world.history().waits[self.index].span.end = time::now();
+    }
+}
+
+/// Records a lease as its holder sees it.
+struct Holding<'a> {
+    process: &'a Process,
+    index: usize,
+}
+
+impl<'a> Holding<'a> {
+    fn begin(process: &'a Process, name: &str, term: u64) -> Self {
+        info!(name, term, "work begins");
+        let tenures = &mut process.world.history().tenures;
+        tenures.push(Tenure {
+            name: name.to_owned(),
+            term,
+            host: process.host.number,
+            span: time::now()..NEVER,
+            loss: None,
+            later_terms: Vec::new(),
+            process: process.number,
+            promised_until: time::now(),
+            last_act: None,
+            revision: None,
+            ready_at: None,
+        });
+        Self { process, index: tenures.len() - 1 }
+    }
+
+    fn record(&self, change: impl FnOnce(&mut Tenure)) {
+        change(&mut self.process.world.history().tenures[self.index]);
+    }
+
+    fn act(&self, remaining: Duration, may_work: bool) {
+        let tenure = &mut self.process.world.history().tenures[self.index];
+        if !remaining.is_zero() {
+            tenure.promised_until = tenure.promised_until.max(time::now() + remaining);
+        }
+        if may_work {
+            tenure.last_act = Some(time::now());
+        }
+    }
+
+    /// Work takes a moment to stop.
+    async fn stop(self, reason: EndReason) {
+        let takes = draw_ms(&mut self.process.world.rng(), 1..200);
+        self.stop_after(reason, takes).await;
+    }
+
+    async fn stop_after(self, reason: EndReason, takes: Duration) {
+        let world = &self.process.world;
+        world.history().tenures[self.index].loss =
+            (reason != EndReason::Resigned).then_some((time::now(), reason));
+        if reason != EndReason::Resigned {
+            self.record(|tenure| {
+                tenure.later_terms = world.voters_with_later_term(&tenure.name, tenure.term);
+            });
+        }
+        world.turning_points.notify_waiters();
+        sleep(takes).await;
+        let tenure = &mut world.history().tenures[self.index];
+        info!(name = tenure.name, ?reason, "work ends");
+        tenure.span.end = time::now();
+    }
+}
+
+/// The voters of the world, for the library.
+#[must_use]
+pub fn connect(process: &Process) -> Voters {
+    let builder =
+        process.world.urls().fold(Voters::builder(), |builder, (name, url)| builder.voter(name, url));
+    process
+        .world
+        .former_urls()
+        .fold(builder, |builder, (name, url)| builder.former_voter(name, url))
+        .build()
+        .unwrap()
+}
+
+/// The same for the program.
+#[must_use]
+pub fn config(process: &Process) -> Config {
+    let flag = |(name, url)| format!("{name}={url}");
+    let flags = Flags {
+        voters: process.world.urls().map(flag).collect(),
+        former_voters: process.world.former_urls().map(flag).collect(),
+        ..Flags::default()
+    };
+    let environment = Environment::new([("QUORATE_ELECTION", NAME)], Some(&process.identity()));
+    quorate_config::load(&flags, &environment).unwrap().config
+}
+
+/// Works for so long, or until the lease or the process has to end. The caller releases the lease.
+pub async fn work(process: &Process, leadership: &Leadership, lasts: Duration) {
+    let holding = Holding::begin(process, leadership.election(), leadership.term());
+    let acting = async {
+        loop {
+            holding.act(leadership.remaining(), leadership.may_work());
+            sleep(ACT_INTERVAL).await;
+        }
+    };
+    let reason = tokio::select! {
+        biased;
+        never = acting => never,
+        reason = leadership.wait() => reason,
+        () = sleep(lasts) => EndReason::Resigned,
+        () = process.shutdown.cancelled() => EndReason::Resigned,
+    };
+    holding.stop(reason).await;
+}

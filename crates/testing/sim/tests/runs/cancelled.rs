@@ -1,0 +1,122 @@
+//! A future that is dropped leaves no name locked, and a guard releases no lease but its own.
+
+use std::future::poll_fn;
+use std::pin::pin;
+use std::task::Poll;
+
+use quorate_api::{Assignment, Balance, Elections, Voters};
+
+use super::*;
+
+/// Of each packet. A call is dropped while a request is on its way, or a response.
+const DELAY: Duration = Duration::from_millis(10);
+
+/// A call that takes a name, and releases it if it gets that far.
+#[derive(Clone, Copy, Debug)]
+enum Call {
+    Take,
+    TryTake,
+    TakeFromHolder,
+    TakeSlot,
+    TakeAll,
+    Campaign,
+    Lead,
+    Set,
+}
+
+/// When a call is dropped.
+#[derive(Clone, Copy, Debug)]
+enum Point {
+    /// When it is woken after so many polls: what it has waited for has happened, and it never learns that.
+    Woken(u32),
+    /// After so many delays.
+    Delays(u32),
+}
+
+impl Call {
+    /// What it does with what it has won is not the subject, so each says at once that no work has begun.
+    async fn make(self, voters: &Voters, rival: &Voters, name: &str) {
+        let election = || Election::builder(name).start(voters).unwrap();
+        match self {
+            Self::Take => voters.lock(name).take().await.unwrap().release().await,
+            Self::TryTake => voters.lock(name).try_take().await.unwrap().release().await,
+            Self::TakeFromHolder => {
+                let held = rival.lock(name).take().await.unwrap();
+                let releasing = async {
+                    sleep(DELAY * 6).await;
+                    held.release().await;
+                };
+                tokio::join!(async { drop(voters.lock(name).take().await.unwrap()) }, releasing);
+            }
+            Self::TakeSlot => voters.lock(name).limit(2).take().await.unwrap().release().await,
+            Self::TakeAll => voters.lock_all(names(name)).take().await.unwrap().release().await,
+            Self::Campaign => election().campaign().await.unwrap().resign().await,
+            Self::Lead => election().lead(|_| sleep(DELAY * 2)).await.unwrap(),
+            Self::Set => {
+                let set = Elections::builder([name]).name(name).balance(Balance::None);
+                if let Assignment::Lead(leadership) = set.start(voters).unwrap().next().await.unwrap() {
+                    leadership.resign().await;
+                }
+            }
+        }
+    }
+}
+
+/// All that a call may lock.
+fn names(name: &str) -> [String; 2] {
+    [name.to_owned(), format!("{name} #1")]
+}
+
+/// Returns whether the call was dropped before its end.
+async fn drop_at(point: Point, call: impl Future<Output = ()>) -> bool {
+    match point {
+        Point::Delays(count) => timeout(DELAY * count + DELAY / 2, call).await.is_err(),
+        Point::Woken(mut polls) => {
+            let mut call = pin!(call);
+            poll_fn(|context| {
+                let Some(left) = polls.checked_sub(1) else { return Poll::Ready(true) };
+                polls = left;
+                call.as_mut().poll(context).map(|()| false)
+            })
+            .await
+        }
+    }
+}
+
+/// Drops the call at later and later points, until it ends before that.
+async fn sweep(process: &Process, call: Call, point: fn(u32) -> Point) {
+    let [voters, rival] = [connect(process), connect(process)];
+    for count in 1.. {
+        let name = format!("{call:?} {:?}", point(count));
+        let is_dropped = Box::pin(drop_at(point(count), call.make(&voters, &rival, &name))).await;
+        sleep(2 * DELAY).await;
+        rival.lock_all(names(&name)).wait(SECOND).take().await.unwrap().release().await;
+        if !is_dropped {
+            return assert!(count > 1, "{name} was never dropped");
+        }
+    }
+}
+
+#[test]
+fn a_call_that_is_dropped_at_any_await_leaves_no_name_locked() {
+    use Call::{Campaign, Lead, Set, Take, TakeAll, TakeFromHolder, TakeSlot, TryTake};
+    run_program_on_old_voters(async |process| {
+        process.world.network.set_one_way_ms(10);
+        for call in [Take, TryTake, TakeFromHolder, TakeSlot, TakeAll, Campaign, Lead, Set] {
+            sweep(&process, call, Point::Woken).await;
+            sweep(&process, call, Point::Delays).await;
+        }
+    });
+}
+
+#[test]
+fn a_guard_whose_lock_has_ended_does_not_release_the_next_holder_of_its_program() {
+    run_program(async |process| {
+        let voters = connect(&process);
+        let stale = voters.lock(NAME).hold_at_most(MS).take().await.unwrap();
+        let next = voters.lock(NAME).take().await.unwrap();
+        assert!(!stale.holds());
+        stale.release().await;
+        assert!(next.verify().await && next.leadership().may_work());
+    });
+}

@@ -1,0 +1,88 @@
+//! The names of a set are spread over programs that start, stop and crash.
+
+use quorate_api::{Balance, Elections, ElectionsBuilder};
+use tokio::sync::watch;
+
+use super::*;
+
+fn member(
+    world: &Arc<World>,
+    host: usize,
+    shards: usize,
+    configure: fn(ElectionsBuilder) -> ElectionsBuilder,
+) -> Arc<Process> {
+    let names: Vec<_> = (0..shards).map(|number| format!("shard-{number}")).collect();
+    world.start(host, async move |process| {
+        let builder = Elections::builder(names.clone()).each(|each| each.identity(process.identity()));
+        let names = watch::Sender::new(names);
+        elections::lead_assignments(process, configure(builder), names.subscribe()).await;
+    })
+}
+
+fn shares<const N: usize>(world: &World, hosts: [usize; N]) -> [usize; N] {
+    let history = world.history();
+    hosts.map(|host| history.tenures.iter().filter(|one| one.host == host && one.span.end == NEVER).count())
+}
+
+/// Returns how many names have moved meanwhile.
+async fn moves_until<const N: usize>(world: &World, hosts: [usize; N], expected: [usize; N]) -> usize {
+    let before = holders(world).len();
+    while shares(world, hosts) != expected {
+        sleep(100 * MS).await;
+    }
+    holders(world).len() - before
+}
+
+#[test]
+#[ignore = "takes long"]
+fn each_program_leads_its_share_also_after_others_have_joined_ended_and_crashed() {
+    let history = run(async |world| {
+        let start = |host| member(world, host, 12, |set| set);
+        let [first, ..] = [0, 1, 2].map(start);
+        moves_until(world, [0, 1, 2], [4, 4, 4]).await;
+        start(3);
+        assert_eq!(moves_until(world, [0, 1, 2, 3], [3, 3, 3, 3]).await, 3);
+
+        first.shutdown.cancel();
+        sleep(TTL / 2).await;
+        assert_eq!(shares(world, [1, 2, 3]).iter().sum::<usize>(), 12, "nobody waits for an expiry");
+        moves_until(world, [1, 2, 3], [4, 4, 4]).await;
+        Fault::Kill(2).inject(world, MS);
+        assert_eq!(moves_until(world, [1, 3], [6, 6]).await, 4);
+        let settled = holders(world);
+        sleep(2 * TTL).await;
+        assert_eq!((holders(world), shares(world, [1, 3])), (settled, [6, 6]));
+
+        Fault::Shutdown(1).inject(world, MS);
+        Fault::Shutdown(3).inject(world, MS);
+        sleep(4 * TTL).await;
+        let keys = world.redis(0, &["SCAN", "0", "COUNT", "1000"]);
+        let mut keys = keys.lines().filter(|line| line.starts_with("quorate:"));
+        assert_eq!(keys.find(|key| *key != "quorate:memory" && !key.contains(":notes:history")), None);
+    });
+    assert_no_loss(&history);
+}
+
+#[test]
+fn a_program_of_weight_two_leads_twice_as_many() {
+    run(async |world| {
+        member(world, 0, 6, |set| set.weight(2));
+        member(world, 1, 6, |set| set);
+        timeout(3 * TTL, moves_until(world, [0, 1], [4, 2])).await.unwrap();
+    });
+}
+
+#[test]
+fn without_balance_the_first_program_leads_all() {
+    run(async |world| {
+        let start = |host| member(world, host, 2, |set| set.balance(Balance::None));
+        let first = start(0);
+        sleep(JOINED).await;
+        start(1);
+        sleep(2 * TTL).await;
+        assert_eq!(holders(world), [0, 0]);
+        first.shutdown.cancel();
+        sleep(SECOND).await;
+        assert_eq!(holders(world), [0, 0, 1, 1]);
+    });
+}

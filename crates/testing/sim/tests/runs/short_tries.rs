@@ -1,0 +1,180 @@
+//! Time passes while nobody watches: each try is a process of its own, as under cron.
+
+use std::ops::Range;
+
+use quorate_api::{Error, NotAcquired};
+
+use super::*;
+
+const ACCOUNTS: [&str; 5] = ["account-1", "account-2", "account-3", "account-4", "account-5"];
+/// The host of the tries. Holders run on others.
+const TRYING: usize = 0;
+
+async fn try_once(world: &Arc<World>, name: &'static str, ttl: Duration) -> Result<(), NotAcquired> {
+    result_of(world, TRYING, async move |process| {
+        connect(&process).lock(name).ttl(ttl).try_take_explained().await?.release().await;
+        Ok(())
+    })
+    .await
+}
+
+/// Holds some of the accounts until its shutdown.
+async fn holder_of(world: &Arc<World>, host: usize, accounts: Range<usize>) -> Arc<Process> {
+    let holder = world.start(host, async |process| {
+        let names = ACCOUNTS[accounts].iter().copied();
+        let locks = connect(&process).lock_all(names).identity(process.identity()).take().await.unwrap();
+        process.shutdown.cancelled().await;
+        locks.release().await;
+    });
+    sleep(SECOND).await;
+    holder
+}
+
+async fn crash_with(world: &Arc<World>, accounts: Range<usize>) {
+    let_voters_join(world).await;
+    holder_of(world, 1, accounts).await;
+    Fault::Kill(1).inject(world, MS);
+}
+
+#[test]
+fn after_a_crash_on_another_host_the_first_try_says_when_the_next_one_succeeds() {
+    run(async |world| {
+        crash_with(world, 0..1).await;
+        sleep(TTL + SECOND).await;
+        let refused = try_once(world, ACCOUNTS[0], TTL).await.unwrap_err();
+        let retry_in = refused.retry_in.unwrap();
+        let Error::Locked { holder: Some(holder), .. } = &refused.error else { unreachable!("{refused}") };
+        assert_eq!((holder.identity.as_deref(), holder.retry_in), (Some("host-1"), Some(retry_in)));
+        assert!(holder.renewed_ago.unwrap() >= TTL && retry_in < TTL + TTL / 50, "{refused}");
+        sleep(retry_in.saturating_sub(SECOND)).await;
+        try_once(world, ACCOUNTS[0], TTL).await.unwrap_err();
+        sleep(SECOND + 100 * MS).await;
+        try_once(world, ACCOUNTS[0], TTL).await.unwrap();
+    });
+}
+
+#[test]
+fn after_a_crash_on_another_host_the_second_try_of_lock_all_gets_every_name() {
+    run(async |world| {
+        let try_all =
+            async |process: Arc<Process>| connect(&process).lock_all(ACCOUNTS).try_take().await.map(drop);
+        crash_with(world, 0..5).await;
+        assert!(matches!(result_of(world, TRYING, try_all).await, Err(Error::Locked { .. })));
+        sleep(TTL + TTL / 20).await;
+        result_of(world, TRYING, try_all).await.unwrap();
+    });
+}
+
+#[test]
+fn lock_all_watches_the_later_names_while_it_waits_for_the_first_and_counts_only_from_their_crash() {
+    // The last renewal is at most a fifth of the ttl before the crash.
+    for (first_is_kept, expected) in [(2 * TTL, 2 * TTL..2 * TTL + SECOND), (MS, TTL * 4 / 5..2 * TTL)] {
+        run(async |world| {
+            let_voters_join(world).await;
+            let first = holder_of(world, 1, 0..1).await;
+            holder_of(world, 2, 1..5).await;
+            let waiter = world.start(TRYING, async |process| {
+                assert!(connect(&process).lock_all(ACCOUNTS).take().await.is_ok());
+            });
+            sleep(TTL + SECOND).await;
+            let crashed = time::now();
+            Fault::Kill(2).inject(world, MS);
+            sleep(first_is_kept).await;
+            first.shutdown.cancel();
+            waiter.ended.cancelled().await;
+            assert!(expected.contains(&since(crashed)), "{:?}", since(crashed));
+        });
+    }
+}
+
+#[test]
+fn a_lock_that_is_cancelled_leaves_its_marks() {
+    run(async |world| {
+        crash_with(world, 0..1).await;
+        result_of(world, TRYING, async |process| {
+            timeout(SECOND, connect(&process).lock(ACCOUNTS[0]).take()).await.unwrap_err();
+            sleep(100 * MS).await;
+        })
+        .await;
+        sleep(TTL + TTL / 20).await;
+        try_once(world, ACCOUNTS[0], TTL).await.unwrap();
+    });
+}
+
+#[test]
+fn what_a_crashed_holder_left_is_free_after_a_ttl_to_those_that_never_wait_so_long() {
+    let wait_briefly =
+        async |voters: &quorate_api::Voters| voters.lock(ACCOUNTS[0]).wait(TTL / 5).take().await.is_ok();
+    for is_one_process in [true, false] {
+        run(async |world| {
+            crash_with(world, 0..1).await;
+            let crashed = time::now();
+            let program = async move |process: Arc<Process>| {
+                let voters = connect(&process);
+                while !wait_briefly(&voters).await {
+                    if !is_one_process {
+                        return false;
+                    }
+                }
+                true
+            };
+            while !result_of(world, TRYING, program).await {}
+            assert!((TTL..TTL + 2 * SECOND).contains(&since(crashed)), "{:?}", since(crashed));
+        });
+    }
+}
+
+/// One try is refused for young voters, and the next one, when the first has said, succeeds.
+async fn assert_succeeds_when_it_says(world: &Arc<World>, longest: Duration) {
+    let refused = try_once(world, "first", TTL).await.unwrap_err();
+    assert_eq!(refused.error, Error::VotersStarted { lock: "first".to_owned() });
+    let retry_in = refused.retry_in.unwrap();
+    assert!(retry_in <= longest + longest / 50, "{refused}");
+    sleep(retry_in + 100 * MS).await;
+    try_once(world, "second", TTL).await.unwrap();
+}
+
+#[test]
+fn after_a_flush_the_second_try_succeeds_a_ttl_after_the_first() {
+    run(async |world| {
+        let_voters_join(world).await;
+        for voter in 0..3 {
+            world.redis(voter, &["FLUSHALL"]);
+        }
+        assert_succeeds_when_it_says(world, TTL).await;
+    });
+}
+
+#[test]
+fn next_to_a_dead_voter_and_a_restarted_one_the_second_try_succeeds_two_ttls_after_the_first() {
+    run(async |world| {
+        let_voters_join(world).await;
+        break_links(world, links(None, 2), LinkFault::Reset, NEVER);
+        restart_empty(world, 0);
+        sleep(100 * MS).await;
+        assert_succeeds_when_it_says(world, 2 * TTL).await;
+    });
+}
+
+#[test]
+fn one_try_takes_the_lock_next_to_a_restarted_voter() {
+    run(async |world| {
+        let_voters_join(world).await;
+        restart_empty(world, 0);
+        sleep(100 * MS).await;
+        try_once(world, NAME, TTL).await.unwrap();
+    });
+}
+
+#[test]
+fn a_longer_ttl_than_any_before_costs_no_wait_on_a_memory_of_that_age_and_delays_no_other_name() {
+    run(async |world| {
+        try_once(world, "short", TTL).await.unwrap_err();
+        sleep(TTL + TTL / 20).await;
+        let refused = try_once(world, "longest", 60 * TTL).await.unwrap_err();
+        assert!(matches!(refused.error, Error::VotersStarted { .. }), "{refused}");
+        try_once(world, "short", TTL).await.unwrap();
+        sleep(2 * TTL + TTL / 10).await;
+        try_once(world, "long", 3 * TTL).await.unwrap();
+    });
+}

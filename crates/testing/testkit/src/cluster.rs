@@ -1,0 +1,188 @@
+//! A real Redis Cluster: three primaries, and a replica of the one that has the keys of the prefix `quorate`.
+
+use std::time::Duration;
+
+use quorate_local_redis::{LocalServer, ServerOptions};
+
+use super::candidate::{boot, since};
+use super::forwarder::Forwarder;
+use super::sentinels::hosts;
+use super::{TEST_TIMEOUT, Version, start};
+
+/// A node listens for other nodes so far above its port.
+const BUS: u16 = 10_000;
+/// The primaries' slots.
+const SLOTS: [std::ops::Range<u16>; 3] = [0..5461, 5461..10923, 10923..16384];
+
+/// The cluster never fails over unless a test asks for it.
+pub struct Cluster {
+    /// The first has the slot of `quorate` at the start; the last is its replica.
+    pub nodes: Vec<LocalServer>,
+    /// Through which the nodes reach each other.
+    buses: Vec<Forwarder>,
+}
+
+/// Another process may have the port of the bus.
+pub(super) fn start_node(options: &ServerOptions) -> LocalServer {
+    let options = || options.clone().line("cluster-enabled yes");
+    (0..40).find_map(|_| LocalServer::start(options()).ok()).unwrap_or_else(|| start(options()))
+}
+
+impl Cluster {
+    pub fn new(version: Version) -> Self {
+        Self::of(version.options())
+    }
+
+    /// All nodes have these options.
+    pub fn of(options: ServerOptions) -> Self {
+        // Nodes ping each other at half of this.
+        let options = options.line("cluster-node-timeout 1000").line("cluster-replica-no-failover yes");
+        // Without it, Redis 7.0 crashes at a `MEET` whose sender has hung up, as after a slow handshake.
+        let options = options.line("cluster-announce-ip 127.0.0.1");
+        let nodes: Vec<_> = (0..4).map(|_| start_node(&options)).collect();
+        let buses = nodes.iter().map(|node| Forwarder::to(node.port() + BUS)).collect();
+        let cluster = Self { nodes, buses };
+        let own = cluster.slot("quorate");
+        let mut ranges = SLOTS;
+        ranges.sort_by_key(|range| !range.contains(&own));
+        for (index, node) in cluster.nodes.iter().enumerate() {
+            let slots: Vec<_> =
+                ranges.get(index).cloned().unwrap_or_default().map(|slot| slot.to_string()).collect();
+            let words: Vec<_> =
+                ["CLUSTER", "ADDSLOTS"].into_iter().chain(slots.iter().map(String::as_str)).collect();
+            if !slots.is_empty() {
+                node.command(&words).unwrap();
+            }
+            node.command(&["CLUSTER", "SET-CONFIG-EPOCH", &(index + 1).to_string()]).unwrap();
+            node.command(&[
+                "CONFIG",
+                "SET",
+                "cluster-announce-bus-port",
+                &cluster.buses[index].port().to_string(),
+            ])
+            .unwrap();
+        }
+        until("the nodes know each other", || {
+            let knows_all = |node: &LocalServer| {
+                let nodes = node.command(&["CLUSTER", "NODES"]).unwrap();
+                nodes.lines().filter(|line| !line.contains("handshake")).count() == 4
+            };
+            for index in (0..4).filter(|&index| !knows_all(&cluster.nodes[index])) {
+                (0..4)
+                    .filter(|&other| other != index)
+                    .for_each(|other| cluster.meet(index, other, cluster.buses[other].port()));
+            }
+            cluster.nodes.iter().all(knows_all)
+        });
+        cluster.nodes[3].command(&["CLUSTER", "REPLICATE", &cluster.id(0)]).unwrap();
+        until("the cluster is up", || {
+            cluster.nodes[3].command(&["INFO", "replication"]).unwrap().contains("master_link_status:up")
+                && cluster.nodes.iter().all(|node| {
+                    let nodes = node.command(&["CLUSTER", "NODES"]).unwrap();
+                    node.command(&["CLUSTER", "INFO"]).unwrap().contains("cluster_state:ok")
+                        && nodes.contains("slave")
+                        && !nodes.contains("fail?")
+                        && !nodes.contains("fail ")
+                })
+        });
+        cluster.configure("cluster-node-timeout", "600000");
+        cluster
+    }
+
+    /// With the three first nodes as witnesses.
+    pub fn url(&self) -> String {
+        format!("redis+cluster://{}", hosts(&self.nodes[..3]))
+    }
+
+    /// Sets a value on all nodes that run.
+    pub fn configure(&self, name: &str, value: &str) {
+        for node in self.nodes.iter().filter(|node| node.pid().is_some()) {
+            node.command(&["CONFIG", "SET", name, value]).unwrap();
+        }
+    }
+
+    pub fn slot(&self, prefix: &str) -> u16 {
+        self.nodes[0].command(&["CLUSTER", "KEYSLOT", prefix]).unwrap().parse().unwrap()
+    }
+
+    /// A planned failover to the replica.
+    pub fn fail_over(&self) {
+        until("the replica has taken over", || {
+            let _ = self.nodes[3].command(&["CLUSTER", "FAILOVER"]);
+            std::thread::sleep(Duration::from_millis(300));
+            self.has_replica_taken_over(1)
+        });
+    }
+
+    /// Kills the first node, and lets the cluster promote the replica.
+    pub fn lose_primary(&mut self) {
+        self.nodes[0].kill();
+        self.configure("cluster-replica-validity-factor", "0");
+        self.configure("cluster-replica-no-failover", "no");
+        self.configure("cluster-node-timeout", "1000");
+        until("the replica has taken over", || self.has_replica_taken_over(1));
+        self.configure("cluster-node-timeout", "600000");
+    }
+
+    /// No node hears of another any more.
+    pub fn cut(&self) {
+        self.buses.iter().for_each(Forwarder::cut);
+    }
+
+    /// Cuts the first node off from the others, and forces a failover. Clients reach all, and the first stays a primary.
+    pub fn partition(&self) {
+        self.cut();
+        self.nodes[3].command(&["CLUSTER", "FAILOVER", "TAKEOVER"]).unwrap();
+        // The others hear of it on connections of their own.
+        until("the others know of the takeover", || {
+            (1..3).for_each(|other| self.meet(3, other, self.nodes[other].port() + BUS));
+            (1..3).all(|other| self.has_replica_taken_over(other))
+        });
+    }
+
+    /// Moves the slot of `quorate` with its keys, as `redis-cli --cluster reshard` does. `meanwhile` runs while it is open.
+    pub fn migrate(&self, from: usize, to: usize, meanwhile: impl FnOnce()) {
+        let slot = self.slot("quorate").to_string();
+        let source = &self.nodes[from];
+        let target = &self.nodes[to];
+        target.command(&["CLUSTER", "SETSLOT", &slot, "IMPORTING", &self.id(from)]).unwrap();
+        source.command(&["CLUSTER", "SETSLOT", &slot, "MIGRATING", &self.id(to)]).unwrap();
+        meanwhile();
+        until("the keys have moved", || {
+            let keys = source.command(&["CLUSTER", "GETKEYSINSLOT", &slot, "100"]).unwrap();
+            for key in keys.lines() {
+                source
+                    .command(&["MIGRATE", "127.0.0.1", &target.port().to_string(), key, "0", "10000"])
+                    .unwrap();
+            }
+            keys.is_empty()
+        });
+        for node in [target, source, &self.nodes[3 - from - to]] {
+            node.command(&["CLUSTER", "SETSLOT", &slot, "NODE", &self.id(to)]).unwrap();
+        }
+    }
+
+    fn id(&self, node: usize) -> String {
+        self.nodes[node].command(&["CLUSTER", "MYID"]).unwrap()
+    }
+
+    fn meet(&self, node: usize, other: usize, bus: u16) {
+        let port = self.nodes[other].port().to_string();
+        self.nodes[node].command(&["CLUSTER", "MEET", "127.0.0.1", &port, &bus.to_string()]).unwrap();
+    }
+
+    fn has_replica_taken_over(&self, asked: usize) -> bool {
+        let nodes = self.nodes[asked].command(&["CLUSTER", "NODES"]).unwrap();
+        let id = self.id(3);
+        // The ninth field has slots.
+        nodes.lines().any(|line| line.starts_with(&id) && line.split(' ').count() > 8)
+    }
+}
+
+fn until(what: &str, mut is_done: impl FnMut() -> bool) {
+    let begun = boot();
+    while !is_done() {
+        assert!(since(begun) < 4 * TEST_TIMEOUT, "never: {what}");
+        std::thread::sleep(Duration::from_millis(100));
+    }
+}

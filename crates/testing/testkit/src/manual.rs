@@ -1,0 +1,116 @@
+//! Reads the manual, and compares the output that it shows with what a program has printed.
+//!
+//! An example of output is a `console` block after a comment `<!-- output: NAME -->`. In it, a line `…` stands for any lines, and
+//! `…` within a line for any text. All else must be equal, except for spacing and for the values in `VARYING`.
+
+use std::fs;
+use std::path::Path;
+use std::sync::LazyLock;
+
+use regex::Regex;
+
+use crate::candidate::{boot, since};
+use crate::{TEST_TIMEOUT, poll_interval};
+
+/// What differs from run to run, and what stands for it in the comparison.
+const VARYING: [(&str, &str); 14] = [
+    (r"\d{4}-\d\d-\d\dT[\d:.]+Z", "TIME"),
+    (r"@\[[\d.]+\]", "TIME"),
+    (r"\b[0-9a-f]{32,}\b", "ID"),
+    (r"\b\d{13}\b", "TERM"),
+    // Whether the span of a log line has a term depends on which voter responds first.
+    (r" term=\w+\}:", "}:"),
+    (r"-[0-9bcdf]{5,10}-[a-z0-9]{5}\b", "-POD"),
+    (r"revision [0-9bcdf]{5,10}\b", "revision HASH"),
+    (r"\b10(\.\d+){3}\b", "ADDRESS"),
+    // Of a server. Quorate's own begins with 0.
+    (r"\b[1-9]\d*\.\d+\.\d+\b", "VERSION"),
+    (r"[+-]?\b(\d+m ?)?\d+(\.\d+)? ?(µs|ms|s|m)\b", "DURATION"),
+    (r#"(_ms=|Ms":|-ms: |pid=)[\d.]+"#, "${1}NUMBER"),
+    // `quorate switchover` knows this only if the history was written in time.
+    ("; nobody led for DURATION", ""),
+    // The column RECORD of `quorate status`.
+    (r"\b\d+ +old enough", "NUMBER old enough"),
+    (r"\b\d+ answers,", "NUMBER answers,"),
+];
+
+/// The text of a page, by its path from docs/.
+pub fn page(name: &str) -> String {
+    fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs").join(name)).unwrap()
+}
+
+/// The blocks of code of a page that are in this language.
+pub fn blocks(name: &str, language: &str) -> Vec<String> {
+    blocks_in(&page(name), language)
+}
+
+fn blocks_in(text: &str, language: &str) -> Vec<String> {
+    let pieces = text.split("```").skip(1).step_by(2);
+    pieces.filter_map(|block| block.strip_prefix(language)?.strip_prefix('\n')).map(str::to_owned).collect()
+}
+
+/// An example of output.
+pub struct Shown {
+    place: String,
+    commands: Option<String>,
+    output: String,
+}
+
+impl Shown {
+    pub fn on(page_name: &str, name: &str) -> Self {
+        let place = format!("the output {name:?} of {page_name}");
+        let text = page(page_name);
+        let marker = format!("<!-- output: {name} -->\n");
+        let (before, after) = text.split_once(&marker).unwrap_or_else(|| panic!("{place} is missing"));
+        Self { place, commands: blocks_in(before, "sh").pop(), output: blocks_in(after, "console").remove(0) }
+    }
+
+    /// The last block of shell before it.
+    pub fn commands(&self) -> &str {
+        self.commands.as_ref().unwrap()
+    }
+
+    pub fn is(&self, printed: &str) -> bool {
+        let lines: String = comparable(&self.output).lines().map(pattern_of).collect();
+        Regex::new(&format!(r"\A{lines}\z")).unwrap().is_match(&comparable(printed))
+    }
+
+    #[track_caller]
+    pub fn assert_is(&self, printed: &str) {
+        assert!(self.is(printed), "{} is\n{}\nbut this was printed:\n{printed}", self.place, self.output);
+    }
+
+    /// Repeats a command that only reads, until its output is the one that is shown.
+    #[track_caller]
+    pub fn assert_becomes(&self, mut run: impl FnMut() -> String) {
+        let begun = boot();
+        let mut printed = run();
+        while !self.is(&printed) && since(begun) < 2 * TEST_TIMEOUT {
+            std::thread::sleep(poll_interval(since(begun)));
+            printed = run();
+        }
+        self.assert_is(&printed);
+    }
+
+    /// Its lines that a log does not have, in any order.
+    pub fn missing_from(&self, log: &str) -> Vec<&str> {
+        let log = comparable(log);
+        let is_logged = |line: &str| {
+            Regex::new(&format!("(?m)^{}", pattern_of(comparable(line).trim_end()))).unwrap().is_match(&log)
+        };
+        self.output.lines().filter(|line| !is_logged(line)).collect()
+    }
+}
+
+fn comparable(text: &str) -> String {
+    static PATTERNS: LazyLock<[(Regex, &str); VARYING.len()]> =
+        LazyLock::new(|| VARYING.map(|(pattern, name)| (Regex::new(pattern).unwrap(), name)));
+    let replace =
+        |text: String, (pattern, name): &(Regex, &str)| pattern.replace_all(&text, *name).into_owned();
+    let text = PATTERNS.iter().fold(text.trim().to_owned(), replace);
+    text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ") + "\n").collect()
+}
+
+fn pattern_of(line: &str) -> String {
+    if line == "…" { r"(?:.*\n)*".to_owned() } else { regex::escape(line).replace('…', ".*") + r"\n" }
+}
