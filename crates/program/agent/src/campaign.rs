@@ -29,16 +29,16 @@ use tokio::runtime::{self, Handle};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use super::http_server::{DEFAULT_PORT, HttpServer, Port, RunningHttpServer, TakenPort};
+use super::http_thread::{DEFAULT_PORT, HttpServer, Port, RunningHttpServer, TakenPort};
 use super::name_file::NameFile;
 #[cfg(not(feature = "kubernetes"))]
 use super::no_cluster::Cluster;
 use crate::Exit;
+use crate::election_adapter::LocalElection;
 use crate::gates::Gates;
 #[cfg(feature = "kubernetes")]
 use crate::kubernetes::Cluster;
 use crate::status_file_handle::StatusFileHandle;
-use crate::supervised::LocalElection;
 use crate::{planted, reduced_safety, telemetry};
 
 /// Starts the log of a process that campaigns. The process may have several threads from here on.

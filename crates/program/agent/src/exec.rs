@@ -25,7 +25,7 @@ use self::settings::watchdog;
 pub use self::settings::{ExecSettings, RolloutSettings};
 pub use self::validation::validate;
 use crate::{
-    AgentContext, CampaignOptions, Exit, Supervision, TakenPort, campaign, reduced_safety, supervision,
+    AgentContext, CampaignOptions, Exit, Supervision, TakenPort, campaign, process_split, reduced_safety,
 };
 
 /// Campaigns, and runs the command while leading, until the process ends. The settings must have passed [`validate`].
@@ -38,7 +38,7 @@ pub fn run(loaded: Loaded, settings: &ExecSettings, supervision: Supervision) ->
     let is_set = loaded.config.election_set.is_some();
     if supervision.is_alone() {
         let from_runtime = &container_stop_signals(settings, is_set);
-        return supervision::guard(&loaded.config, StopSignals { kinds: &stop_signals(), from_runtime });
+        return process_split::guard(&loaded.config, StopSignals { kinds: &stop_signals(), from_runtime });
     }
     let (deadline_sender, stops) = supervision.begin(&stop_signals(), &FORWARDED)?;
     // The command must not inherit an ignored stop signal.

@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::campaign::{end_on_signals, settings};
 use crate::http::{CONNECTIONS_LIMIT, LeaseRoutes};
-use crate::http_server::{HttpServer, Port, TakenPort};
+use crate::http_thread::{HttpServer, Port, TakenPort};
 use crate::{Exit, socket};
 
 /// The descriptors for voters, files and runtimes.

@@ -6,11 +6,12 @@
 
 pub mod agent_discovery;
 mod campaign;
+mod election_adapter;
 pub mod exec;
 mod exit;
 mod gates;
 mod http;
-mod http_server;
+mod http_thread;
 #[cfg(feature = "kubernetes")]
 mod kubernetes;
 mod lease_host;
@@ -18,13 +19,12 @@ mod name_file;
 #[cfg(not(feature = "kubernetes"))]
 mod no_cluster;
 mod planted;
+mod process_split;
 mod reduced_safety;
 pub mod sidecar;
 mod socket;
 mod status_file;
 mod status_file_handle;
-mod supervised;
-mod supervision;
 pub mod telemetry;
 
 pub use campaign::{
@@ -32,9 +32,9 @@ pub use campaign::{
 };
 pub use exit::{Exit, StartError};
 pub use http::{BindError, Endpoints, bind, serve_router};
-pub use http_server::TakenPort;
+pub use http_thread::TakenPort;
 #[cfg(feature = "kubernetes")]
 pub use kubernetes::api_server_config;
 pub use lease_host::serve_leases;
+pub use process_split::{Supervision, stop_signals};
 pub use quorate_leases::LeaseLimits;
-pub use supervision::{Supervision, stop_signals};

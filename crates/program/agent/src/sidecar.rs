@@ -15,10 +15,10 @@ use quorate_supervisor::gate::runner::ELECTION;
 use quorate_supervisor::gate::worker_health::WorkerHealth;
 use quorate_supervisor::guardian::{StopSignals, Task};
 
-use crate::supervised::{AllElections, LocalLeadership};
+use crate::election_adapter::{AllElections, LocalLeadership};
 use crate::{
     AgentContext, AgentExtension, CampaignOptions, Exit, StartError, Supervision, TakenPort, begin, campaign,
-    stop_signals, supervision,
+    process_split, stop_signals,
 };
 
 /// The options of `run` that are not keys of the configuration.
@@ -63,7 +63,10 @@ pub fn run(loaded: Loaded, settings: &SidecarSettings, supervision: Supervision)
     let kind = watchdog(&loaded.config);
     let is_set = loaded.config.election_set.is_some();
     if kind == Watchdog::Kill && supervision.is_alone() {
-        return supervision::guard(&loaded.config, StopSignals { kinds: &stop_signals(), from_runtime: &[] });
+        return process_split::guard(
+            &loaded.config,
+            StopSignals { kinds: &stop_signals(), from_runtime: &[] },
+        );
     }
     let (deadline_sender, stops) = supervision.begin(&stop_signals(), &[])?;
     let (config, _written_at_the_end) = begin(loaded)?;

@@ -7,7 +7,7 @@ use quorate_config::once;
 use quorate_host::clock;
 use quorate_proto::{Now, Term, whole_ms};
 use quorate_redis::object_name;
-use quorate_runtime::{ElectionHandle, InertReason, Phase, Snapshot, StandingWord, VoterStatus, Wait};
+use quorate_runtime::{ElectionHandle, InertReason, Phase, Snapshot, VoterStanding, VoterStatus, Wait};
 use quorate_supervisor::gate::runner::{Acquire, Obstacle, OuterLeases};
 
 /// Between two checks whether an outer `exec` holds the lease.
@@ -178,7 +178,7 @@ fn log_obstacle(handle: &ElectionHandle, snapshot: &Snapshot, wait: Option<Wait>
         tracing::info!(%election, voters, left_ms, "not elected: another client holds the lease");
         return Obstacle::Holder;
     } else {
-        let joining = names(snapshot, |voter| voter.standing == Some(StandingWord::Joining));
+        let joining = names(snapshot, |voter| voter.standing == Some(VoterStanding::Joining));
         tracing::warn!(%election, joining, retry_in_ms,
             "not elected: voters that have just been started cannot vote yet, or the lease of a crashed leader has \
             not expired; try again after one ttl");

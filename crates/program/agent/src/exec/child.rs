@@ -12,7 +12,7 @@ use quorate_supervisor::set;
 
 use super::outcome::ExitPolicy;
 use super::stop_signals;
-use crate::{Exit, Supervision, supervision, telemetry};
+use crate::{Exit, Supervision, process_split, telemetry};
 
 /// The hidden subcommand of a child.
 const SUBCOMMAND: &str = "__command";
@@ -50,7 +50,7 @@ impl ChildArguments {
     pub fn execute(self, supervision: Supervision) -> anyhow::Result<Exit> {
         if supervision.is_alone() {
             let stops = StopSignals { kinds: &stop_signals(), from_runtime: &[] };
-            let ended = supervision::guard_elector(self.log, &self.election, stops, Scope::CommandOfSet)?;
+            let ended = process_split::guard_elector(self.log, &self.election, stops, Scope::CommandOfSet)?;
             return Ok(ended.unwrap_or(Exit::NotElected));
         }
         let socket = guardian::take_input().context("cannot take over the connection to the parent")?;

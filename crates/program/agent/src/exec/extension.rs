@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 use super::outcome::ExitPolicy;
 use super::slots::Slots;
 use super::{ChildArguments, ExecSettings};
-use crate::supervised::LocalElection;
+use crate::election_adapter::LocalElection;
 use crate::{AgentExtension, Exit};
 
 /// The only command of a process. Its runner is a thread of this process.

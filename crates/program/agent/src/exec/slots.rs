@@ -23,7 +23,7 @@ use tokio::sync::{Notify, oneshot};
 use tokio_util::sync::CancellationToken;
 
 use super::acquire;
-use crate::supervised::{LocalElection, LocalLeadership};
+use crate::election_adapter::{LocalElection, LocalLeadership};
 
 /// Between two checks whether to campaign for another slot. Not while the command runs, or all slots are awaited.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
