@@ -7,17 +7,16 @@ mod backoff;
 mod children;
 mod election;
 pub mod fence;
-pub mod health;
 mod helper;
 pub mod http_client;
-pub mod lifecycle;
+mod probes;
 pub mod runner;
 mod signal_forwarding;
 pub mod thread;
-pub mod worker_health;
 
 pub use self::backoff::Backoff;
 pub use self::election::{Election, Leadership, LeaseName};
+pub use self::probes::{health, lifecycle, worker_health};
 pub use self::signal_forwarding::{Forwards, may_stop_command, stops_standby};
 
 use std::time::Duration;

@@ -9,7 +9,7 @@ use quorate_proto::Term;
 use super::{Report, Runner};
 use crate::gate::health::Check;
 use crate::gate::helper::Helpers;
-use crate::gate::lifecycle::{Failure, Handlers};
+use crate::gate::probes::{Failure, Handlers};
 
 impl Runner {
     /// Returns the reason once the work has failed its health check too often; never without a health check.

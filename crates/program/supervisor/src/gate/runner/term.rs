@@ -14,7 +14,7 @@ use super::lease::Lease;
 use super::restart::Runs;
 use super::work::{KillReason, ProcessTree, SWEEP_PAUSE};
 use super::{GateCommand, OnExit, Report, Runner, leftovers, stops_standby};
-use crate::gate::lifecycle::Failure;
+use crate::gate::probes::Failure;
 use crate::guardian::{Task, container_stop_signal};
 
 /// The work of a term, until all its processes have ended.

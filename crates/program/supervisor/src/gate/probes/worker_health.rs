@@ -9,11 +9,11 @@ use quorate_host::clock;
 use quorate_proto::{Moment, whole_ms};
 use tokio::sync::oneshot;
 
-use super::children::{Children, Starter};
 use super::health::Check;
-use super::helper::Helpers;
-use super::runner::Backoffs;
-use super::thread;
+use crate::gate::children::{Children, Starter};
+use crate::gate::helper::Helpers;
+use crate::gate::runner::Backoffs;
+use crate::gate::thread;
 use crate::guardian::Task;
 
 /// The longest time between two checks of an unhealthy worker: nobody may be working meanwhile.

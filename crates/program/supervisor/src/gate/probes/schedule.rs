@@ -13,8 +13,9 @@ use quorate_work_contract::{FailureCause, WorkState};
 use tokio::time::{Interval, MissedTickBehavior, interval, sleep};
 
 use super::handler::{Handlers, Verdict};
+use super::lifecycle::Lifecycle;
 use super::manifest::{Action, ContainerProbe};
-use super::{Lifecycle, unknown};
+use super::unknown;
 
 /// Between two attempts while work is starting. It is the shortest period that Kubernetes has.
 const STARTUP_PERIOD: Duration = Duration::from_secs(1);

@@ -12,8 +12,8 @@ use quorate_host::clock;
 use serde::{Deserialize, Serialize};
 use tokio::net::TcpStream;
 
-use super::helper::Helpers;
-use super::http_client;
+use crate::gate::helper::Helpers;
+use crate::gate::http_client;
 
 /// How the work is checked.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -119,7 +119,7 @@ impl Check {
     }
 
     /// Returns the reason once too many checks in a row have failed.
-    pub(super) async fn until_unhealthy(&self, election: &str, helpers: &Helpers) -> String {
+    pub(in crate::gate) async fn until_unhealthy(&self, election: &str, helpers: &Helpers) -> String {
         let mut is_starting = true;
         let mut failed = 0;
         let begun = clock::now().at;
@@ -169,7 +169,7 @@ impl Check {
 }
 
 impl HealthTarget {
-    pub(super) fn fill_in(&mut self, placeholder: &str, value: &str) {
+    pub(in crate::gate) fn fill_in(&mut self, placeholder: &str, value: &str) {
         self.path = http_client::fill_in(&self.path, placeholder, value);
     }
 

@@ -3,23 +3,12 @@
 //! The kubelet would probe a standby, which runs no work, and would run hooks only when a container starts and ends. Here
 //! they follow each start and stop of the work, with the same requests and the same verdicts.
 
-mod expansion;
-mod grpc;
-mod handler;
-mod http;
-mod http2;
-mod manifest;
-mod prober;
-mod unknown;
-
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-pub(super) use self::handler::Handlers;
-use self::manifest::Action;
-pub use self::manifest::{ContainerProbe, Hook, ManifestError};
-pub(super) use self::prober::Failure;
+use super::manifest::Action;
+pub use super::manifest::{ContainerProbe, Hook, ManifestError};
 
 /// The probes and hooks of the work.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -87,12 +76,12 @@ impl Lifecycle {
     }
 
     /// Replaces a placeholder in the paths of requests.
-    pub(super) fn fill_in(&mut self, placeholder: &str, value: &str) {
+    pub(in crate::gate) fn fill_in(&mut self, placeholder: &str, value: &str) {
         let probes = [&mut self.startup, &mut self.liveness, &mut self.readiness].into_iter().flatten();
         let hooks = [&mut self.post_start, &mut self.pre_stop].into_iter().flatten();
         for action in probes.map(|probe| &mut probe.action).chain(hooks.map(|hook| &mut hook.action)) {
             if let Action::HttpGet(request) = action {
-                request.path = super::http_client::fill_in(&request.path, placeholder, value);
+                request.path = crate::gate::http_client::fill_in(&request.path, placeholder, value);
             }
         }
     }
@@ -101,7 +90,7 @@ impl Lifecycle {
         self.actions_with_unknown_fields().map(|(action, _)| action)
     }
 
-    fn actions_with_unknown_fields(&self) -> impl Iterator<Item = (&Action, &Vec<String>)> {
+    pub(super) fn actions_with_unknown_fields(&self) -> impl Iterator<Item = (&Action, &Vec<String>)> {
         let probes = [&self.startup, &self.liveness, &self.readiness].into_iter().flatten();
         let hooks = [&self.post_start, &self.pre_stop].into_iter().flatten();
         let probes = probes.chain(&self.other_containers).map(|probe| (&probe.action, &probe.unknown_fields));
