@@ -805,7 +805,7 @@ spec:
         app.kubernetes.io/instance: "quorate"
         app.kubernetes.io/component: voter
       annotations:
-        quorate.dev/configuration: caaacccb23dc4c9d41f00071011abfef6ee2c58ce76e7565a0d6d4062ad43869
+        quorate.dev/configuration: 5caf9461119fe9feba7e0c508479dcd7964456df1ad8cf03232552ef4c05fa46
         # A server reads its passwords when it starts.
         quorate.dev/password-rotation: "0"
     spec:
