@@ -1,24 +1,24 @@
 ## @section Election and candidates
 
-## @param global Values that a parent chart hands to all of its charts. Read here: `imageRegistry`, if `image.repository` names no registry
+## @param global Values from a parent chart. This chart reads `imageRegistry`, if `image.repository` names no registry
 global: {}
-## @param enabled Whether a parent chart wants this one (`condition: quorate.enabled`); where it may not, its templates need an `if` around them
+## @param enabled Lets a parent chart turn this chart off, with `condition: quorate.enabled`. The parent must then put an `if` around each use of its templates
 enabled: true
-## @param fullnameOverride Replaces the name of objects, `<release>-<alias>`; needed if two charts of a release have the sidecar under one alias
+## @param fullnameOverride Replaces the name of objects, `<release>-<alias>`. Set it if two charts of a release have the sidecar under one alias
 fullnameOverride: ""
-## @param mode `sidecar`: a candidate of `election`, which the worker asks. `agent`: the worker asks for leases of any name on a socket, and `election` is the name of the metrics
+## @param mode `sidecar` runs a candidate, and the worker asks it whether it leads. `agent` lets the worker take leases of any name through a socket, and `election` then only names the metrics
 mode: sidecar
-## @param election The name of the election, printable text of up to 200 bytes; empty: `<namespace>-<release>`. Names are global over everything that shares the voters
+## @param election Name of the election, as printable text of up to 200 bytes. All candidates with the same name, key prefix and voters have one leader. Defaults to `<namespace>-<release>`
 election: ""
-## @param elections [array] Several elections instead, as names or ranges: `["shard-{0..63}", reports]`. The Pods share them evenly, and `election` is the name of their metrics. A change of the names needs no restart
+## @param elections [array] Names or ranges of several elections, such as `["shard-{0..63}", reports]`. The Pods share them evenly, and `election` then only names their metrics. Changing the list needs no restart
 elections: []
-## @param keyPrefix What every key on the voters begins with
+## @param keyPrefix Prefix of all Redis keys on the voters
 keyPrefix: quorate
-## @param cluster The name of this cluster. Give each cluster that shares the voters its own, so that a rollout leaves a leader in another cluster alone, and alerts know the other cluster
+## @param cluster Name of this cluster. Give each cluster that shares the voters its own, so that a rollout leaves a leader in another cluster alone, and alerts know the other cluster
 cluster: ""
-## @param priority One of these candidates leads only if none with a higher priority is able to, 0 to 1000: give the preferred cluster 100
+## @param priority Priority of these candidates, from 0 to 1000. They lead only if no candidate with a higher priority can. Give the preferred cluster 100
 priority: 0
-## @param failback Whether one of them takes over from a leader with a lower priority: `never`, or `after 10m` in good health
+## @param failback Whether a candidate takes over from a leader with a lower priority: `never`, or once it has been healthy for some time, as in `after 10m`
 failback: never
 
 ## @section Health of the worker
@@ -26,122 +26,122 @@ failback: never
 health:
   ## @param health.http Lead only while this URL of the worker answers with 200 to 399: `http://127.0.0.1:8080/healthz`
   http: ""
-  ## @param health.command Or only while this line for `sh -c` ends with 0. It runs in the container of the sidecar
+  ## @param health.command Lead only while this command for `sh -c` exits with 0. It runs in the sidecar's container, and is an alternative to `health.http`
   command: ""
-  ## @param health.image For `health.command`: an image with `sh` and the programs of that line, such as the worker's. The sidecar runs in it
+  ## @param health.image Image in which the sidecar runs if you set `health.command`, such as the worker's. It needs `sh` and the programs that the command calls
   image: ""
-  ## @param health.interval Time between checks; empty: 5s
+  ## @param health.interval Time between checks. Defaults to 5s
   interval: ""
-  ## @param health.timeout A check that takes longer has failed; empty: 2s
+  ## @param health.timeout Timeout of a check. Defaults to 2s
   timeout: ""
   ## @param health.failures Consecutive failed checks before handing over
   failures: 3
-  ## @param health.backoff Time without campaigning after such a handover, doubled each time in a row; empty: 30s
+  ## @param health.backoff How long the candidate waits after such a handover before it campaigns again. The wait doubles with each consecutive handover. Defaults to 30s
   backoff: ""
 
 ## @section Voters
 
-## @param voters The independent Redis servers: 3, 5, 7 or 9 of `{name, url, auth, tls, sentinelAuth}`. A `redis+sentinel://` or `redis+cluster://` URL is one voter
+## @param voters List of 3, 5, 7 or 9 independent Redis servers, each as `{name, url, auth, tls, sentinelAuth}`. A `redis+sentinel://` or `redis+cluster://` URL is one voter
 ## `auth: {existingSecret, username, passwordKey, previousPasswordKey}` and `tls: {existingSecret, serverName}` of a voter
 ## override the common ones. `sentinelAuth: {existingSecret, username, passwordKey}` is the login at its Sentinels.
 voters: []
-## @param formerVoters To change the voters while candidates run: the list that they have had, with entries like `voters`
+## @param formerVoters Previous list of voters during a change of voters, in the format of `voters`
 formerVoters: []
 voterChange:
-  ## @param voterChange.stage What `quorate status` shows, where the chart cannot see it: `finished` lets an upgrade remove the former voters, `prepared` lets it alter or abandon the change
+  ## @param voterChange.stage Stage of the change as `quorate status` shows it, if the chart cannot find it out. `finished` lets an upgrade remove the former voters. `prepared` lets it alter or abandon the change
   stage: ""
-## @param allowSingleVoter Allow one single voter, whose every restart loses the memory of the election
+## @param allowSingleVoter Allow a single voter. Nobody leads while it is down, and each restart loses the state of the election
 allowSingleVoter: false
-## @param trustServers `none`, or a weaker promise (`docs/safety.md`): `data` for services that hide `INFO` from scripts, `all` for no waits
+## @param trustServers How far the servers are trusted. `none` is the safest. `data` is for services that refuse `INFO` in scripts, and `all` also skips the wait on new voters (`docs/safety.md`)
 trustServers: none
-## @param votersChanged Must be `iStoppedEverything` where an upgrade changes the voters without former ones, `trustServers`, the election or the prefix
+## @param votersChanged Set `iStoppedEverything` to confirm an upgrade that changes `trustServers`, `election` or `keyPrefix`, or that changes the voters without listing the former ones
 votersChanged: ""
-## @param renderedOnly Set it if a tool renders the chart without asking the cluster (Argo CD): an immutable ConfigMap then guards the voters
+## @param renderedOnly Set this if the chart is rendered without access to the cluster, as by Argo CD. An immutable ConfigMap then blocks unsafe changes
 renderedOnly: false
 auth:
-  ## @param auth.existingSecret The Secret with the password on the voters; empty: no password
+  ## @param auth.existingSecret Secret with the voters' password. If empty, no password is sent
   existingSecret: ""
-  ## @param auth.username The user on the voters; empty: the user `default`
+  ## @param auth.username Redis user on the voters. Defaults to the user `default`
   username: ""
-  ## @param auth.passwordKey The key of the password in the Secret
+  ## @param auth.passwordKey Key of the password in the Secret
   passwordKey: password
-  ## @param auth.previousPasswordKey The key of the password that voters accepted before, tried too; empty: none
+  ## @param auth.previousPasswordKey Optional key of the previous password in the Secret. Candidates try both passwords
   previousPasswordKey: ""
 tls:
-  ## @param tls.existingSecret A Secret with the authorities (and our certificate) for `rediss://` voters; empty: public authorities
+  ## @param tls.existingSecret Secret with the CA certificates for `rediss://` voters, and optionally a client certificate. If empty, public CAs are trusted
   existingSecret: ""
-  ## @param tls.caKey The key of the authorities in the Secret
+  ## @param tls.caKey Key of the CA certificates in the Secret
   caKey: ca.crt
-  ## @param tls.certKey The key of our certificate; empty: none is shown
+  ## @param tls.certKey Key of the client certificate in the Secret. If empty, no client certificate is sent
   certKey: ""
-  ## @param tls.keyKey The key of our certificate's key
+  ## @param tls.keyKey Key of the client's private key in the Secret
   keyKey: ""
-  ## @param tls.serverName The name that the voters' certificates must have; empty: the host of the URL
+  ## @param tls.serverName Name that the voters' certificates must have. Defaults to the host of the URL
   serverName: ""
 
 ## @section How the candidate behaves
 
 timing:
-  ## @param timing.preset A name for a ttl: `fast` (5s), `lan` (10s) or `regions` (30s)
+  ## @param timing.preset Preset for the ttl: `fast` (5s), `lan` (10s) or `regions` (30s)
   preset: lan
-  ## @param timing.ttl How long a lease lasts, 1s to 10m; empty: the preset's. All below derive from it where they are empty
+  ## @param timing.ttl How long a lease lasts without a renewal, from 1s to 10m. Overrides `timing.preset`
   ttl: ""
-  ## @param timing.renewInterval How often the leader renews; a fifth of the ttl
+  ## @param timing.renewInterval Time between renewals of the lease. Defaults to 20% of the ttl
   renewInterval: ""
-  ## @param timing.observeInterval How often standbys poll the voters; a twentieth of the ttl
+  ## @param timing.observeInterval Time between a standby's polls of the voters. Defaults to 5% of the ttl
   observeInterval: ""
-  ## @param timing.voterTimeout How long to wait for a voter; a twentieth of the ttl
+  ## @param timing.voterTimeout Timeout of a request to a voter. Defaults to 5% of the ttl
   voterTimeout: ""
-  ## @param timing.stopGrace How long before the end of a lost leadership the worker is told; three tenths of the ttl
+  ## @param timing.stopGrace Time that the worker gets to stop if renewals fail. Defaults to 30% of the ttl
   stopGrace: ""
-  ## @param timing.fenceMargin Kept free before the lease ends; a twentieth of the ttl
+  ## @param timing.fenceMargin How long before the end of the lease all work must have stopped. Defaults to 5% of the ttl
   fenceMargin: ""
-  ## @param timing.drainTimeout With `mode: agent`: how long a client may keep its lease after it was told to stop; empty: 30s
+  ## @param timing.drainTimeout With `mode: agent`: how long a client may keep its lease after it was told to stop. Defaults to 30s
   drainTimeout: ""
-## @param readiness Which Pods are Ready: `candidate`, or `leader` for the leader alone, which needs the template `quorate-sidecar.rollout`. Readiness gates traffic, and stops no work
+## @param readiness With `candidate`, every Pod that can lead is Ready. With `leader`, only the leader is, and you need the template `quorate-sidecar.rollout`. Readiness only directs traffic, and stops no work
 readiness: candidate
-## @param strategy For `quorate-sidecar.rollout`. Over `{type: RollingUpdate, rollingUpdate: {maxSurge: 1, maxUnavailable: 1}}`, or `{type: Recreate}`. With `readiness: leader`, `maxUnavailable` is and must be 100%
+## @param strategy Strategy for the template `quorate-sidecar.rollout`: `{type: Recreate}`, or fields to merge into `{type: RollingUpdate, rollingUpdate: {maxSurge: 1, maxUnavailable: 1}}`. With `readiness: leader`, `maxUnavailable` is fixed at 100%
 strategy: {}
-## @param watchdog What happens to the sidecar if it was suspended past the end of its lease: `none`, `exit` or `kill`; empty: `none`. It never ends the worker
+## @param watchdog What happens to the sidecar if it was suspended past the end of its lease: `none`, `exit` or `kill`. Defaults to `none`. It never ends the worker
 watchdog: ""
-## @param hardFence The former name of `watchdog`
+## @param hardFence Former name of `watchdog`
 hardFence: ""
-## @param onEpochReset `continue`, or `halt` until a person acts, if a majority of voters lost its data. A Pod that starts when all voters are empty does not halt
+## @param onEpochReset What to do if a majority of the voters has lost its data: `continue`, or `halt` until an operator resets them. A Pod that starts when all voters are empty does not halt
 onEpochReset: continue
 ## @param statusFile Keep a status file for workers that read files, in a volume of the Pod
 statusFile: true
 log:
-  ## @param log.format `json` or `plain`
+  ## @param log.format Log format: `json` or `plain`
   format: json
-  ## @param log.level `error`, `warn`, `info`, `debug` or `trace`
+  ## @param log.level Log level: `error`, `warn`, `info`, `debug` or `trace`
   level: info
 
 ## @section The container
 
 image:
-  ## @param image.repository The image of Quorate
+  ## @param image.repository Image of Quorate
   repository: quorate
-  ## @param image.registry Its registry; empty: the one in `repository`, else `global.imageRegistry`
+  ## @param image.registry Image registry. Defaults to the registry in `repository`, or else to `global.imageRegistry`
   registry: ""
-  ## @param image.tag Its tag; empty: the chart's appVersion
+  ## @param image.tag Image tag. Defaults to the chart's appVersion
   tag: ""
-  ## @param image.digest Its digest, `sha256:…`; stronger than the tag
+  ## @param image.digest Image digest, as `sha256:…`. Overrides the tag
   digest: ""
-  ## @param image.pullPolicy When the image is pulled
+  ## @param image.pullPolicy Image pull policy
   pullPolicy: IfNotPresent
 service:
-  ## @param service.port The port of the HTTP endpoints; another one for each sidecar of a Pod, and best above 1023, because some container runtimes leave the others to root
+  ## @param service.port Port of the HTTP API. Each sidecar in a Pod needs its own. Use one above 1023, because some container runtimes reserve lower ports for root
   port: 9797
 resources:
   requests:
-    ## @param resources.requests.cpu What the sidecar asks for. No CPU limit: throttling loses leases
+    ## @param resources.requests.cpu CPU request of the sidecar. Set no CPU limit, because a throttled leader can lose its lease
     cpu: 20m
-    ## @param resources.requests.memory What the sidecar asks for
+    ## @param resources.requests.memory Memory request of the sidecar
     memory: 24Mi
   limits:
-    ## @param resources.limits.memory What the sidecar may use
+    ## @param resources.limits.memory Memory limit of the sidecar
     memory: 64Mi
-## @param openshift `auto`: if the cluster has OpenShift's API; `true` or `false`. Leaves the user and group to the platform
+## @param openshift Whether the cluster is OpenShift: `true`, `false`, or `auto` to detect it. The chart then sets no user or group
 openshift: auto
 startupProbe:
   ## @param startupProbe.enabled Start the worker only when the sidecar answers. Switch it off if a service mesh starts its proxy after the init containers
@@ -154,29 +154,29 @@ startupProbe:
   timeoutSeconds: 5
   ## @param startupProbe.failureThreshold Failed probes before a restart
   failureThreshold: 60
-## @param livenessProbe Timings of this probe, over `{periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 3}`
+## @param livenessProbe Timings of the liveness probe, merged into `{periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 3}`
 livenessProbe: {}
-## @param readinessProbe Timings of this probe, over `{periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 1}`; the period is 1 with `readiness: leader`
+## @param readinessProbe Timings of the readiness probe, merged into `{periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 1}`. The period is 1 second with `readiness: leader`
 readinessProbe: {}
-## @param securityContext Over the restricted one: `{runAsUser: 1000}`
+## @param securityContext Security context of the sidecar, such as `{runAsUser: 1000}`. It is merged into the restricted defaults
 securityContext: {}
-## @param extraEnv More environment of the sidecar
+## @param extraEnv Additional environment variables of the sidecar
 extraEnv: []
-## @param extraArgs More options of `quorate run` or `quorate agent`
+## @param extraArgs Additional flags for `quorate run` or `quorate agent`
 extraArgs: []
-## @param extraVolumeMounts More mounts of the sidecar, of volumes that your Pod has
+## @param extraVolumeMounts Additional volume mounts of the sidecar. Your Pod must define the volumes
 extraVolumeMounts: []
 
 ## @section Alerts
 
 prometheusRule:
-  ## @param prometheusRule.labels More labels, by which an operator selects it
+  ## @param prometheusRule.labels Additional labels, such as those that your Prometheus selects by
   labels: {}
-  ## @param prometheusRule.runbookUrl What the runbook links begin with; empty: no links
+  ## @param prometheusRule.runbookUrl Base URL of the runbook links. If empty, alerts have no links
   runbookUrl: ""
   ## @param prometheusRule.alertLabels Labels on every alert, by which Alertmanager routes it: `{team: payments}`
   alertLabels: {}
-  ## @param prometheusRule.alertAnnotations More annotations on every alert
+  ## @param prometheusRule.alertAnnotations Additional annotations on every alert
   alertAnnotations: {}
-  ## @param prometheusRule.alerts By alert, without the prefix: `LeaseChurn: {threshold: 6, window: 30m}`. Also `enabled`, `for`, `severity`, `labels` and `annotations`
+  ## @param prometheusRule.alerts Settings per alert, by its name without `Quorate`, such as `LeaseChurn: {threshold: 6, window: 30m}`. You can also set `enabled`, `for`, `severity`, `labels` and `annotations`
   alerts: {}

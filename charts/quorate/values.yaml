@@ -1,48 +1,48 @@
 ## @section Election and candidates
 
-## @param global Values that a parent chart hands to all of its charts. Read here: `imageRegistry`, for images that name no registry (`docker.io/…` names one), and `imagePullSecrets`
+## @param global Values from a parent chart. This chart reads `imagePullSecrets`, and `imageRegistry` for images that name no registry (`docker.io/…` names one)
 global: {}
-## @param enabled Whether a parent chart wants this one (`condition: quorate.enabled`)
+## @param enabled Lets a parent chart turn this chart off, with `condition: quorate.enabled`
 enabled: true
 ## @param nameOverride Replaces the chart's name in the names of objects
 nameOverride: ""
 ## @param fullnameOverride Replaces the whole name of objects
 fullnameOverride: ""
-## @param election The name of the election, printable text of up to 200 bytes; empty: `<namespace>-<release>`. Names are global over everything that shares the voters
+## @param election Name of the election, as printable text of up to 200 bytes. All candidates with the same name, key prefix and voters have one leader. Defaults to `<namespace>-<release>`
 election: ""
-## @param elections [array] Several elections instead, as names or ranges: `["shard-{0..63}", reports]`. The Pods share them evenly, and `election` is the name of their metrics. A change of the names needs no restart
+## @param elections [array] Names or ranges of several elections, such as `["shard-{0..63}", reports]`. The Pods share them evenly, and `election` then only names their metrics. Changing the list needs no restart
 elections: []
-## @param keyPrefix What every key on the voters begins with
+## @param keyPrefix Prefix of all Redis keys on the voters
 keyPrefix: quorate
-## @param cluster The name of this cluster. Give each cluster that shares the voters its own, so that a rollout leaves a leader in another cluster alone, and alerts know the other cluster
+## @param cluster Name of this cluster. Give each cluster that shares the voters its own, so that a rollout leaves a leader in another cluster alone, and alerts know the other cluster
 cluster: ""
-## @param priority One of these candidates leads only if none with a higher priority is able to, 0 to 1000: give the preferred cluster 100
+## @param priority Priority of these candidates, from 0 to 1000. They lead only if no candidate with a higher priority can. Give the preferred cluster 100
 priority: 0
-## @param failback Whether one of them takes over from a leader with a lower priority: `never`, or `after 10m` in good health
+## @param failback Whether a candidate takes over from a leader with a lower priority: `never`, or once it has been healthy for some time, as in `after 10m`
 failback: never
-## @param replicas Candidates; one leads, the others stand by. 0: none, also with `replicaCount` or `autoscaling`; the release then serves `quorate inject`
+## @param replicas Number of candidates. Set 0 if the release only serves injected workloads. 0 also overrides `replicaCount` and `autoscaling`
 replicas: 3
-## @param replicaCount Another name for `replicas`, and stronger
+## @param replicaCount Alias of `replicas`, which it overrides unless that is 0
 replicaCount: ""
 autoscaling:
   ## @param autoscaling.enabled Let a HorizontalPodAutoscaler set the number of candidates. It is for `elections`: with one election, more Pods only stand by
   enabled: false
-  ## @param autoscaling.minReplicas The lowest number
+  ## @param autoscaling.minReplicas Minimum number of candidates
   minReplicas: 2
-  ## @param autoscaling.maxReplicas The highest number; Pods beyond the number of elections lead nothing
+  ## @param autoscaling.maxReplicas Maximum number of candidates. Pods beyond the number of elections only stand by
   maxReplicas: 10
-  ## @param autoscaling.targetCPUUtilizationPercentage The target for CPU, in percent of the request; 80 if there is no target at all
+  ## @param autoscaling.targetCPUUtilizationPercentage Target CPU usage, in percent of the request. Defaults to 80 if no other target is set
   targetCPUUtilizationPercentage: ""
-  ## @param autoscaling.targetMemoryUtilizationPercentage The target for memory, in percent of the request
+  ## @param autoscaling.targetMemoryUtilizationPercentage Target memory usage, in percent of the request
   targetMemoryUtilizationPercentage: ""
-  ## @param autoscaling.metrics More targets, such as the length of a queue
+  ## @param autoscaling.metrics Additional metrics to scale by, such as the length of a queue
   metrics: []
-  ## @param autoscaling.behavior How fast it scales. Each step hands elections over
+  ## @param autoscaling.behavior Scaling behavior of the autoscaler. Each scaling step causes handovers
   behavior: {}
 
 ## @section Other namespaces
 
-## @param namespaces [array] More namespaces whose injected Pods may use this release: `[billing, shop]`. They have to exist. Each gets the list of voters and their password, so they can disturb each other's elections
+## @param namespaces [array] Additional namespaces whose injected Pods may use this release: `[billing, shop]`. They have to exist. Each gets the list of voters and their password, so they can disturb each other's elections
 namespaces: []
 traffic:
   ## @param traffic.serviceAccounts [array] Service accounts, as `NAMESPACE/NAME`, that may label the leader's Pod. Pods with the annotation `quorate.dev/traffic: leader` need that
@@ -53,276 +53,276 @@ traffic:
 injector:
   ## @param injector.enabled Run a webhook that gives a candidate to each Pod with the label `quorate.dev/inject: enabled`. It serves the release's namespace and `namespaces`
   enabled: false
-  ## @param injector.replicas While none of them runs, no labelled Pod is created
+  ## @param injector.replicas Number of injector Pods. Labelled Pods cannot be created while all of them are down
   replicas: 2
   registry:
-    ## @param injector.registry.enabled Ask the registry for the command of a container that names none
+    ## @param injector.registry.enabled Read the command from the image's registry if a container does not set `command`
     enabled: true
-    ## @param injector.registry.pullSecrets [array] Names of the pull secrets with which it may log in there, in each namespace that it serves. `["*"]` lets it read all Secrets of those
+    ## @param injector.registry.pullSecrets [array] Names of the pull secrets that the injector may read in the namespaces that it serves. `["*"]` lets it read all Secrets there
     pullSecrets: []
-    ## @param injector.registry.insecure [array] Registries that it asks by plain HTTP, as `HOST:PORT`
+    ## @param injector.registry.insecure [array] Registries to contact by plain HTTP, as `HOST:PORT`
     insecure: []
-    ## @param injector.registry.mirrors [array] Mirrors that it asks first, in this order, as the nodes or a webhook that rewrites images do: `["docker.io=mirror.example.internal/hub"]`. `*` stands for any registry
+    ## @param injector.registry.mirrors [array] Mirrors to try in order before the registry, such as `["docker.io=mirror.example.internal/hub"]`. List those that your nodes or an image-rewriting webhook use. `*` matches any registry
     mirrors: []
-    ## @param injector.registry.allowed [array] The only registries that it asks besides the mirrors: `[ghcr.io, "*.example.internal"]`. Empty: all
+    ## @param injector.registry.allowed [array] Registries that the injector may contact in addition to the mirrors, such as `[ghcr.io, "*.example.internal"]`. An empty list allows all
     allowed: []
-    ## @param injector.registry.caConfigMap A ConfigMap whose key `ca.crt` has more authorities for registries
+    ## @param injector.registry.caConfigMap ConfigMap with additional CA certificates for registries, under the key `ca.crt`
     caConfigMap: ""
   policy:
     ## @param injector.policy.enabled Refuse labelled Pods without a candidate in all namespaces, also after an uninstall, and warn of misplaced labels. It needs Kubernetes 1.30
     enabled: true
   certManager:
-    ## @param injector.certManager.enabled Let cert-manager make the certificate. The injector then needs no right to change its webhook
+    ## @param injector.certManager.enabled Let cert-manager issue the webhook's certificate. The injector then needs no permission to change its webhook
     enabled: false
-    ## @param injector.certManager.issuerRef An issuer of yours that fills `ca.crt`: `{kind: ClusterIssuer, name: internal}`. Empty: a self-signed one
+    ## @param injector.certManager.issuerRef Issuer of the certificate, such as `{kind: ClusterIssuer, name: internal}`. It must fill in `ca.crt`. Defaults to a self-signed issuer
     issuerRef: {}
-  ## @param injector.port The port of its Pods, which the API servers have to reach. Firewalls often admit the kubelet's port already
+  ## @param injector.port Port of the injector, which the API servers must reach. The default is the kubelet's port, which firewalls often allow already
   port: 10250
-  ## @param injector.hostNetwork For API servers that cannot reach Pods. The kubelet has the default port, so set `injector.port`, too
+  ## @param injector.hostNetwork Use the host network, if the API servers cannot reach Pods. Also change `injector.port`, because the kubelet uses the default port
   hostNetwork: false
-  ## @param injector.ingressFrom [array] Peers that the network policy admits, such as the `ipBlock` of the API servers, and Prometheus. Empty: all
+  ## @param injector.ingressFrom [array] NetworkPolicy peers that may reach the injector, such as the API servers' `ipBlock` and Prometheus. An empty list allows all
   ingressFrom: []
-  ## @param injector.resources Empty: it requests 20m and 32Mi, and is limited to 256Mi
+  ## @param injector.resources Resources of the injector. By default it requests 20m and 32Mi, and is limited to 256Mi
   resources: {}
-  ## @param injector.extraEnv [array] More variables, such as `HTTPS_PROXY` for registries, with the API server in `NO_PROXY`
+  ## @param injector.extraEnv [array] Additional environment variables. If you set `HTTPS_PROXY` for registries, put the API server into `NO_PROXY`
   extraEnv: []
-  ## @param injector.podLabels More labels of its Pods
+  ## @param injector.podLabels Additional labels of the injector Pods
   podLabels: {}
-  ## @param injector.podAnnotations Annotations of its Pods
+  ## @param injector.podAnnotations Annotations of the injector Pods
   podAnnotations: {}
-  ## @param injector.priorityClassName Empty: that of the candidates
+  ## @param injector.priorityClassName Priority class of the injector Pods. Defaults to `priorityClassName`
   priorityClassName: ""
-  ## @param injector.nodeSelector Nodes for its Pods
+  ## @param injector.nodeSelector Node selector of the injector Pods
   nodeSelector: {}
-  ## @param injector.tolerations [array] Tolerations of its Pods
+  ## @param injector.tolerations [array] Tolerations of the injector Pods
   tolerations: []
-  ## @param injector.affinity Affinity of its Pods. They prefer different nodes anyway
+  ## @param injector.affinity Affinity of the injector Pods. They prefer different nodes even without it
   affinity: {}
 
 ## @section What is run
 
-## @param mode `standalone`: candidates alone, which work asks; `exec`: your own container, whose command runs while its candidate leads
+## @param mode `standalone` runs only candidates, and your work asks them who leads. `exec` runs your own image, and starts its command only in the leader's Pod
 mode: standalone
 work:
   image:
-    ## @param work.image.repository The image of your work, for `mode: exec`; Quorate's program is brought to it
+    ## @param work.image.repository Image of your work, for `mode: exec`. It need not contain Quorate
     repository: ""
-    ## @param work.image.registry Its registry; empty: the one in `repository`, else `global.imageRegistry`
+    ## @param work.image.registry Image registry. Defaults to the registry in `repository`, or else to `global.imageRegistry`
     registry: ""
-    ## @param work.image.tag Its tag
+    ## @param work.image.tag Image tag
     tag: ""
-    ## @param work.image.digest Its digest, `sha256:…`; stronger than the tag
+    ## @param work.image.digest Image digest, as `sha256:…`. Overrides the tag
     digest: ""
-    ## @param work.image.pullPolicy When the image is pulled
+    ## @param work.image.pullPolicy Image pull policy
     pullPolicy: IfNotPresent
-  ## @param work.command The whole command line, started when elected and stopped before anybody else can lead
+  ## @param work.command Full command line of the work. It starts when the Pod is elected, and is stopped before another Pod can lead
   command: []
-  ## @param work.args Appended to `work.command`
+  ## @param work.args Arguments to append to `work.command`
   args: []
-  ## @param work.options Options of `quorate exec`, such as `["--on-exit", "exit"]`. Each replaces the same option that the chart derives from a value
+  ## @param work.options Flags for `quorate exec`, such as `["--on-exit", "exit"]`. They override the flags that the chart derives from other values
   options: []
-  ## @param work.startupProbe A Kubernetes probe that holds the other two back after each start of the work. Ports are numbers, or names from `work.ports`
+  ## @param work.startupProbe Startup probe of the work. After each start, the other probes wait for it. Ports are numbers, or names from `work.ports`
   startupProbe: {}
-  ## @param work.livenessProbe A Kubernetes probe of the running work. If it fails, the candidate hands over and the container restarts
+  ## @param work.livenessProbe Liveness probe of the work. If it fails, the candidate hands over and the container restarts
   livenessProbe: {}
-  ## @param work.readinessProbe A Kubernetes probe of the running work. While it fails, the leader gets no traffic
+  ## @param work.readinessProbe Readiness probe of the work. While it fails, the leader gets no traffic
   readinessProbe: {}
   ## @param work.lifecycle `postStart`, `preStop` and `stopSignal` as in Kubernetes, for each start and stop of the work. `preStop` is part of `timing.drainTimeout`
   lifecycle: {}
-  ## @param work.trials How many trials a new revision gets, 1 to 3; `true`: one; `false`: it is Ready without having run its work (`docs/rollouts.md`)
+  ## @param work.trials Number of trials for a new revision, from 1 to 3. `true` means 1. With `false`, new Pods are Ready without having run the work (`docs/rollouts.md`)
   trials: true
-  ## @param work.trialTimeout How long work on trial may take to get ready; empty: about 2m, or longer for work that starts slowly (`docs/rollouts.md`)
+  ## @param work.trialTimeout How long work on trial may take to get ready. Defaults to about 2m, or longer for work that starts slowly (`docs/trials.md`)
   trialTimeout: ""
-  ## @param work.unreadyTimeout How long work may stay unready before a standby takes over; empty: 5m
+  ## @param work.unreadyTimeout How long work may stay unready before a standby takes over. Defaults to 5m
   unreadyTimeout: ""
-  ## @param work.wrapping `"0.1"` or `"0.2"` for an image of Quorate 0.1.0 or 0.2.0 under another tag. `"0.1"` has no trials, and no probes and hooks of the work
+  ## @param work.wrapping Set `"0.1"` or `"0.2"` if you pin an older image of Quorate by a digest or your own tag (`docs/upgrading.md`). `"0.1"` supports no trials, and no probes or hooks of the work
   wrapping: ""
-  ## @param work.statusFile Keep a status file for the work, at `/run/quorate/status`
+  ## @param work.statusFile Write a status file for the work to `/run/quorate/status`
   statusFile: false
-  ## @param work.ports Ports of the work, `{name, containerPort, protocol}`; `…-leader` leads to them where there is one
+  ## @param work.ports Ports of the work, as `{name, containerPort, protocol}`. The Service `…-leader` exposes them, if it exists
   ports: []
-  ## @param work.env Environment of the work, after `extraEnv`
+  ## @param work.env Environment variables of the work, added after `extraEnv`
   env: []
-  ## @param work.envFrom More environment, from ConfigMaps and Secrets
+  ## @param work.envFrom ConfigMaps and Secrets with environment variables for the work
   envFrom: []
-  ## @param work.resources What the work and its candidate ask for and may use; empty: `resources`. No CPU limit: throttling loses leases
+  ## @param work.resources Resources of the work and its candidate together. Defaults to `resources`. Set no CPU limit, because a throttled leader can lose its lease
   resources: {}
-  ## @param work.securityContext Over the restricted one: `{runAsUser: 1000}`, `{readOnlyRootFilesystem: false}`; `{enabled: false}` leaves all of it out
+  ## @param work.securityContext Security context of the work, such as `{runAsUser: 1000}`. It is merged into the restricted defaults, and `{enabled: false}` omits the whole context
   securityContext: {}
-## @param extraArgs More options of `quorate run`, for `mode: standalone`
+## @param extraArgs Additional flags for `quorate run`, in `mode: standalone`
 extraArgs: []
 
 ## @section Voters
 
-## @param voters The independent Redis servers: 3, 5, 7 or 9 of `{name, url, auth, tls, sentinelAuth}`. A `redis+sentinel://` or `redis+cluster://` URL is one voter. Empty: see `bundledVoters.enabled`
+## @param voters List of 3, 5, 7 or 9 independent Redis servers, each as `{name, url, auth, tls, sentinelAuth}`. A `redis+sentinel://` or `redis+cluster://` URL is one voter. For an empty list, see `bundledVoters.enabled`
 ## `auth: {existingSecret, username, passwordKey, previousPasswordKey}` and `tls: {existingSecret, serverName}` of a voter
 ## override the common ones. `sentinelAuth: {existingSecret, username, passwordKey}` is the login at its Sentinels.
-## `qualifiedUrl` is the same server as `namespaces` reach it, if its `url` does not lead there from them.
+## Set `qualifiedUrl` if Pods in `namespaces` need another URL to reach the same server.
 voters: []
-## @param formerVoters To change the voters while candidates run: the list that they have had, with entries like `voters`. For bundled ones, set `bundledVoters.formerReplicas`
+## @param formerVoters Previous list of voters during a change of voters, in the format of `voters`. For bundled voters, set `bundledVoters.formerReplicas` instead
 formerVoters: []
 voterChange:
   ## @param voterChange.hook Run `quorate change-voters` at the end of an upgrade with former voters. If several releases share the voters, only the last one needs it
   hook: true
   ## @param voterChange.timeout How long the hook waits for voters and for leaders with only the former list. Helm's `--timeout` must be longer by a ttl and the start of a Pod
   timeout: 4m
-  ## @param voterChange.gone The names of former voters that are dead for good; also for `resetVoters`
+  ## @param voterChange.gone Names of former voters that are permanently down. `resetVoters` uses them, too
   gone: []
-  ## @param voterChange.maxTtl The longest ttl of all elections and locks of `keyPrefix`, such as `30s`. It shortens the wait of ten minutes after a voter restarted while another was dead
+  ## @param voterChange.maxTtl Longest ttl of all elections and locks of `keyPrefix`, such as `30s`. It shortens the wait of ten minutes after a voter restarted while another was dead
   maxTtl: ""
-  ## @param voterChange.stage What `quorate status` shows, where the chart cannot see it: `finished` lets an upgrade remove the former voters, `prepared` lets it alter or abandon the change
+  ## @param voterChange.stage Stage of the change as `quorate status` shows it, if the chart cannot find it out. `finished` lets an upgrade remove the former voters. `prepared` lets it alter or abandon the change
   stage: ""
 ## @param resetVoters Run `quorate reset` at the end of each upgrade, which removes what the voters store for `keyPrefix`. It needs `replicas=0`
 resetVoters: false
-## @param allowSingleVoter Allow one single voter, whose every restart loses the memory of the election
+## @param allowSingleVoter Allow a single voter. Nobody leads while it is down, and each restart loses the state of the election
 allowSingleVoter: false
-## @param trustServers `none`, or a weaker promise (`docs/safety.md`): `data` for services that hide `INFO` from scripts, `all` for no waits
+## @param trustServers How far the servers are trusted. `none` is the safest. `data` is for services that refuse `INFO` in scripts, and `all` also skips the wait on new voters (`docs/safety.md`)
 trustServers: none
-## @param votersChanged Must be `iStoppedEverything` where an upgrade changes the voters without former ones, `trustServers`, the election or the prefix
+## @param votersChanged Set `iStoppedEverything` to confirm an upgrade that changes `trustServers`, `election` or `keyPrefix`, or that changes the voters without listing the former ones
 votersChanged: ""
-## @param renderedOnly Set it if a tool renders the chart without asking the cluster (Argo CD, `helm template`): passwords must then come from an existing Secret, and an immutable ConfigMap guards the voters
+## @param renderedOnly Set this if the chart is rendered without access to the cluster, as by Argo CD or `helm template`. Passwords must then come from an existing Secret, and an immutable ConfigMap blocks unsafe changes
 renderedOnly: false
 auth:
-  ## @param auth.existingSecret The Secret with the password on the voters; empty: no password
+  ## @param auth.existingSecret Secret with the voters' password. If empty, no password is sent
   existingSecret: ""
-  ## @param auth.username The user on the voters; empty: the user `default`
+  ## @param auth.username Redis user on the voters. Defaults to the user `default`
   username: ""
-  ## @param auth.passwordKey The key of the password in the Secret
+  ## @param auth.passwordKey Key of the password in the Secret
   passwordKey: password
-  ## @param auth.previousPasswordKey The key of the password that voters accepted before, tried too; empty: none
+  ## @param auth.previousPasswordKey Optional key of the previous password in the Secret. Candidates try both passwords
   previousPasswordKey: ""
 tls:
-  ## @param tls.existingSecret A Secret with the authorities (and our certificate) for `rediss://` voters; empty: public authorities
+  ## @param tls.existingSecret Secret with the CA certificates for `rediss://` voters, and optionally a client certificate. If empty, public CAs are trusted
   existingSecret: ""
-  ## @param tls.caKey The key of the authorities in the Secret
+  ## @param tls.caKey Key of the CA certificates in the Secret
   caKey: ca.crt
-  ## @param tls.certKey The key of our certificate; empty: none is shown
+  ## @param tls.certKey Key of the client certificate in the Secret. If empty, no client certificate is sent
   certKey: ""
-  ## @param tls.keyKey The key of our certificate's key
+  ## @param tls.keyKey Key of the client's private key in the Secret
   keyKey: ""
-  ## @param tls.serverName The name that the voters' certificates must have; empty: the host of the URL
+  ## @param tls.serverName Name that the voters' certificates must have. Defaults to the host of the URL
   serverName: ""
 
 ## @section Bundled voters
 
 bundledVoters:
-  ## @param bundledVoters.enabled Run the voters as a StatefulSet of independent servers next to the candidates. `auto`: if there are no `voters`, the chart can see the cluster, and the release is new or has bundled voters already
+  ## @param bundledVoters.enabled Run the voters as a StatefulSet of independent servers. `auto` does so if `voters` is empty, the chart can see the cluster, and the release is new or has bundled voters already
   enabled: auto
-  ## @param bundledVoters.replicas 3 or 5
+  ## @param bundledVoters.replicas Number of bundled voters: 3 or 5
   replicas: 3
   ## @param bundledVoters.only Run only the entry of `voters` with this name, while the others run elsewhere (`docs/two-clusters.md`). It takes its password from `auth`, for the user `quorate`. The CA in `tls` must sign only voters, because its scripts check no host name
   only: ""
-  ## @param bundledVoters.tlsSecret A Secret with `tls.crt` and `tls.key` of that voter, if its URL begins with `rediss://`. The server reads it when it starts
+  ## @param bundledVoters.tlsSecret Secret with `tls.crt` and `tls.key` for the voter in `bundledVoters.only`, if its URL begins with `rediss://`. The server reads it only at its start
   tlsSecret: ""
   service:
-    ## @param bundledVoters.service.type The type of the Service of that voter: `ClusterIP`, `NodePort` or `LoadBalancer`. It has the port of the voter's URL
+    ## @param bundledVoters.service.type Type of the Service for the voter in `bundledVoters.only`: `ClusterIP`, `NodePort` or `LoadBalancer`. It uses the port of the voter's URL
     type: ClusterIP
-    ## @param bundledVoters.service.nodePort Its port on the nodes; empty: for the type `NodePort`, the port of the URL
+    ## @param bundledVoters.service.nodePort Node port of the voter's Service. For the type `NodePort`, it defaults to the port of the URL
     nodePort: ""
-    ## @param bundledVoters.service.loadBalancerIP Its address, where the cloud lets you choose it
+    ## @param bundledVoters.service.loadBalancerIP IP address of the load balancer, if your cloud lets you choose it
     loadBalancerIP: ""
-    ## @param bundledVoters.service.loadBalancerClass Which load balancer serves it, where the cluster has several
+    ## @param bundledVoters.service.loadBalancerClass Class of the load balancer, if the cluster has several
     loadBalancerClass: ""
-    ## @param bundledVoters.service.loadBalancerSourceRanges The networks that the load balancer lets in, including the Pods of this cluster; empty: all
+    ## @param bundledVoters.service.loadBalancerSourceRanges Networks that may reach the load balancer. Include the Pods of this cluster. An empty list allows all
     loadBalancerSourceRanges: []
     ## @param bundledVoters.service.externalTrafficPolicy `Local` or `Cluster`, like `service.externalTrafficPolicy`
     externalTrafficPolicy: ""
-    ## @param bundledVoters.service.annotations Its annotations, such as the one that makes a load balancer internal
+    ## @param bundledVoters.service.annotations Annotations of the voter's Service, such as the one that makes a load balancer internal
     annotations: {}
-    ## @param bundledVoters.service.labels More labels of it
+    ## @param bundledVoters.service.labels Additional labels of the voter's Service
     labels: {}
-    ## @param bundledVoters.service.ipFamilyPolicy Like `service.ipFamilyPolicy`
+    ## @param bundledVoters.service.ipFamilyPolicy IP family policy: `SingleStack`, `PreferDualStack` or `RequireDualStack`. If empty, the cluster's default applies
     ipFamilyPolicy: ""
-    ## @param bundledVoters.service.ipFamilies Like `service.ipFamilies`
+    ## @param bundledVoters.service.ipFamilies IP families in order of preference: `IPv4`, `IPv6` or both
     ipFamilies: []
-  ## @param bundledVoters.formerReplicas To change the voters while candidates run: how many bundled ones they have had. Their Pods stay until this is 0 again, also with `enabled: false`
+  ## @param bundledVoters.formerReplicas Previous number of bundled voters during a change of voters. Their Pods stay until this is 0 again, even with `enabled: false`
   formerReplicas: 0
   image:
-    ## @param bundledVoters.image.repository The image of the server: Valkey 8.1, Redis 7.0 or Redis 6.2
+    ## @param bundledVoters.image.repository Image of the server: Valkey 8.1, Redis 7.0 or Redis 6.2
     repository: valkey/valkey
-    ## @param bundledVoters.image.registry Its registry; empty: the one in `repository`, else `global.imageRegistry`
+    ## @param bundledVoters.image.registry Image registry. Defaults to the registry in `repository`, or else to `global.imageRegistry`
     registry: ""
-    ## @param bundledVoters.image.tag Its tag
+    ## @param bundledVoters.image.tag Image tag
     tag: "8.1"
-    ## @param bundledVoters.image.digest Its digest, `sha256:…`; stronger than the tag
+    ## @param bundledVoters.image.digest Image digest, as `sha256:…`. Overrides the tag
     digest: ""
-    ## @param bundledVoters.image.pullPolicy When the image is pulled
+    ## @param bundledVoters.image.pullPolicy Image pull policy
     pullPolicy: IfNotPresent
-    ## @param bundledVoters.image.program The prefix of the programs in the image: `valkey` or `redis`
+    ## @param bundledVoters.image.program Prefix of the programs in the image: `valkey` or `redis`
     program: valkey
-  ## @param bundledVoters.existingSecret A Secret with the keys `password` and `previousPassword`, of which the second may be empty. Without a name the chart makes one. What only renders (`helm template`, Argo CD) would make new ones each time: name one there
+  ## @param bundledVoters.existingSecret Secret with the keys `password` and `previousPassword`, of which the second may be empty. By default the chart generates one. Set this for Argo CD and `helm template`, which would generate new passwords each time
   existingSecret: ""
-  ## @param bundledVoters.passwordRotation A larger number makes a new password and keeps the old one as the previous one; the voters restart one by one and accept both. In a Secret of your own, first move the password to `previousPassword` and put the new one in its place
+  ## @param bundledVoters.passwordRotation Raise this number to generate a new password. The voters restart one by one, and accept both the old and the new one. In your own Secret, first move the old password to `previousPassword`, and set the new one
   passwordRotation: 0
   resources:
     requests:
-      ## @param bundledVoters.resources.requests.cpu What each server asks for: give 1m for each pod with the default ttl. `auto` is 200m with the injector, and 50m without it or under a lower limit
+      ## @param bundledVoters.resources.requests.cpu CPU request of each voter. Allow 1m per candidate Pod at the default ttl. `auto` is 200m with the injector, and 50m without it or if the CPU limit is lower
       cpu: auto
-      ## @param bundledVoters.resources.requests.memory What each server asks for
+      ## @param bundledVoters.resources.requests.memory Memory request of each voter
       memory: 32Mi
     limits:
-      ## @param bundledVoters.resources.limits.memory What each server may use
+      ## @param bundledVoters.resources.limits.memory Memory limit of each voter
       memory: 96Mi
-  ## @param bundledVoters.livenessProbe Timings of this probe, over `{periodSeconds: 10, failureThreshold: 6}`
+  ## @param bundledVoters.livenessProbe Timings of the liveness probe, merged into `{periodSeconds: 10, failureThreshold: 6}`
   livenessProbe: {}
-  ## @param bundledVoters.readinessProbe Timings of this probe, over `{periodSeconds: 2, timeoutSeconds: 2, failureThreshold: 1}`
+  ## @param bundledVoters.readinessProbe Timings of the readiness probe, merged into `{periodSeconds: 2, timeoutSeconds: 2, failureThreshold: 1}`
   readinessProbe: {}
-  ## @param bundledVoters.podSecurityContext Over the restricted one of the Pods, like `podSecurityContext`
+  ## @param bundledVoters.podSecurityContext Security context of the voter Pods. It works like `podSecurityContext`
   podSecurityContext: {}
-  ## @param bundledVoters.securityContext Over the restricted one of the servers, like `securityContext`
+  ## @param bundledVoters.securityContext Security context of the voter containers. It works like `securityContext`
   securityContext: {}
-  ## @param bundledVoters.extraIngress More rules for who may reach the voters: candidates of another release, sidecars. With `only`, they replace a rule that admits all addresses
+  ## @param bundledVoters.extraIngress Additional ingress rules for the voters, such as for sidecars or the candidates of another release. With `only`, they replace a rule that allows all addresses
   extraIngress: []
-  ## @param bundledVoters.extraEgress More rules for what the voters may reach: the control plane of a service mesh
+  ## @param bundledVoters.extraEgress Additional egress rules for the voters, such as for the control plane of a service mesh
   extraEgress: []
-  ## @param bundledVoters.podLabels Labels of the Pods
+  ## @param bundledVoters.podLabels Additional labels of the voter Pods
   podLabels: {}
-  ## @param bundledVoters.podAnnotations Annotations of the Pods
+  ## @param bundledVoters.podAnnotations Annotations of the voter Pods
   podAnnotations: {}
-  ## @param bundledVoters.separateNodes Demand a node of its own for each voter. A voter without one stays Pending
+  ## @param bundledVoters.separateNodes Require a separate node for each voter. A voter that finds none stays Pending
   separateNodes: false
-  ## @param bundledVoters.affinity Affinity of the Pods. The preference for different nodes is joined to it
+  ## @param bundledVoters.affinity Affinity of the voter Pods. The chart adds a preference for different nodes
   affinity: {}
-  ## @param bundledVoters.topologySpreadConstraints More spread constraints; without a `labelSelector` they count the voters
+  ## @param bundledVoters.topologySpreadConstraints Additional topology spread constraints. Without a `labelSelector`, they select the voters
   topologySpreadConstraints: []
-  ## @param bundledVoters.nodeSelector Labels of the nodes
+  ## @param bundledVoters.nodeSelector Node selector of the voter Pods
   nodeSelector: {}
-  ## @param bundledVoters.tolerations Taints that are tolerated
+  ## @param bundledVoters.tolerations Tolerations of the voter Pods
   tolerations: []
-  ## @param bundledVoters.priorityClassName The priority class
+  ## @param bundledVoters.priorityClassName Priority class of the voter Pods
   priorityClassName: ""
 
 ## @section How the candidates behave
 
 timing:
-  ## @param timing.preset A name for a ttl: `fast` (5s), `lan` (10s) or `regions` (30s)
+  ## @param timing.preset Preset for the ttl: `fast` (5s), `lan` (10s) or `regions` (30s)
   preset: lan
-  ## @param timing.ttl How long a lease lasts, 1s to 10m; empty: the preset's. All below derive from it where they are empty
+  ## @param timing.ttl How long a lease lasts without a renewal, from 1s to 10m. Overrides `timing.preset`
   ttl: ""
-  ## @param timing.renewInterval How often the leader renews; a fifth of the ttl
+  ## @param timing.renewInterval Time between renewals of the lease. Defaults to 20% of the ttl
   renewInterval: ""
-  ## @param timing.observeInterval How often standbys poll the voters; a twentieth of the ttl
+  ## @param timing.observeInterval Time between a standby's polls of the voters. Defaults to 5% of the ttl
   observeInterval: ""
-  ## @param timing.voterTimeout How long to wait for a voter; a twentieth of the ttl
+  ## @param timing.voterTimeout Timeout of a request to a voter. Defaults to 5% of the ttl
   voterTimeout: ""
-  ## @param timing.stopGrace Time for the work to stop when leadership is being lost; three tenths of the ttl
+  ## @param timing.stopGrace Time that the work gets to stop if renewals fail. Defaults to 30% of the ttl
   stopGrace: ""
-  ## @param timing.fenceMargin Kept free before the lease ends; a twentieth of the ttl
+  ## @param timing.fenceMargin How long before the end of the lease all work must have stopped. Defaults to 5% of the ttl
   fenceMargin: ""
-  ## @param timing.drainTimeout Time for `work.lifecycle.preStop` and for the work to stop, at a handover or when a candidate shuts down. Empty: 30s, or in mode `exec` what `terminationGracePeriodSeconds` leaves
+  ## @param timing.drainTimeout Time that the work gets to stop at a handover or shutdown, including `work.lifecycle.preStop`. Defaults to 30s, or in mode `exec` to the time that `terminationGracePeriodSeconds` allows
   drainTimeout: ""
-## @param readiness Which Pods are Ready: `candidate`, or `leader` for the leader alone. Readiness gates traffic, and stops no work
+## @param readiness With `candidate`, every Pod that can lead is Ready. With `leader`, only the leader is. Readiness only directs traffic, and stops no work
 readiness: candidate
-## @param watchdog What ends work that has not stopped in time: `none`, `exit` or `kill`; empty: `kill` in mode `exec`, else `none`
+## @param watchdog What happens if the work has not stopped in time: `none`, `exit` (Quorate exits) or `kill` (the kernel kills it). Defaults to `kill` in mode `exec`, and otherwise to `none`
 watchdog: ""
-## @param hardFence The former name of `watchdog`
+## @param hardFence Former name of `watchdog`
 hardFence: ""
-## @param onEpochReset `continue`, or `halt` until a person acts, if a majority of voters lost its data. A Pod that starts when all voters are empty does not halt
+## @param onEpochReset What to do if a majority of the voters has lost its data: `continue`, or `halt` until an operator resets them. A Pod that starts when all voters are empty does not halt
 onEpochReset: continue
 log:
-  ## @param log.format `json` or `plain`
+  ## @param log.format Log format: `json` or `plain`
   format: json
-  ## @param log.level `error`, `warn`, `info`, `debug` or `trace`
+  ## @param log.level Log level: `error`, `warn`, `info`, `debug` or `trace`
   level: info
 
 ## @section Show the leader in the cluster
@@ -331,10 +331,10 @@ gates:
   podLabel:
     ## @param gates.podLabel.enabled Label the leader's Pod, and make `…-leader` a Service that selects it
     enabled: false
-    ## @param gates.podLabel.key The key of that label, whose value is `leader`
+    ## @param gates.podLabel.key Key of that label, whose value is `leader`
     key: quorate.dev/role
   endpointSlice:
-    ## @param gates.endpointSlice.enabled Make `…-leader` a Service without selector, whose endpoints the leader writes; stronger than podLabel
+    ## @param gates.endpointSlice.enabled Create the Service `…-leader` without a selector, and let the leader write its endpoints. For that Service, this overrides `gates.podLabel`
     enabled: false
   podDeletionCost:
     ## @param gates.podDeletionCost.enabled Let a rollout delete the leader's Pod last
@@ -343,221 +343,221 @@ gates:
     ## @param gates.events.enabled Report elections as Events about the Pods
     enabled: false
   leaseMirror:
-    ## @param gates.leaseMirror.enabled Show the leader in a Lease; nobody is elected by it
+    ## @param gates.leaseMirror.enabled Show the leader in a Kubernetes Lease, which plays no part in the election
     enabled: false
-    ## @param gates.leaseMirror.name The name of the Lease; empty: the election's, with a hash where Kubernetes would not take it
+    ## @param gates.leaseMirror.name Name of that Lease. Defaults to the name of the election, with a hash if that is not a valid Kubernetes name
     name: ""
 rbac:
-  ## @param rbac.create Whether to make the Role and its binding that the gates need, and those of `traffic.serviceAccounts`
+  ## @param rbac.create Create the Roles and RoleBindings for `gates` and `traffic.serviceAccounts`
   create: true
 
 ## @section Pods
 
 image:
-  ## @param image.repository The image of Quorate
+  ## @param image.repository Image of Quorate
   repository: quorate
-  ## @param image.registry Its registry; empty: the one in `repository`, else `global.imageRegistry`
+  ## @param image.registry Image registry. Defaults to the registry in `repository`, or else to `global.imageRegistry`
   registry: ""
-  ## @param image.tag Its tag; empty: the chart's appVersion
+  ## @param image.tag Image tag. Defaults to the chart's appVersion
   tag: ""
-  ## @param image.digest Its digest, `sha256:…`; stronger than the tag
+  ## @param image.digest Image digest, as `sha256:…`. Overrides the tag
   digest: ""
-  ## @param image.pullPolicy When the image is pulled
+  ## @param image.pullPolicy Image pull policy
   pullPolicy: IfNotPresent
-## @param imagePullSecrets Secrets for the registry, as names or as `{name}`
+## @param imagePullSecrets Image pull secrets, as names or as `{name}`
 imagePullSecrets: []
 resources:
   requests:
-    ## @param resources.requests.cpu What each candidate asks for. No CPU limit: throttling loses leases
+    ## @param resources.requests.cpu CPU request of each candidate. Set no CPU limit, because a throttled leader can lose its lease
     cpu: 20m
-    ## @param resources.requests.memory What each candidate asks for
+    ## @param resources.requests.memory Memory request of each candidate
     memory: 24Mi
   limits:
-    ## @param resources.limits.memory What each candidate may use. Work that has no `work.resources` gets any limit but this default
+    ## @param resources.limits.memory Memory limit of each candidate. It applies to work without `work.resources` only if you change it from this default
     memory: 64Mi
-## @param startupProbe Timings of the candidate's startup probe, over Kubernetes' defaults and `{timeoutSeconds: 5}`; empty: every second, for a minute
+## @param startupProbe Timings of the candidate's startup probe, merged into Kubernetes' defaults and `{timeoutSeconds: 5}`. If empty, the probe runs every second for up to a minute
 startupProbe: {}
-## @param livenessProbe Timings of this probe, over `{periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 3}`
+## @param livenessProbe Timings of the liveness probe, merged into `{periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 3}`
 livenessProbe: {}
-## @param readinessProbe Timings of this probe, over `{periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 1}`; the period is 1 with `readiness: leader`
+## @param readinessProbe Timings of the readiness probe, merged into `{periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 1}`. The period is 1 second with `readiness: leader`
 readinessProbe: {}
-## @param lifecycle Hooks that the kubelet runs in every candidate's container, also in standbys. Those of the work are `work.lifecycle`
+## @param lifecycle Hooks that the kubelet runs in every candidate's container, including standbys. For hooks of the work, use `work.lifecycle`
 lifecycle: {}
-## @param terminationGracePeriodSeconds Empty: as long as `lifecycle.preStop`, `timing.drainTimeout` and `timing.stopGrace` need. A shorter one shortens the work's time to stop; a longer one extends it, unless `timing.drainTimeout` is set
+## @param terminationGracePeriodSeconds Grace period of the Pods. The default covers `lifecycle.preStop`, `timing.drainTimeout` and `timing.stopGrace`. A shorter period gives the work less time to stop. A longer one gives it more, unless `timing.drainTimeout` is set
 terminationGracePeriodSeconds: ""
-## @param strategy Over `{type: RollingUpdate, rollingUpdate: {maxSurge: 1, maxUnavailable: 1}}`, or `{type: Recreate}`. `maxUnavailable` is 0 for a single replica in mode `exec`. With `readiness: leader` it is 99% if there are trials, and else must be 100%
+## @param strategy Strategy of the Deployment: `{type: Recreate}`, or fields to merge into `{type: RollingUpdate, rollingUpdate: {maxSurge: 1, maxUnavailable: 1}}`. `maxUnavailable` is 0 for a single replica in mode `exec`. With `readiness: leader` it is 99% if there are trials, and otherwise must be 100%
 strategy: {}
-## @param updateStrategy Another name for `strategy`
+## @param updateStrategy Alias of `strategy`
 updateStrategy: {}
-## @param revisionHistoryLimit How many old ReplicaSets are kept; empty: Kubernetes' 10
+## @param revisionHistoryLimit How many old ReplicaSets are kept. Defaults to 10
 revisionHistoryLimit: ""
-## @param minReadySeconds How long a new candidate must have been Ready before a rollout goes on, and its work ready to pass a trial
+## @param minReadySeconds How long a new Pod must be Ready before a rollout continues. The work must also stay ready for this long to pass its trial
 minReadySeconds: 0
-## @param progressDeadlineSeconds How long a rollout may make no progress before it counts as failed; empty: Kubernetes' 600. Not used with `readiness: leader`
+## @param progressDeadlineSeconds How long a rollout may make no progress before it counts as failed. Defaults to 600. Not used with `readiness: leader`
 progressDeadlineSeconds: ""
 spread:
-  ## @param spread.hosts Over hosts: `DoNotSchedule`, `ScheduleAnyway` or `none`
+  ## @param spread.hosts How strictly candidates are spread over nodes: `DoNotSchedule`, `ScheduleAnyway` or `none`
   hosts: DoNotSchedule
-  ## @param spread.zones Over zones: `DoNotSchedule`, `ScheduleAnyway` or `none`
+  ## @param spread.zones How strictly candidates are spread over zones: `DoNotSchedule`, `ScheduleAnyway` or `none`
   zones: ScheduleAnyway
-## @param topologySpreadConstraints More spread constraints; without a `labelSelector` they count the candidates
+## @param topologySpreadConstraints Additional topology spread constraints. Without a `labelSelector`, they select the candidates
 topologySpreadConstraints: []
 podDisruptionBudget:
-  ## @param podDisruptionBudget.enabled `auto`: where readiness is `candidate` and there are two or more; `true` or `false`
+  ## @param podDisruptionBudget.enabled Create a PodDisruptionBudget: `true`, `false` or `auto`. `auto` creates one for two or more candidates with `readiness: candidate`
   enabled: auto
   ## @param podDisruptionBudget.maxUnavailable How many candidates may be down
   maxUnavailable: 1
-  ## @param podDisruptionBudget.minAvailable How many must stay, instead of `maxUnavailable`
+  ## @param podDisruptionBudget.minAvailable How many candidates must stay available. Replaces `maxUnavailable`
   minAvailable: ""
 serviceAccount:
-  ## @param serviceAccount.create Whether to make a ServiceAccount; without a gate it has no rights
+  ## @param serviceAccount.create Create a ServiceAccount. It has no permissions unless you enable one of the `gates`
   create: true
-  ## @param serviceAccount.name Its name; empty: the full name, or `default` where none is made
+  ## @param serviceAccount.name Name of the ServiceAccount. Defaults to the release's full name, or to `default` if the chart creates none
   name: ""
-  ## @param serviceAccount.annotations Its annotations
+  ## @param serviceAccount.annotations Annotations of the ServiceAccount
   annotations: {}
-  ## @param serviceAccount.labels More labels of it
+  ## @param serviceAccount.labels Additional labels of the ServiceAccount
   labels: {}
-  ## @param serviceAccount.automount Whether candidates get its token. `auto`: if a gate needs it; `true`: always, for work that speaks with the API server; `false`: never
+  ## @param serviceAccount.automount Mount the ServiceAccount's token: `true`, `false` or `auto`. `auto` mounts it if one of the `gates` needs it. Set `true` if your work calls the API server
   automount: auto
-## @param openshift `auto`: if the cluster has OpenShift's API; `true` or `false`. Leaves users and groups to the platform, and asks for the right that the gate endpointSlice needs there
+## @param openshift Whether the cluster is OpenShift: `true`, `false`, or `auto` to detect it. The chart then sets no user or group, and adds the permission that `gates.endpointSlice` needs there
 openshift: auto
-## @param podSecurityContext Over the restricted one of Pods that run Quorate: `{fsGroup: 2000}`, `{runAsUser: 0}`; `{enabled: false}` leaves all of it out
+## @param podSecurityContext Security context of the Pods that run Quorate, such as `{fsGroup: 2000}`. It is merged into the restricted defaults, and `{enabled: false}` omits the whole context
 podSecurityContext: {}
-## @param securityContext Over the restricted one of the containers that run Quorate, with `enabled` as above; `work.securityContext` is stronger
+## @param securityContext Security context of the containers that run Quorate. It is merged into the restricted defaults, and `{enabled: false}` omits the whole context. `work.securityContext` overrides it
 securityContext: {}
-## @param containerSecurityContext Another name for `securityContext`
+## @param containerSecurityContext Alias of `securityContext`
 containerSecurityContext: {}
 ## @param commonLabels Labels of all objects and Pods
 commonLabels: {}
 ## @param deploymentAnnotations Annotations of the Deployment
 deploymentAnnotations: {}
-## @param podAnnotations Annotations of the Pods
+## @param podAnnotations Annotations of the candidate Pods
 podAnnotations: {}
-## @param podLabels Labels of the Pods
+## @param podLabels Additional labels of the candidate Pods
 podLabels: {}
-## @param nodeSelector Labels of the nodes
+## @param nodeSelector Node selector of the candidate Pods
 nodeSelector: {}
-## @param tolerations Taints that are tolerated
+## @param tolerations Tolerations of the candidate Pods
 tolerations: []
-## @param affinity Affinity of the Pods
+## @param affinity Affinity of the candidate Pods
 affinity: {}
-## @param priorityClassName The priority class
+## @param priorityClassName Priority class of the candidate Pods
 priorityClassName: ""
-## @param runtimeClassName The runtime class of all Pods, the bundled voters included
+## @param runtimeClassName Runtime class of all Pods, the bundled voters included
 runtimeClassName: ""
-## @param schedulerName The scheduler of all Pods, the bundled voters included; empty: the cluster's default
+## @param schedulerName Scheduler of all Pods, the bundled voters included. Defaults to the cluster's scheduler
 schedulerName: ""
-## @param dnsPolicy How the Pods look up names; empty: `ClusterFirst`
+## @param dnsPolicy DNS policy of the Pods. Defaults to `ClusterFirst`
 dnsPolicy: ""
 ## @param dnsConfig Name servers and search domains of the Pods
 dnsConfig: {}
-## @param hostAliases Names that the Pods find in `/etc/hosts`
+## @param hostAliases Additional entries for `/etc/hosts` in the Pods
 hostAliases: []
-## @param extraEnv More environment of the candidates
+## @param extraEnv Additional environment variables of the candidates
 extraEnv: []
-## @param envFrom More environment of the candidates, from ConfigMaps and Secrets
+## @param envFrom ConfigMaps and Secrets with environment variables for the candidates
 envFrom: []
-## @param extraVolumes More volumes of the Pods
+## @param extraVolumes Additional volumes of the Pods
 extraVolumes: []
-## @param extraVolumeMounts More mounts of the candidates
+## @param extraVolumeMounts Additional volume mounts of the candidates
 extraVolumeMounts: []
-## @param volumes Another name for `extraVolumes`
+## @param volumes Alias of `extraVolumes`
 volumes: []
-## @param volumeMounts Another name for `extraVolumeMounts`
+## @param volumeMounts Alias of `extraVolumeMounts`
 volumeMounts: []
-## @param initContainers More containers that run before the candidates
+## @param initContainers Additional init containers of the candidate Pods
 initContainers: []
-## @param extraContainers More containers next to the candidates
+## @param extraContainers Additional containers next to the candidates
 extraContainers: []
-## @param extraObjects More objects, rendered as templates
+## @param extraObjects Additional objects, rendered as templates
 extraObjects: []
 
 ## @section Network
 
 service:
-  ## @param service.port The port of the HTTP endpoints; below 1024 the Pods get the sysctl that opens it to all users
+  ## @param service.port Port of the HTTP API. For a port below 1024, the Pods get the sysctl that lets any user bind it
   port: 9797
-  ## @param service.type The type of the Service that leads to the leader: `ClusterIP`, `NodePort` or `LoadBalancer`. It exposes `/status` and `/metrics`, too
+  ## @param service.type Type of the leader's Service: `ClusterIP`, `NodePort` or `LoadBalancer`. It also exposes `/status` and `/metrics`
   type: ClusterIP
-  ## @param service.nodePort The port of that Service on the nodes, for the types `NodePort` and `LoadBalancer`; empty: one that Kubernetes chooses
+  ## @param service.nodePort Node port of the leader's Service, for the types `NodePort` and `LoadBalancer`. By default Kubernetes chooses one
   nodePort: ""
-  ## @param service.loadBalancerIP The address of that Service, for the type `LoadBalancer`, where the cloud lets you choose it
+  ## @param service.loadBalancerIP IP address of the load balancer, if your cloud lets you choose it
   loadBalancerIP: ""
-  ## @param service.loadBalancerClass Which load balancer serves it, where the cluster has several
+  ## @param service.loadBalancerClass Class of the load balancer, if the cluster has several
   loadBalancerClass: ""
-  ## @param service.loadBalancerSourceRanges The networks whose clients the load balancer lets in, such as `203.0.113.0/24`; empty: all
+  ## @param service.loadBalancerSourceRanges Networks that may reach the load balancer, such as `203.0.113.0/24`. An empty list allows all
   loadBalancerSourceRanges: []
-  ## @param service.externalTrafficPolicy `Local`: the leader sees the addresses of clients; `Cluster`: it sees those of nodes; empty: Kubernetes' `Cluster`
+  ## @param service.externalTrafficPolicy With `Local`, the leader sees the addresses of clients. With `Cluster`, the default, it sees the addresses of nodes
   externalTrafficPolicy: ""
   ## @param service.annotations Annotations of the Services
   annotations: {}
-  ## @param service.labels More labels of the Services
+  ## @param service.labels Additional labels of the Services
   labels: {}
-  ## @param service.ipFamilyPolicy `SingleStack`, `PreferDualStack` or `RequireDualStack`; empty: the cluster's default
+  ## @param service.ipFamilyPolicy IP family policy: `SingleStack`, `PreferDualStack` or `RequireDualStack`. If empty, the cluster's default applies
   ipFamilyPolicy: ""
-  ## @param service.ipFamilies `IPv4`, `IPv6` or both, in their order
+  ## @param service.ipFamilies IP families in order of preference: `IPv4`, `IPv6` or both
   ipFamilies: []
 networkPolicy:
-  ## @param networkPolicy.enabled Let candidates reach DNS, the ports of the voters and, with a gate, the API server only; in mode `exec` only where extraEgress says what else the work reaches
+  ## @param networkPolicy.enabled Create network policies. Candidates may then reach only DNS, the voters' ports and, for `gates`, the API server. In mode `exec`, egress is limited only if you set `networkPolicy.extraEgress`
   enabled: true
-  ## @param networkPolicy.announcedPorts [array] The ports of the servers that Sentinels or a Redis Cluster lead to, which their URL does not name: 6379
+  ## @param networkPolicy.announcedPorts [array] Ports of the servers that Sentinels or a Redis Cluster announce, which are not in the voter's URL. Defaults to 6379
   announcedPorts: [6379]
-  ## @param networkPolicy.apiServerPorts [array] The ports of the API server: 443 and 6443, as its Service and it have them
+  ## @param networkPolicy.apiServerPorts [array] Ports of the API server's Service and of its endpoints. Defaults to 443 and 6443
   apiServerPorts: [443, 6443]
-  ## @param networkPolicy.extraEgress More rules for what candidates and their work may reach
+  ## @param networkPolicy.extraEgress Additional egress rules for the candidates and their work
   extraEgress: []
-  ## @param networkPolicy.extraIngress More rules for who may reach candidates and their work: the proxies of a service mesh
+  ## @param networkPolicy.extraIngress Additional ingress rules for the candidates and their work, such as for the proxies of a service mesh
   extraIngress: []
 
 ## @section Metrics, alerts, dashboard
 
 podMonitor:
-  ## @param podMonitor.enabled Make a PodMonitor of the Prometheus operator
+  ## @param podMonitor.enabled Create a PodMonitor of the Prometheus operator
   enabled: false
   ## @param podMonitor.interval How often to scrape
   interval: 15s
-  ## @param podMonitor.labels More labels, by which an operator selects it
+  ## @param podMonitor.labels Additional labels, such as those that your Prometheus selects by
   labels: {}
-  ## @param podMonitor.scrapeTimeout How long a scrape may take; empty: as Prometheus is configured
+  ## @param podMonitor.scrapeTimeout How long a scrape may take. Defaults to the setting of Prometheus
   scrapeTimeout: ""
   ## @param podMonitor.relabelings Rules that change the labels of a target before the scrape
   relabelings: []
   ## @param podMonitor.metricRelabelings Rules that change or drop series after the scrape
   metricRelabelings: []
 serviceMonitor:
-  ## @param serviceMonitor.enabled Make a ServiceMonitor instead, for an operator that knows only those
+  ## @param serviceMonitor.enabled Create a ServiceMonitor, if your Prometheus does not use PodMonitors
   enabled: false
   ## @param serviceMonitor.interval How often to scrape
   interval: 15s
-  ## @param serviceMonitor.labels More labels, by which an operator selects it
+  ## @param serviceMonitor.labels Additional labels, such as those that your Prometheus selects by
   labels: {}
-  ## @param serviceMonitor.scrapeTimeout How long a scrape may take; empty: as Prometheus is configured
+  ## @param serviceMonitor.scrapeTimeout How long a scrape may take. Defaults to the setting of Prometheus
   scrapeTimeout: ""
   ## @param serviceMonitor.relabelings Rules that change the labels of a target before the scrape
   relabelings: []
   ## @param serviceMonitor.metricRelabelings Rules that change or drop series after the scrape
   metricRelabelings: []
 prometheusRule:
-  ## @param prometheusRule.enabled Make a PrometheusRule with the alerts
+  ## @param prometheusRule.enabled Create a PrometheusRule with the alerts
   enabled: false
-  ## @param prometheusRule.labels More labels, by which an operator selects it
+  ## @param prometheusRule.labels Additional labels, such as those that your Prometheus selects by
   labels: {}
-  ## @param prometheusRule.runbookUrl What the runbook links begin with; empty: no links
+  ## @param prometheusRule.runbookUrl Base URL of the runbook links. If empty, alerts have no links
   runbookUrl: ""
   ## @param prometheusRule.alertLabels Labels on every alert, by which Alertmanager routes it: `{team: payments}`
   alertLabels: {}
-  ## @param prometheusRule.alertAnnotations More annotations on every alert
+  ## @param prometheusRule.alertAnnotations Additional annotations on every alert
   alertAnnotations: {}
-  ## @param prometheusRule.injected Whether the alerts cover the Pods of `quorate inject`, each election by itself. `auto` leaves the alerts about voters to the release's own candidates, unless it has `replicas=0`, `namespaces` or the injector; `true` never does; `false` leaves those Pods out
+  ## @param prometheusRule.injected Whether the alerts cover each election of injected Pods: `true`, `false` or `auto`. `auto` covers them, but takes alerts about voters only from the release's own candidates, unless it has `replicas=0`, `namespaces` or the injector
   injected: auto
-  ## @param prometheusRule.alerts By alert, without the prefix: `LeaseChurn: {threshold: 6, window: 30m}`. Also `enabled`, `for`, `severity`, `labels` and `annotations`
+  ## @param prometheusRule.alerts Settings per alert, by its name without `Quorate`, such as `LeaseChurn: {threshold: 6, window: 30m}`. You can also set `enabled`, `for`, `severity`, `labels` and `annotations`
   alerts: {}
 dashboard:
-  ## @param dashboard.enabled Make a ConfigMap with the Grafana dashboard
+  ## @param dashboard.enabled Create a ConfigMap with the Grafana dashboard
   enabled: false
   labels:
-    ## @param dashboard.labels.grafana_dashboard A label by which a Grafana sidecar finds it; more may be added
+    ## @param dashboard.labels.grafana_dashboard Label by which Grafana's sidecar finds the dashboard. You can add further labels
     grafana_dashboard: "1"
   ## @param dashboard.annotations Annotations of the ConfigMap, such as the folder for a Grafana sidecar
   annotations: {}
