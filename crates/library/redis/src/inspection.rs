@@ -245,7 +245,7 @@ mod tests {
     #[test]
     fn every_command_of_the_operations_is_tried_and_no_other() {
         let called = commands(operations_script(), &["call('"]);
-        let tried = commands(include_str!("probe.lua"), &["'ours', '", "'beside', '"]);
+        let tried = commands(include_str!("../lua/probe.lua"), &["'ours', '", "'beside', '"]);
         assert_eq!(called, tried);
     }
 }

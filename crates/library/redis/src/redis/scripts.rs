@@ -18,7 +18,7 @@ pub(crate) struct Script {
 /// `require`. Each file is a Lua chunk, which gets its inputs as `...` and returns its outputs. A file that a call does
 /// not include costs that call nothing.
 macro_rules! source {
-    ($main:literal) => { include_str!(concat!("../", $main, ".lua")) };
+    ($main:literal) => { include_str!(concat!("../../lua/", $main, ".lua")) };
     ($main:literal, includes $($file:literal),+) => {
         concat!(
             "local function include(file, ...)\n",
