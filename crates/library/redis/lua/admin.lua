@@ -1,10 +1,10 @@
 -- What a voter stores for a key prefix, no matter who wrote it. Unlike rules.lua it validates nothing but the server's role. The
 -- records in the memory are not read here: there may be many, and HSCAN lists them page by page.
 -- KEYS: the memory; then, for each election, its old key (format_1.lua) and its lease key.
--- ARGV[1]: '1' if the caller may not list everything: then each write to the server counts as a change.
+-- ARGV begins with '1' if the caller may not list everything: then each write to the server counts as a change.
 -- Returns what it has read; or nil and the script's response.
 local format_1 = include('format_1')
-local MEMORY = KEYS[1]
+local MEMORY, COUNTS_WRITES = KEYS[1], ARGV[1] == '1'
 -- The caller's mode, as in prelude.lua.
 local TRUST = 'none'
 
@@ -50,16 +50,17 @@ end
 local memory = redis.call('HMGET', MEMORY, ':format', ':voters', ':voter', ':floor', ':highest', ':told', ':waited',
   ':instance', ':run')
 local memory_stamp = stamp_of(memory)
+local instance, memory_run = memory[8], memory[9]
 -- The layout of the keys, as in prelude.lua. It is not part of the format that the caller sees.
 local format, is_sharded = string.gsub(memory[1], '%-sharded$', '')
 if is_sharded > 0 and KEYS[3] and not string.find(KEYS[3], '}:(', 1, true) then
   return nil, {err = 'CROSSSLOT the memory has the keys of a sharded server'}
 end
 memory[1] = format
-local stamp = redis.sha1hex((run or '') .. memory_stamp .. (ARGV[1] == '1' and writes() or ''))
+local stamp = redis.sha1hex((run or '') .. memory_stamp .. (COUNTS_WRITES and writes() or ''))
 if not run then
   -- Two names of one server show the same instance. Servers without one must differ: by their time, and an address in them.
-  local life = redis.sha1hex(memory[8] ~= '' and memory[8] or table.concat(redis.call('TIME')) .. tostring(memory))
+  local life = redis.sha1hex(instance ~= '' and instance or table.concat(redis.call('TIME')) .. tostring(memory))
   run = life .. ' ' .. life
 end
 
@@ -75,4 +76,4 @@ local function election(index)
   return record, record_stamp, not lease and 'free' or is_ours and 'ours' or 'foreign'
 end
 
-return {memory = memory, memory_stamp = memory_stamp, stamp = stamp, run = run, election = election}
+return {memory = memory, memory_stamp = memory_stamp, memory_run = memory_run, stamp = stamp, run = run, election = election}

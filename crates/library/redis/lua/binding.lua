@@ -1,5 +1,5 @@
 -- Begins a memory, binds it to the caller's format, list of voters and voter name, and refuses callers with others.
-local voter, numbers, fields = ...
+local voter, fields = ...
 local memory = voter.memory
 local binding = {}
 
@@ -60,7 +60,7 @@ function binding.begin_memory(proposal)
   fields.put(':waited', '0')
   if voter.TRUST == 'all' then
     -- Old at once. The floor is the largest term that a grant could have been given.
-    local latest_term = math.floor(voter.time_us() / 1000) + numbers.MAX_AHEAD
+    local latest_term = math.floor(voter.time_us() / 1000) + voter.MAX_AHEAD
     local floor = voter.whole(math.max(tonumber(memory[':highest']) or 0, latest_term))
     fields.put(':floor', floor)
     fields.put(':highest', floor)

@@ -24,18 +24,18 @@ end
 --   `?W`  `:waited` was W when the version was first seen. The next time added to it may have begun before the version.
 --   `W`   `:waited` became W after the version existed, so all time added since then counts.
 local function is_abandoned(other, record, marks, sent)
-  local waited, wait = tonumber(memory[':waited']), 2 * (record.ttl * 101 + 200)
-  if (marking.unchanged_for(marks, sent) or 0) * 100 >= wait then
+  local waited, wait = tonumber(memory[':waited']), 2 * voter.observer_wait(record.ttl)
+  if (marking.unchanged_for(marks, sent) or 0) >= wait then
     return true
   end
-  if voter.TRUST == 'all' and marking.renewed_at(marks) and (voter.time_us() - marking.renewed_at(marks)) / 10 >= wait then
+  if voter.TRUST == 'all' and marking.renewed_at(marks) and (voter.time_us() - marking.renewed_at(marks)) / 1000 >= wait then
     return true
   end
   local is_before, noted = string.match(marks.note, '^(%??)(%d+)$')
   if not noted then
     marks.note = '?' .. voter.whole(waited)
   elseif is_before == '' then
-    return (waited - noted) * 100 >= wait
+    return waited - noted >= wait
   elseif tonumber(noted) < waited then
     marks.note = voter.whole(waited)
   end
@@ -117,7 +117,7 @@ end
 
 -- Lowers `:told` from the value that a reset assumes to the longest ttl of the holders, once no leader can rely on it.
 function clearing.forget_assumed_ttl()
-  if tonumber(memory[':told']) ~= numbers.MAX_TTL or not voter.is_older_than(numbers.MAX_TTL) then
+  if tonumber(memory[':told']) ~= voter.MAX_TTL or not voter.is_older_than(voter.MAX_TTL) then
     return
   end
   local page = redis.pcall('HSCAN', voter.MEMORY, '0', 'MATCH', '=*', 'COUNT', clearing.MAX_FIELDS)
@@ -134,7 +134,7 @@ function clearing.forget_assumed_ttl()
   for field, text in pairs(memory) do
     note(string.sub(field, 1, 1) == '=' and text)
   end
-  fields.put(':told', voter.whole(math.min(longest, numbers.MAX_TTL)))
+  fields.put(':told', voter.whole(math.min(longest, voter.MAX_TTL)))
 end
 
 return clearing

@@ -1,18 +1,14 @@
 -- The script by which a voter handles the requests of one process: docs/protocol.md, section 3. It runs on every renewal of
 -- every election, so each call to Redis that it avoids counts (docs/benchmarks.md).
 -- `include(name, …)` runs another file with these arguments, and returns what that file returns (redis/scripts.rs).
--- KEYS: the memory; then, for each request, the old key (format_1.lua) and the lease key.
--- ARGV: the value of `:voters`, this voter's name, its epoch, and the caller's lists of voters, as `a,b,c` or `a,b,c>d,e,f`;
--- then, for each request, its kind, the election, the field of its group,
--- instance and version of the high-water mark, the caller's clocks ('' = none), and the kind's own arguments.
--- `=` as the instance of a mark or a grant stands for the instance of the last high-water mark before it.
+-- requests.lua describes KEYS and ARGV.
 -- Returns a string for one request, an array of strings for several. The fields of a string are separated by tabs.
 local voter, refusal = include('prelude')
 if not voter then
   return refusal
 end
 local MEMORY, memory, changed, removed, groups = voter.MEMORY, voter.memory, voter.changed, voter.removed, voter.groups
-local places, record_fields, marks_fields, ARGUMENTS = voter.places, voter.record_fields, voter.marks_fields, voter.ARGUMENTS
+local pass_request = voter.pass_request
 
 -- Nearly all requests have nothing unusual about the record or the lease key. The fast path answers these as the rules would, in
 -- a fraction of the time. It has a file for each kind of request, which returns the handler. In all of them:
@@ -22,41 +18,30 @@ local places, record_fields, marks_fields, ARGUMENTS = voter.places, voter.recor
 --   A handler may keep fields of the memory that no other handler changes. It is made anew after the rules have responded.
 local is_ours = not voter.is_lost and memory[':format'] == voter.STORED_FORMAT and memory[':voters'] == voter.OUR_VOTERS
   and memory[':voter'] == voter.OUR_VOTER and (not voter.PRIMARY or memory[':primary'])
-local handlers = {}
 
-local function answer_fast(number)
-  local at = places[number]
-  local kind = ARGV[at]
-  local handler = handlers[kind]
-  if not handler then
-    if not is_ours or kind == 'raise' then
-      return
-    end
-    handler = include('fast_path/' .. kind, voter)
-    handlers[kind] = handler
-  end
-  return handler(KEYS[2 * number], KEYS[2 * number + 1], record_fields[number], marks_fields[number],
-    unpack(ARGV, at + 2, at + 5 + ARGUMENTS[kind]))
+local function new_fast_handler(kind)
+  return is_ours and kind ~= 'raise' and include('fast_path/' .. kind, voter)
 end
 
 -- Handles the requests in order. An error in one request does not stop the others.
-local answer_by_rules
-local answers = {}
-for number = 1, #places do
-  local is_answered, response = pcall(answer_fast, number)
+local fast_handlers, rule_handlers, new_rule_handler = {}, nil, nil
+-- With room for the first.
+local answers = {false}
+for number = 1, voter.requests do
+  local is_answered, response = pcall(pass_request, number, fast_handlers, new_fast_handler)
   if not (is_answered and response) then
-    answer_by_rules, handlers = answer_by_rules or include('rules', voter), {}
-    is_answered, response = pcall(answer_by_rules, number)
+    fast_handlers, rule_handlers, new_rule_handler = {}, rule_handlers or {}, new_rule_handler or include('rules', voter)
+    is_answered, response = pcall(pass_request, number, rule_handlers, new_rule_handler)
   end
   answers[number] = is_answered and response or 'error\t' .. (type(response) == 'table' and response.err or tostring(response))
 end
 
-local fields, count = {}, 0
+local fields, count = voter.spare_list, 0
 for field, value in pairs(changed) do
   fields[count + 1], fields[count + 2], count = field, value, count + 2
 end
 if count > 0 then
-  redis.call('HSET', MEMORY, unpack(fields))
+  redis.call('HSET', MEMORY, unpack(fields, 1, count))
   -- If somebody has given the memory a ttl, the voter would lose its data.
   redis.call('PERSIST', MEMORY)
 end

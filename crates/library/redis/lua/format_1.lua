@@ -30,7 +30,7 @@ function format_1.read(request)
   end
   local counts = string.sub(run or '', -40) == voter.HISTORY and standing == 'member'
     and instance and holder and version and released
-  local old = {may_lack_ttl = true, released = released == '1', ttl = number(ttl, numbers.MAX_TTL + 1), who = who or '',
+  local old = {may_lack_ttl = true, released = released == '1', ttl = number(ttl, voter.MAX_TTL + 1), who = who or '',
     holder = string.match(holder or '', '^quorate:' .. string.rep('%x', 32) .. '$') or ''}
   old.lease_value = old.holder
   local before = old.released and not voter.is_lost and records.stored(request)
@@ -38,7 +38,7 @@ function format_1.read(request)
     -- A program of format 1 that was started by mistake has begun the old record, next to a holder that it cannot see.
     old = before
   end
-  old.version, old.term = number(version, numbers.LIMIT / 2), math.max(number(term, numbers.LIMIT), old.term or 0)
+  old.version, old.term = number(version, voter.LIMIT / 2), math.max(number(term, voter.LIMIT), old.term or 0)
   old.counts, old.is_kept, old.memory = counts, true, {[':instance'] = instance, [':run'] = run, [':voters'] = voters}
   return old
 end
@@ -54,7 +54,7 @@ function format_1.convert(request, old)
     end
     -- `before` may be the note that 8712a15 keeps of the old record.
     old.version, old.term = math.max(old.version, before.version, rest.version) + 1, math.max(old.term, before.term, rest.term)
-    old.ttl = ttl or numbers.MAX_TTL
+    old.ttl = ttl or voter.MAX_TTL
     records.store(request, old)
     binding.bind_voter_list()
   elseif old.term > rest.term or (ttl or 0) > rest.ttl then

@@ -33,7 +33,7 @@ local function with_mark(marks, sent, passed, is_waiting)
   local _, hosts = string.gsub(marks, ' ', ' ')
   if hosts >= MAX_HOSTS then
     local time, others = string.match(marks, '^ %x+,%d+,%d+,(%d+)%S*(.*)$')
-    if not time or math.abs(voter.time_us() - time) >= numbers.MAX_TTL * 1000 then
+    if not time or math.abs(voter.time_us() - time) >= voter.MAX_TTL * 1000 then
       marks = others or ''
     elseif is_waiting then
       marks = string.match(marks, '^(.*) ')

@@ -63,7 +63,7 @@ end
 function operations.observe(request, record, key, proposal, options)
   -- What is left of the key's ttl in ms (-1: it has none). The holder's may have more than its ttl if the clock stepped back.
   local left = key == 'free' and -2 or redis.call('PTTL', request.lease_key)
-  local limit = record.ttl > 0 and record.ttl or numbers.MAX_TTL
+  local limit = record.ttl > 0 and record.ttl or voter.MAX_TTL
   if key == 'holder' and (left < 0 or left > limit) then
     redis.call('PEXPIRE', request.lease_key, voter.whole(limit))
     left = limit
@@ -74,7 +74,7 @@ function operations.observe(request, record, key, proposal, options)
     eviction_policy = voter.TRUST == 'none' and string.match(redis.call('INFO', 'memory'), '\nmaxmemory_policy:([^\r]*)') or ''
   else
     local asks_marks, asks_if_unused, watched = string.match(options, '^(m?)(u?)(%S*)')
-    local was_old = voter.is_older_than(numbers.MAX_TTL)
+    local was_old = voter.is_older_than(voter.MAX_TTL)
     if (memory[':idle'] or '') ~= '' then
       fields.remove(':idle', '')
     end
@@ -145,9 +145,9 @@ function operations.grant(request, record, key, ballot, ttl, reason, term, insta
   else
     -- An adopted voter leaves out its floor, so that new voters show the leader's term. The next grant exceeds it all the same.
     record.term = is_adopt and math.max(term, record.is_kept and record.term or records.rest_of(request).term)
-      or math.max(math.min(term, math.floor(voter.time_us() / 1000) + numbers.MAX_AHEAD), record.term + 1,
+      or math.max(math.min(term, math.floor(voter.time_us() / 1000) + voter.MAX_AHEAD), record.term + 1,
         (memory[':floor'] or -1) + 1)
-    if record.term >= numbers.LIMIT then
+    if record.term >= voter.LIMIT then
       error('quorate: the next term is not a whole number below 2^53', 0)
     end
     binding.bind_voter_list()

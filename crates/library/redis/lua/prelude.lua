@@ -7,8 +7,12 @@ local FORMAT = TRUST == 'none' and '2' or '2-' .. TRUST
 -- Whether the caller uses the keys of a sharded server (redis/sharding.rs), which the format then says.
 local IS_SHARDED = string.find(KEYS[3], '}:(', 1, true)
 local STORED_FORMAT = IS_SHARDED and FORMAT .. '-sharded' or FORMAT
--- How many arguments of its own each kind has.
-local ARGUMENTS = {observe = 2, grant = 8, confirm = 3, release = 2, join = 7, raise = 2}
+local MAX_TTL = 600000
+
+-- O in ms (docs/protocol.md, section 4): for how long others watch a record with this ttl. That is 1 % and 2 ms more.
+local function observer_wait(ttl)
+  return (ttl * 101 + 200) / 100
+end
 
 -- Not a primary: write nothing.
 local REPLICATION, HISTORY
@@ -33,51 +37,26 @@ else
 end
 
 local wanted = {':format', ':voters', ':voter', ':run', ':instance', ':highest', ':waited', ':told'}
-local places, record_fields, marks_fields = {}, {}, {}
-local number, count, at, only_renews = 0, #wanted, 5, true
--- Each `=` is replaced in place, so that no other file has to know it.
--- luacheck: globals ARGV
-local instance
-while ARGV[at] do
-  local kind, election = ARGV[at], ARGV[at + 1]
-  if ARGV[at + 3] == '=' then
-    ARGV[at + 3] = instance
-  end
-  instance = ARGV[at + 3]
-  if kind == 'grant' and ARGV[at + 10] == '=' then
-    ARGV[at + 10] = instance
-  end
-  local record_field, marks_field = '=' .. election, kind ~= 'observe' and '~' .. election
-  number, count = number + 1, count + 1
-  places[number], record_fields[number], marks_fields[number], wanted[count] = at, record_field, marks_field, record_field
-  -- Only what the fast path needs: the rules fetch the other fields.
-  if kind == 'confirm' or kind == 'release' then
-    count = count + 1
-    wanted[count] = marks_field
-  end
-  if kind ~= 'confirm' then
-    count, only_renews = count + 1, false
-    wanted[count] = ARGV[at + 2]
-  end
-  at = at + 6 + ARGUMENTS[kind]
-end
+local requests, only_renews, pass_request = include('requests', wanted)
 if not only_renews then
+  local count = #wanted
   wanted[count + 1], wanted[count + 2], wanted[count + 3] = ':floor', ':removals', ':idle'
 end
 
 -- The current fields of the memory. A field is false if absent, and nil if not read yet.
 local read = redis.call('HMGET', MEMORY, unpack(wanted))
+-- With the first record as a ninth field, the table has room for 16 and need not grow for one request.
 local memory = {[':format'] = read[1], [':voters'] = read[2], [':voter'] = read[3], [':run'] = read[4],
-  [':instance'] = read[5], [':highest'] = read[6], [':waited'] = read[7], [':told'] = read[8]}
-for index = 9, #wanted do
+  [':instance'] = read[5], [':highest'] = read[6], [':waited'] = read[7], [':told'] = read[8], [wanted[9]] = read[9]}
+for index = 10, #wanted do
   memory[wanted[index]] = read[index]
 end
-if read[1] ~= STORED_FORMAT and not IS_SHARDED and string.find(read[1] or '', '%-sharded$') then
+if memory[':format'] ~= STORED_FORMAT and not IS_SHARDED and string.find(memory[':format'] or '', '%-sharded$') then
   return nil, {err = 'CROSSSLOT the memory has the keys of a sharded server'}
 end
--- O of the longest ttl. Once so much time has been counted, the other fields about the memory's age decide nothing.
-local OLD = 606002
-if not only_renews and (tonumber(read[7]) or 0) < OLD then
+-- Once so much time has been counted, the other fields about the memory's age decide nothing.
+local OLD = observer_wait(MAX_TTL)
+if not only_renews and (tonumber(memory[':waited']) or 0) < OLD then
   memory[':age'], memory[':marks'], memory[':unused'], memory[':lost'] =
     unpack(redis.call('HMGET', MEMORY, ':age', ':marks', ':unused', ':lost'))
 end
@@ -112,7 +91,7 @@ end
 local function is_older_than(ttl)
   local age = math.max(memory[':waited'], tonumber(memory[':age']) or 0) + (tonumber(memory[':unused']) or 0)
   return memory[':floor'] and (age >= OLD
-    or age * 100 >= math.min(math.max(ttl, tonumber(memory[':lost'] or memory[':told']) or 0), 2 * ttl) * 101 + 200)
+    or age >= observer_wait(math.min(math.max(ttl, tonumber(memory[':lost'] or memory[':told']) or 0), 2 * ttl)))
 end
 
 -- Whether a request leaves no mark on the memory: it is old, or the caller has not seen it, or its host has one.
@@ -137,13 +116,17 @@ end
 return {
   MEMORY = MEMORY, OUR_VOTERS = OUR_VOTERS, OUR_VOTER = OUR_VOTER, OUR_LISTS = OUR_LISTS, EPOCH = EPOCH, PRIMARY = PRIMARY,
   TRUST = TRUST, FORMAT = FORMAT, STORED_FORMAT = STORED_FORMAT, IS_SHARDED = IS_SHARDED,
-  REPLICATION = REPLICATION, HISTORY = HISTORY, ARGUMENTS = ARGUMENTS, OLD = OLD,
+  REPLICATION = REPLICATION, HISTORY = HISTORY, OLD = OLD, MAX_TTL = MAX_TTL,
+  -- Lua's numbers are exact below LIMIT. A suggested term may be MAX_AHEAD ms ahead of the server's clock.
+  LIMIT = 2 ^ 53, MAX_AHEAD = 500,
   -- Whether a held record without its lease key is released, which the rules do.
   NEEDS_KEY = TRUST == 'all',
-  -- By the number of a request: where it begins in ARGV, and the fields of its election.
-  places = places, record_fields = record_fields, marks_fields = marks_fields,
+  requests = requests, pass_request = pass_request,
   memory = memory, is_lost = is_lost,
   -- The fields that dispatch.lua writes and deletes at the end. `groups` has the group of each record that is to be removed.
   changed = {}, removed = {}, groups = {},
+  -- A list that is no longer needed. Overwriting it is faster than letting a new one grow.
+  spare_list = wanted,
   time_us = time_us, is_older_than = is_older_than, needs_no_mark = needs_no_mark, whole = whole, shown_memory = shown_memory,
+  observer_wait = observer_wait,
 }

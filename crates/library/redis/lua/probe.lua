@@ -3,6 +3,7 @@
 -- KEYS: the memory, old key, lease key. ARGV: the channel of the release notification. Answers three fields for
 -- each command that was refused: the command, 'ours' or 'beside', the error.
 local MEMORY, RECORD, LEASE, BESIDE = KEYS[1], KEYS[2], KEYS[3], KEYS[3] .. ':check'
+local CHANNEL = ARGV[1]
 -- The caller's mode, as in prelude.lua.
 local TRUST = 'none'
 local refused = {}
@@ -32,5 +33,5 @@ try(nil, 'beside', 'PERSIST', BESIDE)
 try(nil, 'beside', 'DEL', BESIDE)
 try(nil, 'beside', 'HDEL', BESIDE, '-')
 try(nil, 'beside', 'HSCAN', BESIDE, '0')
-try(nil, 'beside', 'PUBLISH', ARGV[1] .. ':check', '')
+try(nil, 'beside', 'PUBLISH', CHANNEL .. ':check', '')
 return refused

@@ -6,12 +6,13 @@
 -- The queue is a time and the tickets in their order, each after a blank. The time is when a waiter first saw the lease free
 -- although the first one had its turn; else 0.
 -- Answers how many are ahead of the caller (-1: it need not wait), and in how many ms to check on the first (0: as usual).
+local QUEUE, LEASE = KEYS[1], KEYS[2]
 local ACTION, TICKET, CHANNELS = ARGV[1], ' ' .. ARGV[2], ARGV[3]
 local WIDTH, MAX_WAITERS = #TICKET, 2000
 -- How long the first may leave a free lease untaken, and how long a queue lasts that nobody visits.
 local GRACE_MS, LASTS_MS = 100, 10000
 
-local since, tickets = string.match(redis.call('GET', KEYS[1]) or '', '^(%d+)(.*)$')
+local since, tickets = string.match(redis.call('GET', QUEUE) or '', '^(%d+)(.*)$')
 if not since or #tickets % WIDTH ~= 0 then
   since, tickets = 0, ''
 end
@@ -31,7 +32,7 @@ local function publish(ticket, suffix)
 end
 
 local function is_free()
-  return redis.call('PTTL', KEYS[2]) == -2
+  return redis.call('PTTL', LEASE) == -2
 end
 
 -- Gives the first its turn, or reminds it. The tickets of a process that has ended go at once.
@@ -93,8 +94,8 @@ if second() ~= former_second and second() ~= '' and second() ~= TICKET then
 end
 
 if tickets == '' then
-  redis.call('DEL', KEYS[1])
+  redis.call('DEL', QUEUE)
 else
-  redis.call('SET', KEYS[1], string.format('%.0f', since) .. tickets, 'PX', LASTS_MS)
+  redis.call('SET', QUEUE, string.format('%.0f', since) .. tickets, 'PX', LASTS_MS)
 end
 return {((string.find(tickets, TICKET, 1, true) or #tickets + 1) - 1) / WIDTH, check_in}

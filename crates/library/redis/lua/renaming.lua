@@ -19,7 +19,7 @@ local function activity()
     longest = math.max(longest, tonumber(string.match(text, '^%d+ 0 %d+ (%d+) ') or '0'))
   end
   return voter.whole(versions) .. ',' .. (memory[':removals'] or '0') .. ',' .. (memory[':waited'] or '0'),
-    math.min(longest, numbers.MAX_TTL)
+    math.min(longest, voter.MAX_TTL)
 end
 
 -- Whether the memory was unused for two periods in a row. The first needs no scan, and most wrong claims end in it.
@@ -27,7 +27,7 @@ local function has_been_idle(ttl)
   local since, stamp, held_ttl = string.match(memory[':idle'] or '', '^(%d+) (%S+) (%d+)$')
   if not since or tonumber(since) > tonumber(voter.time_us()) then
     fields.put(':idle', voter.time_us() .. ' - 0')
-  elseif (voter.time_us() - since) / 10 >= math.max(ttl, tonumber(held_ttl)) * 101 + 200 then
+  elseif (voter.time_us() - since) / 1000 >= voter.observer_wait(math.max(ttl, tonumber(held_ttl))) then
     local present, longest = activity()
     if present == stamp then
       return true
@@ -47,7 +47,7 @@ local function idle_period(ttl, addresses)
     return not is_old and ttl or nil
   elseif string.find(addresses, '\t' .. memory[':voter'] .. '=' .. memory[':address'] .. '\t', 1, true) then
     -- An established voter may serve locks that are taken only now and then.
-    return is_old and numbers.MAX_TTL or ttl
+    return is_old and voter.MAX_TTL or ttl
   end
 end
 

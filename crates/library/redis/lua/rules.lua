@@ -1,11 +1,11 @@
 -- The complete rules, for requests that the fast path does not handle. They are included only then, because creating their
--- closures takes longer than most requests do. Returns the function that answers a request by its number.
+-- closures takes longer than most requests do. Returns the function that makes the handler for a kind of request.
 local voter = ...
 local memory = voter.memory
 
-local numbers = include('numbers')
+local numbers = include('numbers', voter)
 local fields = include('fields', voter)
-local binding = include('binding', voter, numbers, fields)
+local binding = include('binding', voter, fields)
 local records = include('records', voter, fields)
 local marking = include('marks', voter, numbers, fields)
 local clearing = include('clearing', voter, numbers, fields, records, marking)
@@ -14,14 +14,17 @@ local renaming = include('renaming', voter, numbers, fields, binding, clearing, 
 local format_1 = include('format_1', voter, numbers, fields, binding, records)
 local operations = include('operations', voter, numbers, fields, binding, records, marking, clearing)
 
-return function(number)
-  local at = voter.places[number]
-  local kind = ARGV[at]
-  local request = {election = ARGV[at + 1], group = ARGV[at + 2], old_key = KEYS[2 * number],
-    lease_key = KEYS[2 * number + 1], seen_instance = ARGV[at + 3], sent = ARGV[at + 5], is_lost = voter.is_lost}
-  fields.fetch('~' .. request.election, request.group, ':floor')
-  if kind == 'observe' and ARGV[at + 6] ~= '' and (memory[':voter'] or voter.OUR_VOTER) ~= voter.OUR_VOTER
-    and renaming.takes_name(ARGV[at + 6], ARGV[at + 7]) then
+local function answer(kind, old_key, lease_key, record_field, marks_field, group, seen_instance, seen_version, sent, ...)
+  local request = {election = string.sub(record_field, 2), group = group, old_key = old_key, lease_key = lease_key,
+    seen_instance = seen_instance, sent = sent, is_lost = voter.is_lost}
+  local proposal, options
+  if kind == 'observe' then
+    proposal, options = ...
+  end
+  local is_read_only = proposal == ''
+  fields.fetch(marks_field or '~' .. request.election, group, ':floor')
+  if kind == 'observe' and not is_read_only and (memory[':voter'] or voter.OUR_VOTER) ~= voter.OUR_VOTER
+    and renaming.takes_name(proposal, options) then
     request.is_lost = false
   end
   local differs = binding.mismatch(request, sharding.format_of_memory(), voter.FORMAT, memory[':voters'], memory[':voter'])
@@ -33,7 +36,7 @@ return function(number)
     return differs
   end
   if request.seen_instance ~= '' then
-    request.seen_version = numbers.parse(ARGV[at + 4], 'the version')
+    request.seen_version = numbers.parse(seen_version, 'the version')
   end
   -- A read-only poll may have shown the version of an old record.
   if request.seen_instance == memory[':instance']
@@ -41,7 +44,6 @@ return function(number)
     -- The version has gone back: an earlier state was restored.
     request.is_lost = true
   end
-  local is_read_only = kind == 'observe' and ARGV[at + 6] == ''
   if memory[':voters'] and memory[':voters'] ~= voter.OUR_VOTERS and not is_read_only then
     -- It is earlier than the caller's: the voter moves on.
     fields.put(':voters', voter.OUR_VOTERS)
@@ -51,7 +53,7 @@ return function(number)
     if kind ~= 'observe' or is_read_only then
       return 'amnesia'
     end
-    binding.begin_memory(ARGV[at + 6])
+    binding.begin_memory(proposal)
     request.is_lost = false
   end
   if not is_read_only and string.sub(voter.OUR_VOTERS, 1, 2) ~= '1 ' then
@@ -76,5 +78,11 @@ return function(number)
     records.remove_released(request)
     record = records.effective_record(request)
   end
-  return operations[kind](request, record, key, unpack(ARGV, at + 6, at + 5 + voter.ARGUMENTS[kind]))
+  return operations[kind](request, record, key, ...)
+end
+
+return function(kind)
+  return function(...)
+    return answer(kind, ...)
+  end
 end

@@ -3,12 +3,11 @@ local voter = ...
 local memory, changed, removed = voter.memory, voter.changed, voter.removed
 local call, find, match = redis.call, string.find, string.match
 
--- As in numbers.lua, which would take too long to include.
-local LIMIT, MAX_AHEAD = 9007199254740992, 500
+local LIMIT = voter.LIMIT
 local instance = memory[':instance']
 local floor = tonumber(memory[':floor'])
 local highest = tonumber(memory[':highest']) or 0
-local latest_term = math.floor(voter.time_us() / 1000) + MAX_AHEAD
+local latest_term = math.floor(voter.time_us() / 1000) + voter.MAX_AHEAD
 local mark_end = ',' .. voter.time_us() .. ',0 -'
 -- The grants of one command mostly have the same ttl, term and version, so each is checked only when it differs.
 local valid_ttl, valid_term, valid_version, suggested_term, expected_version

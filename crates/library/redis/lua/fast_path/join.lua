@@ -5,7 +5,7 @@ local memory = voter.memory
 
 return function(old_key, lease_key, field, _, group, seen_instance, seen_version, _, instance, floor, add, waited, ttl)
   if instance ~= memory[':instance'] or floor ~= '' or waited == memory[':waited']
-    or not string.find(add .. ' ' .. ttl, '^%d+ [1-9]%d%d%d+$') or ttl + 0 > 600000 then
+    or not string.find(add .. ' ' .. ttl, '^%d+ [1-9]%d%d%d+$') or ttl + 0 > voter.MAX_TTL then
     return
   end
   local text, lease = memory[field], redis.call('GET', lease_key)

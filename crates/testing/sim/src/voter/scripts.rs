@@ -12,7 +12,8 @@ use super::resp::{Bytes, Outcome, Reply, number};
 use super::server::Server;
 
 /// In dispatch.lua, and what makes it skip the fast path.
-const WITHOUT_FAST_PATH: (&str, &str) = ("pcall(answer_fast, number)", "false");
+const WITHOUT_FAST_PATH: (&str, &str) =
+    ("pcall(pass_request, number, fast_handlers, new_fast_handler)", "false");
 
 pub(crate) struct Scripts {
     lua: Lua,
