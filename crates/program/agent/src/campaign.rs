@@ -13,14 +13,14 @@ use std::time::Duration;
 
 use anyhow::Context;
 use futures_util::future::OptionFuture;
-use quorate_config::{Advertise, Config, Loaded, Log, PodInfo};
+use quorate_api::from_config::settings;
+use quorate_config::{Config, Loaded, Log};
 use quorate_proto::LeasePolicy;
-use quorate_redis::{Voter, VoterLists};
+use quorate_redis::Voter;
 use quorate_runtime::admission::Admission;
 use quorate_runtime::steering::WorkPolicy;
 use quorate_runtime::{
-    CandidateInfo, Directory, ElectionError, ElectionSet, ElectionSettings, JoinedElection, Margins, Mode,
-    Node, Preference,
+    Directory, ElectionError, ElectionSet, ElectionSettings, JoinedElection, Mode, Node, Preference,
 };
 use quorate_supervisor::gate::Gate;
 use quorate_supervisor::guardian::Stops;
@@ -29,7 +29,7 @@ use tokio::runtime::{self, Handle};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use super::http_thread::{DEFAULT_PORT, HttpServer, Port, RunningHttpServer, TakenPort};
+use super::http_thread::{HttpServer, Port, RunningHttpServer, TakenPort};
 use super::name_file::NameFile;
 #[cfg(not(feature = "kubernetes"))]
 use super::no_cluster::Cluster;
@@ -316,39 +316,6 @@ fn election_failure(
     ended.context("the election's task failed").and_then(|ended| Ok(ended?)).err()
 }
 
-/// The settings of an election, from the configuration and the address of the HTTP server.
-#[must_use]
-pub fn settings(config: &Config, bound: SocketAddr) -> ElectionSettings {
-    let timing = config.timing;
-    ElectionSettings {
-        candidate_info: CandidateInfo {
-            election: config.election.clone(),
-            identity: config.identity.clone(),
-            cluster: config.cluster.clone(),
-            namespace: config.pod.as_ref().map(|pod| pod.namespace.clone()),
-            owner: config.pod.as_ref().filter(|_| !config.shared_election).map(PodInfo::owner),
-            node: config.pod.as_ref().and_then(|pod| pod.node.clone()),
-            address: Some(advertised(&config.advertise, bound.port(), config.http.is_listen_given)),
-            voters: VoterLists::from_settings(&config.voters),
-            ttl: timing.core.ttl,
-            margins: Margins { stop_grace: timing.stop_grace, fence_margin: timing.fence_margin },
-        },
-        timing: timing.core,
-        on_epoch_reset: config.on_epoch_reset,
-        drain_timeout: timing.drain_timeout,
-        policy: LeasePolicy::Election,
-    }
-}
-
-/// The address to advertise. If no port is configured it has the one in use: another agent may have the default.
-fn advertised(advertise: &Advertise, port: u16, is_listen_given: bool) -> String {
-    let address = advertise.address(port);
-    match address.strip_suffix(&format!(":{DEFAULT_PORT}")) {
-        Some(host) if !is_listen_given => format!("{host}:{port}"),
-        _ => address,
-    }
-}
-
 /// The first signal asks for a clean end. The second ends the process at once, with 128 + its number.
 pub(crate) fn end_on_signals(shutdown: CancellationToken, stops: Stops, log: Log) -> anyhow::Result<()> {
     let mut stops = stops.listen().context("cannot listen for signals")?;
@@ -369,18 +336,4 @@ pub(crate) fn end_on_signals(shutdown: CancellationToken, stops: Stops, log: Log
         std::process::exit(128 + second as i32);
     });
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_agent_that_took_another_port_advertises_that_one() {
-        let given = |address: &str| Advertise::Given(address.to_owned());
-        assert_eq!(advertised(&given("10.1.2.3:9797"), 40_000, false), "10.1.2.3:40000");
-        assert_eq!(advertised(&given("10.1.2.3:9797"), 8080, true), "10.1.2.3:9797", "behind a port mapping");
-        assert_eq!(advertised(&given("orders.example"), 40_000, false), "orders.example");
-        assert_eq!(advertised(&Advertise::Host("vm".to_owned()), 40_000, false), "vm:40000");
-    }
 }

@@ -9,7 +9,6 @@ mod choice;
 mod leases;
 mod resign;
 mod root;
-mod server;
 mod summary;
 mod switchover;
 mod verify;
@@ -18,18 +17,18 @@ mod work_readiness;
 
 use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
+use std::os::unix::net::UnixListener;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use quorate_config::Readiness;
+pub(crate) use quorate_http::server::CONNECTIONS_LIMIT;
 use quorate_runtime::Directory;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use leases::LeaseRoutes;
 use resign::Refusals;
-pub(crate) use server::CONNECTIONS_LIMIT;
-pub use server::{serve, serve_router};
 
 /// The most watchers at a time; each keeps a connection open.
 const WATCHERS_LIMIT: usize = 128;
@@ -133,6 +132,26 @@ pub fn bind(address: SocketAddr) -> Result<(TcpListener, SocketAddr), BindError>
 fn lacks_family(error: &io::Error) -> bool {
     error.kind() == io::ErrorKind::AddrNotAvailable
         || error.raw_os_error() == Some(nix::errno::Errno::EAFNOSUPPORT as i32)
+}
+
+/// Serves the endpoints until their `closing` is cancelled, and then for at most a second more.
+///
+/// # Errors
+///
+/// If this runtime cannot use the listener or a timer.
+pub async fn serve(
+    listener: TcpListener,
+    socket: Option<UnixListener>,
+    endpoints: Endpoints,
+) -> io::Result<()> {
+    let closing = endpoints.closing.clone();
+    let notices = watch::notices(endpoints.directory.clone())?;
+    let limit = endpoints.leases.as_ref().map_or(CONNECTIONS_LIMIT, |leases| leases.max_connections);
+    let router = answers::router(endpoints);
+    tokio::select! {
+        served = quorate_http::server::serve(listener, socket, router, limit, closing.clone()) => served,
+        Some(broken) = closing.run_until_cancelled(notices) => broken,
+    }
 }
 
 #[cfg(test)]

@@ -6,7 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
+use quorate_api::from_config::DEFAULT_PORT;
 use quorate_config::Config;
+use quorate_http::agent_discovery::{self, PortChoice};
 use quorate_runtime::admission::Admission;
 use quorate_runtime::metrics::Metrics;
 use quorate_runtime::{CandidateInfo, Directory, Mode};
@@ -14,13 +16,10 @@ use tokio::runtime;
 use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 
-use crate::agent_discovery::{self, PortChoice};
 use crate::http::{self, Endpoints, LeaseRoutes};
 
 /// How long to wait for the end of HTTP. Its own limit is shorter, unless a token file is on a file system that hangs.
 const HTTP_TIMEOUT: Duration = Duration::from_secs(2);
-/// The port of `http.listen`, if none is configured.
-pub(crate) const DEFAULT_PORT: u16 = 9797;
 
 /// What to do if no port is configured and another process has the default one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -13,7 +13,6 @@ mod mirror;
 mod object;
 mod pace;
 mod pod;
-mod proxy;
 mod publishers;
 mod retry_after;
 mod server;
@@ -35,7 +34,6 @@ use quorate_config::{Config, PodInfo};
 use quorate_runtime::{Alarm, Directory, ElectionHandle, MetricsSink};
 use quorate_supervisor::gate::{COMMAND_QUEUE_CAPACITY, Gate, GateKind, thread, threaded};
 use server::ApiClient;
-pub use server::api_server_config;
 
 /// How long closing waits for the API server: this part of the ttl, and at most [`MAX_CLOSE_TIME`]. That is ten times
 /// what a healthy API server takes, and little compared to a ttl.

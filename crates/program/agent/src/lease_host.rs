@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use anyhow::Context;
+use quorate_api::from_config::settings;
 use quorate_config::Config;
 use quorate_host::{clock, memory};
 use quorate_leases::{LeaseContext, LeaseLimits};
@@ -18,7 +19,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::runtime;
 use tokio_util::sync::CancellationToken;
 
-use crate::campaign::{end_on_signals, settings};
+use crate::campaign::end_on_signals;
 use crate::http::{CONNECTIONS_LIMIT, LeaseRoutes};
 use crate::http_thread::{HttpServer, Port, TakenPort};
 use crate::{Exit, socket};

@@ -4,7 +4,6 @@
 //! [`campaign()`] puts these parts together, for `quorate run` ([`sidecar`]) and `quorate exec` ([`exec`]) alike.
 //! [`serve_leases`] does that for `quorate agent`.
 
-pub mod agent_discovery;
 mod campaign;
 mod election_adapter;
 pub mod exec;
@@ -28,13 +27,11 @@ mod status_file_handle;
 pub mod telemetry;
 
 pub use campaign::{
-    AgentContext, AgentExtension, CampaignOptions, CompanionTask, GateMaker, begin, campaign, settings,
+    AgentContext, AgentExtension, CampaignOptions, CompanionTask, GateMaker, begin, campaign,
 };
 pub use exit::{Exit, StartError};
-pub use http::{BindError, Endpoints, bind, serve_router};
+pub use http::{BindError, Endpoints, bind};
 pub use http_thread::TakenPort;
-#[cfg(feature = "kubernetes")]
-pub use kubernetes::api_server_config;
 pub use lease_host::serve_leases;
 pub use process_split::{Supervision, stop_signals};
 pub use quorate_leases::LeaseLimits;

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use anyhow::anyhow;
 use kube::Client;
 
 /// A review makes a few requests in a row, and asks a registry, all within the webhook's timeout.
@@ -23,7 +22,7 @@ pub(crate) struct ApiError {
 
 impl ApiServer {
     pub(crate) async fn connect() -> anyhow::Result<Self> {
-        let config = quorate_agent::api_server_config().await.map_err(|message| anyhow!(message))?;
+        let config = quorate_http::api_server::config().await?;
         Ok(Self { client: Client::try_from(config)? })
     }
 }

@@ -91,7 +91,9 @@ impl Injector {
             closing.cancel();
             Ok(())
         };
-        let serving = quorate_agent::serve_router(listener, router, closing.clone(), |tcp| tls.accept(tcp));
+        let serving = quorate_http::server::serve_with_handshake(listener, router, closing.clone(), |tcp| {
+            tls.accept(tcp)
+        });
         tokio::try_join!(serving, close_after_stop).context("cannot accept connections")?;
         Ok(())
     }

@@ -8,7 +8,6 @@ mod children;
 mod election;
 pub mod fence;
 mod helper;
-pub mod http_client;
 mod probes;
 pub mod runner;
 mod signal_forwarding;

@@ -15,7 +15,7 @@ use super::refusal::ChangeError;
 /// Runs until it is dropped; returns only if it cannot go on.
 pub(super) async fn run(config: &Config, voters: Vec<ScopedVoter>) -> ChangeError {
     // Only a holder's address is shown to anybody.
-    let mut settings = quorate_agent::settings(config, SocketAddr::from((Ipv4Addr::LOCALHOST, 0)));
+    let mut settings = quorate_api::from_config::settings(config, SocketAddr::from((Ipv4Addr::LOCALHOST, 0)));
     if let Some(ScopedVoter { scope, .. }) = voters.first() {
         scope.election().clone_into(&mut settings.candidate_info.election);
         settings.candidate_info.voters = Arc::clone(scope.lists());

@@ -7,8 +7,8 @@ use std::time::Duration;
 use axum::body::{Body, to_bytes};
 use hyper::header::{AUTHORIZATION, HOST, HeaderValue};
 use hyper::{Method, Request, StatusCode};
+use quorate_http::client;
 use quorate_runtime::printable;
-use quorate_supervisor::gate::http_client;
 use tokio::net::TcpStream;
 use url::form_urlencoded;
 
@@ -126,7 +126,7 @@ impl Agent {
         if let Some(token) = &self.token {
             request = request.header(AUTHORIZATION, token);
         }
-        let response = http_client::send(stream, request).await?;
+        let response = client::send(stream, request).await?;
         let code = response.status();
         let term = response.headers().get("quorate-term").and_then(|term| term.to_str().ok()?.parse().ok());
         let body = to_bytes(Body::new(response.into_body()), BODY_LIMIT).await?;

@@ -3,9 +3,9 @@
 use std::io;
 use std::path::PathBuf;
 
-use quorate_agent::agent_discovery::SOCKET_TABLE;
 use quorate_config::ConfigError;
 use quorate_host::files::FileError;
+use quorate_http::agent_discovery::SOCKET_TABLE;
 
 const TOKEN_REMEDY: &str = "give the path of a file that holds the agent's token";
 

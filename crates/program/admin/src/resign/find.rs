@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::iter;
 
 use futures_util::future::join_all;
-use quorate_agent::agent_discovery::{self, PortChoice};
+use quorate_http::agent_discovery::{self, PortChoice};
 use quorate_runtime::printable;
 
 use super::agent::Agent;

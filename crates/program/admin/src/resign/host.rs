@@ -8,7 +8,7 @@ use std::io;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use quorate_agent::agent_discovery::{self, PortChoice};
+use quorate_http::agent_discovery::{self, PortChoice};
 use quorate_runtime::printable;
 use serde::Serialize;
 

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use hyper::header::HeaderValue;
-use quorate_agent::agent_discovery::reachable;
 use quorate_config::{Environment, Flags, Http, LIST, OwnAgent, election_names, keys, load_own_agent};
 use quorate_host::files;
+use quorate_http::agent_discovery::reachable;
 
 use super::agent::Agent;
 use super::error::TargetError;

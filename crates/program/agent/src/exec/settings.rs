@@ -7,14 +7,13 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_config::{Config, Readiness, Watchdog};
+use quorate_http::agent_discovery::reachable;
 use quorate_runtime::steering::{InCluster, Revision, TrialTimeout, WorkPolicy};
 use quorate_supervisor::gate::health::Check;
 use quorate_supervisor::gate::lifecycle::Lifecycle;
 use quorate_supervisor::gate::runner::{Acquire, Backoffs, CommandPlan, OnExit, OnLost, Roles};
 use quorate_supervisor::guardian::{self, Isolation, Task};
 use quorate_supervisor::isolation::PidNamespace;
-
-use crate::agent_discovery::reachable;
 
 /// Work without a startup probe may take a while, too.
 const TRIAL_MARGIN: Duration = Duration::from_mins(2);

@@ -13,12 +13,12 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json, Router};
+use quorate_http::server::{Connection, Peer};
 use quorate_runtime::ElectionHandle;
 use serde_json::json;
 
 use super::Endpoints;
 use super::resign::{BROWSERS, PROXIES, allowed, log_refusal};
-use super::server::{Connection, Peer};
 
 /// What `quorate agent` adds to the endpoints.
 #[derive(Clone)]

@@ -17,6 +17,7 @@ use axum::response::{IntoResponse, Response};
 use futures_util::future::join_all;
 use quorate_host::clock;
 use quorate_host::files;
+use quorate_http::server::{Connection, Peer};
 use quorate_proto::{Moment, Term, whole_ms};
 use quorate_runtime::ElectionEntry;
 use subtle::ConstantTimeEq;
@@ -24,7 +25,6 @@ use subtle::ConstantTimeEq;
 use super::Endpoints;
 use super::answers::{TERM, number, text_response};
 use super::choice::ErrorResponse;
-use super::server::{Connection, Peer};
 
 /// How long this candidate does not campaign if the request does not say.
 const STAND_BACK: Duration = Duration::from_secs(30);

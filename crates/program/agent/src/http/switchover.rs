@@ -8,6 +8,7 @@ use axum::extract::{RawQuery, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use quorate_host::clock;
+use quorate_http::server::{Connection, Peer};
 use quorate_runtime::steering::{
     AwaitedWork, CandidateStatus, Succession, SwitchoverError, SwitchoverRequest, WorkOutcome, gap_before,
     unready_leader,
@@ -19,7 +20,6 @@ use super::Endpoints;
 use super::answers::text_response;
 use super::choice::ErrorResponse;
 use super::resign::refusal;
-use super::server::{Connection, Peer};
 
 /// How long a request waits for the next leader, and then for its work, before the response says what is missing.
 const HANDOVER_TIMEOUT: Duration = Duration::from_mins(1);

@@ -14,6 +14,7 @@ use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse, Response};
 use futures_util::stream::{self, BoxStream, StreamExt};
 use quorate_host::clock;
+use quorate_http::server::Connection;
 use quorate_runtime::{Alarm, Directory, ElectionEntry, ElectionEvent};
 use serde::Serialize;
 use tokio::sync::{OwnedSemaphorePermit, broadcast, mpsc};
@@ -22,7 +23,6 @@ use tokio_util::sync::CancellationToken;
 use super::Endpoints;
 use super::answers::text_response;
 use super::choice::ErrorResponse;
-use super::server::Connection;
 
 /// How many events may wait for the connection. Further ones wait at their elections, each of which keeps a few.
 const EVENT_QUEUE_CAPACITY: usize = 16;

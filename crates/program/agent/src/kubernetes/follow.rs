@@ -3,12 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate_http::api_server::REQUEST_LIMIT;
 use quorate_proto::Term;
 use quorate_runtime::{GateErrorKind, GateName, MetricEvent, MetricsSink};
 use tokio::sync::watch;
 
 use super::pace::Pace;
-use super::server::{REQUEST_LIMIT, RequestError};
+use super::server::RequestError;
 
 /// Requests that were sent before the wanted state changed have arrived by then, or never will.
 const LATE_LIMIT: Duration = REQUEST_LIMIT.saturating_mul(2);

@@ -6,14 +6,13 @@
 
 use std::cell::RefCell;
 use std::error::Error;
-use std::fmt::Write;
 use std::sync::Arc;
 use std::time::Duration;
 
+use kube::Client;
 use kube::client::ClientBuilder;
-use kube::config::KubeConfigOptions;
-use kube::{Client, Config};
 use quorate_host::clock;
+use quorate_http::api_server::{self, ConfigError, REQUEST_LIMIT};
 use quorate_proto::Moment;
 use quorate_runtime::{GateErrorKind, GateName, MetricEvent, MetricsSink, printable};
 use tokio::runtime::Handle;
@@ -21,17 +20,12 @@ use tokio::sync::Mutex;
 use tokio::task::{JoinHandle, spawn_blocking};
 use tower::util::MapResponseLayer;
 
-use super::proxy;
 use super::retry_after::{MAX_WAIT, RetryAfter};
 
-/// How long one request may take, connecting included: twice what Kubernetes promises for a healthy API server.
-pub(super) const REQUEST_LIMIT: Duration = Duration::from_secs(2);
 /// The pause after a response with status 429 that asks for none.
 const THROTTLED_PAUSE: Duration = Duration::from_secs(1);
 /// How long a client is used. After 50 s kube would read its files again, on the thread of all publishers.
 const CLIENT_AGE: Duration = Duration::from_secs(45);
-/// The variable that names a file with the address and the credentials, for a process outside of a pod.
-const KUBECONFIG: &str = "KUBECONFIG";
 
 #[derive(Debug)]
 pub(super) struct RequestError {
@@ -45,6 +39,17 @@ pub(super) struct RequestError {
 impl RequestError {
     pub(super) fn new(kind: GateErrorKind, text: impl Into<String>) -> Self {
         Self { kind, text: text.into(), wait: None }
+    }
+}
+
+impl From<ConfigError> for RequestError {
+    fn from(error: ConfigError) -> Self {
+        match error {
+            ConfigError::Unreadable { cause, remedy } => {
+                Self::new(GateErrorKind::Credentials, format!("{}: {remedy}", printable(&cause)))
+            }
+            ConfigError::Proxy(_) => Self::new(GateErrorKind::Unreachable, error.to_string()),
+        }
     }
 }
 
@@ -155,78 +160,15 @@ impl ApiClient {
     }
 }
 
-/// The address of the API server and the credentials for it: those of `KUBECONFIG`, or else those of the pod.
-///
-/// # Errors
-///
-/// They cannot be read, or requests would have to go through a proxy. The message has the remedy.
-pub async fn api_server_config() -> Result<Config, String> {
-    read_config().await.map_err(|error| error.text)
-}
-
-fn has_kubeconfig() -> bool {
-    std::env::var_os(KUBECONFIG).is_some_and(|path| !path.is_empty())
-}
-
-fn unreadable(error: &dyn Error) -> RequestError {
-    let remedy = if has_kubeconfig() {
-        "check the file that KUBECONFIG names, and HTTPS_PROXY"
-    } else {
-        "is the ServiceAccount's token mounted?"
-    };
-    RequestError::new(GateErrorKind::Credentials, format!("{}: {remedy}", error_chain(error)))
-}
-
-async fn read_config() -> Result<Config, RequestError> {
-    let mut config = if has_kubeconfig() {
-        Config::from_kubeconfig(&KubeConfigOptions::default()).await.map_err(|error| unreadable(&error))?
-    } else {
-        Config::incluster().map_err(|error| unreadable(&error))?
-    };
-    check_proxy(&mut config, |name| std::env::var(name).ok())?;
-    config.connect_timeout = Some(REQUEST_LIMIT);
-    config.write_timeout = Some(REQUEST_LIMIT);
-    // kube would retry for minutes, even if that is pointless.
-    config.default_retry = false;
-    Ok(config)
-}
-
 async fn connect(retry_after: RetryAfter) -> Connected {
-    let config = read_config().await?;
+    let config = api_server::config().await?;
     let reads_token = config.auth_info.token_file.is_some();
-    let builder = ClientBuilder::try_from(config).map_err(|error| unreadable(&error))?;
+    let builder = ClientBuilder::try_from(config).map_err(|error| api_server::unreadable(&error))?;
     let noting = MapResponseLayer::new(move |response| {
         retry_after.record(&response);
         response
     });
     Ok((builder.with_layer(&noting).build(), reads_token))
-}
-
-/// Ignores a proxy of the environment if `NO_PROXY` covers the API server.
-///
-/// # Errors
-///
-/// Requests would have to go through a proxy. Its URL is not repeated, because it may have a password.
-fn check_proxy(config: &mut Config, read: impl Fn(&str) -> Option<String>) -> Result<(), RequestError> {
-    let Some(proxy) = &config.proxy_url else { return Ok(()) };
-    let variable =
-        |names: [&str; 2]| names.iter().find_map(|name| read(name).filter(|value| !value.is_empty()));
-    let is_of_environment = variable(["HTTPS_PROXY", "https_proxy"])
-        .is_some_and(|url| url.parse().is_ok_and(|url: hyper::Uri| url == *proxy));
-    let host = config.cluster_url.host().unwrap_or_default();
-    let port = config.cluster_url.port_u16().unwrap_or(443);
-    let no_proxy = variable(["NO_PROXY", "no_proxy"]).unwrap_or_default();
-    if is_of_environment && proxy::is_direct(host, port, &no_proxy) {
-        config.proxy_url = None;
-        return Ok(());
-    }
-    let remedy = if is_of_environment {
-        format!("HTTPS_PROXY is set: add {host} to NO_PROXY")
-    } else {
-        "the kubeconfig has a proxy-url: remove it".to_owned()
-    };
-    let text = format!("this program cannot ask an API server through a proxy, and {remedy}");
-    Err(RequestError::new(GateErrorKind::Unreachable, text))
 }
 
 /// `retry_after`: what is left of the pause that a header asked for.
@@ -280,39 +222,5 @@ fn is_not_http(error: &kube::Error) -> bool {
 
 /// An error with its causes, on one line.
 fn error_chain(error: &dyn Error) -> String {
-    let mut text = error.to_string();
-    let mut next = error.source();
-    while let Some(cause) = next {
-        let cause_text = cause.to_string();
-        if !text.contains(&cause_text) {
-            // Writing to a string does not fail.
-            let _ = write!(text, ": {cause_text}");
-        }
-        next = cause.source();
-    }
-    printable(&text)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_proxy_of_the_environment_is_ignored_if_no_proxy_covers_the_server_and_named_otherwise() {
-        let refusal = |variable: &str, no_proxy: &str| {
-            let mut config = Config::new(hyper::Uri::from_static("https://api.example.com:6443"));
-            config.proxy_url = Some(hyper::Uri::from_static("http://proxy.example.com:3128"));
-            let variables = [("HTTPS_PROXY", "http://proxy.example.com:3128"), (variable, no_proxy)];
-            let read = |name: &str| {
-                variables.iter().find(|(it, _)| *it == name).map(|(_, value)| (*value).to_owned())
-            };
-            let text = check_proxy(&mut config, read).err().map(|error| error.text);
-            assert_eq!(config.proxy_url.is_none(), text.is_none());
-            text.unwrap_or_default()
-        };
-        for variable in ["NO_PROXY", "no_proxy"] {
-            assert_eq!(refusal(variable, "localhost,.example.com"), "");
-            assert!(refusal(variable, "example.org").contains("add api.example.com to NO_PROXY"));
-        }
-    }
+    printable(&api_server::error_chain(error))
 }

@@ -23,7 +23,7 @@ use crate::time::{NEVER, draw_ms};
 #[must_use]
 pub fn node(process: &Process) -> (Node, Arc<[Voter]>, ElectionSettings) {
     let config = config(process);
-    let settings = quorate_agent::settings(&config, ([127, 0, 0, 1], 0).into());
+    let settings = quorate_api::from_config::settings(&config, ([127, 0, 0, 1], 0).into());
     let voters: Arc<[_]> = config.voters.into_iter().map(Voter::new).collect();
     let lists = Arc::clone(&settings.candidate_info.voters);
     (Node::new(&voters, lists, &config.key_prefix, Admission::default()), voters, settings)

@@ -13,7 +13,6 @@ use serde::{Deserialize, Serialize};
 use tokio::net::TcpStream;
 
 use crate::gate::helper::Helpers;
-use crate::gate::http_client;
 
 /// How the work is checked.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -170,7 +169,7 @@ impl Check {
 
 impl HealthTarget {
     pub(in crate::gate) fn fill_in(&mut self, placeholder: &str, value: &str) {
-        self.path = http_client::fill_in(&self.path, placeholder, value);
+        self.path = super::http::fill_in(&self.path, placeholder, value);
     }
 
     async fn connect(&self) -> io::Result<TcpStream> {
@@ -179,7 +178,9 @@ impl HealthTarget {
 
     async fn get(&self) -> io::Result<StatusCode> {
         let stream = self.connect().await?;
-        Ok(http_client::send(stream, Request::get(&self.path).header(HOST, &self.authority)).await?.status())
+        Ok(quorate_http::client::send(stream, Request::get(&self.path).header(HOST, &self.authority))
+            .await?
+            .status())
     }
 }
 

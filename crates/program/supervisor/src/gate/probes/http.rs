@@ -12,6 +12,7 @@ use hyper::header::{
     USER_AGENT,
 };
 use hyper::{Request, Response};
+use quorate_http::client;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{ClientConfig, DigitallySignedStruct, SignatureScheme};
@@ -22,7 +23,6 @@ use url::{Position, Url};
 
 use super::http2;
 use super::manifest::{HttpGet, Protocol, Scheme};
-use crate::gate::http_client;
 
 /// Servers tell probes from other requests by the part before the slash.
 pub(super) const PROBE_AGENT: &str = "kube-probe/quorate";
@@ -70,6 +70,13 @@ pub(super) async fn hook(request: &HttpGet, host: &str) -> io::Result<Response<R
 /// Host and port, with brackets around an IPv6 address.
 pub(super) fn authority(host: &str, port: u16) -> String {
     if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
+}
+
+/// Replaces a placeholder in a path and its query by a value, which is percent-encoded.
+pub(super) fn fill_in(path: &str, placeholder: &str, value: &str) -> String {
+    let encoded: String = url::form_urlencoded::byte_serialize(value.as_bytes()).collect();
+    // A plus stands for a space only in a query.
+    path.replace(placeholder, &encoded.replace('+', "%20"))
 }
 
 fn url(request: &HttpGet, host: &str) -> io::Result<Url> {
@@ -134,7 +141,7 @@ async fn send(url: &Url, headers: &HeaderMap, use_http2: UseHttp2) -> io::Result
         return Ok(if use_http2 == UseHttp2::AlsoWithoutTls {
             http2::get(stream, url, headers).await?.map(ResponseBody::Http2)
         } else {
-            http_client::send(stream, request).await?.map(ResponseBody::Http1)
+            client::send(stream, request).await?.map(ResponseBody::Http1)
         });
     }
     let offered: &[&[u8]] = if use_http2 == UseHttp2::Never { &[] } else { &[http2::ALPN, b"http/1.1"] };
@@ -142,7 +149,7 @@ async fn send(url: &Url, headers: &HeaderMap, use_http2: UseHttp2) -> io::Result
     Ok(if stream.get_ref().1.alpn_protocol() == Some(http2::ALPN) {
         http2::get(stream, url, headers).await?.map(ResponseBody::Http2)
     } else {
-        http_client::send(stream, request).await?.map(ResponseBody::Http1)
+        client::send(stream, request).await?.map(ResponseBody::Http1)
     })
 }
 

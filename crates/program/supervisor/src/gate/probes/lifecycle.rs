@@ -81,7 +81,7 @@ impl Lifecycle {
         let hooks = [&mut self.post_start, &mut self.pre_stop].into_iter().flatten();
         for action in probes.map(|probe| &mut probe.action).chain(hooks.map(|hook| &mut hook.action)) {
             if let Action::HttpGet(request) = action {
-                request.path = crate::gate::http_client::fill_in(&request.path, placeholder, value);
+                request.path = super::http::fill_in(&request.path, placeholder, value);
             }
         }
     }

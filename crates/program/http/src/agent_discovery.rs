@@ -31,7 +31,8 @@ impl PortChoice {
 }
 
 /// Shows where this agent listens, until the value is dropped. If it fails, only the log has the address.
-pub(crate) fn show(address: SocketAddr, choice: PortChoice) -> Option<UnixDatagram> {
+#[must_use]
+pub fn show(address: SocketAddr, choice: PortChoice) -> Option<UnixDatagram> {
     let name = Name::from_abstract_name(format!("{}{address}", choice.prefix())).ok()?;
     UnixDatagram::bind_addr(&name).ok()
 }

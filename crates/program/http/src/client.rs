@@ -28,10 +28,3 @@ pub async fn send(
     tokio::spawn(connection);
     sender.send_request(request).await.map_err(io::Error::other)
 }
-
-/// Replaces a placeholder in a path and its query by a value, which is percent-encoded.
-pub(super) fn fill_in(path: &str, placeholder: &str, value: &str) -> String {
-    let encoded: String = url::form_urlencoded::byte_serialize(value.as_bytes()).collect();
-    // A plus stands for a space only in a query.
-    path.replace(placeholder, &encoded.replace('+', "%20"))
-}

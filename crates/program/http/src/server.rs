@@ -30,10 +30,8 @@ use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use super::{Endpoints, answers, watch};
-
 /// Half of the descriptors that a process usually has.
-pub(crate) const CONNECTIONS_LIMIT: usize = 512;
+pub const CONNECTIONS_LIMIT: usize = 512;
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a client may be idle, until the end of its next headers. A request that meets the close fails, so this is not a period
 /// at which people poll.
@@ -50,17 +48,21 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 type Answer = Result<axum::response::Response, Infallible>;
 type Answering = Pin<Box<dyn Future<Output = Answer> + Send>>;
 
-/// What the code that may close a connection needs to know.
-pub(super) struct Connection {
+/// What the code that may close a connection needs to know. Each request has it as an extension, in an [`Arc`].
+pub struct Connection {
     is_busy: AtomicBool,
-    pub(super) end: CancellationToken,
-    pub(super) peer: Peer,
+    /// Cancelling it closes the connection.
+    pub end: CancellationToken,
+    /// Where its client is.
+    pub peer: Peer,
 }
 
 /// Where a client is.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Peer {
+pub enum Peer {
+    /// At this address.
     Tcp(SocketAddr),
+    /// On the Unix socket.
     Socket,
 }
 
@@ -73,22 +75,21 @@ impl fmt::Display for Peer {
     }
 }
 
-/// Serves requests until `closing` is cancelled, and then for at most a second more.
+/// Serves requests until `closing` is cancelled, and then for at most a second more. Each listener has at most `limit`
+/// connections.
 ///
 /// # Errors
 ///
-/// If this runtime cannot use the listener or a timer.
+/// If this runtime cannot use a listener.
 pub async fn serve(
     listener: TcpListener,
     socket: Option<UnixListener>,
-    endpoints: Endpoints,
+    router: Router,
+    limit: usize,
+    closing: CancellationToken,
 ) -> io::Result<()> {
     let listener = tokio::net::TcpListener::from_std(listener)?;
     let socket = socket.map(tokio::net::UnixListener::from_std).transpose()?;
-    let closing = endpoints.closing.clone();
-    let notices = watch::notices(endpoints.directory.clone())?;
-    let limit = endpoints.leases.as_ref().map_or(CONNECTIONS_LIMIT, |leases| leases.max_connections);
-    let router = answers::router(endpoints);
     let [mut of_port, mut of_socket] =
         [(); 2].map(|()| Connections::new(limit, router.clone(), closing.clone()));
     let from_port = || async {
@@ -103,7 +104,6 @@ pub async fn serve(
         () = closing.cancelled() => {}
         () = of_port.accept(from_port) => {}
         () = of_socket.accept(from_socket) => {}
-        broken = notices => return broken,
     }
     // Requests that are still open are cut off with their tasks.
     let closed = async { tokio::join!(of_port.all_closed(), of_socket.all_closed()) };
@@ -111,12 +111,12 @@ pub async fn serve(
     Ok(())
 }
 
-/// Serves other endpoints than the agent's, within the same limits. Each connection begins with `handshake`, such as that of TLS.
+/// Like [`serve`], for a port alone. Each connection begins with `handshake`, such as that of TLS.
 ///
 /// # Errors
 ///
 /// If this runtime cannot use the listener.
-pub async fn serve_router<S, H>(
+pub async fn serve_with_handshake<S, H>(
     listener: TcpListener,
     router: Router,
     closing: CancellationToken,

@@ -1,0 +1,10 @@
+//! HTTP as the parts of the program share it: a small client, a server with limits, and the addresses of this host's agents
+//! and of the Kubernetes API server.
+//!
+//! This crate has no routes, and knows nothing about elections.
+
+pub mod agent_discovery;
+#[cfg(feature = "kubernetes")]
+pub mod api_server;
+pub mod client;
+pub mod server;
