@@ -24,7 +24,10 @@ fn dependencies(name: &str) -> BTreeSet<String> {
 fn the_supervisor_depends_on_neither_redis_nor_the_runtime() {
     let mut found = dependencies("quorate-supervisor");
     found.retain(|name| name.starts_with("quorate") || name == "redis");
-    assert_eq!(Vec::from_iter(found), ["quorate-host", "quorate-proto", "quorate-work-contract"]);
+    assert_eq!(
+        Vec::from_iter(found),
+        ["quorate-host", "quorate-http", "quorate-proto", "quorate-work-contract"]
+    );
 }
 
 /// `src/cli` parses flags, and calls it.
