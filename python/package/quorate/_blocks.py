@@ -28,7 +28,8 @@ _ENTERING = frozenset({"__enter__", "__aenter__"})
 _LEAVING = frozenset({"__exit__", "__aexit__"})
 #: The instructions that begin a `with` statement in some version of Python, and those from there to its `__enter__`.
 _WITH = frozenset({"SETUP_WITH", "BEFORE_WITH", "BEFORE_ASYNC_WITH", "LOAD_SPECIAL"})
-_CALLING = frozenset({"CALL", "GET_AWAITABLE", "LOAD_CONST", "SEND", "YIELD_FROM", "YIELD_VALUE", "RESUME"})
+_OPERANDS = frozenset({"LOAD_CONST", "LOAD_COMMON_CONSTANT", "PUSH_NULL"})
+_CALLING = _OPERANDS | {"CALL", "GET_AWAITABLE", "SEND", "YIELD_FROM", "YIELD_VALUE", "RESUME"}
 
 
 class Owner(NamedTuple):
