@@ -1,8 +1,8 @@
 """Makes a voter's URL of what a program has for Redis: a client or a pool of redis-py or valkey-py, a cache of Django.
 
 A client of Sentinel or of Redis Cluster is one voter. Only settings are read: nothing is connected, and no client is
-kept. The options go into the URL, whose parser uses or refuses them (crates/library/redis/src/url/query.rs). No message shows
-a value, because it may be a password.
+kept. The options go into the URL, whose parser uses or refuses them (crates/library/redis/src/url/query.rs). No
+message shows a value, because it may be a password.
 """
 
 from __future__ import annotations
