@@ -179,7 +179,8 @@ class Program(subprocess.Popen[str]):
 
     def __init__(self, code: str | Path, *arguments: str, **options: Any) -> None:
         program = [str(code)] if isinstance(code, Path) else ["-c", code]
-        command = [sys.executable, "-u", *program, *arguments]
+        # Since 3.12, Python itself warns of each fork in a process that has threads.
+        command = [sys.executable, "-u", "-W", "ignore:This process (pid=:DeprecationWarning", *program, *arguments]
         super().__init__(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, **options)
 
     def line(self) -> str:
