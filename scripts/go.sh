@@ -2,7 +2,7 @@
 # Builds, checks and measures the modules of go/.
 #
 # usage: scripts/go.sh compile              what `test` would have to compile first: minutes, the first time
-#        scripts/go.sh test [NAME [SKIP]]   formatting, go vet, and the tests with the race detector; needs target/debug/quorate
+#        scripts/go.sh test [NAME [SKIP]]   formatting, go vet, a build without `replace`, and the tests; needs target/debug/quorate
 #        scripts/go.sh bench                controllers with Quorate and with a Lease, as JSON lines; needs target/release/quorate
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -37,6 +37,10 @@ check() { # patterns of the tests to run, and of those to skip
     [ -z "$unformatted" ] || die "run gofmt -w on $unformatted"
     [ "$(go -C go list -m all)" = quorate.dev/go ] || die 'the client must have no dependencies'
     vet
+    if [ -z "$1" ]; then
+        scripts/test-go-modules.sh &
+        running+=($!)
+    fi
     for module in "${MODULES[@]}"; do
         go -C "$module" test -count=1 -vet=off -parallel "$PARALLEL" -run "$1" -skip "$2" ./... &
         running+=($!)
