@@ -41,6 +41,7 @@
 #   maturin     maturin                                                         (what building the wheel needs)
 #   python      mypy, ruff, pytest, and other people's packages                 (what the Python package needs)
 #   oldest      Python 3.9 with the tests' packages, if there is a micromamba   (what the Python package needs)
+#   newest      the same with the newest Python                                 (what the Python package needs)
 #   wrappers    single-beat, and Consul if there is a micromamba                (what the comparison needs)
 #   spin        the model checker Spin and a C compiler                         (what the model for Spin needs)
 set -euo pipefail
@@ -476,24 +477,27 @@ python() {
     have openssl || debian openssl
 }
 
+oldest() { other_python 3.9.23 python-39 scripts/python-39.txt; }
+
+newest() { other_python 3.15.1 python-newest scripts/python-tests.txt; }
+
 # Debian has one version of Python only. Without this one the tests say that they leave it out.
-oldest() {
-    local version=3.9.23 folder=$tools/python-39
-    if cmp --silent scripts/python-39.txt "$folder/packages/installed.txt" &&
-        [ "$("$folder/bin/python" --version)" = "Python $version" ]; then
+other_python() { # version, name of the folder, list of packages
+    local version=$1 folder=$tools/$2 list=$3
+    if cmp --silent "$list" "$folder/packages/installed.txt" && [ "$("$folder/bin/python" --version)" = "Python $version" ]; then
         return
     fi
     if have micromamba; then
-        cached python-39 "$version$(cat scripts/python-39.txt)" fetch_oldest "$version"
+        cached "$2" "$version$(cat "$list")" fetch_python "$version" "$list"
     else
-        printf 'tools: no micromamba, which would install Python 3.9: make test-python only checks the types for it\n' | not_tested
+        printf 'tools: no micromamba, which would install Python %s: make test-python runs no tests on it\n' "${version%.*}" | not_tested
     fi
 }
 
-fetch_oldest() { # version, folder
+fetch_python() { # version, list of packages, folder
     printf 'tools: fetching Python %s\n' "$1"
-    micromamba create --always-copy --quiet --yes --prefix "$2" --channel conda-forge "python=$1" pip
-    install_pinned "$2/bin/python" scripts/python-39.txt "what runs the package's tests there" "$2/packages"
+    micromamba create --always-copy --quiet --yes --prefix "$3" --channel conda-forge "python=$1" pip
+    install_pinned "$3/bin/python" "$2" "what runs the package's tests there" "$3/packages"
 }
 
 # Debian has no Consul. Without one the comparison says that it leaves out `consul lock`.
