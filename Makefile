@@ -155,9 +155,12 @@ python_with = PYTHONPATH=$(CURDIR)/$(PACKAGE):$(CURDIR)/.tools/$(1):$(CURDIR)/.t
 PYTHON = $(call python_with,python-tests,python-tests/python)
 # The oldest Python that the package is for, if there is one.
 OLDEST = $(call python_with,python-39/packages,python-39/bin/python)
+NEWEST = $(call python_with,python-newest/packages,python-newest/bin/python)
+# The package reads bytecode, which changes with each version of Python. The newest runs these tests of that, or all with OLDER=yes.
+BYTECODE_TESTS = test_asyncio.py or test_deadlocks.py or test_shared.py
 PYTEST = -m pytest --config-file python/pyproject.toml python/tests $(if $(TESTS),-k '$(TESTS)')
 NOT_FROM_SOURCE = --deselect 'tests/test_install.py::test_it_is_installed_from[its source]'
-# Not empty: `make test-python` neither installs the package from its source nor tries the oldest Python.
+# Not empty: `make test-python` neither installs the package from its source nor tries the oldest and the newest Python.
 QUICK ?=
 # A command that runs the tests.
 AROUND =
@@ -177,7 +180,7 @@ wheel: ## the Python package, for CPython 3.9 and later, not free-threaded: targ
 test-python: PROFILE = dev
 test-python: WHEELS = target/python
 test-python: ## the Python package: types, style, tests with real servers and packages (TESTS=part_of_a_name)
-	@scripts/tools.sh rust redis neighbours python oldest maturin
+	@scripts/tools.sh rust redis neighbours python oldest newest maturin
 	@$(MAKE) --no-print-directory wheel PROFILE='$(PROFILE)' WHEELS='$(WHEELS)'
 	cargo build --locked
 	@scripts/dependencies.sh put
@@ -190,6 +193,8 @@ test-python: ## the Python package: types, style, tests with real servers and pa
 	$(AROUND) scripts/bounded.sh $(TEST_LIMIT) env $(PYTHON) $(PYTEST) $(if $(QUICK),$(NOT_FROM_SOURCE))
 	@# The source makes the same wheel there.
 	[ -n '$(QUICK)' ] || [ ! -e .tools/python-39 ] || scripts/bounded.sh $(TEST_LIMIT) env $(OLDEST) $(PYTEST) $(NOT_FROM_SOURCE)
+	[ -n '$(QUICK)' ] || [ ! -e .tools/python-newest ] || scripts/bounded.sh $(TEST_LIMIT) env $(NEWEST) $(PYTEST) $(NOT_FROM_SOURCE) \
+	    $(if $(OLDER)$(TESTS),,-k '$(BYTECODE_TESTS)')
 
 .PHONY: test-python-busy
 test-python-busy: QUICK = yes
@@ -323,7 +328,7 @@ lint: ## formatting, clippy, both feature sets, documentation, scripts, words, a
 	RUSTDOCFLAGS='-D warnings' cargo doc $(EVERYTHING) --no-deps --quiet
 	cargo clippy --locked --lib --no-default-features -- -D warnings
 	shellcheck scripts/*.sh scripts/cluster/*.sh bench/*.sh proof/spin/*.sh charts/quorate/files/*.sh deploy/debian/* .ci/run
-	luacheck --quiet crates/library/redis/src
+	luacheck --quiet crates/library/redis/lua
 	.tools/actionlint/bin/actionlint
 	scripts/check-tree.sh
 	scripts/check-words.py
@@ -394,7 +399,7 @@ dist: ## everything that a release has: archive, Debian package, image, charts, 
 
 .PHONY: test-release
 test-release: PROFILE = dev
-test-release: ## the demo, `make install`, and the files of `make dist`
+test-release: ## the demo, `make install`, the files of `make dist`, and the packaged crates
 	@scripts/tools.sh rust static notices dpkg namespaces network maturin sbom servers helm images systemd
 	$(MAKE) --no-print-directory demo
 	rm -rf target/installed
@@ -402,6 +407,7 @@ test-release: ## the demo, `make install`, and the files of `make dist`
 	cd target/installed/usr && bin/quorate version && test -s share/man/man1/quorate-resign.1 -a -s share/bash-completion/completions/quorate
 	$(MAKE) --no-print-directory dist PROFILE='$(PROFILE)'
 	$(MAKE) --no-print-directory test-dist
+	scripts/test-crates.sh $(if $(filter release,$(PROFILE)),--verify)
 
 .PHONY: test-dist
 test-dist: ## install from target/dist into an empty root, and run a worker there (after `make dist`)
@@ -467,7 +473,7 @@ fmt: ## format the code
 .PHONY: tools
 tools: ## install what `make test-all` needs, and only what is missing
 	@scripts/tools.sh rust static notices nextest chart servers scripting neighbours resources network browser newer spin \
-	    maturin python oldest images systemd nodes golang dpkg sbom nodejs jdk
+	    maturin python oldest newest images systemd nodes golang dpkg sbom nodejs jdk
 	@printf 'all there\n'
 
 .PHONY: clean
