@@ -1,5 +1,6 @@
-# Makes a release of a pushed tag such as v0.3.0: the files of `make dist` for amd64 and arm64, and the image and the charts in the
-# repository's own registry. It is checked by actionlint (`make lint`) and has not run on GitHub yet.
+# Makes a release of a pushed tag such as v0.3.0: the files of `make dist` for amd64 and arm64, the image and the charts in the
+# repository's own registry, the crates, the wheels, and the tags of the Go modules. CONTRIBUTING.md lists what an owner sets up first.
+# It is checked by actionlint (`make lint`) and has not run on GitHub yet.
 name: release
 on:
   push:
@@ -8,6 +9,25 @@ permissions:
   contents: read
 
 jobs:
+  # An upload cannot be taken back, so nothing is published before `check` and `build` have passed.
+  check:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - name: The manifests name the version of the tag, and this repository
+        run: |
+          version=${GITHUB_REF_NAME#v}
+          expect() { grep --quiet --fixed-strings --line-regexp "$2" "$1" || { echo "$1 lacks the line: $2"; exit 1; }; }
+          expect Cargo.toml "version = \"$version\""
+          expect python/Cargo.toml "version = \"$version\""
+          expect go/operator/go.mod $'\t'"$(sed -n 's/^module //p' go/go.mod) v$version"
+          for chart in charts/*/Chart.yaml; do expect "$chart" "version: $version"; done
+          expect Cargo.toml "repository = \"$GITHUB_SERVER_URL/$GITHUB_REPOSITORY\""
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: scripts/tools.sh rust redis namespaces network
+      - run: scripts/test-crates.sh --verify
+
   build:
     strategy:
       matrix:
@@ -18,8 +38,6 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
-      - name: The tag names the version of Cargo.toml
-        run: grep --line-regexp "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
       # What is built is tried in namespaces of its own, which Ubuntu refuses to users.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: make dist
@@ -34,7 +52,7 @@ jobs:
           if-no-files-found: error
 
   publish:
-    needs: build
+    needs: [check, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
@@ -77,3 +95,53 @@ jobs:
           helm install leader oci://$image/charts/quorate --version $version \\
               --set image.repository=$image --set bundledVoters.enabled=true
           \`\`\`"
+
+  # Each registry has a job of its own, so that one that failed can be run again alone.
+  crates:
+    needs: publish
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    environment: release
+    steps:
+      - uses: actions/checkout@v4
+      - run: scripts/tools.sh rust
+      # `check` has built the packages, so no build script of a dependency runs with the token.
+      - name: Publish the crates that the registry does not have yet
+        env:
+          CARGO_REGISTRY_TOKEN: ${{ secrets.CARGO_REGISTRY_TOKEN }}
+        run: |
+          missing=()
+          crates=$(cargo metadata --locked --no-deps --format-version 1 | jq --raw-output '.packages[] | select(.publish != []) | .name')
+          test -n "$crates"
+          for crate in $crates; do
+              # Outside the workspace, whose own member cargo would find.
+              (cd "$RUNNER_TEMP" && cargo info --quiet "$crate@${GITHUB_REF_NAME#v}") || missing+=("--package=$crate")
+          done
+          [ ${#missing[@]} -eq 0 ] || cargo publish --locked --no-verify "${missing[@]}"
+
+  wheels:
+    needs: publish
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    environment: release
+    permissions:
+      id-token: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          path: built
+      - run: mkdir dist && mv built/*/*.whl dist/
+      - uses: pypa/gh-action-pypi-publish@release/v1
+        with:
+          skip-existing: true
+
+  # Go finds the version of a module in a tag that begins with its folder.
+  go:
+    needs: publish
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v4
+      - run: git push --atomic origin "HEAD:refs/tags/go/$GITHUB_REF_NAME" "HEAD:refs/tags/go/operator/$GITHUB_REF_NAME"
