@@ -13,7 +13,7 @@ if TRUST == 'none' then
   -- 6.2 takes one section a call.
   local replication = redis.pcall('INFO', 'replication')
   if type(replication) == 'table' then
-    return nil, {err = 'ERR INFO in a script: ' .. replication.err}
+    return nil, {err = 'NOINFO ' .. replication.err}
   elseif string.match(replication, '\nrole:(%a+)') ~= 'master' then
     return nil, {'replica'}
   end

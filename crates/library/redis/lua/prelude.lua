@@ -19,7 +19,7 @@ local REPLICATION, HISTORY
 if TRUST == 'none' then
   REPLICATION = redis.pcall('INFO', 'replication')
   if type(REPLICATION) == 'table' then
-    return nil, {err = 'ERR INFO in a script: ' .. REPLICATION.err}
+    return nil, {err = 'NOINFO ' .. REPLICATION.err}
   elseif not string.find(REPLICATION, '\nrole:master\r', 1, true) then
     return nil, 'replica'
   end

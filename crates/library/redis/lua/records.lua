@@ -13,7 +13,7 @@ function records.stored(request)
   end
   local version, released, term, ttl, holder, who = string.match(text, '^(%d+) ([01]) (%d+) (%d+) (%S+) ?(.*)$')
   if not version then
-    error('quorate: the field of this election in ' .. voter.MEMORY .. ' is damaged', 0)
+    error('DAMAGED quorate: the field of this election in ' .. voter.MEMORY .. ' is damaged', 0)
   end
   return {version = tonumber(version), released = released == '1', term = tonumber(term), ttl = tonumber(ttl),
     holder = holder == '-' and '' or holder, who = who}, is_kept

@@ -26,8 +26,20 @@ pub struct VoterError {
     remedy: Option<String>,
     /// The right that the user lacks, as in an ACL.
     lacks: Option<String>,
-    /// Whether the server does not know a command.
-    is_disabled: bool,
+    cause: Option<Cause>,
+    /// Whether the server refuses `INFO` to scripts, for whichever cause.
+    is_info_hidden: bool,
+}
+
+/// The causes on which a decision depends, and which the kind does not distinguish.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Cause {
+    /// The server does not know a command.
+    DisabledCommand,
+    /// The memory has the name of another voter of the same list.
+    OtherName,
+    /// A node of a cluster was expected, and a standalone server responds.
+    Standalone,
 }
 
 words! {
@@ -189,7 +201,23 @@ impl VoterError {
 
     /// With a detail that helps to find the cause. Text from a server must be made harmless first.
     pub(super) fn with(kind: VoterErrorKind, detail: impl Into<String>) -> Self {
-        Self { kind, detail: detail.into(), problem: None, remedy: None, lacks: None, is_disabled: false }
+        Self {
+            kind,
+            detail: detail.into(),
+            problem: None,
+            remedy: None,
+            lacks: None,
+            cause: None,
+            is_info_hidden: false,
+        }
+    }
+
+    pub(crate) fn with_cause(self, cause: Cause) -> Self {
+        Self { cause: Some(cause), ..self }
+    }
+
+    pub(crate) fn has_cause(&self, cause: Cause) -> bool {
+        self.cause == Some(cause)
     }
 
     /// With the problem of this case, in place of that of the kind.

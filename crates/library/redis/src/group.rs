@@ -22,7 +22,7 @@ use self::discovered::Discovered;
 pub use self::member::MemberInfo;
 pub(super) use self::member::own_id;
 use self::query::WitnessQuery;
-use super::error::{VoterError, VoterErrorKind};
+use super::error::{Cause, VoterError, VoterErrorKind};
 use super::kind::no_node;
 use super::settings::{Address, Credentials, Endpoint, Group, VoterSettings};
 use super::{Kind, Voter, lock};
@@ -217,7 +217,8 @@ impl Members {
         });
         let _ = tokio::time::timeout(GRACE.min(timeout / 5), rest).await;
         let is_standalone = |Answer { address, result, .. }: &Answer| {
-            self.is_configured(address) && result.as_ref().is_err_and(|error| *error == no_node())
+            self.is_configured(address)
+                && result.as_ref().is_err_and(|error| error.has_cause(Cause::Standalone))
         };
         if answers.iter().filter(|response| is_standalone(response)).count() >= self.configured.len() {
             return Err(no_node());

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use quorate_proto::{Primary, TrustServers};
 
-use super::error::{VoterError, VoterErrorKind};
+use super::error::{Cause, VoterError, VoterErrorKind};
 use super::group::{Members, own_id};
 use super::redis::VoterConnection;
 use super::settings::Address;
@@ -81,6 +81,7 @@ impl Naming {
 /// A node of a cluster was expected, and a standalone server responds.
 pub(super) fn no_node() -> VoterError {
     VoterError::new(VoterErrorKind::Cluster)
+        .with_cause(Cause::Standalone)
         .with_problem("it is not a node of a cluster")
         .with_remedy("write redis:// for this server alone")
 }
@@ -96,7 +97,9 @@ impl ConnectedVoter {
             return self.open(&self.settings.endpoint.address, Naming::default(), command_timeout).await;
         };
         let named = members.find(timeout).await.inspect_err(|error| {
-            if *error == no_node() && !matches!(self.settings.endpoint.address, Address::Group(_)) {
+            if error.has_cause(Cause::Standalone)
+                && !matches!(self.settings.endpoint.address, Address::Group(_))
+            {
                 self.is_cluster.store(false, Ordering::Relaxed);
             }
         })?;

@@ -255,6 +255,7 @@ fn poll_result(voter: &Voter, scope: &Scope, sent: Now, reply: Reply) -> PollRes
         },
         details,
         advice: failure.as_ref().map(VoterError::advice),
+        is_info_hidden: failure.as_ref().is_some_and(VoterError::is_info_hidden),
         error: failure.map(|failure| failure.to_string()),
         round_trip: (response != VoterResponse::Silent).then_some(round_trip),
         clock_offset_us,

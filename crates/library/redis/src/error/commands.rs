@@ -1,6 +1,6 @@
 //! Recognises commands that a server does not know, and proxies that do not pass them on.
 
-use super::{VoterError, VoterErrorKind};
+use super::{Cause, VoterError, VoterErrorKind};
 
 /// Replies of proxies that read the Redis protocol, such as Envoy and redis-cluster-proxy. No server gives them.
 const OF_PROXIES: [&str; 5] = [
@@ -24,7 +24,7 @@ impl VoterError {
                 "`quorate check` names it; remove its `rename-command` from the server's configuration";
             let error = Self::new(VoterErrorKind::Other).with_remedy(remedy);
             let error = error.with_problem("a command that the scripts call is disabled or renamed");
-            return Some(Self { is_disabled: true, ..error });
+            return Some(error.with_cause(Cause::DisabledCommand));
         }
         let (_, quoted) = reply.split_once("unknown command ")?;
         let command = quoted.split(['\'', '`']).nth(1)?;
@@ -46,7 +46,7 @@ impl VoterError {
             (format!("the command {command} is disabled or renamed"), format!("{enable}. {KEEP_FROM_OTHERS}"))
         };
         Self {
-            is_disabled: true,
+            cause: Some(Cause::DisabledCommand),
             ..Self::new(VoterErrorKind::Other).with_problem(&problem).with_remedy(&remedy)
         }
     }
@@ -64,6 +64,6 @@ impl VoterError {
     /// Whether the cause is a command that the server does not know.
     #[must_use]
     pub fn is_disabled_command(&self) -> bool {
-        self.is_disabled
+        self.has_cause(Cause::DisabledCommand)
     }
 }

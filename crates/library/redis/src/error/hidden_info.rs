@@ -2,9 +2,6 @@
 
 use super::{VoterError, VoterErrorKind};
 
-/// How the scripts begin their error when the server refuses `INFO`; the server's own words follow.
-pub(super) const REFUSED_INFO: &str = "INFO in a script: ";
-
 impl VoterError {
     /// The same error, caused by a server that refuses `INFO` to scripts.
     pub(crate) fn for_hidden_info(self) -> Self {
@@ -16,6 +13,12 @@ impl VoterError {
             "{allow}, or set `trustServers: data` (--trust-servers data, in a program trust_servers), with which two \
              may lead after a failover to a lagging replica or a restart with an old file; see docs/safety.md"
         );
-        Self { kind, remedy: Some(remedy), lacks: None, ..self }
+        Self { kind, remedy: Some(remedy), lacks: None, is_info_hidden: true, ..self }
+    }
+
+    /// Whether the server refuses `INFO` to scripts.
+    #[must_use]
+    pub fn is_info_hidden(&self) -> bool {
+        self.is_info_hidden
     }
 }

@@ -1,6 +1,5 @@
 //! Turns a server's error reply into a kind of error and a remedy.
 
-use super::hidden_info::REFUSED_INFO;
 use super::{VoterError, VoterErrorKind};
 
 /// How much of a server's message is kept, in characters.
@@ -9,12 +8,17 @@ const MESSAGE_LIMIT: usize = 160;
 impl VoterError {
     /// From an error reply: its first word, and the rest.
     pub(crate) fn from_server_error(code: &str, message: &str) -> Self {
-        let error = Self::from_reply(code, message);
-        if message.starts_with(REFUSED_INFO) { error.for_hidden_info() } else { error }
+        // These two codes come from Quorate's scripts, and are not shown.
+        match code {
+            "NOINFO" => Self::from_reply("ERR", &format!("INFO in a script: {message}")).for_hidden_info(),
+            "DAMAGED" => Self::with(VoterErrorKind::Other, sanitize(message))
+                .with_remedy("somebody edited the data by hand; `quorate reset` removes it"),
+            _ => Self::from_reply(code, message),
+        }
     }
 
     fn from_reply(code: &str, message: &str) -> Self {
-        // An error of Quorate's scripts has no code: its first word is "quorate:".
+        // The other errors of Quorate's scripts have no code: their first word is "quorate:".
         let whole = format!("{code} {message}");
         let detail = sanitize(&whole);
         if let Some(error) = Self::from_unknown_command(without_echo(&whole)) {
@@ -97,8 +101,6 @@ fn remedy_of_words(message: &str) -> Option<&'static str> {
         Some(
             "the server has no password for this user; remove auth for this voter, or set the password on the server",
         )
-    } else if message.contains("quorate: ") && message.contains("is damaged") {
-        Some("somebody edited the data by hand; `quorate reset` removes it")
     } else if message.contains("FUNCTION KILL") {
         Some(
             "it is a function: end it with FUNCTION KILL. If that answers UNKILLABLE, the function has written: wait for its end, \

@@ -25,7 +25,7 @@ pub(super) fn check(voter: &Examined, state: Condition, findings: &mut Findings<
             findings.failure(Topic::Configuration, what, why, TRUST_REMEDY);
             true
         }
-        (Condition::Silent, Some((_, Some(remedy)))) if remedy.contains("trustServers: data") => {
+        (Condition::Silent, Some((_, Some(remedy)))) if poll.is_info_hidden => {
             let why = "`trustServers: none` needs INFO to notice a restart or a failover";
             findings.note(Topic::Configuration, "scripts may not call INFO", why, remedy);
             false
