@@ -27,5 +27,9 @@ bill["dependencies"] = [one for one in bill["dependencies"] if one["ref"] not in
 for one in bill["dependencies"]:
     if "dependsOn" in one:
         one["dependsOn"] = [other for other in one["dependsOn"] if other not in left_out]
+# An empty repository in Cargo.toml is not an address.
+for one in [bill["metadata"]["component"], *bill["components"]]:
+    if references := [reference for reference in one.pop("externalReferences", []) if reference["url"]]:
+        one["externalReferences"] = references
 json.dump(bill, sys.stdout, indent=2, ensure_ascii=False)
 ' "$scratch/built" >"$1"
