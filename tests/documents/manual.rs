@@ -96,3 +96,28 @@ fn only_the_table_of_versions_names_commits() {
         }
     }
 }
+
+/// The other pages describe the present program. A measurement may say what it ran on, or what it compares with.
+#[test]
+fn only_the_page_on_upgrading_names_earlier_versions() {
+    let upgrading = page("upgrading.md");
+    let earlier: Vec<&str> =
+        upgrading.lines().filter_map(|line| line.strip_prefix("## From version ")).collect();
+    assert!(earlier.contains(&"0.1.0") && earlier.contains(&"0.2.0"), "{earlier:?}");
+    let mut named = Vec::new();
+    for (path, text) in pages().iter().filter(|(path, _)| is_in_manual(path) || *path == "README.md") {
+        if path.ends_with("upgrading.md") || path.ends_with("benchmarks.md") {
+            continue;
+        }
+        let numbers = text.split(|c: char| !c.is_ascii_digit() && c != '.');
+        let versions = numbers.filter(|number| earlier.contains(&number.trim_matches('.')));
+        let words: Vec<&str> =
+            text.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()).collect();
+        let is_hash = |word: &str| word.len() >= 7 && word.chars().all(|digit| digit.is_ascii_hexdigit());
+        let commits =
+            words.windows(2).filter(|pair| pair[0].eq_ignore_ascii_case("commit") && is_hash(pair[1]));
+        let commits = commits.map(|pair| pair[1]).filter(|_| !path.ends_with("verification.md"));
+        named.extend(versions.chain(commits).map(|found| format!("{}: {found}", path.display())));
+    }
+    assert!(named.is_empty(), "move these cases to docs/upgrading.md: {named:#?}");
+}
