@@ -74,15 +74,14 @@
 pub use quorate_api::Metrics;
 pub use quorate_api::{
     Assignment, Balance, Election, ElectionBuilder, Elections, ElectionsBuilder, Error, Event, EventKind,
-    Events, Leadership, Lock, LockBuilder, Locks, LocksBuilder, NotAcquired, Onlooker, Voters, VotersBuilder,
+    Events, Leadership, Lock, LockBuilder, Locks, LocksBuilder, NotAcquired, Observer, Voters, VotersBuilder,
 };
 pub use quorate_proto::{EndReason, ResetPolicy, Term, TrustServers};
 pub use quorate_runtime::{
-    ForeignKey, Leader, Pause, Phase, Role, Snapshot, StandingWord, Tenure, Transition, VoterChangeStage,
-    VoterChangeStatus, VoterStatus,
+    ForeignKey, Leader, Pause, Phase, Role, Snapshot, Tenure, Transition, VoterChangeStage,
+    VoterChangeStatus, VoterStanding, VoterStatus,
 };
 
-/// Reads what a candidate sees of its election: another name for [`Onlooker`].
-pub type Observer = Onlooker;
-/// Whether a voter may vote: another name for [`StandingWord`].
-pub type VoterStanding = StandingWord;
+// Released names, which stay. They are not type aliases, because `use StandingWord::Member` does not work through one.
+#[doc(hidden)]
+pub use self::{Observer as Onlooker, VoterStanding as StandingWord};

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use pyo3::exceptions::PyRuntimeError;
 use pyo3::prelude::*;
-use quorate::{Error, Leadership, NotAcquired, Onlooker};
+use quorate::{Error, Leadership, NotAcquired, Observer};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 use tokio_util::sync::DropGuard;
@@ -42,13 +42,13 @@ pub struct Election {
 pub struct Candidate {
     /// `None` once it ends.
     election: Arc<Mutex<Option<quorate::Election>>>,
-    onlooker: Onlooker,
+    observer: Observer,
     ending: Arc<DropGuard>,
 }
 
 impl Candidate {
     fn new(election: quorate::Election, service: &Service) -> Self {
-        let onlooker = election.onlooker();
+        let observer = election.observer();
         let ending = service.candidate_token();
         let election = Arc::new(Mutex::new(Some(election)));
         let last = Arc::clone(&election);
@@ -60,7 +60,7 @@ impl Candidate {
                 election.end().await;
             }
         });
-        Self { election, onlooker, ending: Arc::new(ending.drop_guard()) }
+        Self { election, observer, ending: Arc::new(ending.drop_guard()) }
     }
 
     /// Never returns if the program ends meanwhile: a daemon thread would print the error.
@@ -83,8 +83,8 @@ impl Candidate {
 
     /// The error if another thread campaigned with this candidate all the time.
     fn in_vain(&self, waited: Duration) -> Error {
-        let lock = self.onlooker.status().election;
-        match self.onlooker.leader() {
+        let lock = self.observer.status().election;
+        match self.observer.leader() {
             Some(leader) => Error::Locked { lock, holder: Some(Box::new(leader)) },
             None => Error::Undecided { lock, waited },
         }
@@ -159,17 +159,17 @@ impl Election {
 
     /// Who leads, as far as this candidate has seen.
     fn leader(&self, py: Python<'_>) -> PyResult<Option<Leader>> {
-        Ok(self.candidate(py)?.onlooker.leader().map(shown))
+        Ok(self.candidate(py)?.observer.leader().map(shown))
     }
 
     /// Everything that this candidate knows, as JSON.
     fn status(&self, py: Python<'_>) -> PyResult<String> {
-        json(serde_json::to_string(&self.candidate(py)?.onlooker.status()))
+        json(serde_json::to_string(&self.candidate(py)?.observer.status()))
     }
 
     /// The present state, then every change.
     fn events(&self, py: Python<'_>) -> PyResult<Events> {
-        Ok(Events::new(self.candidate(py)?.onlooker.events()))
+        Ok(Events::new(self.candidate(py)?.observer.events()))
     }
 }
 

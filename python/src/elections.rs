@@ -121,13 +121,13 @@ impl Elections {
 
     /// Who leads one of the elections, or `None`.
     fn leader(&self, py: Python<'_>, election: String) -> PyResult<Pending> {
-        let leader = self.request(py, move |set| set.onlooker(&election)?.leader())?;
+        let leader = self.request(py, move |set| set.observer(&election)?.leader())?;
         Pending::begin(leader, |py, leader| leader.flatten().map(shown).into_py_any(py))
     }
 
     /// The status of one of the elections as JSON, which may be `null`.
     fn status(&self, py: Python<'_>, election: String) -> PyResult<Pending> {
-        let status = self.request(py, move |set| Some(set.onlooker(&election)?.status()))?;
+        let status = self.request(py, move |set| Some(set.observer(&election)?.status()))?;
         Pending::begin(status, |py, status| json(serde_json::to_string(&status))?.into_py_any(py))
     }
 

@@ -66,6 +66,19 @@ fn identifiers(tokens: TokenStream) -> BTreeSet<String> {
     tokens.into_iter().flat_map(of_one).collect()
 }
 
+/// The compiler makes most of this test.
+#[test]
+#[deny(warnings)]
+fn the_released_names_are_the_same_types_and_cause_no_warning() {
+    use quorate::StandingWord::Member;
+    use quorate::VoterStanding::Joining;
+    use quorate::{Election, Elections, Observer, Onlooker};
+
+    let _: [fn(&Election) -> Onlooker; 2] = [Election::onlooker, Election::observer];
+    let _: fn(&Elections, &str) -> Option<Observer> = Elections::onlooker;
+    assert_ne!(Member, Joining);
+}
+
 #[test]
 fn the_library_has_no_public_module() {
     for item in parse("src/lib.rs").items {
@@ -158,6 +171,8 @@ fn follow(tree: &UseTree, path: &mut Vec<String>, found: &mut BTreeMap<String, B
             found.entry(path[0].clone()).or_default().insert(name.ident.to_string());
         }
         UseTree::Group(group) => group.items.iter().for_each(|tree| follow(tree, &mut path.clone(), found)),
+        // A second name of an item that is exported anyway; `surface` pins it.
+        UseTree::Rename(_) if *path == ["self"] => {}
         _ => panic!("a kind of `pub use` at the crate's root that this test does not follow"),
     }
 }
@@ -176,7 +191,13 @@ fn surface() -> String {
             items.extend(all.iter().filter_map(|item| implementation(item, &name)));
         }
     }
+    items.extend(parse("src/lib.rs").items.into_iter().filter(is_made_at_root));
     prettyplease::unparse(&File { items, ..parse_quote!() })
+}
+
+/// Second names, and all else that the root does not merely export from another crate.
+fn is_made_at_root(item: &Item) -> bool {
+    !matches!(item, Item::Use(ItemUse { tree: UseTree::Path(path), .. }) if path.ident != "self")
 }
 
 /// The type as others see it.

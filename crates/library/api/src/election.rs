@@ -18,7 +18,7 @@ use super::builder::ElectionBuilder;
 use super::error::{Error, NotAcquired};
 use super::leadership::Leadership;
 use super::leadership_slot::{LeadershipSlot, SlotState};
-use super::onlooker::Onlooker;
+use super::observer::Observer;
 use super::overload::name_overload;
 
 /// How long a lock is waited for before the log says that voters are missing.
@@ -212,8 +212,14 @@ impl Election {
 
     /// Reads what this candidate sees, also while it campaigns.
     #[must_use]
-    pub fn onlooker(&self) -> Onlooker {
-        Onlooker::new(self.handle(), self.inner.control.progress())
+    pub fn observer(&self) -> Observer {
+        Observer::new(self.handle(), self.inner.control.progress())
+    }
+
+    /// An older name of [`observer`](Self::observer).
+    #[must_use]
+    pub fn onlooker(&self) -> Observer {
+        self.observer()
     }
 
     /// Who leads, as far as this candidate has seen.

@@ -21,7 +21,7 @@ use super::election::Election;
 use super::error::Error;
 use super::events::Events;
 use super::leadership::Leadership;
-use super::onlooker::Onlooker;
+use super::observer::Observer;
 use super::voters::Voters;
 
 /// What a set is called in metrics, as in the agent.
@@ -111,8 +111,14 @@ impl Elections {
     /// Reads what this program sees of one of its elections: who leads, a pause, the history. `None` if it takes no part
     /// in that election, or has not begun to yet.
     #[must_use]
-    pub fn onlooker(&self, election: &str) -> Option<Onlooker> {
-        self.directory.find(election).map(|entry| Onlooker::new(entry.handle.clone(), entry.progress.clone()))
+    pub fn observer(&self, election: &str) -> Option<Observer> {
+        self.directory.find(election).map(|entry| Observer::new(entry.handle.clone(), entry.progress.clone()))
+    }
+
+    /// An older name of [`observer`](Self::observer).
+    #[must_use]
+    pub fn onlooker(&self, election: &str) -> Option<Observer> {
+        self.observer(election)
     }
 
     /// The events of all its elections, also of those that are added later, until the set has ended. Those of an

@@ -11,6 +11,8 @@ mod elections;
 mod error;
 mod events;
 #[cfg(feature = "config")]
+pub mod from_config;
+#[cfg(feature = "config")]
 mod from_env;
 pub mod hosting;
 mod lead;
@@ -19,7 +21,7 @@ mod leadership_slot;
 mod lock;
 #[cfg(feature = "metrics")]
 mod metrics;
-mod onlooker;
+mod observer;
 mod overload;
 mod voters;
 
@@ -32,5 +34,5 @@ pub use self::leadership::Leadership;
 pub use self::lock::{Lock, LockBuilder, Locks, LocksBuilder};
 #[cfg(feature = "metrics")]
 pub use self::metrics::Metrics;
-pub use self::onlooker::Onlooker;
+pub use self::observer::Observer;
 pub use self::voters::{Voters, VotersBuilder};

@@ -65,7 +65,7 @@ pub use randomness::SystemRandomness;
 pub use resigner::Resigner;
 pub use set_status::SetStatus;
 pub use shared_node::shared_node;
-pub use status::{ForeignKey, InertReason, Phase, Role, Snapshot, StandingWord, VoterStatus};
+pub use status::{ForeignKey, InertReason, Phase, Role, Snapshot, VoterStanding, VoterStatus};
 pub use steering::{Pause, Preference, Tenure};
 pub use verify::{Verification, Verifier};
 pub use voter_change::{VoterChangeStage, VoterChangeStatus, voter_change};

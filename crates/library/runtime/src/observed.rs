@@ -11,7 +11,7 @@ use quorate_redis::VoterLists;
 
 use super::events::{ElectionEventKind, Leader, Transition, rfc3339};
 use super::handle::{OperatorState, WorkRecord};
-use super::status::{ForeignKey, InertReason, Phase, StandingWord, VoterStatus};
+use super::status::{ForeignKey, InertReason, Phase, VoterStanding, VoterStatus};
 use super::waiting::Wait;
 use crate::Claim;
 
@@ -352,8 +352,8 @@ impl Voter {
             name: name.to_owned(),
             reachable: self.counts(),
             standing: self.shown.map(|seen| match seen.standing {
-                Standing::Member => StandingWord::Member,
-                Standing::Joining => StandingWord::Joining,
+                Standing::Member => VoterStanding::Member,
+                Standing::Joining => VoterStanding::Joining,
             }),
             holds_us,
             holds_leader: holds_us || other.is_some_and(|ballot| self.holds(ballot)),

@@ -39,10 +39,11 @@ pub enum Phase {
     Paused,
 }
 
-/// Whether a voter may vote.
+/// Whether a voter may vote. `quorate::StandingWord` is an older name of this type.
+#[doc(alias = "StandingWord")]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub enum StandingWord {
+pub enum VoterStanding {
     /// It has its data and may vote.
     Member,
     /// It lost its data and may not vote yet.
@@ -117,7 +118,7 @@ pub struct VoterStatus {
     /// It responded to the last poll that ended, and is not the same server as another voter.
     pub reachable: bool,
     /// Whether it may vote; null if it has never responded.
-    pub standing: Option<StandingWord>,
+    pub standing: Option<VoterStanding>,
     /// This candidate leads, and this voter counts towards its validity.
     pub holds_us: bool,
     /// It holds the lease of the known leader, which may be this candidate.

@@ -10,8 +10,8 @@ use super::families::Families;
 use super::work::WorkSeries;
 use crate::{
     AttemptResult, CandidateInfo, ENDS, ElectionHandle, ElectionReason, ForeignKey, GateErrorKind, GateName,
-    InertReason, MetricEvent, MetricsSink, OperationKind, Pause, StandingWord, VoterChangeStage,
-    VoterErrorKind, WorkEnd, end_word, reset_word, shared_node, voter_change,
+    InertReason, MetricEvent, MetricsSink, OperationKind, Pause, VoterChangeStage, VoterErrorKind,
+    VoterStanding, WorkEnd, end_word, reset_word, shared_node, voter_change,
 };
 
 const RESETS: [ResetKind; 3] = [ResetKind::First, ResetKind::Forgotten, ResetKind::Unreadable];
@@ -164,7 +164,7 @@ impl Series {
         }
         for (series, voter) in self.voters.iter().zip(&shown) {
             series.up.set(bool_value(voter.reachable));
-            series.joining.set(bool_value(voter.standing == Some(StandingWord::Joining)));
+            series.joining.set(bool_value(voter.standing == Some(VoterStanding::Joining)));
             series.foreign_key.set(bool_value(voter.foreign_key.is_some_and(ForeignKey::is_endless)));
             series.clock_offset.set(voter.clock_offset_ms.unwrap_or(0.0) / 1e3);
         }

@@ -18,11 +18,11 @@ fn a_campaign_that_ends_at_its_limit_says_who_leads_and_the_next_one_shows_it_me
             "{refused}"
         );
 
-        let onlooker = second.onlooker();
+        let observer = second.observer();
         let campaign = task::spawn(async move { second.campaign_within(TTL).await.unwrap().term() });
         sleep(SECOND).await;
-        assert_eq!(onlooker.leader().unwrap().identity.as_deref(), Some("first"));
-        assert_eq!(onlooker.status().identity, "second");
+        assert_eq!(observer.leader().unwrap().identity.as_deref(), Some("first"));
+        assert_eq!(observer.status().identity, "second");
         leadership.resign().await;
         assert!(campaign.await.unwrap() > term);
     });

@@ -17,7 +17,7 @@ async fn next_of(kind: EventKind, events: &mut Events) -> Event {
 fn a_slow_reader_gets_the_present_state_and_the_number_of_events_it_missed() {
     run_program(async |process| {
         let mut election = election(&process, "first");
-        let mut events = election.onlooker().events();
+        let mut events = election.observer().events();
         events.next().await.unwrap();
         for _ in 0..9 {
             election.campaign().await.unwrap().resign().await;

@@ -10,24 +10,28 @@ use tokio::sync::watch;
 use super::events::Events;
 
 /// Reads what a candidate sees of its election. It keeps neither the candidate nor a leadership alive.
+///
+/// Get one from [`Election::observer`](crate::Election::observer) or [`Elections::observer`](crate::Elections::observer).
+/// `quorate::Onlooker` is an older name of this type.
+#[doc(alias = "Onlooker")]
 #[derive(Clone)]
-pub struct Onlooker {
+pub struct Observer {
     handle: driver::ElectionHandle,
     progress: watch::Receiver<ElectionProgress>,
 }
 
-impl Onlooker {
+impl Observer {
     pub(super) fn new(handle: driver::ElectionHandle, progress: watch::Receiver<ElectionProgress>) -> Self {
         Self { handle, progress }
     }
 
-    /// As [`Election::leader`](crate::Election::leader).
+    /// Who leads, as far as the candidate has seen.
     #[must_use]
     pub fn leader(&self) -> Option<Leader> {
         self.handle.leader(clock::now().at)
     }
 
-    /// As [`Election::status`](crate::Election::status).
+    /// Everything that the candidate knows, for people and for JSON.
     #[must_use]
     pub fn status(&self) -> Snapshot {
         self.handle.snapshot(clock::now())
@@ -39,8 +43,8 @@ impl Onlooker {
     }
 }
 
-impl fmt::Debug for Onlooker {
+impl fmt::Debug for Observer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Onlooker").field("leader", &self.leader()).finish()
+        f.debug_struct("Observer").field("leader", &self.leader()).finish()
     }
 }
