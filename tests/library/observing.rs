@@ -139,3 +139,19 @@ fn events_begin_with_the_present_state_and_end_with_the_candidate() {
         assert_eq!(events.next().await, None);
     });
 }
+
+#[test]
+fn events_are_a_stream_and_keep_their_own_method_next() {
+    use futures_util::StreamExt;
+
+    let servers = Servers::experienced(3, TTL);
+    block_on(async {
+        let mut election = candidate("first").start(&connect(&servers)).unwrap();
+        let mut events = election.observer().events();
+        assert_eq!(soon(events.next()).await.unwrap().kind, EventKind::LeaderChanged);
+        let kinds = tokio::spawn(events.map(|event| event.kind).collect::<Vec<_>>());
+        elected(&mut election).await.resign().await;
+        soon(election.end()).await;
+        assert!(soon(kinds).await.unwrap().contains(&EventKind::Elected));
+    });
+}

@@ -2,8 +2,10 @@
 
 use std::fmt;
 use std::future::ready;
+use std::pin::Pin;
+use std::task::{Context, Poll};
 
-use futures_util::stream::{self, BoxStream, StreamExt};
+use futures_util::stream::{self, BoxStream, Stream, StreamExt};
 use quorate_host::clock;
 use quorate_proto::Term;
 use quorate_runtime::{
@@ -14,6 +16,8 @@ use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{broadcast, watch};
 
 /// The events of an election or a set, as the agent has them on `/watch`.
+///
+/// Read them with [`next`](Self::next), or as a [`Stream`].
 ///
 /// For each election the first event is its present state. An election keeps 16 events for a reader, and never waits
 /// for one. A reader that falls further behind gets the present state instead, with the number of events that it has
@@ -95,6 +99,14 @@ impl Events {
     /// loses nothing.
     pub async fn next(&mut self) -> Option<Event> {
         self.stream.next().await
+    }
+}
+
+impl Stream for Events {
+    type Item = Event;
+
+    fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Event>> {
+        self.stream.poll_next_unpin(context)
     }
 }
 
