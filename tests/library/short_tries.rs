@@ -197,3 +197,10 @@ fn processes_of_one_host_share_a_clock_id_unless_their_clocks_differ_or_are_unkn
     let without_proc = id_under("unshare", &hide);
     assert!(without_proc != own && without_proc != id_under("unshare", &hide));
 }
+
+#[test]
+fn an_explained_refusal_is_passed_on_as_its_error() {
+    let servers = Servers::experienced(3, TTL);
+    let pass_on = || -> Result<(), Error> { Ok(try_once(&servers, "", TTL)?) };
+    assert_eq!(pass_on().unwrap_err(), try_once(&servers, "", TTL).unwrap_err().error);
+}

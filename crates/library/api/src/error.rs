@@ -156,6 +156,9 @@ pub enum Error {
 }
 
 /// An [`Error`], and when to try again.
+///
+/// Methods such as [`take_explained`](crate::LockBuilder::take_explained) return it. In a function that returns an
+/// [`Error`], `?` passes on its [`error`](Self::error).
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct NotAcquired {
@@ -187,6 +190,12 @@ impl std::error::Error for NotAcquired {}
 impl From<Error> for NotAcquired {
     fn from(error: Error) -> Self {
         Self { error, retry_in: None }
+    }
+}
+
+impl From<NotAcquired> for Error {
+    fn from(refused: NotAcquired) -> Self {
+        refused.error
     }
 }
 
