@@ -1,4 +1,152 @@
-//! Leader election by a majority of independent Redis servers: hardened Redlock with fencing tokens.
+//! Leader election and locks by a majority of independent Redis servers: hardened Redlock with fencing tokens.
+//!
+//! | to | use |
+//! |---|---|
+//! | [run work in one of several processes](#lead) | [`Election`] |
+//! | [lock a name for short work](#lock), such as an invoice | [`Voters::lock`] |
+//! | [spread shards or tenants over the processes](#lead-a-share-of-many-elections) | [`Elections`] |
+//! | [see who leads](#observe) | [`Observer`] |
+//!
+//! Read [what is not guaranteed](#what-is-not-guaranteed) before you rely on any of them.
+//!
+//! # Connect
+//!
+//! The servers are called *voters*. One [`Voters`] has a connection to each, for any number of elections and locks.
+//!
+//! ```
+//! let voters = quorate::Voters::new([
+//!     ("a", "redis://127.0.0.1:7001"),
+//!     ("b", "redis://127.0.0.1:7002"),
+//!     ("c", "redis://127.0.0.1:7003"),
+//! ])?;
+//! # Ok::<(), quorate::Error>(())
+//! ```
+//!
+//! [`Voters::builder`] takes passwords and certificates. The examples below use these `voters`, in an async function on
+//! tokio. On servers that have just started, the first election or lock waits for one [ttl](ElectionBuilder::ttl), which is
+//! 10 s by default. Errors of single voters are logged through `tracing`, so install a subscriber.
+//!
+//! # Lead
+//!
+//! [`Election::lead`] campaigns, and runs your work once it is elected. When the work must stop, `lead` drops its future,
+//! resigns, and campaigns again. If the work ends by itself, `lead` returns its result.
+//!
+//! ```
+//! use quorate::Election;
+//!
+//! # quorate_testkit::doctest::run(async |urls| {
+//! # let voters = quorate::Voters::new(urls)?;
+//! let mut election = Election::builder("orders-writer").start(&voters)?;
+//! election.lead(|leadership| async move {
+//!     while leadership.may_work() && has_orders() {
+//!         // The term is a fencing token: the database refuses a smaller one than it has seen.
+//!         write_one_order(leadership.term()).await;
+//!     }
+//! }).await?;
+//! election.end().await;
+//! # assert!(!has_orders());
+//! # Ok(()) });
+//! # static WRITTEN: std::sync::OnceLock<u64> = std::sync::OnceLock::new();
+//! # fn has_orders() -> bool { WRITTEN.get().is_none() }
+//! # async fn write_one_order(term: u64) { WRITTEN.set(term).unwrap() }
+//! ```
+//!
+//! For a single leadership, call [`Election::campaign`] instead. You may drop a call that waits for a leadership or a lock at
+//! any time. Whatever it had won is released.
+//!
+//! ## Rules for your work
+//!
+//! - **Call [`Leadership::may_work`] before each action**, or stop when [`Leadership::wait`] returns. Do not loop on
+//!   [`Leadership::holds`], which stays true while a handover waits for your work.
+//! - **Use [`Leadership::remaining`] as the timeout of each request**, and send the term with it. If the receiver cannot
+//!   compare terms, call [`Leadership::verify`] first.
+//! - **Give each task a clone of the [`Leadership`].** The lease is not released until the last clone is gone.
+//! - **After `campaign`, call [`Leadership::resign`] when the work has stopped.** If the leadership is merely dropped, the
+//!   next leader waits for up to one ttl.
+//! - **Call [`Election::end`] before the program exits.** Otherwise the history may lack its last leadership, and
+//!   `quorate pause` waits for the program as if it had crashed.
+//!
+//! # Lock
+//!
+//! A name needs no setup. Its [`Lock`] is extended for as long as you keep it, and released when you drop it.
+//!
+//! ```
+//! use std::time::Duration;
+//!
+//! use quorate::Error;
+//!
+//! # quorate_testkit::doctest::run(async |urls| {
+//! # let voters = quorate::Voters::new(urls)?;
+//! match voters.lock("invoice-42").wait(Duration::from_secs(30)).take().await {
+//!     Ok(lock) => {
+//!         write_payment(lock.term()).await;
+//!         lock.release().await;
+//!     }
+//!     Err(Error::Locked { holder, .. }) => println!("still locked by {holder:?}"),
+//!     Err(error) => return Err(error.into()),
+//! }
+//! # assert!(WRITTEN.get().is_some());
+//! # Ok(()) });
+//! # static WRITTEN: std::sync::OnceLock<u64> = std::sync::OnceLock::new();
+//! # async fn write_payment(term: u64) { WRITTEN.set(term).unwrap() }
+//! ```
+//!
+//! [`LockBuilder::try_take`] does not wait for another holder, and [`LockBuilder::take_explained`] also says when to try
+//! again. [`LockBuilder::limit`] allows several holders, and [`Voters::lock_all`] takes several names.
+//!
+//! # Lead a share of many elections
+//!
+//! All processes name the same [`Elections`], and each is assigned its share of them.
+//!
+//! ```
+//! use quorate::{Assignment, Elections};
+//!
+//! # quorate_testkit::doctest::run(async |urls| {
+//! # let voters = quorate::Voters::new(urls)?;
+//! let mut shards = Elections::builder(["shard-0", "shard-1", "shard-2"]).start(&voters)?;
+//! loop {
+//!     let assignment = tokio::select! {
+//!         assignment = shards.next() => assignment?,
+//!         () = shutdown_signal() => break,
+//!     };
+//!     if let Assignment::Lead(leadership) = assignment {
+//!         tokio::spawn(async move {
+//!             tokio::select! {
+//!                 () = serve(leadership.election(), leadership.term()) => {}
+//!                 _ = leadership.wait() => {}
+//!             }
+//!             leadership.resign().await;
+//!         });
+//!     }
+//! }
+//! shards.end().await;
+//! # Ok(()) });
+//! # static SERVED: tokio::sync::Semaphore = tokio::sync::Semaphore::const_new(0);
+//! # async fn serve(_: &str, _: u64) { SERVED.add_permits(1); std::future::pending().await }
+//! # async fn shutdown_signal() { drop(SERVED.acquire_many(3).await) }
+//! ```
+//!
+//! # Observe
+//!
+//! An [`Observer`] shows other parts of your program what a candidate sees. Its [`Events`] are a stream of the present state
+//! and then every change. Use them only for information, and ask the [`Leadership`] whether you may work.
+//!
+//! ```
+//! # quorate_testkit::doctest::run(async |urls| {
+//! # let voters = quorate::Voters::new(urls)?;
+//! let mut election = quorate::Election::builder("orders-writer").start(&voters)?;
+//! let mut events = election.observer().events();
+//! let logger = tokio::spawn(async move {
+//!     while let Some(event) = events.next().await {
+//!         println!("{}: {:?} in term {:?}", event.election, event.kind, event.term);
+//!     }
+//! });
+//!
+//! election.campaign().await?.resign().await;
+//! election.end().await; // This ends the events, too.
+//! logger.await?;
+//! # Ok(()) });
+//! ```
 //!
 //! # What is not guaranteed
 //!
@@ -8,67 +156,23 @@
 //! - **A request that was sent cannot be called back.** It may arrive after the lease has ended. [`Leadership::term`]
 //!   protects a resource that compares terms, once it has seen the newer one: claim first, then read, then act.
 //! - **This crate cannot stop your work.** [`Election::lead`] drops a future in time, but a thread that blocks goes on,
-//!   and so does a task that was spawned. Ask [`Leadership::may_work`] before every act, limit every request by
-//!   [`Leadership::remaining`], and stop when [`Leadership::wait`] returns.
-//!   Keep a clone of the [`Leadership`] wherever work runs: the lease is not released before the last clone is dropped.
+//!   and so does a task that was spawned. Follow [the rules](#rules-for-your-work).
 //! - **Without a majority of the voters in reach, nobody leads.** If a majority loses its data at once, the order of
 //!   terms depends on wall clocks.
 //!
-//! `docs/safety.md` has the rest.
-//!
-//! # Leading
-//!
-//! ```no_run
-//! use std::time::Duration;
-//!
-//! use quorate::{Election, Leadership, Voters};
-//!
-//! # #[tokio::main]
-//! # async fn main() -> Result<(), quorate::Error> {
-//! // One connection to each server, shared by any number of elections.
-//! let voters = Voters::new([
-//!     ("a", "redis://redis-a:6379"),
-//!     ("b", "redis://redis-b:6379"),
-//!     ("c", "redis://redis-c:6379"),
-//! ])?;
-//! let mut election =
-//!     Election::builder("orders-writer").ttl(Duration::from_secs(10)).identity("orders-1").start(&voters)?;
-//! // Campaigns, runs the work, drops it when the leadership ends, and campaigns again.
-//! election.lead(write_orders).await
-//! # }
-//!
-//! async fn write_orders(leadership: Leadership) {
-//!     while leadership.may_work() {
-//!         // The resource refuses a smaller term than it has seen.
-//!         write_one_order(leadership.term()).await;
-//!     }
-//! }
-//! # async fn write_one_order(_: u64) {}
-//! ```
-//!
-//! [`Election::campaign`] wins a single leadership. `examples/lead.rs` is a complete program, and `examples/controller.rs`
-//! is one with kube-rs.
-//!
-//! # Locking
-//!
-//! For short work on names that come and go, such as an invoice or a tenant, take a lock: [`Voters::lock`].
-//!
-//! # Many elections
-//!
-//! A program that serves many shards or tenants leads its share of them with [`Elections`]. `examples/shards.rs` is a
-//! complete program.
-//!
-//! # Operating
-//!
-//! `quorate pause`, `switchover` and `history` work for these programs as for the agent. Call [`Election::end`] or
-//! [`Elections::end`] before the program exits. Logs are [`tracing`] events. [`Onlooker::events`] and
-//! [`Elections::events`] report each change, and `Metrics` has the agent's Prometheus series.
+//! In the repository, `docs/safety.md` has the other limits, and `examples` has complete programs.
 //!
 //! # Features
 //!
-//! Without default features (`default-features = false`) this is the library alone, without the binary's command line,
-//! HTTP and configuration. Add the feature `metrics` for `Metrics`, and `config` for `Voters::from_env`. Needs Rust 1.95 or
-//! later, and Linux. Without default features it also compiles for macOS, where it has not been run.
+//! The default features build the program `quorate`. For the library alone, set `default-features = false`, and add what you
+//! need:
+//!
+//! | feature | what it adds |
+//! |---|---|
+//! | `config` | `Voters::from_env` reads the same variables and file as the program. |
+//! | `metrics` | `Metrics` has the same Prometheus series as the program. |
+//!
+//! The crate needs Rust 1.95 or later, and Linux. The library alone also compiles for macOS, where it has not been run.
 
 #[cfg(feature = "metrics")]
 pub use quorate_api::Metrics;

@@ -19,11 +19,8 @@ impl Voters {
     /// builder is given wins, and with another ttl all durations derive from that. The other keys are ignored, also
     /// `election`. Warnings are logged, for instance about a variable with a typo.
     ///
-    /// ```no_run
-    /// # use quorate_api as quorate;
-    /// // QUORATE_VOTERS=a=redis://redis-a,b=redis://redis-b,c=redis://redis-c
-    /// let voters = quorate::Voters::from_env()?;
-    /// # Ok::<(), quorate::Error>(())
+    /// ```sh
+    /// export QUORATE_VOTERS=a=redis://redis-a,b=redis://redis-b,c=redis://redis-c
     /// ```
     ///
     /// # Errors

@@ -23,9 +23,10 @@ impl Election {
     ///
     /// Dropping this future drops the work and resigns, too. So a program stops like this:
     ///
-    /// ```no_run
-    /// # use quorate_api as quorate;
-    /// # async fn run(mut election: quorate::Election) -> Result<(), quorate::Error> {
+    /// ```
+    /// # quorate_testkit::doctest::run(async |urls| {
+    /// # let voters = quorate_api::Voters::new(urls)?;
+    /// # let mut election = quorate_api::Election::builder("orders").start(&voters)?;
     /// let leading = election.lead(|leadership| async move {
     ///     while leadership.may_work() {
     ///         write_one_order(leadership.term()).await;
@@ -33,12 +34,13 @@ impl Election {
     /// });
     /// tokio::select! {
     ///     result = leading => result?,
-    ///     _ = tokio::signal::ctrl_c() => {}
+    ///     () = shutdown_signal() => {}
     /// }
     /// election.end().await;
-    /// # Ok(())
-    /// # }
-    /// # async fn write_one_order(_: u64) {}
+    /// # Ok(()) });
+    /// # static WRITTEN: tokio::sync::Notify = tokio::sync::Notify::const_new();
+    /// # async fn write_one_order(_: u64) { WRITTEN.notify_one(); tokio::task::yield_now().await }
+    /// # async fn shutdown_signal() { WRITTEN.notified().await }
     /// ```
     ///
     /// **Dropping a future does not stop the tasks and threads that it has spawned**, and a task that is aborted runs on

@@ -44,16 +44,15 @@ impl Voters {
     ///
     /// The name is any printable text of 1 to 200 bytes. All who lock the same thing use the same name.
     ///
-    /// ```no_run
-    /// # use quorate_api as quorate;
+    /// ```
     /// # use std::time::Duration;
-    /// # async fn pay(voters: &quorate::Voters) -> Result<(), quorate::Error> {
+    /// # quorate_testkit::doctest::run(async |urls| {
+    /// # let voters = quorate_api::Voters::new(urls)?;
     /// let lock = voters.lock("invoice-42").wait(Duration::from_secs(5)).take().await?;
     /// // Nobody else has the lock now. The token lets the database refuse writes that arrive too late.
     /// write_payment(lock.term()).await;
     /// lock.release().await;
-    /// # Ok(())
-    /// # }
+    /// # Ok(()) });
     /// # async fn write_payment(_: u64) {}
     /// ```
     pub fn lock(&self, name: impl Into<String>) -> LockBuilder {

@@ -13,6 +13,7 @@
 pub mod alone;
 pub mod candidate;
 mod cluster;
+pub mod doctest;
 pub mod failover;
 pub mod forwarder;
 pub mod lease_client;

@@ -27,16 +27,15 @@ impl Voters {
     /// Describes locks on 1 to 1000 names that are taken together: both accounts of a transfer. The order of the names
     /// does not matter, and a name that is given twice counts once.
     ///
-    /// ```no_run
-    /// # use quorate_api as quorate;
-    /// # async fn transfer(voters: &quorate::Voters) -> Result<(), quorate::Error> {
+    /// ```
+    /// # quorate_testkit::doctest::run(async |urls| {
+    /// # let voters = quorate_api::Voters::new(urls)?;
     /// let locks = voters.lock_all(["account-7", "account-3"]).take().await?;
     /// for lock in locks.iter() {
     ///     book(lock.name(), lock.term()).await;
     /// }
     /// locks.release().await;
-    /// # Ok(())
-    /// # }
+    /// # Ok(()) });
     /// # async fn book(_: &str, _: u64) {}
     /// ```
     pub fn lock_all<N: Into<String>>(&self, names: impl IntoIterator<Item = N>) -> LocksBuilder {
