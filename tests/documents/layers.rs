@@ -2,6 +2,7 @@
 //! the design, including what comes in through other crates.
 
 use std::collections::BTreeSet;
+use std::fs;
 use std::process::Command;
 
 use crate::package;
@@ -17,6 +18,47 @@ fn dependencies(name: &str) -> BTreeSet<String> {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let tree = String::from_utf8(output.stdout).unwrap();
     tree.lines().skip(1).filter_map(|line| line.split(' ').next()).map(str::to_owned).collect()
+}
+
+/// The packages in a folder of `crates`.
+fn packages(folder: &str) -> BTreeSet<String> {
+    let entries = fs::read_dir(package().join("crates").join(folder)).unwrap();
+    let manifests =
+        entries.filter_map(|entry| fs::read_to_string(entry.unwrap().path().join("Cargo.toml")).ok());
+    let name = |manifest: String| {
+        manifest.lines().find_map(|line| line.strip_prefix("name = ")).unwrap().replace('"', "")
+    };
+    let names: BTreeSet<_> = manifests.map(name).collect();
+    assert!(!names.is_empty(), "{folder}");
+    names
+}
+
+fn assert_independent(folder: &str, forbidden: &BTreeSet<String>) {
+    for name in packages(folder) {
+        let found = &dependencies(&name) & forbidden;
+        assert!(found.is_empty(), "{name} depends on {found:?}");
+    }
+}
+
+#[test]
+fn the_library_depends_on_no_crate_of_the_program_or_for_tests() {
+    assert_independent("library", &(&packages("program") | &packages("testing")));
+}
+
+#[test]
+fn the_program_depends_on_no_crate_for_tests() {
+    assert_independent("program", &packages("testing"));
+}
+
+/// Neither of them runs any work.
+#[test]
+fn admin_and_injector_depend_on_neither_the_agent_nor_the_supervisor() {
+    for name in ["quorate-admin", "quorate-injector"] {
+        let found = dependencies(name);
+        for forbidden in ["quorate-agent", "quorate-supervisor"] {
+            assert!(!found.contains(forbidden), "{name} depends on {forbidden}");
+        }
+    }
 }
 
 /// It needs a deadline and a request to stop, from whatever source.
