@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use clap::Args;
-use quorate_supervisor::gate::health::{Check, HealthPort, HealthTarget, Probe};
+use quorate_supervisor::gate::health::{Check, HealthPort, HealthRequest, HealthTarget, Probe};
 
 use super::flags::{positive, time};
 
@@ -22,6 +22,9 @@ pub(super) struct HealthFlags {
     /// Run this with sh -c; code 0 is healthy. Under `exec` in the environment of the command, but outside of its PID namespace
     #[arg(long = "health-cmd", group = "probe", value_name = "LINE")]
     cmd: Option<String>,
+    /// Send the httpGet or grpc of a probe in a pod's manifest, such as {"grpc":{"port":9000}}: for HTTPS, headers or gRPC
+    #[arg(long = "health-probe", group = "probe", value_name = "JSON", value_parser = str::parse::<HealthRequest>)]
+    request: Option<HealthRequest>,
     /// Time between health checks
     #[arg(long = "health-interval", requires = "probe", allow_hyphen_values = true, value_name = "DURATION", default_value = "5s", value_parser = positive)]
     interval: Duration,
@@ -45,7 +48,8 @@ impl HealthFlags {
     pub(super) fn check(&self) -> Option<Check> {
         let http = self.http.clone().map(Probe::Http);
         let tcp = self.tcp.clone().map(Probe::Tcp);
-        let probe = http.or(tcp).or_else(|| self.cmd.clone().map(Probe::Command))?;
+        let request = self.request.clone().map(Probe::Request);
+        let probe = http.or(tcp).or(request).or_else(|| self.cmd.clone().map(Probe::Command))?;
         Some(Check {
             probe,
             interval: self.interval,

@@ -17,6 +17,9 @@ pub(super) struct RunArguments {
     print_config: bool,
     #[command(flatten)]
     health: HealthFlags,
+    /// The host of a --health-probe that names none
+    #[arg(long, value_name = "HOST", default_value = "localhost")]
+    probe_host: String,
     #[command(flatten)]
     pub(super) config: ConfigFlags,
 }
@@ -62,8 +65,11 @@ pub(super) fn execute(
         output::print(&loaded.config.to_yaml()?)?;
         return Ok(Exit::Success);
     }
-    let settings =
-        SidecarSettings { health: arguments.health.check(), health_backoff: arguments.health.backoff };
+    let settings = SidecarSettings {
+        health: arguments.health.check(),
+        probe_host: arguments.probe_host.trim_matches(['[', ']']).to_owned(),
+        health_backoff: arguments.health.backoff,
+    };
     if let Err(error) = sidecar::validate(&settings, &loaded.config) {
         output::print_error(&error.message);
         return Ok(error.exit);

@@ -170,3 +170,22 @@ fn a_check_finds_the_environment_of_the_command_and_is_in_no_more_hurry_than_it(
     assert_eq!(stage.text("check"), stage.text("work"));
     assert_eq!(agent.end().0, Some(128 + 15));
 }
+
+#[test]
+fn a_check_by_http_sends_only_the_host_follows_no_redirect_and_reads_no_body() {
+    let stage = Stage::new(STEADY);
+    for path in ["/to-down", "/short"] {
+        let (port, requests) = crate::probes::server(None);
+        let url = format!("http://127.0.0.1:{port}{path}");
+        let options = [&["--health-http", &url, "--health-timeout", "20s"], &EAGER[..]].concat();
+        let agent = stage.exec("one", &options, WORK);
+        let mut heads = Vec::new();
+        eventually("it checks twice", || {
+            heads.extend(requests.try_iter());
+            heads.len() >= 2
+        });
+        let wanted = format!("GET {path} HTTP/1.1\nHost: 127.0.0.1:{port}");
+        assert!(heads.iter().all(|head| *head == wanted), "{heads:?}");
+        assert_eq!(count(&agent.end().1, "health check failed"), 0);
+    }
+}

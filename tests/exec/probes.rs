@@ -15,7 +15,7 @@ use crate::harness::Stage;
 use crate::lifecycle::{WORK, serves};
 
 /// A web server that ends with the process. Returns its port, and the heads of its requests.
-fn server(tls: Option<Arc<ServerConfig>>) -> (u16, Receiver<String>) {
+pub fn server(tls: Option<Arc<ServerConfig>>) -> (u16, Receiver<String>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();
     let (sender, requests) = channel();

@@ -26,6 +26,8 @@ use crate::{
 pub struct SidecarSettings {
     /// The health check of the worker.
     pub health: Option<Check>,
+    /// The host of a health check that names none.
+    pub probe_host: String,
     /// The first pause after failed health checks.
     pub health_backoff: Duration,
 }
@@ -37,20 +39,24 @@ pub struct SidecarSettings {
 /// An option has no meaning for a set, or the command of the health check cannot be run.
 pub fn validate(settings: &SidecarSettings, config: &Config) -> Result<(), StartError> {
     if let Some(message) = config.election_set.as_ref().and_then(|_| set_conflict(settings, config)) {
-        return Err(StartError::conflict(message));
+        return Err(StartError::conflict(&message));
     }
     Ok(settings.health.as_ref().and_then(Check::shell_line).map_or(Ok(()), executable::check_line)?)
 }
 
-fn set_conflict(settings: &SidecarSettings, config: &Config) -> Option<&'static str> {
+fn set_conflict(settings: &SidecarSettings, config: &Config) -> Option<String> {
     let one_process = "watchdog: it would end this process, and with it all its elections, because one lease has run out; \
                        leave it out, or use `exec`, which has one for each command";
-    let one_worker = "--health-http: `run` checks one worker for all its elections, and replaces no {election}; \
-                      leave it out, or use `exec`, which checks the command of each";
-    let has_name = settings.health.as_ref().is_some_and(|Check { probe, .. }| {
-        matches!(probe, Probe::Http(_)) && probe.to_string().contains(ELECTION)
-    });
-    (watchdog(config) != Watchdog::None).then_some(one_process).or(has_name.then_some(one_worker))
+    if watchdog(config) != Watchdog::None {
+        return Some(one_process.to_owned());
+    }
+    let check =
+        settings.health.as_ref().filter(|check| check.path().is_some_and(|path| path.contains(ELECTION)))?;
+    let flag = if matches!(check.probe, Probe::Http(_)) { "--health-http" } else { "--health-probe" };
+    Some(format!(
+        "{flag}: `run` checks one worker for all its elections, and replaces no {ELECTION}; \
+         leave it out, or use `exec`, which checks the command of each"
+    ))
 }
 
 /// Campaigns until the process ends. The settings must have passed [`validate`]. Must be called before there is a second
@@ -109,7 +115,12 @@ fn worker_health(config: &Config, settings: &SidecarSettings) -> Option<WorkerHe
         nice: rustix::process::getpriority_process(None).unwrap_or(0),
         command: Vec::new(),
     };
-    Some(WorkerHealth { check: settings.health.clone()?, backoff: settings.health_backoff, task })
+    Some(WorkerHealth {
+        check: settings.health.clone()?,
+        host: settings.probe_host.clone(),
+        backoff: settings.health_backoff,
+        task,
+    })
 }
 
 fn watchdog(config: &Config) -> Watchdog {

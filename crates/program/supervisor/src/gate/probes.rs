@@ -1,13 +1,19 @@
 //! Health checks, probes and hooks of the work.
+//!
+//! One engine runs them all: `handler` carries out an action, and `prober` counts the verdicts. Two front ends decide when it
+//! runs and what they log. [`lifecycle`] and `schedule` follow the kubelet. [`health`] and [`worker_health`] follow the
+//! `--health-*` flags.
 
 mod expansion;
 mod grpc;
 mod handler;
 pub mod health;
+mod health_target;
 mod http;
 mod http2;
 pub mod lifecycle;
 mod manifest;
+mod prober;
 mod schedule;
 mod unknown;
 pub mod worker_health;

@@ -1,17 +1,27 @@
-//! Carries out the action of a probe or hook once.
+//! Carries out the action of a health check, probe or hook once.
 
 use std::io;
 use std::time::Duration;
 
+use hyper::StatusCode;
 use tokio::net::TcpStream;
 
-use super::manifest::{Action, ContainerProbe, Hook, HttpGet};
+use super::manifest::{Action, Hook, HttpGet};
 use super::{grpc, http, unknown};
 use crate::gate::helper::{HelperError, Helpers};
 
 /// The kubelet needs a moment to send the request of `postStart`, in which a quick server has begun to listen.
 const LISTEN_ATTEMPTS: u32 = 20;
 const LISTEN_PAUSE: Duration = Duration::from_millis(100);
+
+/// How the outcome of an action becomes a verdict.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Rules {
+    /// The body of a response has to arrive, and a verdict may be unknown.
+    Kubelet,
+    /// The status of a response decides, and a program that cannot be run has failed. The caller names the address.
+    HealthCheck,
+}
 
 /// What one attempt of a probe has shown.
 pub(super) enum Verdict {
@@ -32,7 +42,7 @@ impl Verdict {
     }
 }
 
-/// Runs probes and hooks for the work of one term.
+/// Runs probes and hooks for the work of one term, or for the worker of a sidecar.
 pub(in crate::gate) struct Handlers {
     pub(in crate::gate) election: String,
     /// For actions that name no host.
@@ -41,16 +51,14 @@ pub(in crate::gate) struct Handlers {
 }
 
 impl Handlers {
-    pub(super) async fn probe(&self, probe: &ContainerProbe) -> Verdict {
+    pub(super) async fn probe(&self, action: &Action, rules: Rules, timeout: Duration) -> Verdict {
         let mut has_head = false;
         let verdict =
-            tokio::time::timeout(probe.timeout, Box::pin(self.run_once(&probe.action, &mut has_head))).await;
+            tokio::time::timeout(timeout, Box::pin(self.run_once(action, rules, &mut has_head))).await;
         match verdict {
             Ok(verdict) => verdict,
-            Err(_) if has_head => {
-                Verdict::Unknown(format!("the response does not end within {:?}", probe.timeout))
-            }
-            Err(_) => Verdict::Failed(format!("no answer within {:?}", probe.timeout)),
+            Err(_) if has_head => Verdict::Unknown(format!("the response does not end within {timeout:?}")),
+            Err(_) => Verdict::Failed(format!("no answer within {timeout:?}")),
         }
     }
 
@@ -64,7 +72,7 @@ impl Handlers {
                 tokio::time::sleep(*time).await;
                 Ok(())
             }
-            Action::TcpSocket(_) | Action::Grpc(_) => {
+            Action::PlainGet(_) | Action::TcpSocket { .. } | Action::Grpc(_) => {
                 Err("tcpSocket does not work in a hook, also not in Kubernetes: use exec, httpGet or sleep"
                     .to_owned())
             }
@@ -96,53 +104,62 @@ impl Handlers {
     }
 
     /// Sets `has_head` once an HTTP response has begun.
-    async fn run_once(&self, action: &Action, has_head: &mut bool) -> Verdict {
+    async fn run_once(&self, action: &Action, rules: Rules, has_head: &mut bool) -> Verdict {
         let (host, port, response) = match action {
             _ if unknown::value(action).is_some() => return Verdict::Passed,
             Action::Exec(command) => {
                 return match self.helpers.run(command).await {
                     Ok(()) => Verdict::Passed,
-                    Err(HelperError::Failed(why)) => Verdict::Failed(why),
-                    Err(HelperError::NotRun(why)) => Verdict::Unknown(why),
+                    Err(HelperError::NotRun(why)) if rules == Rules::Kubelet => Verdict::Unknown(why),
+                    Err(error) => Verdict::Failed(error.to_string()),
                 };
             }
             Action::Sleep(_) => return Verdict::Unknown("sleep is not a probe".to_owned()),
             Action::HttpGet(request) => {
                 let host = self.host(request.host.as_deref());
                 let response = match http::probe(request, host).await {
+                    Ok(response) if rules == Rules::HealthCheck => check_status(response.status()),
                     Ok(response) => {
                         *has_head = true;
                         let status = response.status();
                         if let Err(error) = http::read(response).await {
                             return Verdict::Unknown(format!("the response breaks off: {error}"));
                         }
-                        let is_good = status.is_success() || status.is_redirection();
-                        is_good.then_some(()).ok_or_else(|| io::Error::other(format!("it answers {status}")))
+                        check_status(status)
                     }
                     Err(error) => Err(error),
                 };
-                (host, request.port, response)
+                (host, request.port.get(), response)
             }
-            Action::TcpSocket(socket) => {
-                let host = self.host(socket.host.as_deref());
-                (host, socket.port, TcpStream::connect((host, socket.port.get())).await.map(drop))
+            Action::PlainGet(target) => {
+                (target.host.as_str(), target.port, http::plain_get(target).await.and_then(check_status))
+            }
+            Action::TcpSocket { host, port } => {
+                let host = self.host(host.as_deref());
+                (host, *port, TcpStream::connect((host, *port)).await.map(drop))
             }
             Action::Grpc(call) => {
                 let service = call.service.as_deref().unwrap_or_default();
                 (
                     self.host.as_str(),
-                    call.port,
+                    call.port.get(),
                     grpc::check(&self.host, call.port.get(), service, call.mode).await,
                 )
             }
         };
         match response {
             Ok(()) => Verdict::Passed,
-            Err(error) => Verdict::Failed(format!("{}: {error}", http::authority(host, port.get()))),
+            Err(error) if rules == Rules::HealthCheck => Verdict::Failed(error.to_string()),
+            Err(error) => Verdict::Failed(format!("{}: {error}", http::authority(host, port))),
         }
     }
 
     fn host<'a>(&'a self, own: Option<&'a str>) -> &'a str {
         own.filter(|host| !host.is_empty()).unwrap_or(&self.host)
     }
+}
+
+fn check_status(status: StatusCode) -> io::Result<()> {
+    let is_good = status.is_success() || status.is_redirection();
+    is_good.then_some(()).ok_or_else(|| io::Error::other(format!("it answers {status}")))
 }

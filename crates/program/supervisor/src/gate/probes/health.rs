@@ -1,18 +1,16 @@
-//! Health checks of the work from outside: an HTTP request, a TCP connection or a command.
+//! The `--health-*` flags as a front end of the prober: what a health check asks, when it runs, and what it logs.
 
 use std::fmt;
-use std::io;
-use std::net::Ipv6Addr;
-use std::str::FromStr;
 use std::time::Duration;
 
-use hyper::header::HOST;
-use hyper::{Request, StatusCode, Uri};
 use quorate_host::clock;
 use serde::{Deserialize, Serialize};
-use tokio::net::TcpStream;
 
-use crate::gate::helper::Helpers;
+use super::handler::{Handlers, Rules, Verdict};
+pub use super::health_target::{BadPort, BadRequest, BadTarget, HealthPort, HealthRequest, HealthTarget};
+use super::http;
+use super::manifest::Action;
+use super::prober::{ProbePlan, Prober};
 
 /// How the work is checked.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,6 +21,8 @@ pub enum Probe {
     Tcp(HealthPort),
     /// A line for `sh -c`; exit code 0 means healthy.
     Command(String),
+    /// A request as the kubelet sends it, which may use TLS, headers or gRPC.
+    Request(HealthRequest),
 }
 
 /// A health check, and when its failures count.
@@ -40,69 +40,18 @@ pub struct Check {
     pub start_period: Duration,
 }
 
-/// An `http://` address to check.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct HealthTarget {
-    /// Host and port, as written.
-    authority: String,
-    /// With the query.
-    path: String,
-    host: String,
-    port: u16,
-}
-
-/// The text is not an `http://` address to check.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("must be http://HOST[:PORT][/PATH]: the work is on this host, where TLS adds nothing")]
-pub struct BadTarget;
-
-impl FromStr for HealthTarget {
-    type Err = BadTarget;
-
-    fn from_str(text: &str) -> Result<Self, BadTarget> {
-        let uri: Uri = text.parse().map_err(|_| BadTarget)?;
-        let host = uri.host().filter(|host| !host.is_empty()).ok_or(BadTarget)?;
-        if uri.scheme_str() != Some("http") || uri.authority().is_some_and(|all| all.as_str().contains('@')) {
-            return Err(BadTarget);
-        }
-        let bare = host.trim_start_matches('[').trim_end_matches(']');
-        if host.starts_with('[') && bare.parse::<Ipv6Addr>().is_err() {
-            return Err(BadTarget);
-        }
-        let host = bare.to_owned();
-        let port = uri.port_u16().unwrap_or(80);
-        let authority = uri.authority().ok_or(BadTarget)?.to_string();
-        let path =
-            uri.query().map_or_else(|| uri.path().to_owned(), |query| format!("{}?{query}", uri.path()));
-        Ok(Self { authority, path, host, port })
-    }
-}
-
-/// A host and a port to connect to.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct HealthPort(HealthTarget);
-
-/// The text is not a host and a port.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("must be HOST:PORT, such as localhost:5432")]
-pub struct BadPort;
-
-impl FromStr for HealthPort {
-    type Err = BadPort;
-
-    fn from_str(text: &str) -> Result<Self, BadPort> {
-        let target: HealthTarget = format!("http://{text}/").parse().map_err(|_| BadPort)?;
-        let is_whole = target.authority == text && text.ends_with(&format!(":{}", target.port));
-        is_whole.then_some(Self(target)).ok_or(BadPort)
-    }
-}
-
 impl fmt::Display for Probe {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Http(target) => write!(f, "http://{}{}", target.authority, target.path),
             Self::Tcp(HealthPort(target)) => write!(f, "tcp://{}", target.authority),
             Self::Command(line) => write!(f, "`{line}`"),
+            // Its query and its headers may be secret.
+            Self::Request(HealthRequest(action)) => match action {
+                Action::HttpGet(request) => write!(f, "httpGet on port {}", request.port),
+                Action::Grpc(call) => write!(f, "grpc on port {}", call.port),
+                _ => f.write_str("a probe"),
+            },
         }
     }
 }
@@ -113,26 +62,29 @@ impl Check {
     pub fn shell_line(&self) -> Option<&str> {
         match &self.probe {
             Probe::Command(line) => Some(line),
-            Probe::Http(_) | Probe::Tcp(_) => None,
+            Probe::Http(_) | Probe::Tcp(_) | Probe::Request(_) => None,
         }
     }
 
     /// Returns the reason once too many checks in a row have failed.
-    pub(in crate::gate) async fn until_unhealthy(&self, election: &str, helpers: &Helpers) -> String {
+    pub(in crate::gate) async fn until_unhealthy(&self, handlers: &Handlers) -> String {
+        let election = &handlers.election;
         let mut is_starting = true;
-        let mut failed = 0;
+        let mut prober = self.prober(handlers);
         let begun = clock::now().at;
         loop {
             tokio::time::sleep(self.interval).await;
-            let response = self.once(helpers).await;
-            let is_early = clock::now().at.observer_elapsed(begun) < self.start_period;
-            is_starting = is_starting && is_early && response.is_err();
-            let Err(why) = response else {
-                tracing::debug!(election, failed_before = failed, "health check passed");
-                failed = 0;
+            let failed_before = prober.failed();
+            let Verdict::Failed(why) = prober.attempt().await else {
+                tracing::debug!(election, failed_before, "health check passed");
+                is_starting = false;
                 continue;
             };
-            failed += u32::from(!is_starting);
+            is_starting = is_starting && clock::now().at.observer_elapsed(begun) < self.start_period;
+            if is_starting {
+                prober.reset_failures();
+            }
+            let failed = prober.failed();
             tracing::info!(election, probe = %self.probe, why, failed, of = self.failures, "health check failed");
             if is_starting {
                 tracing::debug!(
@@ -140,92 +92,46 @@ impl Check {
                     "the failed health check does not count: the work is in its start period"
                 );
             }
-            if failed >= self.failures {
+            if prober.has_failed() {
                 return format!("{}: {why}", self.probe);
             }
         }
     }
 
-    /// One check; the error says why it has failed.
-    pub(super) async fn once(&self, helpers: &Helpers) -> Result<(), String> {
-        let response = tokio::time::timeout(self.timeout, self.run_once(helpers)).await;
-        response.unwrap_or_else(|_| Err(format!("no answer within {:?}", self.timeout)))
-    }
-
-    async fn run_once(&self, helpers: &Helpers) -> Result<(), String> {
-        match &self.probe {
-            Probe::Http(target) => match target.get().await {
-                Ok(code) if code.is_success() || code.is_redirection() => Ok(()),
-                Ok(code) => Err(format!("it answers {code}")),
-                Err(error) => Err(error.to_string()),
-            },
+    pub(super) fn prober<'a>(&self, handlers: &'a Handlers) -> Prober<'a> {
+        let action = match self.probe.clone() {
+            Probe::Http(target) => Action::PlainGet(target),
             Probe::Tcp(HealthPort(target)) => {
-                target.connect().await.map(drop).map_err(|error| error.to_string())
+                Action::TcpSocket { host: Some(target.host), port: target.port }
             }
-            Probe::Command(line) => helpers.run(&["sh", "-c", line]).await.map_err(|error| error.to_string()),
+            Probe::Command(line) => Action::Exec(vec!["sh".into(), "-c".into(), line]),
+            Probe::Request(HealthRequest(action)) => action,
+        };
+        let plan = ProbePlan {
+            action,
+            rules: Rules::HealthCheck,
+            timeout: self.timeout,
+            failure_threshold: self.failures,
+        };
+        Prober::new(plan, handlers)
+    }
+
+    /// The path and the query, if the check is an HTTP request.
+    #[must_use]
+    pub fn path(&self) -> Option<&str> {
+        match &self.probe {
+            Probe::Http(target) => Some(&target.path),
+            Probe::Request(HealthRequest(Action::HttpGet(request))) => Some(&request.path),
+            Probe::Request(_) | Probe::Tcp(_) | Probe::Command(_) => None,
         }
     }
-}
 
-impl HealthTarget {
+    /// Replaces a placeholder in [`Self::path`].
     pub(in crate::gate) fn fill_in(&mut self, placeholder: &str, value: &str) {
-        self.path = super::http::fill_in(&self.path, placeholder, value);
-    }
-
-    async fn connect(&self) -> io::Result<TcpStream> {
-        TcpStream::connect((self.host.as_str(), self.port)).await
-    }
-
-    async fn get(&self) -> io::Result<StatusCode> {
-        let stream = self.connect().await?;
-        Ok(quorate_http::client::send(stream, Request::get(&self.path).header(HOST, &self.authority))
-            .await?
-            .status())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
-    use super::*;
-
-    #[test]
-    fn only_what_can_be_asked_is_a_target() {
-        let target: HealthTarget = "http://localhost:8080/healthz?deep=1".parse().unwrap();
-        assert_eq!((target.host.as_str(), target.port), ("localhost", 8080));
-        let target: HealthTarget = "http://[::1]/".parse().unwrap();
-        assert_eq!((target.host.as_str(), target.port), ("::1", 80));
-        for bad in [
-            "https://localhost/",
-            "localhost:80",
-            "http://",
-            "http:///x",
-            "http://u:p@host/",
-            "http://[::z]/",
-            "",
-        ] {
-            assert_eq!(bad.parse::<HealthTarget>(), Err(BadTarget), "{bad}");
-        }
-    }
-
-    #[test]
-    fn a_port_needs_a_host_and_nothing_else() {
-        for (text, host) in [("localhost:5432", "localhost"), ("[::1]:5432", "::1")] {
-            let HealthPort(target) = text.parse().unwrap();
-            assert_eq!((target.host.as_str(), target.port), (host, 5432));
-        }
-        for bad in [
-            "5432",
-            "localhost",
-            ":5432",
-            "localhost:",
-            "localhost:99999",
-            "db:1/x",
-            "tcp://db:1",
-            "u@db:1",
-            "",
-        ] {
-            assert_eq!(bad.parse::<HealthPort>(), Err(BadPort), "{bad}");
+        match &mut self.probe {
+            Probe::Http(target) => target.path = http::fill_in(&target.path, placeholder, value),
+            Probe::Request(HealthRequest(action)) => action.fill_in(placeholder, value),
+            Probe::Tcp(_) | Probe::Command(_) => {}
         }
     }
 }

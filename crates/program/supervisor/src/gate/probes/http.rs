@@ -1,4 +1,4 @@
-//! The request of an `httpGet`, as the kubelet sends it.
+//! The request of an `httpGet`, as the kubelet sends it, and the plainer one of `--health-http`.
 
 use std::error::Error as _;
 use std::future::poll_fn;
@@ -11,7 +11,7 @@ use hyper::header::{
     ACCEPT, AUTHORIZATION, CONNECTION, HOST, HeaderMap, HeaderName, HeaderValue, LOCATION, TRANSFER_ENCODING,
     USER_AGENT,
 };
-use hyper::{Request, Response};
+use hyper::{Request, Response, StatusCode};
 use quorate_http::client;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
@@ -21,6 +21,7 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use url::{Position, Url};
 
+use super::health_target::HealthTarget;
 use super::http2;
 use super::manifest::{HttpGet, Protocol, Scheme};
 
@@ -52,6 +53,12 @@ pub(super) async fn probe(request: &HttpGet, host: &str) -> io::Result<Response<
     let is_h2c = request.protocol == Some(Protocol::Http2);
     let use_http2 = if is_h2c { UseHttp2::AlsoWithoutTls } else { UseHttp2::WithTls };
     follow(url(request, host)?, headers(request, PROBE_AGENT)?, use_http2).await
+}
+
+/// Sends the path and the authority as they are written.
+pub(super) async fn plain_get(target: &HealthTarget) -> io::Result<StatusCode> {
+    let stream = TcpStream::connect((target.host.as_str(), target.port)).await?;
+    Ok(client::send(stream, Request::get(&target.path).header(HOST, &target.authority)).await?.status())
 }
 
 /// Sends the request of a hook. If a server does not speak HTTPS, it is asked by HTTP, without credentials.

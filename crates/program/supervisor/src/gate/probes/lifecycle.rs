@@ -80,9 +80,7 @@ impl Lifecycle {
         let probes = [&mut self.startup, &mut self.liveness, &mut self.readiness].into_iter().flatten();
         let hooks = [&mut self.post_start, &mut self.pre_stop].into_iter().flatten();
         for action in probes.map(|probe| &mut probe.action).chain(hooks.map(|hook| &mut hook.action)) {
-            if let Action::HttpGet(request) = action {
-                request.path = super::http::fill_in(&request.path, placeholder, value);
-            }
+            action.fill_in(placeholder, value);
         }
     }
 

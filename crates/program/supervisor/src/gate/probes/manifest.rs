@@ -10,6 +10,7 @@ use hyper::header::{HeaderName, HeaderValue};
 use serde::{Deserialize, Serialize};
 
 use super::expansion::expand;
+use super::health_target::HealthTarget;
 use super::unknown;
 
 /// A startup, liveness or readiness probe.
@@ -38,7 +39,12 @@ pub struct Hook {
 pub(super) enum Action {
     Exec(Vec<String>),
     HttpGet(HttpGet),
-    TcpSocket(TcpSocket),
+    /// The request of `--health-http`, which has no header but `Host`, and follows no redirect.
+    PlainGet(HealthTarget),
+    TcpSocket {
+        host: Option<String>,
+        port: u16,
+    },
     Grpc(Grpc),
     Sleep(Duration),
 }
@@ -155,6 +161,15 @@ pub enum ManifestError {
     Header(String),
 }
 
+impl Action {
+    /// Replaces a placeholder in the path of a request.
+    pub(super) fn fill_in(&mut self, placeholder: &str, value: &str) {
+        if let Self::HttpGet(HttpGet { path, .. }) = self {
+            *path = super::http::fill_in(path, placeholder, value);
+        }
+    }
+}
+
 impl ContainerProbe {
     /// The time from the start of the work until so many attempts are over, if each takes as long as it may.
     pub(super) fn time_for(&self, attempts: u32) -> Duration {
@@ -173,7 +188,7 @@ impl FromStr for ContainerProbe {
         let actions = [
             fields.exec.map(|exec| Action::Exec(exec.command.iter().map(expanded).collect())),
             fields.http_get.map(Action::HttpGet),
-            fields.tcp_socket.map(Action::TcpSocket),
+            fields.tcp_socket.map(|TcpSocket { host, port }| Action::TcpSocket { host, port: port.get() }),
             fields.grpc.map(Action::Grpc),
         ];
         // In Kubernetes 0 stands for the default, too.
@@ -197,13 +212,13 @@ impl FromStr for Hook {
     fn from_str(text: &str) -> Result<Self, ManifestError> {
         let fields: HookFields = serde_json::from_str(text)?;
         // The API server accepts `tcpSocket` in a hook, which then fails in the kubelet.
-        let unusable = TcpSocket { host: None, port: NonZeroU16::MIN };
+        let unusable = Action::TcpSocket { host: None, port: 0 };
         let actions = [
             fields.exec.map(|exec| Action::Exec(exec.command)),
             // The kubelet reads `protocol` only in probes.
             fields.http_get.map(|request| Action::HttpGet(HttpGet { protocol: None, ..request })),
             fields.sleep.map(|sleep| Action::Sleep(seconds(sleep.seconds))),
-            fields.tcp_socket.map(|_| Action::TcpSocket(unusable)),
+            fields.tcp_socket.map(|_| unusable),
         ];
         Ok(Self {
             action: only(actions, "exec, httpGet and sleep")?,

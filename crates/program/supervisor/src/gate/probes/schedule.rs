@@ -1,4 +1,4 @@
-//! When probes run, and what their verdicts add up to.
+//! When the probes of a manifest run, and what their verdicts add up to.
 //!
 //! The kubelet's first attempt comes at any time within a period. Work here is never given up sooner than it could be
 //! there, and is asked more often until it is ready, because nobody else serves meanwhile.
@@ -12,9 +12,10 @@ use quorate_proto::Moment;
 use quorate_work_contract::{FailureCause, WorkState};
 use tokio::time::{Interval, MissedTickBehavior, interval, sleep};
 
-use super::handler::{Handlers, Verdict};
+use super::handler::{Handlers, Rules, Verdict};
 use super::lifecycle::Lifecycle;
 use super::manifest::{Action, ContainerProbe};
+use super::prober::{ProbePlan, Prober};
 use super::unknown;
 
 /// Between two attempts while work is starting. It is the shortest period that Kubernetes has.
@@ -49,24 +50,25 @@ impl Lifecycle {
             return Failure { cause: FailureCause::PostStartHook, why, grace_period: None };
         }
         if let Some(probe) = &self.startup
-            && let Err(failure) = Prober::begin("startup", probe, handlers, begun).await.until_started().await
+            && let Err(failure) =
+                Schedule::begin("startup", probe, handlers, begun).await.until_started().await
         {
             return failure;
         }
         let liveness = async {
             let Some(probe) = &self.liveness else { return pending().await };
-            Prober::begin("liveness", probe, handlers, begun).await.until_dead().await
+            Schedule::begin("liveness", probe, handlers, begun).await.until_dead().await
         };
         let readiness = async {
             // Their initial delays do not apply, because these containers did not start with the work.
             for probe in &self.other_containers {
-                Prober::new("other-container", probe, handlers).until_passed().await;
+                Schedule::new("other-container", probe, handlers).until_passed().await;
             }
             let Some(probe) = &self.readiness else {
                 report(WorkState::Ready);
                 return pending().await;
             };
-            Prober::begin("readiness", probe, handlers, begun).await.follow_readiness(&report).await
+            Schedule::begin("readiness", probe, handlers, begun).await.follow_readiness(&report).await
         };
         tokio::select! {
             failure = liveness => failure,
@@ -76,21 +78,33 @@ impl Lifecycle {
 }
 
 /// One probe, for one start of the work.
-struct Prober<'a> {
+struct Schedule<'a> {
     kind: &'static str,
     probe: &'a ContainerProbe,
-    handlers: &'a Handlers,
-    /// Attempts in a row with the same verdict. One of the two is 0.
-    passed: u32,
-    failed: u32,
+    election: &'a str,
+    prober: Prober<'a>,
     /// Why the last attempt failed.
     why: String,
     has_logged_unknown: bool,
 }
 
-impl<'a> Prober<'a> {
+impl<'a> Schedule<'a> {
     fn new(kind: &'static str, probe: &'a ContainerProbe, handlers: &'a Handlers) -> Self {
-        Self { kind, probe, handlers, passed: 0, failed: 0, why: String::new(), has_logged_unknown: false }
+        let plan = ProbePlan {
+            action: probe.action.clone(),
+            rules: Rules::Kubelet,
+            timeout: probe.timeout,
+            failure_threshold: probe.failure_threshold,
+        };
+        let prober = Prober::new(plan, handlers);
+        Self {
+            kind,
+            probe,
+            election: &handlers.election,
+            prober,
+            why: String::new(),
+            has_logged_unknown: false,
+        }
     }
 
     /// Waits for the end of the initial delay.
@@ -109,10 +123,10 @@ impl<'a> Prober<'a> {
         let begun = clock::now().at;
         loop {
             let pause = self.early_attempt().await;
-            if self.passed > 0 {
+            if self.prober.passed() > 0 {
                 return Ok(());
             }
-            if self.has_failed() && clock::now().at.observer_elapsed(begun) >= allowance {
+            if self.prober.has_failed() && clock::now().at.observer_elapsed(begun) >= allowance {
                 return Err(self.failure(FailureCause::StartupProbe));
             }
             sleep(pause).await;
@@ -123,7 +137,7 @@ impl<'a> Prober<'a> {
         let mut ticks = ticks(self.probe.period);
         // The first tick comes at once.
         ticks.tick().await;
-        while !self.has_failed() {
+        while !self.prober.has_failed() {
             ticks.tick().await;
             self.attempt().await;
         }
@@ -133,7 +147,7 @@ impl<'a> Prober<'a> {
     async fn until_passed(&mut self) {
         loop {
             let pause = self.early_attempt().await;
-            if self.passed > 0 {
+            if self.prober.passed() > 0 {
                 return;
             }
             sleep(pause).await;
@@ -154,16 +168,16 @@ impl<'a> Prober<'a> {
 
     async fn follow_readiness(mut self, report: impl Fn(WorkState)) -> Infallible {
         self.until_passed().await;
-        let election = &self.handlers.election;
+        let election = self.election;
         let mut ticks = ticks(self.probe.period);
         ticks.tick().await;
         let mut is_ready = false;
         loop {
-            if !is_ready && self.passed >= self.probe.success_threshold {
+            if !is_ready && self.prober.passed() >= self.probe.success_threshold {
                 is_ready = true;
                 tracing::info!(election, "the work is ready");
                 report(WorkState::Ready);
-            } else if is_ready && self.has_failed() {
+            } else if is_ready && self.prober.has_failed() {
                 is_ready = false;
                 tracing::warn!(
                     election,
@@ -179,17 +193,17 @@ impl<'a> Prober<'a> {
 
     /// Logs a failure unless it repeats the one before.
     async fn attempt(&mut self) {
-        let election = &self.handlers.election;
+        let election = self.election;
         let probe = self.kind;
-        let verdict = self.handlers.probe(self.probe).await;
+        let verdict = self.prober.attempt().await;
         let word = verdict.word();
         match verdict {
-            Verdict::Passed => (self.passed, self.failed) = (self.passed.saturating_add(1), 0),
+            Verdict::Passed => {}
             Verdict::Failed(why) => {
-                if self.failed == 0 || why != self.why {
+                if self.prober.failed() == 1 || why != self.why {
                     tracing::info!(election, probe, why, "a probe of the work failed");
                 }
-                (self.passed, self.failed, self.why) = (0, self.failed.saturating_add(1), why);
+                self.why = why;
             }
             Verdict::Unknown(why) => {
                 if !std::mem::replace(&mut self.has_logged_unknown, true) {
@@ -206,15 +220,11 @@ impl<'a> Prober<'a> {
             election,
             probe,
             verdict = word,
-            passed = self.passed,
-            failed = self.failed,
+            passed = self.prober.passed(),
+            failed = self.prober.failed(),
             failure_threshold = self.probe.failure_threshold,
             "probed the work"
         );
-    }
-
-    fn has_failed(&self) -> bool {
-        self.failed >= self.probe.failure_threshold
     }
 
     fn failure(self, cause: FailureCause) -> Failure {

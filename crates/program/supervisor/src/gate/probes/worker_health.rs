@@ -9,6 +9,7 @@ use quorate_host::clock;
 use quorate_proto::{Moment, whole_ms};
 use tokio::sync::oneshot;
 
+use super::handler::{Handlers, Verdict};
 use super::health::Check;
 use crate::gate::children::{Children, Starter};
 use crate::gate::helper::Helpers;
@@ -35,6 +36,8 @@ pub trait WorkerElections: Send + 'static {
 pub struct WorkerHealth {
     /// The check.
     pub check: Check,
+    /// The host of a request that names none.
+    pub host: String,
     /// The first pause after a handover.
     pub backoff: Duration,
     /// How a command that checks is started.
@@ -67,18 +70,19 @@ impl WorkerHealth {
 
     /// Never returns.
     async fn follow(self, elections: &impl WorkerElections, starter: Starter) {
-        let Self { check, backoff, task } = self;
+        let Self { check, host, backoff, task } = self;
         let mut backoff = Backoffs::new(backoff).health;
         // Failures count only after a success, so the worker may take any time to start.
         let check = Check { start_period: Duration::ZERO, ..check };
         let election = elections.name();
         let helpers = Helpers { starter, task, environment: Vec::new() };
+        let handlers = Handlers { election: election.to_owned(), host, helpers };
         loop {
-            until_healthy(&check, election, &helpers).await;
+            until_healthy(&check, &handlers).await;
             tracing::info!(%election, "the worker is healthy: campaigning");
             elections.set_worker_healthy(true);
             let begun = clock::now().at;
-            let why = check.until_unhealthy(election, &helpers).await;
+            let why = check.until_unhealthy(&handlers).await;
             let now = clock::now().at;
             let leads = elections.leads_any(now);
             elections.set_worker_healthy(false);
@@ -92,9 +96,11 @@ impl WorkerHealth {
 }
 
 /// Returns when a check has passed. Logs the first failure.
-async fn until_healthy(check: &Check, election: &str, helpers: &Helpers) {
+async fn until_healthy(check: &Check, handlers: &Handlers) {
+    let election = &handlers.election;
+    let mut prober = check.prober(handlers);
     let mut is_logged = false;
-    while let Err(why) = check.once(helpers).await {
+    while let Verdict::Failed(why) = prober.attempt().await {
         if !std::mem::replace(&mut is_logged, true) {
             let why = format!("{}: {why}", check.probe);
             tracing::warn!(%election, why, "the work is unhealthy: not campaigning until it is healthy");

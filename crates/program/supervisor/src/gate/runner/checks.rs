@@ -19,8 +19,8 @@ impl Runner {
         term: Option<Term>,
     ) -> LocalBoxFuture<'static, String> {
         let Some(check) = check else { return Box::pin(pending()) };
-        let Handlers { election, helpers, .. } = self.handlers(term);
-        Box::pin(async move { check.until_unhealthy(&election, &helpers).await })
+        let handlers = self.handlers(term);
+        Box::pin(async move { check.until_unhealthy(&handlers).await })
     }
 
     /// Runs `postStart` and the probes, and reports the state of the work. Returns when the work has failed one.

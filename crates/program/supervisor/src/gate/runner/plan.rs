@@ -8,7 +8,7 @@ use quorate_work_contract::Watchdog;
 use serde::{Deserialize, Serialize};
 
 use super::{Backoffs, Report, Roles};
-use crate::gate::health::{Check, Probe};
+use crate::gate::health::Check;
 use crate::gate::lifecycle::Lifecycle;
 use crate::guardian::{Isolation, Task};
 
@@ -108,8 +108,8 @@ impl CommandPlan {
                 *word = text.replace(ELECTION, election).into();
             }
         }
-        if let Some(Check { probe: Probe::Http(target), .. }) = &mut plan.health {
-            target.fill_in(ELECTION, election);
+        if let Some(check) = &mut plan.health {
+            check.fill_in(ELECTION, election);
         }
         plan.lifecycle.fill_in(ELECTION, election);
         plan

@@ -1,0 +1,146 @@
+//! Reads the values of `--health-http`, `--health-tcp` and `--health-probe`.
+
+use std::net::Ipv6Addr;
+use std::str::FromStr;
+
+use hyper::Uri;
+use serde::{Deserialize, Serialize};
+
+use super::manifest::{Action, ContainerProbe, ManifestError};
+use super::unknown;
+
+/// An `http://` address to check.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HealthTarget {
+    /// Host and port, as written.
+    pub(super) authority: String,
+    /// With the query.
+    pub(super) path: String,
+    pub(super) host: String,
+    pub(super) port: u16,
+}
+
+/// The text is not an `http://` address to check.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("must be http://HOST[:PORT][/PATH]: the work is on this host, where TLS adds nothing")]
+pub struct BadTarget;
+
+impl FromStr for HealthTarget {
+    type Err = BadTarget;
+
+    fn from_str(text: &str) -> Result<Self, BadTarget> {
+        let uri: Uri = text.parse().map_err(|_| BadTarget)?;
+        let host = uri.host().filter(|host| !host.is_empty()).ok_or(BadTarget)?;
+        if uri.scheme_str() != Some("http") || uri.authority().is_some_and(|all| all.as_str().contains('@')) {
+            return Err(BadTarget);
+        }
+        let bare = host.trim_start_matches('[').trim_end_matches(']');
+        if host.starts_with('[') && bare.parse::<Ipv6Addr>().is_err() {
+            return Err(BadTarget);
+        }
+        let host = bare.to_owned();
+        let port = uri.port_u16().unwrap_or(80);
+        let authority = uri.authority().ok_or(BadTarget)?.to_string();
+        let path =
+            uri.query().map_or_else(|| uri.path().to_owned(), |query| format!("{}?{query}", uri.path()));
+        Ok(Self { authority, path, host, port })
+    }
+}
+
+/// A host and a port to connect to.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HealthPort(pub(super) HealthTarget);
+
+/// The text is not a host and a port.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("must be HOST:PORT, such as localhost:5432")]
+pub struct BadPort;
+
+impl FromStr for HealthPort {
+    type Err = BadPort;
+
+    fn from_str(text: &str) -> Result<Self, BadPort> {
+        let target: HealthTarget = format!("http://{text}/").parse().map_err(|_| BadPort)?;
+        let is_whole = target.authority == text && text.ends_with(&format!(":{}", target.port));
+        is_whole.then_some(Self(target)).ok_or(BadPort)
+    }
+}
+
+/// The `httpGet` or `grpc` of a probe in a pod's manifest.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HealthRequest(pub(super) Action);
+
+/// The text is not the request of a probe.
+#[derive(Debug, thiserror::Error)]
+pub enum BadRequest {
+    /// It is not a probe.
+    #[error(transparent)]
+    Manifest(#[from] ManifestError),
+    /// It has a field that would have no effect.
+    #[error(
+        "must have only httpGet or grpc, and not {0}: the other --health-* flags set times, commands and ports"
+    )]
+    Field(String),
+    /// A field has a value that names no known protocol.
+    #[error("{0} has an unknown value")]
+    Value(&'static str),
+}
+
+impl FromStr for HealthRequest {
+    type Err = BadRequest;
+
+    fn from_str(text: &str) -> Result<Self, BadRequest> {
+        let json = serde_json::from_str(text).map_err(ManifestError::from)?;
+        if let Some(field) = unknown::fields(&json, &["httpGet", "grpc"]).pop() {
+            return Err(BadRequest::Field(field));
+        }
+        let ContainerProbe { action, .. } = text.parse()?;
+        unknown::value(&action).map_or(Ok(Self(action)), |field| Err(BadRequest::Value(field)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use super::*;
+
+    #[test]
+    fn only_what_can_be_asked_is_a_target() {
+        let target: HealthTarget = "http://localhost:8080/healthz?deep=1".parse().unwrap();
+        assert_eq!((target.host.as_str(), target.port), ("localhost", 8080));
+        let target: HealthTarget = "http://[::1]/".parse().unwrap();
+        assert_eq!((target.host.as_str(), target.port), ("::1", 80));
+        for bad in [
+            "https://localhost/",
+            "localhost:80",
+            "http://",
+            "http:///x",
+            "http://u:p@host/",
+            "http://[::z]/",
+            "",
+        ] {
+            assert_eq!(bad.parse::<HealthTarget>(), Err(BadTarget), "{bad}");
+        }
+    }
+
+    #[test]
+    fn a_port_needs_a_host_and_nothing_else() {
+        for (text, host) in [("localhost:5432", "localhost"), ("[::1]:5432", "::1")] {
+            let HealthPort(target) = text.parse().unwrap();
+            assert_eq!((target.host.as_str(), target.port), (host, 5432));
+        }
+        for bad in [
+            "5432",
+            "localhost",
+            ":5432",
+            "localhost:",
+            "localhost:99999",
+            "db:1/x",
+            "tcp://db:1",
+            "u@db:1",
+            "",
+        ] {
+            assert_eq!(bad.parse::<HealthPort>(), Err(BadPort), "{bad}");
+        }
+    }
+}

@@ -1,0 +1,55 @@
+//! Makes the attempts of one probe or health check, and counts their verdicts. The caller decides when, and writes the log.
+
+use std::time::Duration;
+
+use super::handler::{Handlers, Rules, Verdict};
+use super::manifest::Action;
+
+/// What a front end asks for.
+pub(super) struct ProbePlan {
+    pub(super) action: Action,
+    pub(super) rules: Rules,
+    pub(super) timeout: Duration,
+    pub(super) failure_threshold: u32,
+}
+
+/// One probe or health check, for one start of the work.
+pub(super) struct Prober<'a> {
+    plan: ProbePlan,
+    handlers: &'a Handlers,
+    /// Attempts in a row with the same verdict. One of the two is 0.
+    passed: u32,
+    failed: u32,
+}
+
+impl<'a> Prober<'a> {
+    pub(super) fn new(plan: ProbePlan, handlers: &'a Handlers) -> Self {
+        Self { plan, handlers, passed: 0, failed: 0 }
+    }
+
+    pub(super) async fn attempt(&mut self) -> Verdict {
+        let verdict = self.handlers.probe(&self.plan.action, self.plan.rules, self.plan.timeout).await;
+        match verdict {
+            Verdict::Passed => (self.passed, self.failed) = (self.passed.saturating_add(1), 0),
+            Verdict::Failed(_) => (self.passed, self.failed) = (0, self.failed.saturating_add(1)),
+            Verdict::Unknown(_) => {}
+        }
+        verdict
+    }
+
+    pub(super) fn reset_failures(&mut self) {
+        self.failed = 0;
+    }
+
+    pub(super) fn passed(&self) -> u32 {
+        self.passed
+    }
+
+    pub(super) fn failed(&self) -> u32 {
+        self.failed
+    }
+
+    pub(super) fn has_failed(&self) -> bool {
+        self.failed >= self.plan.failure_threshold
+    }
+}
