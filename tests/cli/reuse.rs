@@ -105,6 +105,44 @@ fn what_the_api_server_fills_in_is_not_a_setting() {
     assert!(!injected(&once, flags).1.contains("--image-pull-policy"));
 }
 
+fn with_grpc_probe() -> Value {
+    let mut object = workload("billing", "Deployment");
+    object["spec"]["template"]["spec"]["containers"][0]["livenessProbe"] = json!({"grpc": {"port": 80}});
+    object
+}
+
+#[test]
+fn a_check_of_the_port_by_version_0_2_stays_with_its_image_and_becomes_the_probe_with_a_new_one() {
+    let original = with_grpc_probe();
+    for mode in [
+        "--mode=sidecar",
+        "--mode=sidecar|--options=--health-interval 1s",
+        "--command=work|--options=--promote up --demote down",
+    ] {
+        let flags = format!("--release=leader|--container=work|{mode}");
+        let (old, _) = injected(&original, &format!("{flags}|--image=own:old|--wrapping=0.2"));
+        let (new, report) = injected(&original, &format!("{flags}|--image=own:new"));
+        assert!(old.to_string().contains("--health-tcp="), "{old}");
+        assert!(new.to_string().contains("--health-probe=") && !report.contains("only opens"), "{new}");
+        assert_eq!(injected(&old, "--reuse-values|--image=own:new").0, new);
+        for object in [old, new] {
+            assert_eq!(injected(&object, "--reuse-values").0, object);
+            assert_eq!(injected(&object, "--remove").0, original);
+        }
+    }
+}
+
+#[test]
+fn a_health_probe_of_the_user_is_kept_and_needs_a_new_image() {
+    let flags =
+        r#"--release=leader|--container=work|--mode=sidecar|--options=--health-probe '{"grpc":{"port":81}}'"#;
+    let (once, _) = injected(&with_grpc_probe(), flags);
+    assert!(once.to_string().contains("--probe-host=$(POD_IP)"), "{once}");
+    assert_eq!(injected(&once, "--reuse-values").0, once);
+    let older = inject(once.to_string().as_bytes(), &["--reuse-values", "--image=quorate:0.2.0"]);
+    assert!(reported(&older).contains("--health-probe needs Quorate 0.3.0"), "{older:?}");
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 40, rng_seed: RngSeed::Fixed(67), failure_persistence: None, ..ProptestConfig::default() })]
 

@@ -29,6 +29,7 @@ mod results;
 mod roles;
 mod set_options;
 mod several;
+mod sidecar_probes;
 mod signalled;
 mod stops;
 mod stuck;

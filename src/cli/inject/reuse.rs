@@ -13,7 +13,7 @@ use super::values::Words;
 use super::{InjectArguments, ModeFlag, ReadinessFlag, TrafficFlag};
 
 /// The options that name a health check. They exclude each other.
-const HEALTH_CHECKS: [&str; 3] = ["--health-http", "--health-tcp", "--health-cmd"];
+const HEALTH_CHECKS: [&str; 4] = ["--health-http", "--health-tcp", "--health-cmd", "--health-probe"];
 const FORMER_VOTER: &str = "--former-voter";
 
 pub(super) struct Source<'a> {

@@ -1,7 +1,7 @@
 //! The flags of `quorate inject` for Quorate's image, and for the manifests that its version can run.
 
 use clap::Args;
-use quorate_inject::{Settings, Traffic, Wrapping, field_unknown_to_0_2};
+use quorate_inject::{Mode, Settings, Traffic, Wrapping, field_unknown_to_0_2};
 
 use super::values::{image, name};
 
@@ -24,7 +24,8 @@ const OTHER_OPTIONS_SINCE_0_2: [&str; 8] = [
     "--trial-timeout",
     "--unready-timeout",
 ];
-const OPTIONS_SINCE_0_3: [&str; 4] = ["--once", "--trials", "--termination-log", "--children-timeout"];
+const OPTIONS_SINCE_0_3: [&str; 5] =
+    ["--once", "--trials", "--termination-log", "--children-timeout", "--health-probe"];
 
 const DEFAULT_IMAGE: &str = concat!("quorate:", env!("CARGO_PKG_VERSION"));
 
@@ -59,8 +60,12 @@ impl WrappingFlags {
 
     /// Takes from an earlier injection what is not given. Its wrapping belongs to its image.
     pub(super) fn reuse(&mut self, earlier: &Settings) {
-        if self.image.is_none() && self.wrapping.is_none() && earlier.wrapping == Wrapping::Former {
-            self.wrapping = Some("0.1".into());
+        if self.image.is_none() && self.wrapping.is_none() {
+            self.wrapping = match earlier.wrapping {
+                Wrapping::Former => Some("0.1".into()),
+                Wrapping::Version02 => Some("0.2".into()),
+                Wrapping::Current => None,
+            };
         }
         self.image.get_or_insert_with(|| earlier.image.clone());
         self.image_pull_policy = self.image_pull_policy.take().or_else(|| earlier.pull_policy.clone());
@@ -126,6 +131,8 @@ impl WrappingFlags {
     fn flag_since_0_3(&self, settings: &Settings) -> Option<String> {
         let wrapping = (self.wrapping.as_deref() == Some("0.3")).then_some("--wrapping 0.3");
         let option = OPTIONS_SINCE_0_3.into_iter().find(|option| settings.has_option(option));
+        let has_host = settings.mode == Mode::Sidecar && settings.has_option("--probe-host");
+        let option = option.or(has_host.then_some("--probe-host"));
         let restarts = settings.option_values("--on-exit").any(|value| value == "restart");
         let field = HANDLER_OPTIONS.into_iter().find_map(|flag| {
             let unknown = |json| field_unknown_to_0_2(json, flag.ends_with("-probe"));

@@ -176,7 +176,10 @@ fn sidecar(parts: &Parts, report: &mut Report) -> Value {
     ));
     // The kubelet probes the pod's address. One of IPv6 needs the brackets, and `quorate run` allows them for IPv4.
     let host = if parts.settings.is_current() { format!("[{}]", parts.pod_ip()) } else { "localhost".into() };
-    let derived = health::options(parts.work, parts.settings, &host, report);
+    let mut derived = health::options(parts.work, parts.settings, &host, report);
+    if crate::handlers::is_any_given(&derived, parts.settings) {
+        derived.push(("--probe-host", parts.pod_ip()));
+    }
     report.warn(
         "a sidecar stops no work, and neither does readiness: the worker must ask http://$QUORATE_ADDRESS/leaderz \
          before each act",

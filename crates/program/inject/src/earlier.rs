@@ -12,7 +12,7 @@ use crate::candidate::{self, NAME, RELEASE_LABEL, SHARED_VARIABLE};
 use crate::fields::{self, items};
 use crate::record::Record;
 use crate::workload::Workload;
-use crate::{Mode, Readiness, Report, Settings, Traffic, Voters, Wrapping};
+use crate::{Mode, Readiness, Report, Settings, Traffic, Voters, Wrapping, health};
 
 /// The pod of a workload, with its candidate.
 struct Injected<'a> {
@@ -37,7 +37,12 @@ pub(crate) fn settings(workload: &Workload, object: &Value) -> Option<Settings> 
         settings.images.extend(image.map(|name| (name, Ok(noted.config.clone()))));
     }
     let words = injected.options();
-    let derived = derived_options(workload, &original, &settings)?;
+    settings.wrapping = wrapping(workload, &original, &settings, &words);
+    let mut derived = derived_options(workload, &original, &settings)?;
+    if settings.mode == Mode::Sidecar {
+        // It is also derived for a --health-probe of the user.
+        derived.push("--probe-host=$(POD_IP)".into());
+    }
     let later_words = words[surely_derived(&words)..].iter();
     // The workload may have got another name since.
     let former_name = format!("--workload={}", record.election);
@@ -54,7 +59,21 @@ pub(crate) fn settings(workload: &Workload, object: &Value) -> Option<Settings> 
     if settings.has_option("--trust-servers") {
         settings.trust_servers = None;
     }
+    // Under `exec`, only the options of the user turn a probe into a health check.
+    settings.wrapping = wrapping(workload, &original, &settings, &words);
     Some(settings)
+}
+
+/// Recognises version 0.2.0 by the health check that it wrote in place of `--health-probe`, which its image would refuse.
+fn wrapping(workload: &Workload, original: &Value, settings: &Settings, words: &[String]) -> Wrapping {
+    let first_word = |wrapping| {
+        derived_options(workload, original, &Settings { wrapping, ..settings.clone() })?.into_iter().next()
+    };
+    let is_request = |word: &str| word.starts_with(health::PROBE_FLAG);
+    let is_older = words.first().is_some_and(|word| word.starts_with("--health-") && !is_request(word))
+        && first_word(settings.wrapping).is_some_and(|word| is_request(&word))
+        && first_word(Wrapping::Version02).as_ref() == words.first();
+    if is_older { Wrapping::Version02 } else { settings.wrapping }
 }
 
 /// The options that the candidate gets if the user gives none.

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::fields::{self, Object, items};
 use crate::record::Record;
-use crate::{Report, Settings, Wrapping, other_containers};
+use crate::{Report, Settings, Wrapping, health, other_containers};
 use known::Known;
 
 /// Flags with their values.
@@ -82,7 +82,11 @@ fn action(handler: &Value) -> Option<&'static str> {
 /// Whether the candidate gets a probe or a hook, from the container or from the user's options.
 pub(crate) fn is_any_given(derived: &Options, settings: &Settings) -> bool {
     let is_derived = |flag: &str| derived.iter().any(|(derived, _)| *derived == flag);
-    let mut flags = PROBES.iter().chain(&HOOKS).map(|(_, flag)| *flag).chain([other_containers::FLAG]);
+    let mut flags = PROBES
+        .iter()
+        .chain(&HOOKS)
+        .map(|(_, flag)| *flag)
+        .chain([other_containers::FLAG, health::PROBE_FLAG]);
     flags.any(|flag| is_derived(flag) || settings.has_option(flag))
 }
 

@@ -5,17 +5,21 @@
 //! so it gives only the time that the work may take to start.
 
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::fields::items;
 use crate::handlers::known::Known;
 use crate::handlers::{self, Options};
-use crate::{Mode, Report, Settings};
+use crate::{Mode, Report, Settings, Wrapping};
 
 pub(crate) const PROBES: [&str; 3] = ["livenessProbe", "readinessProbe", "startupProbe"];
+/// Takes the requests that `--health-http` cannot send. Version 0.2.0 lacks it.
+pub(crate) const PROBE_FLAG: &str = "--health-probe";
 
 /// Kubernetes waits for readiness without a limit. This is how long a Deployment does by default.
 const START_WITHOUT_LIMIT_SECONDS: u64 = 600;
+
+const UNKNOWN_VALUE: &str = "has an unknown scheme, protocol or mode";
 
 /// What cannot stand in a URL. Braces would be taken for `{election}`.
 const NOT_IN_URL: &AsciiSet =
@@ -27,7 +31,7 @@ pub(crate) fn options(work: &Value, settings: &Settings, host: &str, report: &mu
         return Vec::new();
     }
     let probes = PROBES[..2].iter().filter(|key| work[key].is_object());
-    let checks: Vec<_> = probes.map(|key| (key, check(&work[key], work, host, settings.mode))).collect();
+    let checks: Vec<_> = probes.map(|key| (key, check(&work[key], work, host, settings))).collect();
     let obstacles: Vec<_> = checks
         .iter()
         .filter_map(|(key, check)| Some(format!("the {key} {}", check.as_ref().err()?)))
@@ -53,6 +57,7 @@ pub(crate) fn options(work: &Value, settings: &Settings, host: &str, report: &mu
                     "its {key} becomes a health check, which needs `sh` in the image; else give --no-health"
                 )
             }
+            (PROBE_FLAG, _) => format!("its {key} becomes a health check with the same request"),
             (_, target) => {
                 format!("its {key} becomes a health check of {}", target.split('?').next().unwrap_or(target))
             }
@@ -114,28 +119,47 @@ fn check(
     probe: &Value,
     work: &Value,
     host: &str,
-    mode: Mode,
+    settings: &Settings,
 ) -> Result<(&'static str, String), &'static str> {
     let http = &probe["httpGet"];
     let command = items(&probe["exec"]["command"]);
+    let as_request = |obstacle| match settings.wrapping {
+        Wrapping::Current => {
+            let json = request(probe, work)?;
+            (settings.validate_handler)(PROBE_FLAG, &json).or(Err("has an invalid request"))?;
+            Ok((PROBE_FLAG, json))
+        }
+        Wrapping::Version02 | Wrapping::Former => Err(obstacle),
+    };
     if http.is_object() {
-        url(probe, work, host).map(|url| ("--health-http", url))
+        url(probe, work, host).map(|url| ("--health-http", url)).or_else(as_request)
     } else if probe["grpc"].is_object() {
-        Err("uses gRPC")
+        as_request("uses gRPC")
     } else if command.is_empty() {
         address(probe, work, host).map(|address| ("--health-tcp", address))
-    } else if mode == Mode::Sidecar {
+    } else if settings.mode == Mode::Sidecar {
         Err("runs a command, which a sidecar cannot do")
     } else {
         Ok(("--health-cmd", command.iter().map(quoted).collect::<Vec<_>>().join(" ")))
     }
 }
 
+/// The `httpGet` or `grpc` of a probe as JSON. It is the same before and after the API server has filled in its defaults.
+fn request(probe: &Value, work: &Value) -> Result<String, &'static str> {
+    const DEFAULTS: [(&str, &str); 4] = [("path", "/"), ("path", ""), ("scheme", "HTTP"), ("service", "")];
+    let known = Known::of(probe, true).or(Err(UNKNOWN_VALUE))?.handler;
+    let action = if known["httpGet"].is_object() { "httpGet" } else { "grpc" };
+    let mut fields = known[action].as_object().cloned().unwrap_or_default();
+    fields.retain(|name, value| !value.as_str().is_some_and(|text| DEFAULTS.contains(&(name, text))));
+    fields.insert("port".into(), handlers::port_number(&known[action]["port"], work)?.into());
+    Ok(json!({action: fields}).to_string().replace('$', "$$"))
+}
+
 /// The host and the port to which a probe connects.
 fn address(probe: &Value, work: &Value, default_host: &str) -> Result<String, &'static str> {
     let handler = ["httpGet", "tcpSocket", "grpc"].iter().map(|key| &probe[key]).find(|one| one.is_object());
     let handler = handler.ok_or("checks nothing")?;
-    Known::of(probe, true).or(Err("has an unknown scheme, protocol or mode"))?;
+    Known::of(probe, true).or(Err(UNKNOWN_VALUE))?;
     let port = handlers::port_number(&handler["port"], work)?;
     Ok(match handler["host"].as_str().unwrap_or_default() {
         "" => format!("{default_host}:{port}"),

@@ -141,7 +141,9 @@ impl Settings {
     /// Whether `options` names what a health check asks.
     #[must_use]
     pub fn has_health_check(&self) -> bool {
-        ["--health-http", "--health-tcp", "--health-cmd"].iter().any(|flag| self.has_option(flag))
+        ["--health-http", "--health-tcp", "--health-cmd", "--health-probe"]
+            .iter()
+            .any(|flag| self.has_option(flag))
     }
 
     /// The first flag in `options` that names or adjusts a health check.

@@ -172,7 +172,7 @@ fn what_the_candidate_cannot_run_is_named_and_a_pre_stop_stays_with_the_kubelet(
 
 #[test]
 fn a_health_check_never_asks_in_the_wrong_protocol() {
-    for (protocol, check) in [("HTTP1", "--health-http"), ("HTTP2", "--health-tcp"), ("HTTP9", "")] {
+    for (protocol, check) in [("HTTP1", "--health-http"), ("HTTP2", "--health-probe"), ("HTTP9", "")] {
         let fields = json!({"livenessProbe": {"httpGet": {"port": 80, "protocol": protocol}}});
         let (object, _) = injected(&deployment(&fields), &sidecar());
         let first = pod(&object)["initContainers"][0]["args"][1].as_str().unwrap_or_default();
