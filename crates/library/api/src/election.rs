@@ -25,7 +25,7 @@ use super::overload::name_overload;
 const WARN_AFTER: Duration = Duration::from_secs(5);
 
 /// Why a voter is missing that has neither responded nor failed.
-pub(super) const NO_RESPONSE_YET: &str = "no answer yet";
+const NO_RESPONSE_YET: &str = "no answer yet";
 
 /// What ends a campaign before its limit, besides a list of voters that is wrong.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -311,6 +311,7 @@ impl SharedElection {
         if let Some(pause) = self.handle.pause() {
             return Error::Paused { election: lock, details: pause.details() }.into();
         }
+        let mut has_pending_voter = false;
         let error = if has_no_news && waited < self.longest_try / REQUESTS_OF_ONE_TRY {
             // The limit was too short for any response.
             Error::Undecided { lock, waited }
@@ -320,6 +321,7 @@ impl SharedElection {
             let not_failed = answering.iter().chain(silent.iter().filter(|voter| voter.error.is_none()));
             let names = not_failed.map(|voter| voter.name.as_str());
             let needs_pending = self.handle.candidate_info().voters.is_quorum(names);
+            has_pending_voter = needs_pending && silent.iter().any(|voter| voter.error.is_none());
             let blamed = silent.into_iter().filter(|voter| needs_pending || voter.error.is_some());
             let missing = blamed.map(|voter| (voter.name.clone(), cause(voter))).collect();
             Error::VotersMissing { lock, missing }
@@ -332,7 +334,7 @@ impl SharedElection {
         } else {
             Error::Undecided { lock, waited }
         };
-        NotAcquired { error, retry_in }
+        NotAcquired { error, retry_in, has_pending_voter }
     }
 }
 

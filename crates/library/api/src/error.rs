@@ -167,6 +167,8 @@ pub struct NotAcquired {
     /// From when a try on this host can succeed, unless a holder renews or releases its lease before. `None` if the
     /// voters do not show that.
     pub retry_in: Option<Duration>,
+    /// Whether one of the missing voters has neither responded nor failed.
+    pub(crate) has_pending_voter: bool,
 }
 
 impl fmt::Display for NotAcquired {
@@ -189,7 +191,7 @@ impl std::error::Error for NotAcquired {}
 
 impl From<Error> for NotAcquired {
     fn from(error: Error) -> Self {
-        Self { error, retry_in: None }
+        Self { error, retry_in: None, has_pending_voter: false }
     }
 }
 

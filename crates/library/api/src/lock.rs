@@ -214,9 +214,7 @@ impl LockBuilder {
         let taken = loop {
             match self.campaign_for_slot(slot, if_held, wait).await {
                 Err(refused)
-                    if requeues_left > 0
-                        && has_met_queue()
-                        && may_be_due_to_load(&node(), &refused.error) =>
+                    if requeues_left > 0 && has_met_queue() && may_be_due_to_load(&node(), &refused) =>
                 {
                     requeues_left -= 1;
                 }

@@ -4,28 +4,25 @@ use std::time::Duration;
 
 use quorate_runtime::Node;
 
-use super::election::NO_RESPONSE_YET;
 use super::error::{Error, NotAcquired};
 
 /// Blames this process, and not the voters or the name, if nothing was found out while its requests were queued.
 pub(super) fn name_overload(node: &Node, refused: NotAcquired, waited: Duration) -> NotAcquired {
-    match undecided(&refused.error).filter(|_| node.admission().has_queue()) {
+    match undecided(&refused).filter(|_| node.admission().has_queue()) {
         Some(lock) => why_not_admitted(node, lock.to_owned(), waited).into(),
         None => refused,
     }
 }
 
 /// Whether neither the name nor the voters explain the error.
-pub(super) fn may_be_due_to_load(node: &Node, error: &Error) -> bool {
-    undecided(error).is_some() && node.missing_voters().is_none()
+pub(super) fn may_be_due_to_load(node: &Node, refused: &NotAcquired) -> bool {
+    undecided(refused).is_some() && node.missing_voters().is_none()
 }
 
 /// The name of the lock, if the error has no cause to show.
-fn undecided(error: &Error) -> Option<&str> {
-    match error {
-        Error::VotersMissing { missing, .. } if missing.values().all(|cause| cause != NO_RESPONSE_YET) => {
-            None
-        }
+fn undecided(refused: &NotAcquired) -> Option<&str> {
+    match &refused.error {
+        Error::VotersMissing { .. } if !refused.has_pending_voter => None,
         Error::VotersMissing { lock, .. } | Error::Undecided { lock, .. } => Some(lock),
         _ => None,
     }

@@ -94,7 +94,7 @@ impl LockBuilder {
             holders.push(holder.map(|holder| *holder));
         }
         let lock = self.candidate.lock_name()?;
-        Ok(NotAcquired { error: Error::AllLocked { lock, holders }, retry_in })
+        Ok(NotAcquired { error: Error::AllLocked { lock, holders }, retry_in, has_pending_voter: false })
     }
 }
 
