@@ -201,7 +201,7 @@ the value, and the value. */}}
 {{- end -}}
 {{- if include "quorate.restartsInPlace" . }}{{ include "quorate.needs03" (list . "--on-exit restart") }}{{ end -}}
 {{- range $work.options -}}
-{{- include "quorate.needs03" (list $ (regexFind "^--(once|trials|termination-log|children-timeout)(=|$)" . | trimSuffix "=")) -}}
+{{- include "quorate.needs03" (list $ (regexFind "^--(once|trials|termination-log|children-timeout|health-probe)(=|$)" . | trimSuffix "=")) -}}
 {{- if regexMatch `(?s)^(--[a-z-]+=)?\s*\{.*"(protocol|mode)"\s*:` . }}{{ include "quorate.needs03" (list $ "a probe or hook with protocol or mode") }}{{ end -}}
 {{- end -}}
 {{- with (($hooks.preStop).sleep).seconds -}}
