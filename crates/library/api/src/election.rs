@@ -47,7 +47,7 @@ pub struct Election {
 
 /// Shared by the election and its leaderships. The election's task ends when this is dropped.
 pub(super) struct SharedElection {
-    pub(super) handle: driver::ElectionHandle,
+    pub(super) handle: driver::WorkHandle,
     pub(super) verifier: Verifier,
     pub(super) control: CandidateControl,
     pub(super) slot: LeadershipSlot,
@@ -71,7 +71,7 @@ impl Election {
     ) -> (Self, impl Future<Output = ()> + use<>) {
         joined.task.control.stop_campaigning();
         let inner = SharedElection {
-            handle: joined.task.handle.clone(),
+            handle: joined.task.work_handle(),
             verifier: joined.task.verifier.clone(),
             control: joined.task.control.clone(),
             slot: LeadershipSlot::new(),
@@ -233,7 +233,7 @@ impl Election {
     }
 
     pub(super) fn handle(&self) -> driver::ElectionHandle {
-        self.inner.handle.clone()
+        driver::ElectionHandle::clone(&self.inner.handle)
     }
 
     /// Returns when no data of another configuration makes this candidate inert, or its task has ended.

@@ -23,7 +23,7 @@ use super::metrics_sink::{MetricEvent, MetricsSink};
 use super::resigner::Resigner;
 use super::steering::{CandidateStatus, RevisionStatus, Roster, Switcher, WorkPolicy};
 use super::verify::Verifier;
-use crate::WorkState;
+use crate::{CooldownCause, WorkEvent, WorkHandle, WorkState};
 
 /// How long a candidate stays away from an election of a set that it resigned, as a part of the ttl: long enough for
 /// another one to be elected, but less than the ttl for which the others wait before they hand an election over to it.
@@ -33,6 +33,8 @@ const AWAY_PART_OF_TTL: u32 = 4;
 pub struct ElectionEntry {
     /// Who leads.
     pub handle: ElectionHandle,
+    /// Reports on the work.
+    pub work: WorkHandle,
     /// Verifies the leadership by a quorum round.
     pub verifier: Verifier,
     /// Requests a handover.
@@ -80,12 +82,12 @@ impl ElectionEntry {
         let until = clock::now().at.plus(away);
         let mut noted = self.away_until.lock().unwrap_or_else(PoisonError::into_inner);
         *noted = Some(noted.map_or(until, |before| before.latest(until)));
-        self.handle.set_cooldown_cause(crate::CooldownCause::Request(until));
+        self.work.report(WorkEvent::Cooldown(CooldownCause::Request(until)));
         self.resigner.resign(Cooldown::For(away));
     }
 
     fn set_worker_healthy(&self, is_healthy: bool) {
-        self.handle.set_unhealthy(!is_healthy);
+        self.work.report(WorkEvent::WorkerUnhealthy(!is_healthy));
         if is_healthy { self.control.campaign() } else { self.control.stop_campaigning() }
     }
 }
@@ -158,6 +160,7 @@ impl Directory {
     pub fn enter(&self, election: &ElectionTask, switcher: Switcher) -> Arc<ElectionEntry> {
         let entry = Arc::new(ElectionEntry {
             handle: election.handle.clone(),
+            work: election.work_handle(),
             verifier: election.verifier.clone(),
             resigner: election.resigner.clone(),
             switcher,
@@ -337,7 +340,7 @@ impl Directory {
     pub fn is_away(&self, now: Moment) -> bool {
         self.away_for(now).is_some()
             || self.shared.is_unhealthy.load(Ordering::Relaxed)
-            || self.shared.entries.borrow().values().any(|entry| entry.handle.is_stuck())
+            || self.shared.entries.borrow().values().any(|entry| entry.handle.work().is_stuck())
     }
 }
 

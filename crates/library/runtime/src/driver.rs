@@ -53,7 +53,7 @@ use self::reporter::Reporter;
 use self::shutdown::Shutdown;
 use self::wait_report::WaitReport;
 use super::control::{DesiredState, ElectionProgress};
-use super::handle::ElectionHandle;
+use super::handle::DriverHandle;
 use super::in_flight::InFlight;
 use super::metrics_sink::{MetricEvent, MetricsSink};
 use super::port::{ScopedVoter, Work};
@@ -69,7 +69,7 @@ const MAX_STEPS_PER_TURN: usize = 16;
 
 /// The parts of a driver that exist before its task runs.
 pub(crate) struct TaskInputs {
-    pub(crate) handle: ElectionHandle,
+    pub(crate) handle: DriverHandle,
     pub(crate) progress: watch::Sender<ElectionProgress>,
     /// The number by which the others of the group recognize this candidate.
     pub(crate) member: Option<u64>,

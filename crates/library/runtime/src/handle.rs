@@ -3,71 +3,45 @@
 //! Leadership is a function of time, never a flag: each call compares the claim with the given instant. So a leadership
 //! ends by itself, even if the election's task never runs again. Reading the claim takes no lock. Everything else is
 //! behind a lock that is held for the time of a copy.
+//!
+//! An [`ElectionHandle`] only reads. Each of the three parties that write has a handle of its own, which cannot be made
+//! from a reader's: [`DriverHandle`], [`WorkHandle`] and [`SteeringHandle`].
 
-mod changes;
-mod operator_state;
-mod readiness;
-mod watchers;
+mod driver;
+mod state;
+mod steering;
 mod work;
 
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
-use arc_swap::ArcSwapOption;
 use quorate_proto::{Moment, Now, Term, VoterList, whole_ms};
+use quorate_work_contract::{Claim, WorkState, WorkStatus};
 use tokio::sync::{broadcast, watch};
 
-pub(super) use self::changes::LeaderChange;
-pub(super) use self::operator_state::OperatorState;
-pub use self::work::CooldownCause;
-pub(super) use self::work::{WorkRecord, WorkResults};
+pub use self::driver::{DriverHandle, LeaderChange};
+use self::state::SharedState;
+pub(super) use self::steering::OperatorState;
+pub use self::steering::{EndedTerm, EventSink, OtherClusters, SteeringHandle};
+pub use self::work::WorkHandle;
 use super::candidate_info::CandidateInfo;
-use super::events::{ElectionEvent, Leader, rfc3339};
+use super::events::{ElectionEvent, ElectionEventKind, Leader, rfc3339};
 use super::observed::Observations;
-use super::status::{InertReason, Phase, Role, Snapshot};
-use super::steering::{EventPort, OtherClusters};
+use super::status::{InertReason, Pause, Phase, Role, Snapshot};
 use super::waiting::Wait;
-use crate::Claim;
+
+/// How many events a watcher may lag behind before it is dropped. A change of leader makes two or three, so this covers
+/// a quarter of a minute of the fastest changes that the election's pauses allow at the shortest ttl. Each watched
+/// election needs this memory, and there may be thousands.
+const MAX_EVENT_LAG: usize = 16;
 
 /// Reads the state of an election. Clones share it.
 #[derive(Clone)]
 pub struct ElectionHandle {
-    shared: Arc<HandleState>,
+    shared: Arc<SharedState>,
 }
 
-struct HandleState {
-    candidate_info: CandidateInfo,
-    claim: ArcSwapOption<Claim>,
-    /// `CLOCK_BOOTTIME` of the election's last step, in nanoseconds.
-    stepped_boot_ns: AtomicU64,
-    /// A quorum of voters has responded once.
-    able: AtomicBool,
-    /// The process is ending.
-    draining: AtomicBool,
-    /// The work of a leadership has ended, and a gate has not closed in time.
-    stuck: AtomicBool,
-    /// It does not campaign, because its work could not begin yet.
-    preparing: AtomicBool,
-    /// It does not campaign, because its worker fails its health check.
-    unhealthy: AtomicBool,
-    /// Until when the work is not tried again here, because it failed: `CLOCK_BOOTTIME` in nanoseconds.
-    failed_until_boot_ns: AtomicU64,
-    /// The last term whose command failed, or 0. Its lease may be kept after that.
-    failed_term: AtomicU64,
-    /// Its command has not been seen to work, here or elsewhere.
-    is_work_untried: AtomicBool,
-    observed: Mutex<Observations>,
-    other_clusters: Mutex<OtherClusters>,
-    /// Made for the first watcher: its queue is larger than all else that is kept for an election.
-    events: OnceLock<broadcast::Sender<ElectionEvent>>,
-    /// Gets every event, for the candidacy of this election.
-    steering: OnceLock<EventPort>,
-    /// Notified whenever `soft` or `hard` has moved; made for the first subscriber.
-    moved: OnceLock<watch::Sender<()>>,
-}
-
-/// Queries.
 impl ElectionHandle {
     /// What does not change about this candidate.
     #[must_use]
@@ -87,11 +61,7 @@ impl ElectionHandle {
     /// The candidates of other clusters, as the voters listed them last.
     #[must_use]
     pub fn other_clusters(&self) -> OtherClusters {
-        *self.shared.other_clusters.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    pub(crate) fn set_other_clusters(&self, count: OtherClusters) {
-        *self.shared.other_clusters.lock().unwrap_or_else(PoisonError::into_inner) = count;
+        self.observations().operator_state.other_clusters
     }
 
     /// The claim as of the last renewal. It may have lapsed.
@@ -121,7 +91,7 @@ impl ElectionHandle {
     /// The term led at `now`.
     #[must_use]
     pub fn term(&self, now: Moment) -> Option<Term> {
-        self.shared.claim.load().as_ref().filter(|claim| claim.holds(now)).map(|claim| claim.term)
+        self.shared.term(now)
     }
 
     /// When the claim ends unless it is renewed.
@@ -142,7 +112,7 @@ impl ElectionHandle {
     /// Why this candidate is inert, if it is.
     #[must_use]
     pub fn inert_reason(&self) -> Option<InertReason> {
-        self.observations().inert_reason.or_else(|| self.is_stuck().then_some(InertReason::Stuck))
+        self.observations().inert_reason.or_else(|| self.work().is_stuck().then_some(InertReason::Stuck))
     }
 
     /// What this candidate is doing at `now`.
@@ -154,7 +124,7 @@ impl ElectionHandle {
     /// Who leads at `now`, as far as this candidate knows.
     #[must_use]
     pub fn leader(&self, now: Moment) -> Option<Leader> {
-        self.leader_by(&self.observations(), now)
+        self.shared.leader_by(&self.observations(), now)
     }
 
     /// Whether [`Self::leader`] has one, without a copy of its texts.
@@ -167,11 +137,6 @@ impl ElectionHandle {
     pub fn leased_until(&self, now: Now) -> Option<String> {
         let left = self.observations().observed.as_ref()?.lease_left(now.at);
         Some(rfc3339(now.wall_us.saturating_add(u64::try_from(left.as_micros()).unwrap_or(u64::MAX))))
-    }
-
-    /// The round trip within which a quorum of voters has last responded; `None` if fewer are in reach.
-    pub(super) fn quorum_round_trip(&self) -> Option<Duration> {
-        self.list().at_quorum_by_key(self.observations().round_trips(), |&round_trip| round_trip)
     }
 
     /// The lists whose majorities this candidate needs.
@@ -235,7 +200,7 @@ impl ElectionHandle {
             quorum: info.quorum(),
             voters: list.asked().len(),
             voters_held: observations.voters_held(list, claim.is_some(), now.at),
-            leader: self.leader_by(&observations, now.at),
+            leader: self.shared.leader_by(&observations, now.at),
             voter: observations.voter_statuses(&info.voters, claim.is_some(), now.at),
             voter_change: crate::voter_change(&info.voters),
             last_transitions: observations.transitions(),
@@ -243,45 +208,139 @@ impl ElectionHandle {
             history: observations.operator_state.history.clone(),
         }
     }
-}
 
-impl ElectionHandle {
-    /// A standby that has heard from no voter yet.
+    /// When its role last changed: RFC 3339.
     #[must_use]
-    pub fn new(info: CandidateInfo, now: Now) -> Self {
-        let shared = HandleState {
-            observed: Mutex::new(Observations::new(info.voters.names().len(), now)),
-            candidate_info: info,
-            claim: ArcSwapOption::empty(),
-            stepped_boot_ns: AtomicU64::new(now.at.boot_ns()),
-            able: AtomicBool::new(false),
-            draining: AtomicBool::new(false),
-            stuck: AtomicBool::new(false),
-            preparing: AtomicBool::new(false),
-            unhealthy: AtomicBool::new(false),
-            failed_until_boot_ns: AtomicU64::new(0),
-            failed_term: AtomicU64::new(0),
-            is_work_untried: AtomicBool::new(false),
-            other_clusters: Mutex::default(),
-            events: OnceLock::new(),
-            steering: OnceLock::new(),
-            moved: OnceLock::new(),
+    pub fn role_since(&self) -> String {
+        rfc3339(self.observations().role_since_us)
+    }
+
+    /// How many voters count towards this candidate's validity at `now`.
+    #[must_use]
+    pub fn voters_held(&self, now: Moment) -> usize {
+        self.observations().voters_held(self.list(), self.holds(now), now)
+    }
+
+    /// The present pause, if there is one.
+    #[must_use]
+    pub fn pause(&self) -> Option<Pause> {
+        self.observations().operator_state.pause.clone()
+    }
+
+    /// When leaderships ended because their work failed, in seconds since 1970, the latest first.
+    #[cfg(feature = "metrics")]
+    pub(crate) fn failure_times(&self) -> Vec<f64> {
+        let observations = self.observations();
+        let failed = observations.operator_state.history.iter().rev();
+        let failed = failed.filter(|tenure| tenure.has_failed());
+        let ends = failed.filter_map(|tenure| tenure.to.as_ref()?.parse::<jiff::Timestamp>().ok());
+        ends.map(|end| end.as_duration().as_secs_f64()).collect()
+    }
+
+    /// Whether this candidate can take part: a quorum of voters has responded once, and it is not ending, stuck,
+    /// preparing or unhealthy.
+    #[must_use]
+    pub fn is_able(&self) -> bool {
+        self.shared.able.load(Ordering::Relaxed) && !self.is_ending() && self.work().can_begin()
+    }
+
+    /// Cause and remedy, if this candidate has `formerVoters` and lacks a majority of the new list.
+    #[must_use]
+    pub fn new_list_obstacle(&self) -> Option<String> {
+        crate::voter_change::new_list_obstacle(&self.candidate_info().voters, &self.observations())
+    }
+
+    /// Whether the process is ending.
+    #[must_use]
+    pub fn is_ending(&self) -> bool {
+        self.shared.draining.load(Ordering::Relaxed)
+    }
+
+    /// Whether this leadership ends for a pause, a switchover, a priority or the balance of a set.
+    #[must_use]
+    pub fn is_handed_over(&self, term: Term) -> bool {
+        self.observations().operator_state.cause.as_ref().is_some_and(|(of, ..)| *of == term)
+    }
+
+    /// All that is known about the work.
+    #[must_use]
+    pub fn work(&self) -> WorkStatus {
+        *self.shared.work()
+    }
+
+    /// [`WorkStatus::state`] with the present claim.
+    #[must_use]
+    pub fn work_state_for(&self, now: Moment) -> Option<(WorkState, Duration)> {
+        self.work().state(self.shared.claim.load().as_deref(), now)
+    }
+
+    /// The state of the work at `now`. `None` if only the lease counts: this candidate has no command, or keeps the
+    /// lease after its command has completed.
+    #[must_use]
+    pub fn work_state(&self, now: Moment) -> Option<WorkState> {
+        Some(self.work_state_for(now)?.0)
+    }
+
+    /// Whether its work has failed, and is not tried again here yet.
+    #[must_use]
+    pub fn has_failed_work(&self, now: Moment) -> bool {
+        self.work().has_failed(self.term(now), now)
+    }
+
+    /// Whether the command may still crash at start: since the process began it has not ended well here, and no leader
+    /// has renewed its lease for a few seconds. False once a pause, or what makes this candidate inert, has kept it from
+    /// finding out.
+    #[must_use]
+    pub fn has_untried_work(&self, now: Moment) -> bool {
+        let observations = self.observations();
+        self.work().is_untried() && !self.shared.shows_tried_work(&observations, now)
+    }
+
+    /// Whether this candidate should get the leader's traffic at `now`: it leads, and its work, if it has any, is ready.
+    #[must_use]
+    pub fn is_serving(&self, now: Moment) -> bool {
+        self.leads_before_soft(now) && self.work_state(now).is_none_or(|state| state == WorkState::Ready)
+    }
+
+    /// The present state as an event, and all events from now on, without a gap between the two.
+    #[must_use]
+    pub fn watch(&self, now: Moment) -> (ElectionEvent, broadcast::Receiver<ElectionEvent>) {
+        let observations = self.observations();
+        let receiver = self.shared.events.get_or_init(|| broadcast::Sender::new(MAX_EVENT_LAG)).subscribe();
+        let claim = self.claim().filter(|claim| claim.holds(now));
+        let kind = match &claim {
+            Some(claim) if claim.leads_before_soft(now) => ElectionEventKind::Elected,
+            Some(_) => ElectionEventKind::Jeopardy,
+            None => ElectionEventKind::LeaderChanged,
         };
-        Self { shared: Arc::new(shared) }
+        let leader = self.shared.leader_by(&observations, now);
+        let current = ElectionEvent {
+            id: observations.event_id,
+            kind,
+            term: leader.as_ref().map(|leader| leader.term),
+            validity_remaining_ms: claim.map_or(0, |claim| whole_ms(claim.remaining(now))),
+            reason: None,
+            leader,
+        };
+        (current, receiver)
     }
 
-    /// Whether both are handles of one candidate.
-    pub(super) fn is(&self, other: &Self) -> bool {
-        Arc::ptr_eq(&self.shared, &other.shared)
+    /// When to call [`WorkHandle::report_jeopardy`]: at `soft`, unless the jeopardy has been reported.
+    #[must_use]
+    pub fn next_jeopardy(&self) -> Option<Moment> {
+        let is_reported = self.observations().is_jeopardy_reported;
+        self.shared.claim.load().as_ref().filter(|_| !is_reported).map(|claim| claim.soft)
     }
 
-    pub(super) fn observations(&self) -> MutexGuard<'_, Observations> {
-        self.shared.observed.lock().unwrap_or_else(PoisonError::into_inner)
+    /// Notifies when `soft` or `hard` may have moved, or the state of the work has changed.
+    #[must_use]
+    pub fn deadline_changes(&self) -> watch::Receiver<()> {
+        // Under the lock, so that no change is missed.
+        let _board = self.observations();
+        self.shared.moved.get_or_init(|| watch::Sender::new(())).subscribe()
     }
 
-    fn leader_by(&self, observations: &Observations, now: Moment) -> Option<Leader> {
-        self.term(now).map(|term| self.shared.candidate_info.leading(term)).or_else(|| {
-            observations.observed.as_ref().filter(|observed| observed.is_live(now))?.leader.clone().into()
-        })
+    fn observations(&self) -> MutexGuard<'_, Observations> {
+        self.shared.observations()
     }
 }

@@ -11,12 +11,12 @@ use quorate_proto::{Operation, RequestId, Timing, VoterIndex, VoterView};
 
 use crate::in_flight::{CompletedRequest, SentRequest};
 use crate::voter_health::VoterHealth;
-use crate::{ElectionHandle, MetricsSink, Node, OperationKind, ScopedVoter};
+use crate::{DriverHandle, MetricsSink, Node, OperationKind, ScopedVoter};
 
 /// Polls each voter of `node` until it is retired. `handle` belongs to no running election, and shows the results.
 pub async fn poll_voters(
     node: Node,
-    handle: ElectionHandle,
+    handle: DriverHandle,
     timing: Timing,
     metrics_sink: Arc<dyn MetricsSink>,
 ) {

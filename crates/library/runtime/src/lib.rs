@@ -53,20 +53,23 @@ pub use control::{CandidateControl, DesiredState, ElectionProgress, ForeignRecor
 pub use directory::{Directory, ElectionEntries, ElectionEntry, Mode};
 pub use events::{ElectionEvent, ElectionEventKind, HolderInfo, Leader, Transition, printable, rfc3339};
 pub use gate_metrics::{GateErrorKind, GateName};
-pub use handle::{CooldownCause, ElectionHandle};
+pub use handle::{
+    DriverHandle, ElectionHandle, EndedTerm, EventSink, LeaderChange, OtherClusters, SteeringHandle,
+    WorkHandle,
+};
 pub use idle_polls::poll_voters;
 pub use metrics_sink::{
     AttemptResult, ENDS, ElectionReason, MetricEvent, MetricsSink, OperationKind, end_word, reset_word,
 };
 pub use node::{ElectionSet, JoinedElection, Node};
-pub use observed::VoterState;
+pub use observed::{ObservedLeader, VoterState};
 pub use port::{BoxFuture, NoWork, ScopedVoter, Work};
 pub use randomness::SystemRandomness;
 pub use resigner::Resigner;
 pub use set_status::SetStatus;
 pub use shared_node::shared_node;
-pub use status::{ForeignKey, InertReason, Phase, Role, Snapshot, VoterStanding, VoterStatus};
-pub use steering::{Pause, Preference, Tenure};
+pub use status::{ForeignKey, InertReason, Pause, Phase, Role, Snapshot, Tenure, VoterStanding, VoterStatus};
+pub use steering::Preference;
 pub use verify::{Verification, Verifier};
 pub use voter_change::{VoterChangeStage, VoterChangeStatus, voter_change};
 pub use waiting::{Wait, seconds};
@@ -77,7 +80,8 @@ use quorate_proto::{Candidate, LeasePolicy, ResetPolicy, Timing};
 use quorate_redis::Notification;
 pub use quorate_redis::VoterErrorKind;
 pub use quorate_work_contract::{
-    Claim, FailureCause, JobEnd, Margins, RunResult, StopDecision, WorkEnd, WorkState,
+    Claim, CooldownCause, FailureCause, JobEnd, Margins, RunResult, StopDecision, WorkEnd, WorkEvent,
+    WorkResults, WorkState, WorkStatus,
 };
 
 /// How many release notifications may wait for the election's task: several from each of nine voters. Further ones are
@@ -145,6 +149,7 @@ pub struct LockLog {
 pub struct ElectionTask {
     /// Reads the state of the election.
     pub handle: ElectionHandle,
+    driver_handle: DriverHandle,
     /// Verifies the leadership by a quorum round.
     pub verifier: Verifier,
     /// Starts and stops campaigning. The candidate campaigns unless told otherwise.
@@ -185,8 +190,10 @@ impl ElectionTask {
         // Two quorum rounds: the one under way, and the requested one.
         let timeout = settings.timing.voter_timeout * 2 + Duration::from_millis(100);
         let verifier = Verifier::new(control.inbox(), timeout);
+        let driver_handle = DriverHandle::new(settings.candidate_info.clone(), clock::now());
         Self {
-            handle: ElectionHandle::new(settings.candidate_info.clone(), clock::now()),
+            handle: driver_handle.for_reading(),
+            driver_handle,
             verifier,
             control,
             control_receiver,
@@ -199,6 +206,25 @@ impl ElectionTask {
             admitted: driver::Admitted::default(),
             lookouts: driver::Lookouts::default(),
         }
+    }
+
+    /// The handle for whoever runs the work.
+    #[must_use]
+    pub fn work_handle(&self) -> WorkHandle {
+        self.driver_handle.for_work()
+    }
+
+    /// The handle for whoever steers the election.
+    #[must_use]
+    pub fn steering_handle(&self) -> SteeringHandle {
+        self.driver_handle.for_steering()
+    }
+
+    /// For a test that takes the place of the election's task.
+    #[cfg(any(test, feature = "test-support"))]
+    #[must_use]
+    pub fn driver_handle(&self) -> DriverHandle {
+        self.driver_handle.clone()
     }
 
     /// Sets the number by which the other members of its group recognize this candidate.
@@ -256,7 +282,7 @@ impl ElectionTask {
         }
         let control::ControlReceiver { inbox, progress } = self.control_receiver;
         let inputs = driver::TaskInputs {
-            handle: self.handle,
+            handle: self.driver_handle,
             progress,
             member: self.member,
             lock_log: self.lock_log,

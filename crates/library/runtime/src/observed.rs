@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_proto::{
-    Ballot, LeaseKey, Moment, Now, Standing, Term, VoterIndex, VoterList, VoterSet, VoterView, observer_wait,
+    Ballot, LeaseKey, ListStage, Moment, Now, Standing, Term, VoterIndex, VoterList, VoterSet, VoterView,
+    observer_wait,
 };
 use quorate_redis::VoterLists;
 
 use super::events::{ElectionEventKind, Leader, Transition, rfc3339};
-use super::handle::{OperatorState, WorkRecord};
+use super::handle::OperatorState;
 use super::status::{ForeignKey, InertReason, Phase, VoterStanding, VoterStatus};
 use super::waiting::Wait;
 use crate::Claim;
@@ -44,15 +45,17 @@ impl CandidateActivity {
 
 /// A leader as the voters show it.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct ObservedLeader {
-    pub(super) ballot: Ballot,
-    pub(super) leader: Leader,
+pub struct ObservedLeader {
+    /// Its ballot.
+    pub ballot: Ballot,
+    /// Who it is.
+    pub leader: Leader,
     /// When a voter last showed that it had renewed.
-    pub(super) last_seen_alive: Moment,
+    pub last_seen_alive: Moment,
     /// Its ttl, by its record.
-    pub(super) ttl: Duration,
+    pub ttl: Duration,
     /// Which member of a group it is.
-    pub(super) member: Option<u64>,
+    pub member: Option<u64>,
 }
 
 impl ObservedLeader {
@@ -148,8 +151,6 @@ pub(super) struct Observations {
     pub(super) operator_state: OperatorState,
     /// Boxed, because a leader has none.
     pub(super) wait: Option<Box<Wait>>,
-    /// `None` without a command.
-    pub(super) work: Option<Box<WorkRecord>>,
     voters: Vec<Voter>,
     transitions: VecDeque<StoredTransition>,
 }
@@ -185,7 +186,6 @@ impl Observations {
             event_id: 0,
             operator_state: OperatorState::default(),
             wait: None,
-            work: None,
             voters: std::iter::repeat_with(Voter::default).take(voters).collect(),
             transitions: VecDeque::new(),
         }
@@ -266,6 +266,13 @@ impl Observations {
     /// The voters that respond now. Those that are one server do not count.
     pub(super) fn voters_answering(&self) -> VoterSet {
         self.voters_that(Voter::counts)
+    }
+
+    /// The voters that count for readiness. Before a change, new voters count only once they can vote: a rollout
+    /// must not replace the leader by a candidate that cannot be elected yet.
+    pub(super) fn voters_usable(&self, list: VoterList) -> VoterSet {
+        let added = if list.version().stage == ListStage::Former { list.added() } else { VoterSet::EMPTY };
+        self.voters_answering().without(added.among(self.voters_joining()))
     }
 
     /// The voters that are separate servers, as far as is known.

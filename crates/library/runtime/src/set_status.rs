@@ -1,12 +1,10 @@
 //! A short status of each of many elections, without a full snapshot.
 
-use std::time::Duration;
-
-use quorate_proto::{Moment, Now, Term, whole_ms};
+use quorate_proto::{Now, Term, whole_ms};
 use serde::Serialize;
 
 use super::directory::Directory;
-use super::events::{Leader, rfc3339};
+use super::events::Leader;
 use super::handle::ElectionHandle;
 use super::status::{Phase, Role};
 use super::voter_change::{VoterChangeStatus, voter_change};
@@ -60,76 +58,24 @@ impl SetStatus {
             elections: directory
                 .all()
                 .iter()
-                .map(|entry| entry.handle.summary(now, entry.leader_work(now.at)))
+                .map(|entry| Summary::new(&entry.handle, now, entry.leader_work(now.at)))
                 .collect(),
         }
     }
 }
 
-impl ElectionHandle {
-    fn summary(&self, now: Now, work: Option<WorkState>) -> Summary {
-        let term = self.term(now.at);
-        let since_us = self.observations().role_since_us;
-        Summary {
-            election: self.candidate_info().election.clone(),
+impl Summary {
+    fn new(handle: &ElectionHandle, now: Now, work: Option<WorkState>) -> Self {
+        let term = handle.term(now.at);
+        Self {
+            election: handle.candidate_info().election.clone(),
             role: if term.is_some() { Role::Leader } else { Role::Standby },
-            phase: self.phase(now.at),
+            phase: handle.phase(now.at),
             term,
-            since: rfc3339(since_us),
-            validity_remaining_ms: whole_ms(self.remaining(now.at)),
-            leader: self.leader(now.at),
+            since: handle.role_since(),
+            validity_remaining_ms: whole_ms(handle.remaining(now.at)),
+            leader: handle.leader(now.at),
             work,
         }
-    }
-
-    /// How many voters count towards this candidate's validity at `now`.
-    #[must_use]
-    pub fn voters_held(&self, now: Moment) -> usize {
-        self.observations().voters_held(self.list(), self.holds(now), now)
-    }
-
-    /// The number of the other member of the group that leads at `now`, as far as it is known.
-    #[must_use]
-    pub fn leading_member(&self, now: Moment) -> Option<u64> {
-        self.observations().observed.as_ref().filter(|observed| observed.is_live(now))?.member
-    }
-
-    /// That member, and when a poll has last shown it to renew.
-    pub(super) fn last_renewal_by_member(&self, now: Moment) -> Option<(u64, Moment)> {
-        let observations = self.observations();
-        let observed = observations.observed.as_ref().filter(|observed| observed.is_live(now))?;
-        Some((observed.member?, observed.last_seen_alive))
-    }
-
-    /// For how long this candidate has seen the present leader, if that is another one; else zero.
-    pub(super) fn other_has_led_for(&self, now: Moment) -> Duration {
-        let observations = self.observations();
-        let is_led = observations.observed.as_ref().is_some_and(|observed| observed.is_live(now));
-        observations
-            .leader_since
-            .filter(|_| is_led)
-            .map_or(Duration::ZERO, |since| now.observer_elapsed(since))
-    }
-
-    /// Whether less than a third is left of another leader's lease. Rare polls do not make a sound leader look like that.
-    pub(super) fn is_other_expiring(&self, now: Moment) -> bool {
-        self.observations()
-            .observed
-            .as_ref()
-            .is_some_and(|observed| observed.lease_left(now) < observed.ttl / 3)
-    }
-
-    /// Whether another leader has missed a renewal, as far as this candidate has seen.
-    pub(super) fn is_other_late(&self) -> bool {
-        self.observations().is_leader_late()
-    }
-
-    /// Whether nobody leads at `now`, as far as it is known, although a quorum of voters could elect somebody.
-    #[must_use]
-    pub fn is_free(&self, now: Moment) -> bool {
-        let observations = self.observations();
-        let is_led =
-            self.holds(now) || observations.observed.as_ref().is_some_and(|observed| observed.is_live(now));
-        !is_led && self.list().is_quorum(observations.voters_able())
     }
 }

@@ -1,11 +1,15 @@
 //! The `/status` document.
 
+mod pause;
+mod tenure;
+
 use quorate_proto::words;
 use quorate_proto::{LeaseKey, Term, whole_ms};
 use serde::Serialize;
 
+pub use self::pause::Pause;
+pub use self::tenure::Tenure;
 use super::events::{Leader, Transition};
-use super::steering::{Pause, Tenure};
 use super::voter_change::VoterChangeStatus;
 
 /// What a candidate is.

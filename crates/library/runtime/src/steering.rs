@@ -45,18 +45,18 @@ use std::time::Duration;
 
 use quorate_proto::balance::MemberId;
 
-pub use self::cluster_mark::{AMBIGUOUS_CLUSTERS, ClusterMark, InCluster, OtherClusters};
-pub use self::history::{Tenure, gap_text};
+pub use self::cluster_mark::{AMBIGUOUS_CLUSTERS, ClusterMark, InCluster};
+pub use self::history::gap_text;
 pub use self::history_query::{
     read as read_history, read_last_failure, read_settled as read_settled_history,
     replicate as replicate_history,
 };
 pub use self::local_candidate::Preference;
 pub use self::note_store::{BulkReader, ListedSet, NoteStore, StoredPause};
-pub use self::operator_requests::{MAX_PAUSES, OperatorRequests, Pause, Switchover, SwitchoverCause};
+pub use self::operator_requests::{MAX_PAUSES, OperatorRequests, Switchover, SwitchoverCause};
 pub(super) use self::pause_check::PauseCheck;
 pub(super) use self::pause_copy::PauseCopy;
-pub(super) use self::ports::{EventPort, Schedulers, SteeringPort};
+pub(super) use self::ports::{Schedulers, SteeringPort};
 pub use self::refusal::SwitchoverError;
 pub use self::rollout::{MAX_TRIALS, Revision, RevisionStanding, RevisionStatus, TrialTimeout, WorkPolicy};
 pub use self::roster::{CandidateStatus, Roster};
@@ -69,7 +69,7 @@ pub use self::work_wait::{AwaitedWork, WorkOutcome, unready_leader};
 use super::control::CandidateControl;
 use super::directory::Directory;
 use super::events::ElectionEvent;
-use super::handle::ElectionHandle;
+use super::handle::SteeringHandle;
 
 /// The notes are read once per ttl, and at least this often. Candidates are notified of operator requests, so this is
 /// for those that missed the notification.
@@ -95,9 +95,9 @@ pub(super) struct EntryId {
 pub(super) enum Change {
     /// The names of all, including those that have yet to join. Others are no longer steered.
     Names(BTreeSet<String>),
-    Join(EntryId, ElectionHandle, CandidateControl),
-    Event(ElectionHandle, Box<ElectionEvent>),
-    Leave(EntryId, ElectionHandle),
+    Join(EntryId, SteeringHandle, CandidateControl),
+    Event(SteeringHandle, Box<ElectionEvent>),
+    Leave(EntryId, SteeringHandle),
     /// All are being handed over, and this process wants no share any more.
     Withdraw,
 }

@@ -14,7 +14,7 @@ const MARGINS: Margins =
 fn a_candidate_that_seals_a_leadership_first_says_why_it_ends() {
     let now = clock::now();
     let led = || {
-        let handle = ElectionHandle::new(
+        let handle = DriverHandle::new(
             CandidateInfo { margins: MARGINS, ..CandidateInfo::example("orders", TTL) },
             now,
         );
@@ -23,17 +23,17 @@ fn a_candidate_that_seals_a_leadership_first_says_why_it_ends() {
     };
     let past_soft = Now { at: now.at.plus(TTL.saturating_sub(MARGINS.stop_grace)), ..now };
     let handle = led();
-    assert_eq!(handle.seal_past_soft(now), StopDecision::Leads);
-    assert_eq!(handle.seal_past_soft(past_soft), StopDecision::RanOut);
-    assert_eq!(handle.seal_past_soft(past_soft), StopDecision::GivenUp);
+    assert_eq!(handle.for_work().seal_past_soft(now), StopDecision::Leads);
+    assert_eq!(handle.for_work().seal_past_soft(past_soft), StopDecision::RanOut);
+    assert_eq!(handle.for_work().seal_past_soft(past_soft), StopDecision::GivenUp);
     assert!(handle.holds(past_soft.at) && handle.claim().unwrap().sealed);
     let handle = led();
     handle.give_up(now, EndReason::Resigned);
     assert_eq!(
-        handle.seal_past_soft(past_soft),
+        handle.for_work().seal_past_soft(past_soft),
         StopDecision::GivenUp,
         "it was resigned, and did not run out"
     );
     handle.withdraw(now, EndReason::Lost);
-    assert_eq!(handle.seal_past_soft(past_soft), StopDecision::GivenUp);
+    assert_eq!(handle.for_work().seal_past_soft(past_soft), StopDecision::GivenUp);
 }

@@ -1,8 +1,10 @@
 //! How far a change of voters has come, for people and scripts.
 
-use quorate_proto::{ListStage, VoterSet};
+use quorate_proto::{ListStage, VoterSet, quorum_of};
 use quorate_redis::VoterLists;
 use serde::Serialize;
+
+use crate::observed::Observations;
 
 /// Which voters decide.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -55,4 +57,32 @@ pub fn voter_change(lists: &VoterLists) -> Option<VoterChangeStatus> {
         from: names(list.former()),
         to: names(list.present()),
     })
+}
+
+/// Cause and remedy, if this candidate has `formerVoters` and lacks a majority of the new list.
+pub(crate) fn new_list_obstacle(lists: &VoterLists, observations: &Observations) -> Option<String> {
+    let list = lists.list();
+    let usable = observations.voters_usable(list);
+    if list.former().is_empty() || list.is_present_majority(usable) {
+        return None;
+    }
+    let names = |voters: VoterSet| lists.sorted(voters).join(",");
+    let present = list.present();
+    let answering = observations.voters_answering();
+    let cause = if list.is_present_majority(answering) {
+        format!(
+            "waiting for {} to join, which takes up to a ttl",
+            names(present.among(answering).without(usable))
+        )
+    } else {
+        format!(
+            "no answer from {}; run `quorate check` with this configuration",
+            names(present.without(answering))
+        )
+    };
+    let needed = quorum_of(present.len());
+    Some(format!(
+        "with formerVoters a candidate also needs {needed} of the new list {}: {cause}",
+        names(present)
+    ))
 }

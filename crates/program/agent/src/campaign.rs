@@ -226,9 +226,10 @@ impl Agent<'_> {
     /// Runs an election with its gates until `removed` is cancelled.
     fn start(&mut self, mut joined: JoinedElection, removed: CancellationToken) -> anyhow::Result<()> {
         planted::let_standby_give_up(&joined);
-        let handle = joined.task.handle.clone();
+        let handle = joined.task.work_handle();
         if let Some(cluster) = &self.cluster {
-            joined.metrics_sink = cluster.metrics_sink(handle.clone(), Arc::clone(&joined.metrics_sink));
+            joined.metrics_sink =
+                cluster.metrics_sink(joined.task.handle.clone(), Arc::clone(&joined.metrics_sink));
         }
         let mut all = (self.gates)(LocalElection {
             handle: handle.clone(),

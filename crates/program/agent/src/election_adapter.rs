@@ -11,8 +11,8 @@ use quorate_host::clock;
 use quorate_proto::{Cooldown, Moment, Now};
 use quorate_redis::{object_name, without_slot};
 use quorate_runtime::{
-    CandidateControl, Claim, CooldownCause, Directory, ElectionHandle, FailureCause, MetricEvent,
-    MetricsSink, Resigner, StopDecision, WorkEnd, WorkState,
+    CandidateControl, Claim, CooldownCause, Directory, ElectionHandle, MetricEvent, MetricsSink, Resigner,
+    StopDecision, WorkEnd, WorkEvent, WorkHandle, WorkState,
 };
 use quorate_supervisor::gate::runner::{Acquire, CommandPlan, Obstacle, Report};
 use quorate_supervisor::gate::worker_health::WorkerElections;
@@ -23,7 +23,7 @@ use crate::exec::acquire;
 
 /// An election of this process, as the supervisor's [`Election`].
 pub struct LocalElection {
-    pub(crate) handle: ElectionHandle,
+    pub(crate) handle: WorkHandle,
     pub(crate) resigner: Resigner,
     pub(crate) control: CandidateControl,
     pub(crate) metrics_sink: Arc<dyn MetricsSink>,
@@ -31,7 +31,7 @@ pub struct LocalElection {
 
 /// The claim of such an election, as the supervisor's [`Leadership`].
 pub(crate) struct LocalLeadership {
-    pub(crate) handle: ElectionHandle,
+    pub(crate) handle: WorkHandle,
     /// 0 without `--limit`.
     pub(crate) slot: usize,
 }
@@ -42,7 +42,7 @@ pub(crate) struct AllElections(pub(crate) Directory);
 impl LocalElection {
     /// Records that the election runs this command. To be called before the election begins.
     pub(crate) fn expect_command(&self, plan: &CommandPlan) {
-        self.handle.expect_work();
+        self.handle.report(WorkEvent::CommandExpected);
         plan.first_reports().for_each(|report| self.report(report));
     }
 }
@@ -57,25 +57,22 @@ impl Election for LocalElection {
         let Self { handle, resigner, control, metrics_sink } = self;
         match report {
             Report::Preparing(is_preparing) => {
-                handle.set_preparing(is_preparing);
+                handle.report(WorkEvent::Preparing(is_preparing));
                 if is_preparing { control.stop_campaigning() } else { control.campaign() }
             }
             Report::HandOver { pause, has_failed, backoffs: _ } => {
                 if has_failed {
                     if let Some(claim) = handle.claim() {
-                        handle.set_work_state(claim.term, WorkState::Failed);
+                        handle.report(WorkEvent::State(claim.term, WorkState::Failed));
                     }
-                    handle.work_failed(clock::now().at.plus(pause));
+                    handle.report(WorkEvent::RetryAt(clock::now().at.plus(pause)));
                 }
-                handle.set_cooldown_cause(if has_failed {
-                    CooldownCause::WorkFailed
-                } else {
-                    CooldownCause::CommandEnded
-                });
+                let cause = if has_failed { CooldownCause::WorkFailed } else { CooldownCause::CommandEnded };
+                handle.report(WorkEvent::Cooldown(cause));
                 resigner.resign(Cooldown::For(pause));
             }
-            Report::Work(term, state) => handle.set_work_state(term, state),
-            Report::Unhealthy(term, cause) => handle.set_work_failed(term, cause),
+            Report::Work(term, state) => handle.report(WorkEvent::State(term, state)),
+            Report::Unhealthy(term, cause) => handle.report(WorkEvent::Failed(term, cause)),
             Report::RanOut(term) => resigner.ran_out(term),
             Report::Ended { term, how, code, has_failed } => {
                 metrics_sink.record(MetricEvent::WorkEnded(how));
@@ -83,22 +80,20 @@ impl Election for LocalElection {
                     metrics_sink.record(MetricEvent::WorkFailed { code });
                 }
                 if let Some(term) = term.filter(|_| has_failed) {
-                    handle.term_failed(term);
-                    handle.set_work_failed(term, FailureCause::Exit { code });
+                    handle.report(WorkEvent::Crashed(term, code));
                 } else if let Some(term) = term {
-                    handle.set_work_state(term, WorkState::Stopped);
+                    handle.report(WorkEvent::State(term, WorkState::Stopped));
                 }
                 if code == 0 {
-                    handle.work_succeeded();
+                    handle.report(WorkEvent::Tried);
                 }
             }
             Report::Restarting(term, cut_off) => {
                 metrics_sink.record(MetricEvent::WorkEnded(WorkEnd::Exited));
-                handle.work_restarts(term, cut_off);
-                handle.work_succeeded();
+                handle.report(WorkEvent::Restarting(term, cut_off));
             }
-            Report::Result(term, result) => handle.set_run_result(term, result),
-            Report::JobEnded(term, end) => handle.job_ended(term, end),
+            Report::Result(term, result) => handle.report(WorkEvent::Result(term, result)),
+            Report::JobEnded(term, end) => handle.report(WorkEvent::JobEnded(term, end)),
         }
     }
 
@@ -107,7 +102,7 @@ impl Election for LocalElection {
         acquire: Acquire,
         hold_at_least: Duration,
     ) -> LocalBoxFuture<'static, Obstacle> {
-        Box::pin(acquire::given_up(acquire, hold_at_least, vec![self.handle.clone()]))
+        Box::pin(acquire::given_up(acquire, hold_at_least, vec![ElectionHandle::clone(&self.handle)]))
     }
 }
 

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{EndReason, Term, whole_ms};
-use quorate_runtime::{BoxFuture, ElectionHandle, Work};
+use quorate_runtime::{BoxFuture, Work, WorkEvent, WorkHandle};
 use quorate_supervisor::gate::{Gate, GateKind, SETTLE_TIME};
 use quorate_supervisor::processes;
 use tokio::time::timeout;
@@ -22,7 +22,7 @@ pub(crate) struct Gates {
     /// The gates.
     pub(crate) all: Vec<Box<dyn Gate>>,
     /// The leadership that they follow.
-    pub(crate) handle: ElectionHandle,
+    pub(crate) handle: WorkHandle,
     /// How long they may take to close.
     pub(crate) drain_timeout: Duration,
 }
@@ -43,7 +43,7 @@ struct Closing(Vec<(GateKind, BoxFuture<()>)>);
 
 impl Closing {
     /// Returns when all gates have closed. Marks the leadership as stuck for as long as they are late.
-    async fn wait(mut self, handle: ElectionHandle, reason: EndReason, drain_timeout: Duration) {
+    async fn wait(mut self, handle: WorkHandle, reason: EndReason, drain_timeout: Duration) {
         let begun = clock::now().at;
         let info = handle.candidate_info();
         let waited = || clock::now().at.observer_elapsed(begun);
@@ -64,7 +64,7 @@ impl Closing {
                 break;
             }
         }
-        handle.set_stuck(true);
+        handle.report(WorkEvent::Stuck(true));
         let election = &info.election;
         let waited_ms = whole_ms(waited());
         for (kind, _) in &self.0 {
@@ -73,7 +73,7 @@ impl Closing {
                  campaigning until the cause is gone");
         }
         self.closed(|_| true).await;
-        handle.set_stuck(false);
+        handle.report(WorkEvent::Stuck(false));
         tracing::info!(%election, waited_ms = whole_ms(waited()), "no longer stuck: the leadership has ended");
     }
 

@@ -13,7 +13,7 @@ use quorate_leases::{LeaseContext, LeaseLimits};
 use quorate_proto::Mutation;
 use quorate_redis::Voter;
 use quorate_runtime::admission::Admission;
-use quorate_runtime::{ElectionHandle, Mode, Node, Preference, poll_voters};
+use quorate_runtime::{DriverHandle, Mode, Node, Preference, poll_voters};
 use quorate_supervisor::guardian::Stops;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::runtime;
@@ -59,7 +59,7 @@ pub fn serve_leases(config: &Config, stops: Stops, limits: LeaseLimits) -> anyho
             &config.key_prefix,
             Admission::default(),
         );
-        let seen = ElectionHandle::new(settings.candidate_info.clone(), clock::now());
+        let seen = DriverHandle::new(settings.candidate_info.clone(), clock::now());
         let mut server = HttpServer::new(
             config,
             settings.candidate_info.clone(),
@@ -72,6 +72,7 @@ pub fn serve_leases(config: &Config, stops: Stops, limits: LeaseLimits) -> anyho
             settings.timing,
             server.directory.metrics_sink(),
         ));
+        let seen = seen.for_reading();
         let (routes, released) = quorate_leases::start(LeaseContext {
             node,
             voters,

@@ -85,7 +85,7 @@ pub fn run(loaded: Loaded, settings: &SidecarSettings, supervision: Supervision)
             let only = directory.all().pop().filter(|_| !is_set);
             let watchdog = async move {
                 let Some(only) = only else { return pending().await };
-                let leadership = LocalLeadership { handle: only.handle.clone(), slot: 0 };
+                let leadership = LocalLeadership { handle: only.work.clone(), slot: 0 };
                 fence::run_watchdog(&leadership, kind, deadline_sender)
                     .await
                     .context("the kernel refuses a timer")

@@ -322,7 +322,7 @@ mod tests {
         let place = folder.path().join("run");
         fs::create_dir(&place).unwrap();
         let election = election("orders");
-        let handle = &election.handle;
+        let handle = election.driver_handle();
         let directory = Directory::new(handle.candidate_info().clone(), Mode::One, Arc::new(()));
         let _entry = directory.enter(&election, quorate_runtime::steering::switchover_channel().0);
         let mut file = Writer::new(place.join("status.json"), directory);

@@ -22,7 +22,7 @@ impl<W: Work> Driver<W> {
             Action::Ask {
                 request: VoterRequest { operation: Operation::Confirm { .. } | Operation::Grant { .. }, .. },
                 ..
-            } if self.reporter.handle.is_stuck() => {}
+            } if self.reporter.handle.work().is_stuck() => {}
             Action::Ask { id, voter, ref request } => {
                 if matches!(request.operation, Operation::Observe { .. }) {
                     self.rest.record_poll();

@@ -203,7 +203,7 @@ impl<W: Work> Driver<W> {
         if self.desired.campaign {
             self.linger.begin(now.at, &self.core, &self.in_flight);
         }
-        self.reporter.handle.drain();
+        self.reporter.handle.for_work().drain();
         self.resign(Cooldown::ForGood);
     }
 

@@ -10,7 +10,7 @@ use tracing::{Dispatch, Level};
 
 use crate::LockLog;
 use crate::control::{ElectionProgress, ForeignRecord};
-use crate::handle::ElectionHandle;
+use crate::handle::DriverHandle;
 use crate::in_flight::CompletedRequest;
 use crate::metrics_sink::{MetricEvent, MetricsSink};
 use crate::voter_health::{HIDDEN_SENTINELS, VoterHealth};
@@ -22,7 +22,7 @@ pub(super) const ACTIONS_TARGET: &str = "quorate_runtime::driver::actions";
 pub(super) const WAITING_TARGET: &str = "quorate_runtime::driver::waiting";
 
 pub(super) struct Reporter {
-    pub(super) handle: ElectionHandle,
+    pub(super) handle: DriverHandle,
     pub(super) voters: VoterHealth,
     metrics_sink: Arc<dyn MetricsSink>,
     progress: watch::Sender<ElectionProgress>,
@@ -63,7 +63,7 @@ fn is_debug_enabled() -> bool {
 
 impl Reporter {
     pub(super) fn new(
-        handle: ElectionHandle,
+        handle: DriverHandle,
         voters: VoterHealth,
         metrics_sink: Arc<dyn MetricsSink>,
         progress: watch::Sender<ElectionProgress>,

@@ -255,7 +255,7 @@ impl<W: Work> Driver<W> {
         }
         if self.leadership.is_leading() || self.leadership.holds_release_back(&self.core) {
             // A stuck gate must not keep the process from ending, once the lease has expired.
-            return !self.leadership.is_leading() && self.reporter.handle.is_stuck();
+            return !self.leadership.is_leading() && self.reporter.handle.work().is_stuck();
         }
         if self.in_flight.open(OperationKind::Release) > 0 {
             // Each ends with its timeout, unless it waits behind thousands that the voter is answering.

@@ -7,24 +7,26 @@ use prometheus::proto::{Metric, MetricFamily};
 use quorate_proto::{EndReason, Moment, Now};
 
 use super::*;
-use crate::{AttemptResult, CandidateInfo, ElectionReason, Margins, MetricEvent, VoterErrorKind};
+use crate::{
+    AttemptResult, CandidateInfo, DriverHandle, ElectionReason, Margins, MetricEvent, VoterErrorKind,
+};
 
 const PAGE: &str = include_str!("../../../../../docs/metrics.md");
 
-fn handle(election: &str) -> ElectionHandle {
+fn handle(election: &str) -> DriverHandle {
     let margins = Margins { stop_grace: Duration::from_secs(3), fence_margin: Duration::from_millis(500) };
     let info = CandidateInfo {
         identity: "x".to_owned(),
         margins,
         ..CandidateInfo::example(election, Duration::from_secs(10))
     };
-    ElectionHandle::new(info, clock::now())
+    DriverHandle::new(info, clock::now())
 }
 
 /// The metrics of one election, and the election.
 fn one() -> (Metrics, [ElectionHandle; 1]) {
     let handle = handle("orders");
-    (Metrics::new(handle.candidate_info(), 1).unwrap(), [handle])
+    (Metrics::new(handle.candidate_info(), 1).unwrap(), [handle.for_reading()])
 }
 
 /// The row of a family in docs/metrics.md: name, type, labels with the values of the closed ones, meaning.
@@ -103,12 +105,12 @@ fn facts_are_counted_under_their_own_label() {
 
 #[test]
 fn a_leader_whose_validity_ended_is_not_a_leader_at_the_scrape_even_if_nobody_said_so() {
-    let (metrics, [handle]) = one();
+    let handle = handle("orders");
+    let metrics = Metrics::new(handle.candidate_info(), 1).unwrap();
     let now = clock::now();
     handle.elected(now, 7, now.at.plus(Duration::from_secs(5)), ElectionReason::Vacant);
-    let has = |line: &str| {
-        metrics.render(std::slice::from_ref(&handle)).unwrap().lines().any(|found| found == line)
-    };
+    let has =
+        |line: &str| metrics.render(&[handle.for_reading()]).unwrap().lines().any(|found| found == line);
     assert!(has(r#"quorate_is_leader{election="orders"} 1"#));
     assert!(has(r#"quorate_term{election="orders"} 7"#));
     let past = Now { at: Moment::from_nanos(1, 1), ..now };
@@ -121,12 +123,12 @@ fn a_leader_whose_validity_ended_is_not_a_leader_at_the_scrape_even_if_nobody_sa
 
 #[test]
 fn several_elections_have_a_few_series_each_up_to_the_limit_and_none_once_their_name_is_gone() {
-    let of = |names: &[&str]| names.iter().map(|name| handle(name)).collect::<Vec<_>>();
+    let of = |names: &[&str]| names.iter().map(|name| handle(name).for_reading()).collect::<Vec<_>>();
     let metrics = Metrics::new(handle("all").candidate_info(), 2).unwrap();
     let now = clock::now();
-    let elections = of(&["a", "b"]);
+    let elections = ["a", "b"].map(handle);
     elections[1].elected(now, 7, now.at.plus(Duration::from_secs(5)), ElectionReason::Vacant);
-    let text = metrics.render(&elections).unwrap();
+    let text = metrics.render(&elections.each_ref().map(DriverHandle::for_reading)).unwrap();
     for line in [
         r#"quorate_is_leader{election="a"} 0"#,
         r#"quorate_is_leader{election="b"} 1"#,
@@ -152,7 +154,13 @@ fn several_elections_have_a_few_series_each_up_to_the_limit_and_none_once_their_
 fn free_slots_lack_a_leader_only_for_a_process_that_holds_no_slot() {
     let metrics = Metrics::new(handle("all").candidate_info(), 0).unwrap();
     let slots = [0, 1, 2].map(|slot| handle(&quorate_redis::slot_name("export", slot)));
-    let has = |line: &str| metrics.render(&slots).unwrap().lines().any(|found| found == line);
+    let has = |line: &str| {
+        metrics
+            .render(&slots.each_ref().map(DriverHandle::for_reading))
+            .unwrap()
+            .lines()
+            .any(|found| found == line)
+    };
     assert!(has(r#"quorate_set_leaderless{election="all"} 3"#));
     let now = clock::now();
     slots[0].elected(now, 7, now.at.plus(Duration::from_mins(1)), ElectionReason::Vacant);

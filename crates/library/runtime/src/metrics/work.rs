@@ -44,7 +44,9 @@ impl WorkSeries {
         for (state, series) in &self.states {
             series.set(count(states.iter().filter(|one| *one == state).count()));
         }
-        let not_ready = elections.iter().map(|handle| handle.work_not_ready_for(now)).max();
+        let lasting = elections.iter().filter_map(|handle| handle.work_state_for(now));
+        let not_ready =
+            lasting.filter(|(state, _)| *state != WorkState::Ready).map(|(_, lasted)| lasted).max();
         self.not_ready.set(not_ready.unwrap_or_default().as_secs_f64());
         // A crash may end its process before any scrape, so counters cannot show it.
         let mut failures = match elections {

@@ -55,14 +55,15 @@ impl Candidacy {
         task.pause_check = Some(port.pause_check());
         // Only the scheduler ends this wait, when it knows who goes first.
         task.control.defer(Duration::MAX);
-        task.handle.report_events_to(port.events());
+        let handle = task.steering_handle();
+        handle.report_events_to(Box::new(port.events()));
         let entry_id = EntryId {
             election: task.handle.candidate_info().election.clone(),
             number: entries.fetch_add(1, Ordering::Relaxed),
         };
-        self.change(Change::Join(entry_id.clone(), task.handle.clone(), task.control.clone()));
+        self.change(Change::Join(entry_id.clone(), handle.clone(), task.control.clone()));
         let entry = directory.enter(&task, port.switcher.clone());
-        let membership = Membership { candidacy: self.clone(), entry_id, entry: Arc::clone(&entry) };
+        let membership = Membership { candidacy: self.clone(), entry_id, handle, entry: Arc::clone(&entry) };
         (JoinedElection::new(node, task, takes_turns).with(membership), entry)
     }
 

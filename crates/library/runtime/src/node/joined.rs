@@ -17,7 +17,7 @@ use crate::port::Work;
 use crate::steering::{Change, EntryId};
 use crate::turns::Turns;
 use crate::wake_filter::filtered;
-use crate::{Dependencies, ElectionError, ElectionTask};
+use crate::{Dependencies, ElectionError, ElectionTask, SteeringHandle};
 
 /// An election that is ready to [`run`](Self::run). The handles of its task work before that.
 pub struct JoinedElection {
@@ -37,6 +37,7 @@ pub struct JoinedElection {
 pub(super) struct Membership {
     pub(super) candidacy: Candidacy,
     pub(super) entry_id: EntryId,
+    pub(super) handle: SteeringHandle,
     pub(super) entry: Arc<ElectionEntry>,
 }
 
@@ -132,6 +133,6 @@ async fn watched(
 impl Drop for Membership {
     fn drop(&mut self) {
         self.candidacy.directory().leave(&self.entry);
-        self.candidacy.change(Change::Leave(self.entry_id.clone(), self.entry.handle.clone()));
+        self.candidacy.change(Change::Leave(self.entry_id.clone(), self.handle.clone()));
     }
 }

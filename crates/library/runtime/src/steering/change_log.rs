@@ -5,9 +5,9 @@ use std::time::Duration;
 use quorate_proto::{Term, whole_ms};
 use quorate_redis::{MAX_NOTES, VoterError, without_slot};
 
-use super::operator_requests::Pause;
 use super::rule::{HandoverDelay, HandoverReason, Placement};
-use crate::handle::ElectionHandle;
+use crate::Pause;
+use crate::handle::SteeringHandle;
 
 /// The changes since the last [`flush`](Self::flush).
 #[derive(Default)]
@@ -106,7 +106,7 @@ impl<T> Repeated<T> {
 }
 
 /// Logs a new placement of one election, and what its handover waits for.
-pub(super) fn placement(handle: &ElectionHandle, placement: Placement, delay: Option<HandoverDelay>) {
+pub(super) fn placement(handle: &SteeringHandle, placement: Placement, delay: Option<HandoverDelay>) {
     let Placement { defer, hand_over, reason } = placement;
     let campaigns = defer != Duration::MAX;
     tracing::debug!(

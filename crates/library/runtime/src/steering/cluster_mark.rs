@@ -47,15 +47,6 @@ pub struct InCluster {
     pub api_address: Option<IpAddr>,
 }
 
-/// How many candidates are known to run in other clusters.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct OtherClusters {
-    /// Those that lead, or could take over.
-    pub able: u16,
-    /// The rest.
-    pub unable: u16,
-}
-
 impl ClusterMark {
     /// The present mark of this process; `None` if nothing is known.
     pub(super) fn read(name: Option<&str>, pod: Option<InCluster>) -> Option<Box<Self>> {

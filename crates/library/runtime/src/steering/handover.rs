@@ -2,7 +2,7 @@
 
 use quorate_proto::{Moment, Term};
 
-use crate::handle::ElectionHandle;
+use crate::handle::SteeringHandle;
 
 /// While so many handovers of a set are under way, the balance begins no further one. With thousands at once, each election
 /// would be without a leader until the successor gets to it. A failback is not limited: it checks only once that its successor lives.
@@ -17,7 +17,7 @@ pub(super) struct Handover {
 
 impl Handover {
     /// Until the next leader is seen. At most for a ttl, so that work that hangs holds up no other election.
-    pub(super) fn is_under_way(self, handle: &ElectionHandle, now: Moment) -> bool {
+    pub(super) fn is_under_way(self, handle: &SteeringHandle, now: Moment) -> bool {
         now.observer_elapsed(self.began) < handle.candidate_info().ttl
             && handle.leader(now).is_none_or(|leader| leader.term <= self.term)
     }

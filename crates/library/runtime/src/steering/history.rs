@@ -8,9 +8,8 @@ use std::time::Duration;
 use jiff::Timestamp;
 use quorate_proto::Term;
 use quorate_redis::{MAX_NOTE_TTL, Note};
-use serde::{Deserialize, Serialize};
 
-use crate::JobEnd;
+use crate::Tenure;
 use crate::events::{printable, rfc3339};
 
 /// For a leader that wrote no end, although another one followed.
@@ -22,48 +21,29 @@ const SHORTENED: usize = 60;
 /// How far a measured gap may differ from the leaders' times, in ms: by a release on its way, and by their clocks.
 const GAP_TOLERANCE_MS: f64 = 50.0;
 
-/// One leadership.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-#[non_exhaustive]
-pub struct Tenure {
-    /// The name of the election.
-    pub election: String,
-    /// Who led.
-    pub identity: String,
-    /// Its cluster.
-    pub cluster: Option<String>,
-    /// The number of the leadership.
-    pub term: Term,
-    /// When it began: RFC 3339, as all times here.
-    pub from: String,
-    /// When it ended. For a leader that crashed: its last sign of life. `None`: it leads, nobody has followed yet, or
-    /// only `ended_before` is known.
-    pub to: Option<String>,
-    /// If it crashed and no other candidate saw its last sign of life: when the next leadership began.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub ended_before: Option<String>,
-    /// Why it ended: `shutdown`, `resigned`, `failed` (its work), `pause`, `switchover`, `failback`, `balance`,
-    /// `trial` (of a new revision), `unready` (its work); `lapsed`, `lost`, `clock_diverged`, `clock_stood` as in
-    /// the metrics; `expired`: no reason was given, as after a crash. For a job of `quorate exec` also
-    /// `completed` and `interrupted`.
-    pub ended: Option<String>,
-    /// Who requested the end, if a person did.
-    pub by: Option<String>,
-    /// How long nobody had led before, if the leader knew when the one before it had ended.
-    pub nobody_led_ms: Option<f64>,
-    /// The exit code of the command of `quorate exec`, if that ended by itself.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub exit_code: Option<u8>,
-    /// How `quorate exec` cut work off: `stopped` (a job, before its end), `killed` (it did not stop in time), or
-    /// `children` (processes that the command left behind).
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub cut_off: Option<String>,
+/// How a leadership is stored at the voters, and what is concluded where its end is missing.
+pub(super) trait StoredTenure: Sized {
+    /// The note about this leadership, which replaces the one before. Long names are cut or left out until it fits.
+    fn note(&self) -> Note;
+
+    /// Makes the texts printable, because anybody may have written them.
+    fn read(note: &Note) -> Option<Self>;
+
+    /// Whether it counts as expired, but ended so recently that its leader may still write down why.
+    fn is_unsettled(&self, wall_us: u64) -> bool;
+
+    /// Whether its leader has not written down why it ended.
+    fn is_expired(&self) -> bool;
+
+    /// Removes the end that was concluded from the next leadership.
+    fn reopen(&mut self);
+
+    /// Concludes the missing end of this leadership from the next one of the election.
+    fn end_before(&mut self, next: &Self);
 }
 
-impl Tenure {
-    /// The note about this leadership, which replaces the one before. Long names are cut or left out until it fits.
-    pub(super) fn note(&self) -> Note {
+impl StoredTenure for Tenure {
+    fn note(&self) -> Note {
         let shorten: [fn(&mut Self); 3] = [
             |tenure| tenure.cluster = None,
             |tenure| tenure.by = None,
@@ -74,61 +54,31 @@ impl Tenure {
     }
 
     fn read(note: &Note) -> Option<Self> {
-        let Self {
-            election,
-            identity,
-            cluster,
-            term,
-            from,
-            to,
-            ended_before: _,
-            ended,
-            by,
-            nobody_led_ms,
-            exit_code,
-            cut_off,
-        } = serde_json::from_str(&note.text).ok()?;
-        let shown = |text: Option<String>| text.as_deref().map(printable);
-        Some(Self {
-            election: printable(&election),
-            identity: printable(&identity),
-            cluster: shown(cluster),
-            term,
-            from: printable(&from),
-            to: shown(to),
-            ended_before: None,
-            ended: shown(ended),
-            by: shown(by),
-            nobody_led_ms,
-            exit_code,
-            cut_off: shown(cut_off),
-        })
+        let mut tenure: Self = serde_json::from_str(&note.text).ok()?;
+        tenure.ended_before = None;
+        let Self { election, identity, from, cluster, to, ended, by, cut_off, .. } = &mut tenure;
+        let optional = [cluster, to, ended, by, cut_off].into_iter().flatten();
+        for text in [election, identity, from].into_iter().chain(optional) {
+            *text = printable(text);
+        }
+        Some(tenure)
     }
 
-    /// Whether it counts as expired, but ended so recently that its leader may still write down why.
-    pub(super) fn is_unsettled(&self, wall_us: u64) -> bool {
+    fn is_unsettled(&self, wall_us: u64) -> bool {
         let lately = rfc3339(wall_us.saturating_sub(SETTLES_AFTER_US));
         self.is_expired() && self.to.as_ref().or(self.ended_before.as_ref()) > Some(&lately)
     }
 
-    /// Whether it ended because its work failed.
-    pub(crate) fn has_failed(&self) -> bool {
-        self.ended.as_deref() == Some(JobEnd::Failed.word())
-    }
-
-    /// Whether its leader has not written down why it ended.
-    pub(super) fn is_expired(&self) -> bool {
+    fn is_expired(&self) -> bool {
         self.ended.as_deref() == Some(EXPIRED)
     }
 
-    /// Removes the end that was concluded from the next leadership.
-    pub(super) fn reopen(&mut self) {
+    fn reopen(&mut self) {
         if self.is_expired() {
             (self.to, self.ended_before, self.ended) = (None, None, None);
         }
     }
 
-    /// Concludes the missing end of this leadership from the next one of the election.
     fn end_before(&mut self, next: &Self) {
         if self.to.is_some() {
             return;

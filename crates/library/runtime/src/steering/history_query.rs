@@ -9,11 +9,13 @@ use futures_util::stream::{self, StreamExt};
 use quorate_host::clock;
 use quorate_redis::{MAX_NOTES, MAX_SLOTS, Note, slot_name};
 
-use super::history::{Tenure, gathered, merged, reconcile_gaps};
+use super::history::{gathered, merged, reconcile_gaps};
 use super::history_recorder::{MAX_CONCURRENT_BUCKETS, READ_DELAY};
 use super::note_store::{Bucket, BulkReader, NoteStore};
 use super::retention::in_order;
+use crate::Tenure;
 use crate::events::rfc3339;
+use crate::steering::history::StoredTenure;
 
 /// How many buckets one request reads. A full one takes a server about half a millisecond.
 const BUCKETS_PER_REQUEST: usize = 8;

@@ -16,7 +16,7 @@ use self::bucket_recorder::BucketRecorder;
 use super::LAST_NOTES_TIMEOUT;
 use super::note_store::{Bucket, NoteStore};
 use crate::events::ElectionEvent;
-use crate::handle::ElectionHandle;
+use crate::handle::SteeringHandle;
 
 /// How long to wait after a change before writing: the voters are busy with an election.
 const WRITE_DELAY: Duration = Duration::from_millis(300);
@@ -34,13 +34,13 @@ pub(super) const MAX_CONCURRENT_BUCKETS: usize = 8;
 
 /// What the recorder learns about the elections of a scheduler.
 pub(super) enum Recorded {
-    Joined(Bucket, ElectionHandle),
-    Event(Bucket, ElectionHandle, Box<ElectionEvent>),
+    Joined(Bucket, SteeringHandle),
+    Event(Bucket, SteeringHandle, Box<ElectionEvent>),
     /// How many processes share a set.
     Members(usize),
     /// A single election has a candidate that reads only [`Bucket::Earlier`].
     EarlierRival,
-    Left(Bucket, ElectionHandle),
+    Left(Bucket, SteeringHandle),
 }
 
 /// The way to the future that records leaderships.

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use quorate_proto::Moment;
 use quorate_redis::{Note, without_slot};
 
-use super::operator_requests::{OperatorRequests, Pause};
+use super::operator_requests::OperatorRequests;
+use crate::Pause;
 
 /// The requests, with the responses that each of thousands of elections needs.
 #[derive(Default)]

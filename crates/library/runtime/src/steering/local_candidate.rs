@@ -11,7 +11,7 @@ use super::placement::{SteeringEntries, SteeringEntry};
 use super::roster::{CandidateStatus, NOTES_VERSION};
 use crate::CooldownCause;
 use crate::candidate_info::CandidateInfo;
-use crate::handle::ElectionHandle;
+use crate::handle::SteeringHandle;
 use crate::status::Phase;
 
 /// A candidate whose requests take longer than half of the voter timeout would lose leases.
@@ -143,7 +143,8 @@ impl LocalCandidate {
         let wants_back = self.failback.is_some_and(is_settled) && !self.holds_back;
         self.wants_share = !(self.is_withdrawn || is_away || is_failing);
         // The history has the code only when the term has ended.
-        let exit_code = only.and_then(|entry| entry.handle.run_result(entry.handle.term(now)?).exit_code);
+        let exit_code =
+            only.and_then(|entry| entry.handle.work().run_result(entry.handle.term(now)?).exit_code);
         let unable = unable.map(|why| match exit_code {
             Some(code @ 1..) => format!("{why}: its command ended with exit code {code}"),
             _ => why.to_owned(),
@@ -156,7 +157,7 @@ impl LocalCandidate {
     }
 
     /// Why it could lead no election at these voters.
-    fn global_obstacle(&mut self, handle: &ElectionHandle, has_begun: bool) -> Option<&'static str> {
+    fn global_obstacle(&mut self, handle: &SteeringHandle, has_begun: bool) -> Option<&'static str> {
         let Some(round_trip) = handle.quorum_round_trip() else {
             return has_begun.then_some("it does not reach a majority of the voters");
         };
@@ -185,8 +186,8 @@ fn election_obstacle(
     }
     let reasons = [
         (handle.has_failed_work(now), FAILED),
-        (handle.is_preparing(), "its --demote is still running"),
-        (handle.is_unhealthy(), "its worker is not healthy"),
+        (handle.work().is_preparing(), "its --demote is still running"),
+        (handle.work().is_worker_unhealthy(), "its worker is not healthy"),
         (handle.is_ending(), ENDING),
     ];
     reasons.into_iter().find_map(|(is_so, why)| is_so.then_some(why)).or(match handle.phase(now) {
@@ -195,7 +196,7 @@ fn election_obstacle(
         _ if !control.is_campaigning() => {
             (has_begun && !control.inbox().repeats_campaigns()).then_some("its program does not campaign now")
         }
-        Phase::Resigned => Some(match handle.cooldown_cause() {
+        Phase::Resigned => Some(match handle.work().cooldown_cause() {
             Some(CooldownCause::WorkFailed) => FAILED,
             Some(CooldownCause::CommandEnded) => {
                 "its command has ended there, and is not started again yet; see `exec --on-exit restart`"
@@ -211,6 +212,7 @@ fn election_obstacle(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::DriverHandle;
     use crate::control::CandidateControl;
     use crate::metrics_sink::ElectionReason;
     use crate::observed::VoterState;
@@ -220,16 +222,16 @@ mod tests {
     const TTL: Duration = Duration::from_secs(10);
 
     /// A candidate that has one voter.
-    fn alone(begun: Now) -> ElectionHandle {
+    fn alone(begun: Now) -> DriverHandle {
         let voters = quorate_redis::VoterLists::for_names(["a"]);
-        ElectionHandle::new(CandidateInfo { voters, ..CandidateInfo::example("orders", TTL) }, begun)
+        DriverHandle::new(CandidateInfo { voters, ..CandidateInfo::example("orders", TTL) }, begun)
     }
 
-    fn entries(handle: &ElectionHandle) -> SteeringEntries {
+    fn entries(handle: &DriverHandle) -> SteeringEntries {
         let mut entries = SteeringEntries::default();
         entries.add(
             EntryId { election: "orders".to_owned(), number: 0 },
-            handle.clone(),
+            handle.for_steering(),
             CandidateControl::new().0,
             false,
         );
@@ -237,7 +239,7 @@ mod tests {
     }
 
     /// The voter responds after this time.
-    fn responds(handle: &ElectionHandle, round_trip: Duration) {
+    fn responds(handle: &DriverHandle, round_trip: Duration) {
         let view = VoterView { reachable: true, round_trip: Some(round_trip), ..VoterView::default() };
         handle.set_voter(0, VoterState { view, ..VoterState::default() });
     }

@@ -18,7 +18,8 @@ use quorate_redis::{MAX_NOTES, Note};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 
-pub use self::kinds::{Pause, Switchover, SwitchoverCause};
+pub use self::kinds::{Switchover, SwitchoverCause};
+use crate::Pause;
 use crate::events::printable;
 
 /// How long an ended request is remembered: a voter that was away, or whose clock is behind, may still show it.
@@ -271,7 +272,8 @@ impl OperatorRequests {
     }
 
     fn shown_pause(&self, election: Option<&str>, now: Moment) -> Option<(Pause, Moment)> {
-        self.present::<Pause>(&pause_of(election), now).map(|(pause, ends)| (pause.printable(), ends))
+        self.present::<Pause>(&pause_of(election), now)
+            .map(|(pause, ends)| (kinds::printable_pause(pause), ends))
     }
 
     /// The requested switchover of this election.

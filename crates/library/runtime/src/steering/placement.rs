@@ -13,15 +13,16 @@ use super::change_log::{self, ChangeLog};
 use super::handover::{Handover, MAX_HANDOVERS};
 use super::known_requests::{KnownRequests, Topics};
 use super::notice::Notice;
-use super::operator_requests::{Pause, Switchover, SwitchoverCause};
+use super::operator_requests::{Switchover, SwitchoverCause};
 use super::retries::Retries;
 use super::roster::{CandidateStatus, Roster};
 use super::rule::{Contenders, HandoverDelay, HandoverReason, Placement, View, place};
 use super::seen_terms::SeenTerms;
 use super::unlisted_preferred::UnlistedPreferred;
+use crate::Pause;
 use crate::control::CandidateControl;
 use crate::events::{ElectionEvent, ElectionEventKind};
-use crate::handle::ElectionHandle;
+use crate::handle::SteeringHandle;
 
 /// For how long a new name is meant for a higher priority that has yet to read it. A mounted file takes minutes to reach all nodes.
 const NEW_NAME_RESERVED: Duration = Duration::from_mins(10);
@@ -86,7 +87,7 @@ pub(super) struct SteeringEntries {
 }
 
 pub(super) struct SteeringEntry {
-    pub(super) handle: ElectionHandle,
+    pub(super) handle: SteeringHandle,
     pub(super) control: CandidateControl,
     /// What the balance of the set wants.
     pub(super) order: Order,
@@ -149,7 +150,7 @@ impl SteeringEntries {
     pub(super) fn add(
         &mut self,
         id: EntryId,
-        handle: ElectionHandle,
+        handle: SteeringHandle,
         control: CandidateControl,
         is_shared: bool,
     ) {
@@ -259,7 +260,7 @@ impl SteeringEntries {
     /// Records an event. Returns whether to read the notes at once.
     pub(super) fn on_event(
         &mut self,
-        handle: &ElectionHandle,
+        handle: &SteeringHandle,
         event: &ElectionEvent,
         requests: &KnownRequests,
     ) -> bool {
@@ -444,7 +445,7 @@ impl Decision<'_> {
         }
         entry.last_handover = Some(Handover { term, began: now });
         self.handovers_under_way += 1;
-        entry.handle.set_cause(term, reason, by.clone());
+        entry.handle.set_cause(term, reason.word(), by.clone());
         entry.control.hand_over(term);
         self.log.handover(election, term, reason, by);
     }

@@ -18,8 +18,9 @@ use super::candidacy::Steering;
 use super::note_store::NoteStore;
 use super::scheduler::{self, CandidacyId, Command};
 use super::{Change, PauseCheck, SteeringSettings, Switcher};
+use crate::EventSink;
 use crate::events::ElectionEvent;
-use crate::handle::ElectionHandle;
+use crate::handle::SteeringHandle;
 use crate::port::ScopedVoter;
 
 /// The schedulers of a node.
@@ -121,8 +122,8 @@ impl Drop for SteeringPort {
     }
 }
 
-impl EventPort {
-    pub(crate) fn report(&self, election: ElectionHandle, event: ElectionEvent) {
+impl EventSink for EventPort {
+    fn report(&self, election: SteeringHandle, event: ElectionEvent) {
         // An error means that the scheduler has ended.
         let _ = self.commands.send(Command::Change(self.id, Change::Event(election, Box::new(event))));
     }

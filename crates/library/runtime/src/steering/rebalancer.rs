@@ -130,7 +130,7 @@ impl Rebalancer {
         }
         let is_waiting = !self.retries.may_begin(now);
         if has_sound_work
-            || !is_waiting && !entries.iter().any(|entry| entry.handle.has_failed_since(checked))
+            || !is_waiting && !entries.iter().any(|entry| entry.handle.work().has_failed_since(checked))
         {
             return false;
         }

@@ -2,7 +2,9 @@
 
 use quorate_redis::Note;
 
-use super::history::{Tenure, has_end};
+use super::history::has_end;
+use crate::Tenure;
+use crate::steering::history::StoredTenure;
 
 /// Keeps the latest `max` leaderships of each election, and `room` in all. Returns those beyond `max`.
 /// `history` is sorted by election and term.

@@ -35,8 +35,7 @@ use super::cluster_mark::InCluster;
 use super::operator_requests::SwitchoverCause;
 use super::roster::CandidateStatus;
 use super::work_note::OwnWork;
-use crate::handle::WorkResults;
-use crate::{CandidateInfo, FailureCause, Leader, WorkState};
+use crate::{CandidateInfo, FailureCause, Leader, WorkResults, WorkState};
 
 /// The time for which work may stay unready doubles with each handover in a row, at most this often.
 const MAX_UNREADY_DOUBLINGS: u32 = 4;

@@ -134,7 +134,7 @@ mod tests {
         let (switcher, waiting) = switchover_channel();
         let order = SwitchoverRequest { to: "b".to_owned(), by: "ann".to_owned(), is_dry_run: false };
         let info = crate::CandidateInfo::example("orders", REQUEST_TTL);
-        let election = ElectionHandle::new(info, clock::now());
+        let election = crate::DriverHandle::new(info, clock::now());
         let send_request =
             || switcher.switch(&election, order.clone()).now_or_never().map(Result::unwrap_err);
         assert!((0..MAX_WAITING).all(|_| send_request().is_none()));

@@ -6,12 +6,13 @@ use quorate_host::clock;
 use quorate_proto::Term;
 
 use super::all_have_read_after;
-use super::history::{Tenure, gap_text};
+use super::history::gap_text;
 use super::note_store::NoteStore;
 use super::operator_requests::{OperatorRequests, Switchover, TOMBSTONE_TTL};
 use super::refusal::SwitchoverError;
 use super::roster::{CandidateStatus, Roster};
 use super::work_wait::WorkOutcome;
+use crate::Tenure;
 use crate::events::Leader;
 
 /// How long the request lasts: the longest `timing.drainTimeout` plus the longest ttl. It ends when another one leads.

@@ -18,9 +18,8 @@ use super::rollout::{
 use super::roster::{CandidateStatus, Roster};
 use super::switchover::REQUEST_TTL;
 use super::work_note::{OwnWork, WorkNote};
-use crate::WorkState;
 use crate::directory::Directory;
-use crate::handle::WorkResults;
+use crate::{WorkResults, WorkState};
 
 /// A file system that hangs must not hold back pauses and switchovers for longer.
 const SAVE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -292,7 +291,7 @@ fn own_work(entry: &SteeringEntry, has_request: bool, now: Moment) -> Option<Own
         led_for: now.observer_elapsed(claim.since),
         state,
         state_for: state_for.unwrap_or_default(),
-        ready_after: entry.handle.work_ready_at(claim.term).map(|at| at.observer_elapsed(claim.since)),
+        ready_after: entry.handle.work().ready_at(claim.term).map(|at| at.observer_elapsed(claim.since)),
         is_chosen: entry.is_chosen(now),
         has_request,
     })

@@ -217,12 +217,12 @@ mod tests {
     #[tokio::test]
     async fn nobody_gives_up_before_it_is_known_who_holds_the_lease() {
         let info = CandidateInfo::example("orders", TTL);
-        let handle = ElectionHandle::new(info, clock::now());
+        let handle = quorate_runtime::DriverHandle::new(info, clock::now());
         for voter in 0..3 {
             handle.set_voter(voter, held(LeaseKey::Holders { left: TTL }));
         }
         let mut waiting =
-            Box::pin(given_up(Acquire::Within(Duration::ZERO), Duration::ZERO, vec![handle.clone()]));
+            Box::pin(given_up(Acquire::Within(Duration::ZERO), Duration::ZERO, vec![handle.for_reading()]));
         assert!(
             tokio::time::timeout(POLL_INTERVAL * 50, &mut waiting).await.is_err(),
             "it would not say why"

@@ -15,7 +15,7 @@ use quorate_config::ElectionSet;
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Term};
 use quorate_redis::slot_name;
-use quorate_runtime::{BoxFuture, ElectionHandle, Phase};
+use quorate_runtime::{BoxFuture, ElectionHandle, Phase, WorkEvent};
 use quorate_supervisor::gate::runner::{self, Acquire, CommandPlan, ExecOutcome, Obstacle, Report};
 use quorate_supervisor::gate::{Election, Gate, GateKind, Leadership};
 use quorate_supervisor::guardian::DeadlineSender;
@@ -163,7 +163,9 @@ impl Election for Slots {
     fn report(&self, report: Report) {
         if let Report::HandOver { pause, has_failed: true, .. } = report {
             // There is one command, so it has failed for all slots.
-            self.all.iter().for_each(|slot| slot.handle.work_failed(clock::now().at.plus(pause)));
+            self.all
+                .iter()
+                .for_each(|slot| slot.handle.report(WorkEvent::RetryAt(clock::now().at.plus(pause))));
         }
         self.all[self.won()].report(report);
     }
@@ -173,7 +175,7 @@ impl Election for Slots {
         acquire: Acquire,
         hold_at_least: Duration,
     ) -> LocalBoxFuture<'static, Obstacle> {
-        let handles = self.all.iter().map(|slot| slot.handle.clone()).collect();
+        let handles = self.all.iter().map(|slot| ElectionHandle::clone(&slot.handle)).collect();
         Box::pin(acquire::given_up(acquire, hold_at_least, handles))
     }
 }
@@ -197,7 +199,7 @@ impl SlotsBuilder {
         let name = &election.handle.candidate_info().election;
         let slot = (0..self.elections.len()).find(|slot| slot_name(&self.name, *slot) == *name)?;
         election.control.stop_campaigning();
-        election.handle.expect_work();
+        election.handle.report(WorkEvent::CommandExpected);
         self.elections[slot] = Some(election);
         Some(Box::new(SlotGate { slot, running: Arc::clone(&self.running), has_opened: false }))
     }

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Waker};
 
-use quorate_runtime::CandidateInfo;
+use quorate_runtime::{CandidateInfo, DriverHandle};
 use tokio::sync::oneshot;
 
 use super::*;
@@ -39,7 +39,7 @@ fn work_of(gates: Vec<Box<dyn Gate>>) -> Gates {
     let info = CandidateInfo::example("orders", Duration::from_secs(10));
     Gates {
         all: gates,
-        handle: ElectionHandle::new(info, clock::now()),
+        handle: DriverHandle::new(info, clock::now()).for_work(),
         drain_timeout: Duration::from_secs(30),
     }
 }

@@ -98,7 +98,7 @@ pub(super) fn text_response(code: StatusCode, message: impl Into<String>) -> Res
 async fn livez(State(endpoints): State<Endpoints>) -> Response {
     let now = clock::now().at;
     let entries = endpoints.directory.all();
-    if entries.iter().any(|entry| entry.handle.is_stuck()) {
+    if entries.iter().any(|entry| entry.handle.work().is_stuck()) {
         let message = "stuck: a leadership has not ended in time; the log has the cause";
         text_response(StatusCode::SERVICE_UNAVAILABLE, message)
     } else if entries
@@ -162,7 +162,9 @@ pub(super) fn ready(
         (Some("standby"), _) => (is_able && !handles().any(|handle| handle.holds(now)), "standing by"),
         // An empty list must not stop a rollout.
         (Some("any"), _) | (None, Readiness::Candidate) if endpoints.directory.has_no_names() => (true, ABLE),
-        (Some("any"), _) | (None, Readiness::Candidate) if handles().any(ElectionHandle::is_unhealthy) => {
+        (Some("any"), _) | (None, Readiness::Candidate)
+            if handles().any(|handle| handle.work().is_worker_unhealthy()) =>
+        {
             let text =
                 "the worker is not healthy, or the pause after a handover for that is not over".to_owned();
             return Ok((StatusCode::SERVICE_UNAVAILABLE, text));

@@ -135,7 +135,7 @@ async fn ending(entry: &ElectionEntry, term: Term) -> Ending {
     let mut progress = entry.progress.clone();
     let handle = &entry.handle;
     let expired = async {
-        while !handle.is_stuck() || handle.term(clock::now().at) == Some(term) {
+        while !handle.work().is_stuck() || handle.term(clock::now().at) == Some(term) {
             tokio::time::sleep(STUCK_PAUSE).await;
         }
     };

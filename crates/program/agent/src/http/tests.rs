@@ -7,7 +7,8 @@ use std::time::Duration;
 use quorate_host::clock;
 use quorate_proto::{EndReason, Now, VoterView};
 use quorate_runtime::{
-    CandidateInfo, ElectionHandle, ElectionReason, ElectionSettings, ElectionTask, Margins, Mode, VoterState,
+    CandidateInfo, DriverHandle, ElectionReason, ElectionSettings, ElectionTask, Margins, Mode, VoterState,
+    WorkEvent,
 };
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
@@ -26,7 +27,7 @@ const FROM_SOFT: Duration = Duration::from_secs(6);
 const MOMENT: Duration = Duration::from_millis(50);
 
 struct Agent {
-    handle: ElectionHandle,
+    handle: DriverHandle,
     address: SocketAddr,
     serving: JoinHandle<io::Result<()>>,
     closing: CancellationToken,
@@ -50,7 +51,7 @@ impl Agent {
         let election = ElectionTask::new(settings);
         let (listener, address) = bind("127.0.0.1:0".parse().unwrap()).unwrap();
         let closing = CancellationToken::new();
-        let handle = election.handle.clone();
+        let handle = election.driver_handle();
         let scrape: Scrape = Arc::new(|| Ok("quorate_build_info 1\n".to_owned()));
         let directory = Directory::new(handle.candidate_info().clone(), Mode::One, Arc::new(()));
         let _entry = directory.enter(&election, quorate_runtime::steering::switchover_channel().0);
@@ -181,7 +182,7 @@ async fn readyz_of_a_candidate_holds_from_the_first_quorum_to_the_drain() {
     assert_eq!(agent.code("/readyz?role=standby").await, 503);
     assert_eq!(agent.code("/readyz?role=any").await, 200);
     assert_eq!(agent.code("/readyz?role=boss").await, 400);
-    agent.handle.drain();
+    agent.handle.for_work().drain();
     assert_eq!(agent.code("/readyz").await, 503);
 }
 
@@ -207,7 +208,7 @@ async fn readyz_names_role_term_and_quorum() {
 #[tokio::test]
 async fn readyz_waits_until_a_leader_has_run_the_command_for_a_while() {
     let agent = Agent::start();
-    agent.handle.expect_work();
+    agent.handle.for_work().report(WorkEvent::CommandExpected);
     agent.hear_from(&[0, 1, 2], true);
     assert_eq!(agent.code("/readyz").await, 503, "nobody has run it");
     assert_eq!(agent.code("/readyz?role=standby").await, 200);

@@ -129,7 +129,7 @@ pub(super) fn notices(directory: Directory) -> io::Result<impl Future<Output = i
             let next_scan = clock::now().at.plus(interval);
             let if_soon = |entry: &Arc<ElectionEntry>| {
                 let soft = entry.handle.next_jeopardy().filter(|soft| !next_scan.is_before(*soft))?;
-                Some((soft, entry.handle.clone()))
+                Some((soft, entry.work.clone()))
             };
             let mut soon: Vec<_> = directory.all().iter().filter_map(if_soon).collect();
             soon.sort_by_key(|(soft, _)| soft.boot_ns());

@@ -11,7 +11,7 @@ use quorate_proto::Mutation;
 use quorate_redis::Voter;
 use quorate_runtime::admission::Admission;
 use quorate_runtime::metrics::Metrics;
-use quorate_runtime::{Directory, ElectionHandle, ElectionSettings, Mode, Node, Preference};
+use quorate_runtime::{Directory, DriverHandle, ElectionSettings, Mode, Node, Preference};
 use tokio::time::{sleep, timeout};
 
 pub use self::client::{Client, Ending, Granted};
@@ -42,7 +42,7 @@ pub fn start(process: &Process, planted: Mutation) -> (Router, impl Future<Outpu
         settings,
         preference: Preference::default(),
         directory: Directory::new(info.clone(), Mode::Set { weight: None }, metrics.metrics_sink()),
-        metrics: metrics.register_leases(ElectionHandle::new(info, clock::now())).unwrap(),
+        metrics: metrics.register_leases(DriverHandle::new(info, clock::now()).for_reading()).unwrap(),
         limits: LeaseLimits { leases: 100, waiting: 100 },
         shutdown: process.shutdown.clone(),
         planted,

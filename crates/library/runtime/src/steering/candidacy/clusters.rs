@@ -2,8 +2,9 @@
 
 use quorate_proto::Moment;
 
+use crate::OtherClusters;
 use crate::directory::Directory;
-use crate::steering::cluster_mark::{AMBIGUOUS_CLUSTERS, ClusterMark, OtherClusters};
+use crate::steering::cluster_mark::{AMBIGUOUS_CLUSTERS, ClusterMark};
 use crate::steering::interval;
 use crate::steering::placement::SteeringEntries;
 use crate::steering::roster::{CandidateStatus, Roster};

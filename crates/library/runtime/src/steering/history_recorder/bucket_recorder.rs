@@ -9,13 +9,13 @@ use quorate_proto::{Moment, Term};
 use quorate_redis::{MAX_NOTES, Note};
 
 use super::{READ_DELAY, WRITE_DELAY};
-use crate::RunResult;
 use crate::events::{ElectionEvent, ElectionEventKind, rfc3339};
-use crate::handle::ElectionHandle;
-use crate::steering::history::{Tenure, concluded, election_of, gathered, has_end};
+use crate::handle::SteeringHandle;
+use crate::steering::history::{StoredTenure, concluded, election_of, gathered, has_end};
 use crate::steering::history_query::read_elsewhere;
 use crate::steering::note_store::{Bucket, NoteStore};
 use crate::steering::retention::{removals, repairs, take_excess};
+use crate::{RunResult, Tenure};
 
 /// How many times a candidate reads after a change while leaders have yet to write: one on a busy host is late, and one
 /// that has crashed, or is of an earlier version, never writes. Each wait is a [`READ_DELAY`] longer than the one before.
@@ -37,7 +37,7 @@ const MAX_READ_OF_SINGLES: usize = 500;
 #[derive(Default)]
 pub(super) struct BucketRecorder {
     /// By name. A process may have several candidates for one.
-    pub(super) elections: BTreeMap<String, Vec<ElectionHandle>>,
+    pub(super) elections: BTreeMap<String, Vec<SteeringHandle>>,
     /// The present leaderships of this process.
     leads: BTreeMap<(String, Term), Tenure>,
     pub(super) unwritten: Vec<Tenure>,
@@ -63,7 +63,7 @@ impl BucketRecorder {
         self.due.is_some_and(|due| due.is_at_or_before(now))
     }
 
-    pub(super) fn add(&mut self, bucket: Bucket, handle: ElectionHandle) {
+    pub(super) fn add(&mut self, bucket: Bucket, handle: SteeringHandle) {
         let election = handle.candidate_info().election.clone();
         if bucket == Bucket::Singles {
             self.unsearched.insert(election.clone());
@@ -72,7 +72,7 @@ impl BucketRecorder {
         self.changed();
     }
 
-    pub(super) fn remove(&mut self, handle: &ElectionHandle) {
+    pub(super) fn remove(&mut self, handle: &SteeringHandle) {
         let election = &handle.candidate_info().election;
         let Some(handles) = self.elections.get_mut(election) else { return };
         handles.retain(|other| !other.is(handle));
@@ -91,38 +91,33 @@ impl BucketRecorder {
         }
     }
 
-    pub(super) fn on_event(&mut self, handle: &ElectionHandle, event: &ElectionEvent) {
+    pub(super) fn on_event(&mut self, handle: &SteeringHandle, event: &ElectionEvent) {
         let wall_us = clock::now().wall_us;
         let info = handle.candidate_info();
         match (event.kind, event.term) {
             (ElectionEventKind::Elected, Some(term)) => {
-                let tenure = Tenure {
-                    election: info.election.clone(),
-                    identity: info.identity.clone(),
-                    cluster: info.cluster.clone(),
-                    term,
-                    from: rfc3339(handle.start_of(term).unwrap_or(wall_us)),
-                    nobody_led_ms: handle
-                        .gap_before(term)
-                        .map(|gap| (gap.as_secs_f64() * 1e4).round() / 10.0),
-                    ..Tenure::default()
-                };
+                let mut tenure = Tenure::default();
+                tenure.election.clone_from(&info.election);
+                tenure.identity.clone_from(&info.identity);
+                tenure.cluster.clone_from(&info.cluster);
+                tenure.term = term;
+                tenure.from = rfc3339(handle.start_of(term).unwrap_or(wall_us));
+                tenure.nobody_led_ms =
+                    handle.gap_before(term).map(|gap| (gap.as_secs_f64() * 1e4).round() / 10.0);
                 self.leads.insert((info.election.clone(), term), tenure.clone());
                 self.queue(tenure);
             }
             (ElectionEventKind::Released | ElectionEventKind::Lost, Some(term)) => {
-                let Some(led) = self.leads.remove(&(info.election.clone(), term)) else { return };
+                let Some(mut led) = self.leads.remove(&(info.election.clone(), term)) else { return };
                 let end = handle.end_of(term).map(|end| (end.to_us, Some(end.why), end.by, end.run));
                 let (to_us, why, by, run) =
                     end.unwrap_or((wall_us, event.reason, None, RunResult::default()));
-                self.queue(Tenure {
-                    to: Some(rfc3339(to_us)),
-                    ended: why.map(str::to_owned),
-                    by,
-                    exit_code: run.exit_code,
-                    cut_off: run.cut_off.map(|how| how.word().to_owned()),
-                    ..led
-                });
+                led.to = Some(rfc3339(to_us));
+                led.ended = why.map(str::to_owned);
+                led.by = by;
+                led.exit_code = run.exit_code;
+                led.cut_off = run.cut_off.map(|how| how.word().to_owned());
+                self.queue(led);
             }
             _ => {}
         }
@@ -187,7 +182,7 @@ impl BucketRecorder {
         let is_late = self.show(history, &elected) && has_room && self.reads <= max_rereads;
         // The leader restores what voters have lost; in a pause, everybody does.
         let is_keeper =
-            !self.leads.is_empty() || self.elections.values().flatten().any(ElectionHandle::is_paused);
+            !self.leads.is_empty() || self.elections.values().flatten().any(SteeringHandle::is_paused);
         let review =
             is_keeper.then_some(if self.leads.is_empty() { PAUSED_RESYNC_INTERVAL } else { RESYNC_INTERVAL });
         let wait = if is_late || !elected.is_empty() {
@@ -334,7 +329,7 @@ impl BucketRecorder {
 }
 
 /// Whether a leader has yet to write down its beginning, or why it ended.
-fn is_behind(handle: &ElectionHandle, history: &[Tenure]) -> bool {
+fn is_behind(handle: &SteeringHandle, history: &[Tenure]) -> bool {
     let leader = handle.leader(clock::now().at).map(|leader| leader.term);
     let open = history.last().filter(|last| last.to.is_none()).map(|last| last.term);
     open != leader || history.iter().rev().nth(1).is_some_and(Tenure::is_expired)

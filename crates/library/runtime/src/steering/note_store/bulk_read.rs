@@ -10,9 +10,10 @@ use quorate_proto::VoterSet;
 use quorate_redis::{Note, NotesKey};
 
 use super::{Bucket, NoteKind, NoteStore};
+use crate::Tenure;
 use crate::events::Leader;
 use crate::port::ScopedVoter;
-use crate::steering::history::{Tenure, merged};
+use crate::steering::history::merged;
 use crate::steering::local_candidate;
 use crate::steering::operator_requests::OperatorRequests;
 use crate::steering::roster::{CandidateStatus, ranked};

@@ -9,7 +9,7 @@ use quorate_redis::{MAX_NOTES, Note};
 
 use super::timetable::Timetable;
 use super::{CandidacyId, uptime};
-use crate::handle::ElectionHandle;
+use crate::handle::SteeringHandle;
 use crate::steering::Change;
 use crate::steering::candidacy::{Need, Steering};
 use crate::steering::change_log::ChangeLog;
@@ -232,7 +232,7 @@ impl Candidacies {
 
 impl Entry {
     fn to_record(&self, change: &Change) -> Option<Recorded> {
-        let bucket = |handle: &ElectionHandle| {
+        let bucket = |handle: &SteeringHandle| {
             if self.is_in_singles {
                 Bucket::Singles
             } else {

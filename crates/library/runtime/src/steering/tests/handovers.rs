@@ -4,18 +4,19 @@ use quorate_proto::balance::Order;
 use quorate_proto::{Ballot, EndReason, Now};
 
 use super::*;
-use crate::ElectionReason;
 use crate::observed::ObservedLeader;
 use crate::steering::change_log::ChangeLog;
 use crate::steering::handover::MAX_HANDOVERS;
 use crate::steering::known_requests::KnownRequests;
 use crate::steering::placement::{DecisionInputs, SteeringEntries};
+use crate::{DriverHandle, ElectionReason};
 
 const ELECTIONS: usize = 3 * MAX_HANDOVERS;
 
 /// A process without voters, which the balance has ordered to hand over all its elections.
 struct Leader {
     elected: Now,
+    handles: Vec<DriverHandle>,
     entries: SteeringEntries,
     requests: KnownRequests,
 }
@@ -24,18 +25,25 @@ impl Leader {
     fn new() -> Self {
         let elected = clock::now();
         let mut entries = SteeringEntries::default();
+        let mut handles = Vec::new();
         for number in 0..ELECTIONS {
             let election = format!("shard-{number}");
-            let handle = ElectionHandle::new(CandidateInfo::example(&election, TTL), elected);
+            let handle = DriverHandle::new(CandidateInfo::example(&election, TTL), elected);
             handle.elected(elected, TERM, elected.at.plus(TTL * 10), ElectionReason::Vacant);
-            entries.add(EntryId { election, number: 0 }, handle, CandidateControl::new().0, true);
+            entries.add(
+                EntryId { election, number: 0 },
+                handle.for_steering(),
+                CandidateControl::new().0,
+                true,
+            );
+            handles.push(handle);
         }
         entries.iter_mut().for_each(|entry| entry.order = Order::HandOver);
-        Self { elected, entries, requests: KnownRequests::default() }
+        Self { elected, handles, entries, requests: KnownRequests::default() }
     }
 
-    fn handed_over(&self) -> impl Iterator<Item = &ElectionHandle> {
-        self.entries.iter().map(|entry| &entry.handle).filter(|handle| handle.is_handed_over(TERM))
+    fn handed_over(&self) -> impl Iterator<Item = &DriverHandle> {
+        self.handles.iter().filter(|handle| handle.is_handed_over(TERM))
     }
 
     /// Decides so long after the election, and returns how many handovers have begun in all.

@@ -4,8 +4,10 @@ use quorate_proto::Ballot;
 
 use super::*;
 use crate::observed::ObservedLeader;
+use crate::steering::history::StoredTenure;
 use crate::steering::history_recorder::{Recorded, Recorder};
 use crate::steering::note_store::Bucket;
+use crate::{DriverHandle, Tenure};
 
 /// Writes a leadership as another process would.
 async fn write_tenure(note_store: &NoteStore, bucket: Bucket) {
@@ -14,21 +16,22 @@ async fn write_tenure(note_store: &NoteStore, bucket: Bucket) {
 }
 
 /// A standby that has seen that leader, and whose recorder uses this bucket.
-fn standby(note_store: NoteStore, bucket: Bucket) -> (ElectionHandle, Recorder) {
+fn standby(note_store: NoteStore, bucket: Bucket) -> (SteeringHandle, Recorder) {
     let now = clock::now();
     let info = CandidateInfo::example("orders", TTL);
     let leader = info.leading(TERM);
-    let handle = ElectionHandle::new(info, now);
+    let handle = DriverHandle::new(info, now);
     let observed =
         ObservedLeader { ballot: Ballot(1), leader, last_seen_alive: now.at, ttl: TTL, member: None };
     handle.observe(now, Some(observed));
+    let handle = handle.for_steering();
     let (recorder, recording) = Recorder::new(note_store);
     tokio::spawn(recording);
     recorder.record(Recorded::Joined(bucket, handle.clone()));
     (handle, recorder)
 }
 
-fn shows_tenure(handle: &ElectionHandle) -> bool {
+fn shows_tenure(handle: &SteeringHandle) -> bool {
     handle.snapshot(clock::now()).history.iter().map(|tenure| tenure.term).eq([TERM])
 }
 

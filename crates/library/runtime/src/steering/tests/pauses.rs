@@ -12,7 +12,7 @@ use crate::steering::change_log::ChangeLog;
 use crate::steering::known_requests::KnownRequests;
 use crate::steering::notice::NOTICE;
 use crate::steering::placement::{DecisionInputs, SteeringEntries};
-use crate::{ElectionReason, ElectionSettings, JoinedElection, NoWork};
+use crate::{DriverHandle, ElectionReason, ElectionSettings, JoinedElection, NoWork, Pause};
 
 fn pause(now: Now) -> Note {
     let pause = Pause::new("ann".to_owned(), None, now.wall_us, TTL);
@@ -50,7 +50,7 @@ fn a_new_candidate_whose_list_is_refused_does_not_lead_in_a_pause() {
         let node = node(&servers.urls());
         publish_pause(&node).await;
         let joined = join(&node);
-        let handle = joined.task.handle.clone();
+        let handle = joined.task.steering_handle();
         tokio::spawn(joined.run(NoWork, CancellationToken::new()));
         eventually("it has decided", || handle.is_paused() || handle.claim().is_some()).await;
         assert!(handle.claim().is_none(), "it leads in a pause");
@@ -63,9 +63,9 @@ async fn a_leader_whose_list_is_refused_does_not_shorten_the_notice_of_a_pause()
     let servers = Servers::new(3);
     let node = node(&servers.urls());
     let joined = join(&node);
-    let handle = &joined.task.handle;
+    let handle = joined.task.steering_handle();
     let now = clock::now();
-    handle.elected(now, TERM, now.at.plus(TTL), ElectionReason::Vacant);
+    joined.task.driver_handle().elected(now, TERM, now.at.plus(TTL), ElectionReason::Vacant);
     let is_listed = || !joined.directory().unwrap().candidates(clock::now().at).is_empty();
     eventually("it has read its list", is_listed).await;
 
@@ -82,7 +82,7 @@ async fn a_leader_whose_list_is_refused_does_not_shorten_the_notice_of_a_pause()
 /// A leader and one other candidate, without voters. Times count from the election, in shortest notices.
 struct Leader {
     elected: Now,
-    handle: ElectionHandle,
+    handle: SteeringHandle,
     entries: SteeringEntries,
     requests: KnownRequests,
     is_roster_current: bool,
@@ -93,8 +93,9 @@ impl Leader {
 
     fn new() -> Self {
         let elected = clock::now();
-        let handle = ElectionHandle::new(CandidateInfo::example("orders", TTL), elected);
+        let handle = DriverHandle::new(CandidateInfo::example("orders", TTL), elected);
         handle.elected(elected, TERM, elected.at.plus(TTL), ElectionReason::Vacant);
+        let handle = handle.for_steering();
         let mut entries = SteeringEntries::default();
         let id = EntryId { election: "orders".to_owned(), number: 0 };
         entries.add(id, handle.clone(), CandidateControl::new().0, false);

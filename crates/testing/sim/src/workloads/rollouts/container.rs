@@ -14,8 +14,7 @@ use quorate_host::{clock, task};
 use quorate_proto::{EndReason, Term};
 use quorate_runtime::steering::{Revision, RevisionStanding, TrialTimeout, WorkPolicy};
 use quorate_runtime::{
-    BoxFuture, Directory, ElectionHandle, FailureCause, Mode, Preference, Resigner, StopDecision, Work,
-    WorkState,
+    BoxFuture, Directory, Mode, Preference, Resigner, StopDecision, Work, WorkEvent, WorkHandle, WorkState,
 };
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep;
@@ -108,9 +107,9 @@ pub(super) async fn run(process: Arc<Process>, template: Template, probed: Rc<Ce
     let names = [NAME.to_owned()].into();
     let mut set = node.join_set(names, settings, Preference::default(), directory.clone()).unwrap();
     let (joined, removed) = set.next().await;
-    let handle = joined.task.handle.clone();
+    let handle = joined.task.work_handle();
     let resigner = joined.task.resigner.clone();
-    handle.expect_work();
+    handle.report(WorkEvent::CommandExpected);
     let (runs, mut next_runs) = mpsc::unbounded_channel();
     let election = task::spawn(joined.run(Gate { runs, running: None }, removed));
     let working = async {
@@ -131,7 +130,7 @@ pub(super) async fn run(process: Arc<Process>, template: Template, probed: Rc<Ce
 async fn run_command(
     process: &Process,
     template: &Template,
-    handle: &ElectionHandle,
+    handle: &WorkHandle,
     resigner: &Resigner,
     mut run: Run,
 ) {
@@ -147,13 +146,12 @@ async fn run_command(
         Behavior::NeverReady => (NEVER, NEVER),
     };
     let command = async {
-        handle.set_work_state(term, WorkState::Starting);
+        handle.report(WorkEvent::State(term, WorkState::Starting));
         sleep(start).await;
-        handle.set_work_state(term, WorkState::Ready);
+        handle.report(WorkEvent::State(term, WorkState::Ready));
         holding.record(|tenure| tenure.ready_at = Some(time::now()));
         sleep(life).await;
-        handle.term_failed(term);
-        handle.set_work_failed(term, FailureCause::Exit { code: 1 });
+        handle.report(WorkEvent::Crashed(term, 1));
         process.shutdown.cancel();
     };
     let reason = tokio::select! {
@@ -166,11 +164,11 @@ async fn run_command(
         () = command => EndReason::Resigned,
     };
     holding.stop(reason).await;
-    handle.set_work_state(term, WorkState::Stopped);
+    handle.report(WorkEvent::State(term, WorkState::Stopped));
 }
 
 /// Returns when no renewal has come in time, as the supervisor stops its command then.
-async fn act_until_soft(holding: &Holding<'_>, handle: &ElectionHandle, term: Term) {
+async fn act_until_soft(holding: &Holding<'_>, handle: &WorkHandle, term: Term) {
     while let Some(claim) = handle.claim().filter(|claim| claim.term == term) {
         let now = clock::now().at;
         holding.act(claim.remaining(now), claim.leads_before_soft(now));

@@ -1,6 +1,7 @@
 //! Tests of the recorder.
 
 use super::*;
+use crate::DriverHandle;
 use crate::candidate_info::CandidateInfo;
 use crate::metrics_sink::ElectionReason;
 
@@ -26,8 +27,9 @@ fn further_changes_do_not_put_off_a_write() {
 #[test]
 fn the_notes_are_read_again_until_the_present_leader_and_the_one_before_have_written() {
     let begun = clock::now();
-    let handle = ElectionHandle::new(CandidateInfo::example("orders", RETRY_INTERVAL), begun);
+    let handle = DriverHandle::new(CandidateInfo::example("orders", RETRY_INTERVAL), begun);
     handle.elected(begun, 7, begun.at.plus(RESYNC_INTERVAL), ElectionReason::Vacant);
+    let handle = handle.for_steering();
     let tenure = |term, ended: Option<&str>| Tenure {
         term,
         to: ended.map(|_| String::new()),

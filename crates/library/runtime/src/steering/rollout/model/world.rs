@@ -10,7 +10,6 @@ use quorate_proto::balance::Order;
 use super::Rng;
 use super::pod::{Pod, Process, work_state};
 use super::voters::{Lease, Voters};
-use crate::handle::WorkResults;
 use crate::steering::operator_requests::{Switchover, SwitchoverCause};
 use crate::steering::rollout::{
     Facts, Ledger, Move, OtherElection, Revision, RevisionStanding, RevisionStatus, Rollout, TrialReports,
@@ -19,7 +18,7 @@ use crate::steering::rollout::{
 use crate::steering::roster::CandidateStatus;
 use crate::steering::rule::{Contenders, Placement, View, place};
 use crate::steering::work_note::{OwnWork, WorkNote};
-use crate::{CandidateInfo, FailureCause, HolderInfo, WorkState};
+use crate::{CandidateInfo, FailureCause, HolderInfo, WorkResults, WorkState};
 
 const TICK: Duration = Duration::from_millis(500);
 pub(super) const TTL: Duration = Duration::from_secs(10);

@@ -1,0 +1,300 @@
+//! What the election's task writes: the claim, and what it sees at the voters.
+
+use std::ops::Deref;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_proto::{Ballot, EndReason, Moment, Now, Term, VoterIndex};
+use quorate_work_contract::{Claim, JobEnd};
+
+use super::{ElectionHandle, EndedTerm, SharedState, SteeringHandle, WorkHandle};
+use crate::candidate_info::CandidateInfo;
+use crate::events::{ElectionEventKind, Leader};
+use crate::metrics_sink::{ElectionReason, end_word};
+use crate::observed::{CandidateActivity, ObservedLeader, VoterState};
+use crate::status::InertReason;
+use crate::waiting::Wait;
+
+/// The only handle that can begin or extend a leadership. All others are made from it.
+#[derive(Clone)]
+pub struct DriverHandle(ElectionHandle);
+
+/// Whether the leader has changed.
+pub enum LeaderChange {
+    /// It has not.
+    None,
+    /// This one leads now.
+    To(Leader),
+    /// Nobody leads now.
+    ToNobody,
+}
+
+impl DriverHandle {
+    /// A standby that has heard from no voter yet.
+    #[must_use]
+    pub fn new(info: CandidateInfo, now: Now) -> Self {
+        Self(ElectionHandle { shared: Arc::new(SharedState::new(info, now)) })
+    }
+
+    /// A handle that only reads.
+    #[must_use]
+    pub fn for_reading(&self) -> ElectionHandle {
+        self.0.clone()
+    }
+
+    /// The handle for whoever runs the work.
+    #[must_use]
+    pub fn for_work(&self) -> WorkHandle {
+        WorkHandle(self.0.clone())
+    }
+
+    /// The handle for whoever steers the election.
+    #[must_use]
+    pub fn for_steering(&self) -> SteeringHandle {
+        SteeringHandle(self.0.clone())
+    }
+
+    pub(crate) fn report_jeopardy(&self, now: Now) {
+        self.shared.report_jeopardy(now);
+    }
+
+    /// Records that the task of this handle runs, for [`is_alive`](ElectionHandle::is_alive).
+    pub(crate) fn stepped(&self, now: Moment) {
+        self.shared.stepped_boot_ns.store(now.boot_ns(), Ordering::Relaxed);
+    }
+
+    /// Never shortens the cooldown after a resignation.
+    pub(crate) fn set_activity(&self, activity: CandidateActivity) {
+        let mut observations = self.observations();
+        observations.activity = match (observations.activity, activity) {
+            (CandidateActivity::Resigned(Some(before)), CandidateActivity::Resigned(Some(end))) => {
+                CandidateActivity::Resigned(Some(before.latest(end)))
+            }
+            (_, activity) => activity,
+        };
+    }
+
+    /// To be called before the event about the election of this term.
+    pub(crate) fn record_gap(&self, term: Term, gap: Duration) {
+        self.observations().operator_state.gap = Some((term, gap));
+    }
+
+    /// Begins a leadership that is valid until `until`.
+    pub fn elected(&self, now: Now, term: Term, until: Moment, why: ElectionReason) {
+        let mut observations = self.observations();
+        self.shared.remember_tried_work(&observations, now.at);
+        let claim = Claim::new(term, now.at, now.wall_us, until, self.shared.candidate_info.margins);
+        self.shared.claim.store(Some(Arc::new(claim)));
+        observations.begin_role(now);
+        // After a release notification, no poll has shown the end of the former leader.
+        (observations.observed, observations.leader_since) = (None, None);
+        self.shared.publish(&mut observations, now, ElectionEventKind::Elected, Some(term), Some(why.word()));
+        drop(observations);
+        self.shared.notify_deadlines();
+    }
+
+    /// Records a renewal. Returns the new claim.
+    #[expect(clippy::must_use_candidate, reason = "it is called for its effect")]
+    pub fn extended(&self, now: Now, until: Moment) -> Option<Claim> {
+        let mut observations = self.observations();
+        let before = self.claim()?;
+        let claim = before.extended(now.at, until, self.shared.candidate_info.margins);
+        self.shared.claim.store(Some(Arc::new(claim)));
+        if observations.is_jeopardy_reported && !claim.sealed {
+            observations.is_jeopardy_reported = false;
+            self.shared.publish(
+                &mut observations,
+                now,
+                ElectionEventKind::Safe,
+                Some(claim.term),
+                Some("renewed"),
+            );
+        }
+        drop(observations);
+        self.shared.notify_deadlines();
+        Some(claim)
+    }
+
+    /// Seals the claim while the work is being stopped: no work may begin any more, though the lease is still held.
+    pub(crate) fn give_up(&self, now: Now, reason: EndReason) {
+        let mut observations = self.observations();
+        let Some(claim) = self.claim() else { return };
+        self.shared.seal(&mut observations, *claim, now, reason);
+        drop(observations);
+        self.shared.notify_deadlines();
+    }
+
+    /// Removes the claim, then notifies the watchers. Returns the old claim.
+    #[expect(clippy::must_use_candidate, reason = "it is called for its effect")]
+    pub fn withdraw(&self, now: Now, reason: EndReason) -> Option<Arc<Claim>> {
+        self.record_end(now, reason);
+        let mut observations = self.observations();
+        self.shared.remember_tried_work(&observations, now.at);
+        let claim = self.shared.claim.swap(None)?;
+        observations.begin_role(now);
+        let kind =
+            if reason == EndReason::Resigned { ElectionEventKind::Released } else { ElectionEventKind::Lost };
+        self.shared.publish(&mut observations, now, kind, Some(claim.term), Some(end_word(reason)));
+        drop(observations);
+        self.shared.notify_deadlines();
+        Some(claim)
+    }
+
+    /// To be called before the event about the end of the present leadership.
+    fn record_end(&self, now: Now, reason: EndReason) {
+        // A lock has no history.
+        let Some(claim) = self.shared.steering.get().and_then(|_| self.claim()) else { return };
+        let late_us = u64::try_from(now.at.observer_elapsed(claim.until).as_micros()).unwrap_or(u64::MAX);
+        let term = claim.term;
+        let from_us = claim.since_wall_us;
+        let to_us = now.wall_us.saturating_sub(late_us);
+        let (why, by) = self.cause_of_end(term, reason);
+        let run = self.work().run_result(term);
+        self.observations().operator_state.ended = Some(EndedTerm { term, from_us, to_us, why, by, run });
+    }
+
+    /// Why this leadership ended, and who requested it. More exact than `reason`, which the election's task gives.
+    fn cause_of_end(&self, term: Term, reason: EndReason) -> (&'static str, Option<String>) {
+        let job = self.work().job_end(term);
+        // What happens to the lease after the end of a job does not change its result.
+        if let Some(end @ (JobEnd::Completed | JobEnd::Failed)) = job {
+            return (end.word(), None);
+        }
+        if reason != EndReason::Resigned {
+            return (end_word(reason), None);
+        }
+        let cause = self.observations().operator_state.cause.clone().filter(|(of, ..)| *of == term);
+        match cause {
+            Some((_, cause, by)) => (cause, by),
+            None if job.is_some() => (JobEnd::Interrupted.word(), None),
+            None if self.is_ending() => ("shutdown", None),
+            None if self.work().is_worker_unhealthy() || self.has_failed_work(clock::now().at) => {
+                ("failed", None)
+            }
+            None => (end_word(reason), None),
+        }
+    }
+
+    /// Stores what is known about a voter. Returns whether a quorum of voters responds.
+    #[expect(clippy::must_use_candidate, reason = "it is called for its effect")]
+    pub fn set_voter(&self, voter: VoterIndex, state: VoterState) -> bool {
+        let list = self.list();
+        let mut observations = self.observations();
+        observations.set_voter(voter, state);
+        let is_quorate = list.is_quorum(observations.voters_answering());
+        if list.is_quorum(observations.voters_usable(self.candidate_info().voters.list())) {
+            self.shared.able.store(true, Ordering::Relaxed);
+        } else if !list.is_quorum(observations.voters_distinct()) {
+            // They never were a quorum, which shows only once both names of one server have responded.
+            self.shared.able.store(false, Ordering::Relaxed);
+        }
+        is_quorate
+    }
+
+    /// The part of [`Self::set_voter`] that a renewal changes.
+    pub(crate) fn set_held_until(&self, voter: VoterIndex, until: Option<Moment>) {
+        self.observations().set_held_until(voter, until);
+    }
+
+    /// Stores which other candidate leads, according to the voters.
+    pub fn observe(&self, now: Now, observed: Option<ObservedLeader>) -> LeaderChange {
+        let mut observations = self.observations();
+        let is_news = !observations.is_same_leader(observed.as_ref());
+        if is_news {
+            self.shared.remember_tried_work(&observations, now.at);
+            observations.leader_since = observed.as_ref().map(|_| now.at);
+        }
+        observations.observed = observed.map(Box::new);
+        if !is_news || self.holds(now.at) {
+            return LeaderChange::None;
+        }
+        let leader = self.shared.leader_by(&observations, now.at);
+        let term = leader.as_ref().map(|leader| leader.term);
+        self.shared.publish(&mut observations, now, ElectionEventKind::LeaderChanged, term, None);
+        leader.map_or(LeaderChange::ToNobody, LeaderChange::To)
+    }
+
+    /// Stores when the leader with this ballot and term has last renewed. Returns `false` if [`Self::observe`] has news to
+    /// store instead: it knows another leader, or the lease of this one has ended.
+    pub(crate) fn observe_again(
+        &self,
+        now: Moment,
+        ballot: Ballot,
+        term: Term,
+        last_seen_alive: Moment,
+    ) -> bool {
+        let mut observations = self.observations();
+        let same = observations
+            .observed
+            .as_mut()
+            .filter(|known| (known.ballot, known.leader.term) == (ballot, term));
+        same.is_some_and(|known| {
+            known.last_seen_alive = last_seen_alive;
+            known.is_live(now)
+        })
+    }
+
+    pub(crate) fn set_inert_reason(&self, inert_reason: Option<InertReason>) {
+        let mut observations = self.observations();
+        self.shared.remember_tried_work(&observations, clock::now().at);
+        observations.inert_reason = inert_reason;
+    }
+
+    pub(crate) fn set_wait(&self, wait: Option<Wait>) {
+        self.observations().wait = wait.map(Box::new);
+    }
+
+    /// Records a change that is not an event of `/watch`.
+    pub(crate) fn remember(&self, now: Now, event: &'static str, term: Option<Term>, reason: &'static str) {
+        self.observations().remember(now, event, term, Some(reason));
+    }
+}
+
+impl Deref for DriverHandle {
+    type Target = ElectionHandle;
+
+    fn deref(&self) -> &ElectionHandle {
+        &self.0
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_leader_that_does_not_renew_does_not_show_that_the_command_works() {
+        let ttl = Duration::from_secs(10);
+        let now = clock::now();
+        let handle = DriverHandle::new(CandidateInfo::example("orders", ttl), now);
+        handle.for_work().report(crate::WorkEvent::CommandExpected);
+        let after = |seconds| Now { at: now.at.plus(Duration::from_secs(seconds)), ..now };
+        let seen = |last_seen_alive: Moment| {
+            let leader = handle.candidate_info().leading(7);
+            Some(ObservedLeader { ballot: Ballot(7), leader, last_seen_alive, ttl, member: None })
+        };
+        handle.observe(now, seen(now.at));
+        assert!(handle.has_untried_work(after(5).at), "it may have crashed");
+        handle.observe(after(5), seen(after(5).at));
+        assert!(!handle.has_untried_work(after(5).at));
+    }
+
+    #[test]
+    fn a_leadership_that_has_lasted_counts_although_nobody_asked_meanwhile_unless_its_command_crashed() {
+        let ttl = Duration::from_secs(10);
+        let now = clock::now();
+        let later = Now { at: now.at.plus(ttl / 2), ..now };
+        for has_crashed in [false, true] {
+            let handle = DriverHandle::new(CandidateInfo::example("orders", ttl), now);
+            handle.for_work().report(crate::WorkEvent::CommandExpected);
+            handle.elected(now, 7, now.at.plus(ttl), ElectionReason::Vacant);
+            if has_crashed {
+                handle.for_work().report(crate::WorkEvent::Crashed(7, 1));
+            }
+            handle.withdraw(later, EndReason::Resigned);
+            assert_eq!(handle.has_untried_work(later.at), has_crashed);
+        }
+    }
+}

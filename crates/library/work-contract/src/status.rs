@@ -1,0 +1,372 @@
+//! Whether a candidate's work is well: one pure state machine.
+//!
+//! Each election has one [`WorkStatus`]. Only a [`WorkEvent`] changes it, and readiness, metrics, the history and rollouts
+//! all read it.
+
+use std::time::Duration;
+
+use quorate_proto::{Moment, Term};
+
+use crate::{Claim, CutOff, FailureCause, JobEnd, RunResult, WorkState};
+
+/// What has happened to the work.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WorkEvent {
+    /// The candidate runs a command while it leads. Reported before the election begins.
+    CommandExpected,
+    /// The command has been seen to work, here or elsewhere, or the candidate cannot find that out.
+    Tried,
+    /// Whether the work cannot begin yet.
+    Preparing(bool),
+    /// Whether a sidecar's worker fails its health check.
+    WorkerUnhealthy(bool),
+    /// Whether a leadership has ended, and one of its gates is late to close.
+    Stuck(bool),
+    /// The work of this term has a new state. [`WorkState::Failed`] is final for the term.
+    State(Term, WorkState),
+    /// The work of this term has failed. The first cause of a term counts.
+    Failed(Term, FailureCause),
+    /// The command of this term has ended by itself with this error code. Its lease may be kept after that.
+    Crashed(Term, u8),
+    /// The work has failed, and is not tried again here before then.
+    RetryAt(Moment),
+    /// The command of this term has ended with 0, and runs again.
+    Restarting(Term, Option<CutOff>),
+    /// How the command of this term has ended. Reported before the lease is released.
+    Result(Term, RunResult),
+    /// The job of this term is not run again. Reported before the lease is released.
+    JobEnded(Term, JobEnd),
+    /// A cooldown follows. A request that still lasts stays its cause.
+    Cooldown(CooldownCause),
+    /// The [`WorkResults`] so far have been counted for a rollout.
+    ResultsCounted,
+}
+
+/// All that is known about the work of one election.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct WorkStatus {
+    is_preparing: bool,
+    is_worker_unhealthy: bool,
+    is_stuck: bool,
+    /// `None` without a command: then only the lease counts.
+    command: Option<Command>,
+}
+
+/// What lasts over all terms of a command.
+#[derive(Clone, Copy, Debug, Default)]
+struct Command {
+    is_tried: bool,
+    /// `None` before the first term.
+    latest: Option<TermWork>,
+    retry_at: Option<Moment>,
+    crashed_term: Option<Term>,
+    job: Option<(Term, JobEnd)>,
+    cooldown_cause: Option<CooldownCause>,
+    results: WorkResults,
+}
+
+/// The work of one term.
+#[derive(Clone, Copy, Debug)]
+struct TermWork {
+    term: Term,
+    state: WorkState,
+    since: Moment,
+    /// When it was first ready.
+    ready_at: Option<Moment>,
+    run: RunResult,
+}
+
+/// Why a candidate with a command does not campaign for a while.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CooldownCause {
+    /// It was asked to resign, until then at least.
+    Request(Moment),
+    /// Its command has ended without an error.
+    CommandEnded,
+    /// Its work has failed.
+    WorkFailed,
+}
+
+/// How work has ended since [`WorkEvent::ResultsCounted`].
+#[derive(Clone, Copy, Debug, Default)]
+pub struct WorkResults {
+    /// There was work at all, however briefly.
+    pub has_run: bool,
+    /// Some of it has failed.
+    pub has_failed: bool,
+    /// Work that was ready has ended with 0.
+    pub has_completed: bool,
+    /// Why it has failed, or that it ended with 0 before it was ready.
+    pub cause: Option<FailureCause>,
+}
+
+impl WorkStatus {
+    /// Returns whether the state or the result of a term's work is new, which gates have to follow.
+    pub fn apply(&mut self, event: WorkEvent, now: Moment) -> bool {
+        match (event, &mut self.command) {
+            (WorkEvent::Preparing(is_so), _) => self.is_preparing = is_so,
+            (WorkEvent::WorkerUnhealthy(is_so), _) => self.is_worker_unhealthy = is_so,
+            (WorkEvent::Stuck(is_so), _) => self.is_stuck = is_so,
+            (WorkEvent::CommandExpected, command) => *command = Some(Command::default()),
+            (_, None) => {}
+            (WorkEvent::Tried, Some(command)) => command.is_tried = true,
+            (WorkEvent::State(term, WorkState::Failed), Some(command)) => {
+                return command.fail(term, FailureCause::Other, now);
+            }
+            (WorkEvent::State(term, state), Some(command)) => return command.enter(term, state, now),
+            (WorkEvent::Failed(term, cause), Some(command)) => return command.fail(term, cause, now),
+            (WorkEvent::Crashed(term, code), Some(command)) => {
+                command.crashed_term = Some(term);
+                return command.fail(term, FailureCause::Exit { code }, now);
+            }
+            (WorkEvent::RetryAt(at), Some(command)) => command.retry_at = Some(at),
+            (WorkEvent::Restarting(term, cut_off), Some(command)) => command.restart(term, cut_off),
+            (WorkEvent::Result(term, run), Some(command)) => {
+                command.end(term, run);
+                return true;
+            }
+            (WorkEvent::JobEnded(term, end), Some(command)) => command.job = Some((term, end)),
+            (WorkEvent::Cooldown(cause), Some(command)) => command.cool_down(cause, now),
+            (WorkEvent::ResultsCounted, Some(command)) => command.results = WorkResults::default(),
+        }
+        false
+    }
+
+    /// Whether the work cannot begin yet.
+    #[must_use]
+    pub fn is_preparing(&self) -> bool {
+        self.is_preparing
+    }
+
+    /// Whether a sidecar's worker fails its health check.
+    #[must_use]
+    pub fn is_worker_unhealthy(&self) -> bool {
+        self.is_worker_unhealthy
+    }
+
+    /// Whether the work of a leadership has ended, and a gate has not closed in time. The lease is not renewed then.
+    #[must_use]
+    pub fn is_stuck(&self) -> bool {
+        self.is_stuck
+    }
+
+    /// Whether work could begin: it is not stuck, preparing or unhealthy.
+    #[must_use]
+    pub fn can_begin(&self) -> bool {
+        !(self.is_stuck || self.is_preparing || self.is_worker_unhealthy)
+    }
+
+    /// Whether there is a command that has not been seen to work.
+    #[must_use]
+    pub fn is_untried(&self) -> bool {
+        self.command.is_some_and(|command| !command.is_tried)
+    }
+
+    /// Whether the work has failed, and is not tried again here yet. `leads` is the term that the candidate leads.
+    #[must_use]
+    pub fn has_failed(&self, leads: Option<Term>, now: Moment) -> bool {
+        self.has_failed_since(now)
+            || leads.is_some() && self.command.is_some_and(|command| command.crashed_term == leads)
+    }
+
+    /// Whether the work has failed, and was not to be tried again here at some time since then.
+    #[must_use]
+    pub fn has_failed_since(&self, since: Moment) -> bool {
+        self.command.and_then(|command| command.retry_at).is_some_and(|at| since.boot_ns() < at.boot_ns())
+    }
+
+    /// The state at `now`, and for how long a leader's work has had it. `None` if only the lease counts: there is no
+    /// command, or the lease is kept after the command has completed.
+    #[must_use]
+    pub fn state(&self, claim: Option<&Claim>, now: Moment) -> Option<(WorkState, Duration)> {
+        self.command?;
+        let Some(claim) = claim.filter(|claim| claim.holds(now)) else {
+            let state = match (self.is_stuck, self.has_failed(None, now)) {
+                (true, _) => WorkState::Stopping,
+                (false, true) => WorkState::Failed,
+                (false, false) => WorkState::Stopped,
+            };
+            return Some((state, Duration::ZERO));
+        };
+        let (state, since) = match self.in_term(claim.term) {
+            None => (WorkState::Starting, claim.since),
+            Some(work) if work.run.exit_code == Some(0) => return None,
+            Some(work) => (work.state, work.since),
+        };
+        let is_running = matches!(state, WorkState::Starting | WorkState::Ready | WorkState::Unready);
+        if is_running && !claim.leads_before_soft(now) {
+            return Some((WorkState::Stopping, Duration::ZERO));
+        }
+        Some((state, now.observer_elapsed(since)))
+    }
+
+    /// When the work of this term was first ready.
+    #[must_use]
+    pub fn ready_at(&self, term: Term) -> Option<Moment> {
+        self.in_term(term)?.ready_at
+    }
+
+    /// How the command of this term has ended, unless a later one has begun.
+    #[must_use]
+    pub fn run_result(&self, term: Term) -> RunResult {
+        self.in_term(term).map(|work| work.run).unwrap_or_default()
+    }
+
+    /// How the job of this term has ended.
+    #[must_use]
+    pub fn job_end(&self, term: Term) -> Option<JobEnd> {
+        self.command?.job.filter(|(of, _)| *of == term).map(|(_, end)| end)
+    }
+
+    /// The cause of the present or the last cooldown.
+    #[must_use]
+    pub fn cooldown_cause(&self) -> Option<CooldownCause> {
+        self.command?.cooldown_cause
+    }
+
+    /// How work has ended since [`WorkEvent::ResultsCounted`].
+    #[must_use]
+    pub fn results(&self) -> WorkResults {
+        self.command.map(|command| command.results).unwrap_or_default()
+    }
+
+    fn in_term(&self, term: Term) -> Option<TermWork> {
+        self.command?.latest.filter(|work| work.term == term)
+    }
+}
+
+impl Command {
+    /// Returns whether that is a change.
+    fn enter(&mut self, term: Term, state: WorkState, now: Moment) -> bool {
+        let mut work = match self.latest.filter(|work| work.term == term) {
+            Some(work) if work.state == state || work.state == WorkState::Failed => return false,
+            Some(work) => TermWork { state, since: now, ..work },
+            None => TermWork { term, state, since: now, ready_at: None, run: RunResult::default() },
+        };
+        if state == WorkState::Ready {
+            work.ready_at.get_or_insert(now);
+        }
+        self.latest = Some(work);
+        self.results.has_run = true;
+        true
+    }
+
+    /// Returns whether that is the first failure of this term.
+    fn fail(&mut self, term: Term, cause: FailureCause, now: Moment) -> bool {
+        let is_first = self.enter(term, WorkState::Failed, now);
+        if is_first {
+            self.results.has_failed = true;
+            self.results.cause = Some(cause);
+        }
+        is_first
+    }
+
+    fn restart(&mut self, term: Term, cut_off: Option<CutOff>) {
+        self.is_tried = true;
+        let Some(work) = self.latest.as_mut().filter(|work| work.term == term) else { return };
+        work.run.cut_off = cut_off.or(work.run.cut_off);
+        // Its runs may all be shorter than the time that proves a revision.
+        self.results.has_completed |= work.ready_at.is_some();
+    }
+
+    fn end(&mut self, term: Term, run: RunResult) {
+        let Some(work) = self.latest.as_mut().filter(|work| work.term == term) else { return };
+        work.run = RunResult { cut_off: run.cut_off.or(work.run.cut_off), ..run };
+        let is_completed = run.exit_code == Some(0);
+        // A server that prints its usage and ends has not worked.
+        if is_completed && work.ready_at.is_some() {
+            self.results.has_completed = true;
+        } else if is_completed && work.state != WorkState::Failed {
+            self.results.cause = Some(FailureCause::Exit { code: 0 });
+        }
+    }
+
+    fn cool_down(&mut self, cause: CooldownCause, now: Moment) {
+        let is_requested =
+            matches!(self.cooldown_cause, Some(CooldownCause::Request(until)) if now.is_before(until));
+        if !is_requested || matches!(cause, CooldownCause::Request(_)) {
+            self.cooldown_cause = Some(cause);
+        }
+    }
+}
+
+impl WorkResults {
+    /// Adds later results.
+    pub fn merge(&mut self, Self { has_run, has_failed, has_completed, cause }: Self) {
+        self.has_run |= has_run;
+        self.has_failed |= has_failed;
+        self.has_completed |= has_completed;
+        self.cause = cause.or(self.cause);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::WorkEvent::{Cooldown, Crashed, Failed, Result, ResultsCounted, RetryAt, State, Stuck};
+    use super::WorkState::{Ready, Starting};
+    use super::*;
+    use crate::Margins;
+
+    const COMPLETED: RunResult = RunResult { exit_code: Some(0), cut_off: None };
+
+    fn at(seconds: u64) -> Moment {
+        Moment::default().plus(Duration::from_secs(seconds))
+    }
+
+    /// The events are a second apart.
+    fn after(events: &[WorkEvent]) -> WorkStatus {
+        let mut status = WorkStatus::default();
+        for (second, event) in (0..).zip([WorkEvent::CommandExpected].iter().chain(events)) {
+            status.apply(*event, at(second));
+        }
+        status
+    }
+
+    /// The claim holds until second 20, and `soft` is at 15.
+    fn state(status: &WorkStatus, term: Term, second: u64) -> Option<WorkState> {
+        let margins = Margins { stop_grace: Duration::from_secs(5), fence_margin: Duration::ZERO };
+        Some(status.state(Some(&Claim::new(term, at(0), 0, at(20), margins)), at(second))?.0)
+    }
+
+    #[test]
+    fn a_failure_is_final_for_its_term_and_its_first_cause_counts() {
+        let status = after(&[Failed(7, FailureCause::LivenessProbe), Crashed(7, 1), State(7, Ready)]);
+        assert_eq!(state(&status, 7, 5), Some(WorkState::Failed));
+        assert_eq!(status.results().cause, Some(FailureCause::LivenessProbe));
+        assert!(status.has_failed(Some(7), at(5)) && !status.has_failed(Some(8), at(5)));
+        assert_eq!(state(&status, 8, 5), Some(Starting));
+    }
+
+    #[test]
+    fn the_state_follows_the_claim_without_an_event() {
+        let states =
+            |event| [10, 16, 21, 31].map(|second| state(&after(&[State(7, Ready), event]), 7, second));
+        let expected = [Ready, WorkState::Stopping, WorkState::Failed, WorkState::Stopped];
+        assert_eq!(states(RetryAt(at(30))), expected.map(Some));
+        assert_eq!(states(Stuck(true))[3], Some(WorkState::Stopping));
+    }
+
+    #[test]
+    fn only_the_lease_counts_without_a_command_and_after_it_has_completed() {
+        assert_eq!(state(&WorkStatus::default(), 7, 5), None);
+        assert_eq!(state(&after(&[State(7, Ready), Result(7, COMPLETED)]), 7, 5), None);
+    }
+
+    #[test]
+    fn only_work_that_was_ready_completes_and_that_counts_once() {
+        let early = after(&[State(6, Ready), State(7, Starting), Result(7, COMPLETED)]).results();
+        assert_eq!((early.has_completed, early.cause), (false, Some(FailureCause::Exit { code: 0 })));
+        assert!(after(&[State(7, Ready), Result(7, COMPLETED)]).results().has_completed);
+        assert!(!after(&[State(7, Ready), Result(7, COMPLETED), ResultsCounted]).results().has_completed);
+    }
+
+    #[test]
+    fn a_request_stays_the_cause_of_a_cooldown_while_it_lasts() {
+        let cause = |until| {
+            after(&[CooldownCause::Request(at(until)), CooldownCause::WorkFailed].map(Cooldown))
+                .cooldown_cause()
+        };
+        assert_eq!(cause(9), Some(CooldownCause::Request(at(9))));
+        assert_eq!(cause(2), Some(CooldownCause::WorkFailed));
+    }
+}
