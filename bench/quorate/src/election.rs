@@ -15,6 +15,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use quorate_proto::{LeasePolicy, ResetPolicy, Timing, quorum_of};
 use quorate_redis::{Endpoint, Scope, Voter, VoterSettings};
+use quorate_runtime::steering::PauseRules;
 use quorate_runtime::{
     CandidateInfo, Dependencies, ElectionSettings, ElectionTask, Margins, MetricEvent, MetricsSink, NoWork,
     OperationKind, ScopedVoter,
@@ -184,7 +185,8 @@ impl Bench {
             shutdown.cancel();
             elected
         };
-        let (ended, elected) = tokio::join!(ElectionTask::new(settings()).run(surroundings), resigning);
+        let (ended, elected) =
+            tokio::join!(ElectionTask::new(settings(), PauseRules::COPY_ONLY).run(surroundings), resigning);
         ended?;
         elected.context("nobody is elected")?;
         stamps.took()

@@ -119,13 +119,32 @@ impl CandidateControl {
     }
 
     /// The same for a leader, which need not wake for it. A new member of a set changes the deferral of thousands.
-    pub(super) fn defer_after_leadership(&self, by: Duration) {
+    pub fn defer_after_leadership(&self, by: Duration) {
         self.inbox.defer_quietly(by);
     }
 
     /// Whether the owner wants it to lead.
-    pub(super) fn is_campaigning(&self) -> bool {
+    #[must_use]
+    pub fn is_campaigning(&self) -> bool {
         self.inbox.desired().campaign
+    }
+
+    /// Whether the owner campaigns with limited waits, one right after the other.
+    #[must_use]
+    pub fn repeats_campaigns(&self) -> bool {
+        self.inbox.repeats_campaigns()
+    }
+
+    /// See [`Self::repeats_campaigns`].
+    pub fn set_repeats_campaigns(&self, repeats: bool) {
+        self.inbox.set_repeats_campaigns(repeats);
+    }
+
+    /// One that no task follows.
+    #[cfg(any(test, feature = "test-support"))]
+    #[must_use]
+    pub fn detached() -> Self {
+        Self::new().0
     }
 
     /// Notifies about progress. An error means that the election's task has ended.

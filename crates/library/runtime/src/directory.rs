@@ -52,7 +52,7 @@ impl ElectionEntry {
     /// While this is set, the candidate counts as a standby also between two campaigns. Else each gap would fail a switchover,
     /// and begin the delay of a failback anew.
     pub fn set_repeats_campaigns(&self, repeats: bool) {
-        self.control.inbox().set_repeats_campaigns(repeats);
+        self.control.set_repeats_campaigns(repeats);
     }
 
     /// The candidates that have announced themselves and have not expired at `now`, this one included.

@@ -56,9 +56,9 @@ use super::control::{DesiredState, ElectionProgress};
 use super::handle::DriverHandle;
 use super::in_flight::InFlight;
 use super::metrics_sink::{MetricEvent, MetricsSink};
+use super::pauses::Pauses;
 use super::port::{ScopedVoter, Work};
 use super::predecessor::Predecessor;
-use super::steering::PauseCheck;
 use super::turns::Turns;
 use super::verify::Rounds;
 use super::voter_health::VoterHealth;
@@ -75,7 +75,7 @@ pub(crate) struct TaskInputs {
     pub(crate) member: Option<u64>,
     pub(crate) lock_log: Option<LockLog>,
     pub(crate) turns: Option<Box<Turns>>,
-    pub(crate) pause_check: Option<Arc<PauseCheck>>,
+    pub(crate) pauses: Box<dyn Pauses>,
     pub(crate) admitted: Admitted,
     pub(crate) lookouts: Lookouts,
     pub(crate) rounds: Rounds,
@@ -123,14 +123,14 @@ impl<W: Work> Driver<W> {
         work: W,
         metrics_sink: Arc<dyn MetricsSink>,
     ) -> Result<Self, random::Error> {
-        let TaskInputs { handle, progress, member, lock_log, turns, pause_check, admitted, lookouts, rounds } =
+        let TaskInputs { handle, progress, member, lock_log, turns, pauses, admitted, lookouts, rounds } =
             inputs;
         let ElectionSettings { candidate_info, timing, drain_timeout, .. } = settings;
         let voter_health = VoterHealth::new(candidate_info, voters.iter().map(|one| one.voter.log()));
         Ok(Self {
             core,
             follow_ups: FollowUps::default(),
-            in_flight: InFlight::new(voters, timing, pause_check)?,
+            in_flight: InFlight::new(voters, timing, pauses)?,
             admitted,
             rest: Rest::new(lookouts),
             last_turn: clock::now().at,

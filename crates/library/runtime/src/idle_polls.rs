@@ -11,26 +11,25 @@ use quorate_proto::{Operation, RequestId, Timing, VoterIndex, VoterView};
 
 use crate::in_flight::{CompletedRequest, SentRequest};
 use crate::voter_health::VoterHealth;
-use crate::{DriverHandle, MetricsSink, Node, OperationKind, ScopedVoter};
+use crate::{DriverHandle, MetricsSink, OperationKind, ScopedVoter};
 
-/// Polls each voter of `node` until it is retired. `handle` belongs to no running election, and shows the results.
+/// Polls each voter until it is retired. `handle` belongs to no running election, and shows the results.
 pub async fn poll_voters(
-    node: Node,
+    voters: Vec<ScopedVoter>,
     handle: DriverHandle,
     timing: Timing,
     metrics_sink: Arc<dyn MetricsSink>,
 ) {
     let info = handle.candidate_info();
-    let voters: Vec<_> = node.scoped(&info.election).collect();
     let health = Mutex::new(VoterHealth::new(info, voters.iter().map(|one| one.voter.log())));
     let keep_polling = async |(index, voter): (VoterIndex, ScopedVoter)| {
-        while node.lists().asks(index) {
+        while voter.scope.lists().asks(index) {
             let completed = poll(index, &voter, timing).await;
             let now = clock::now();
             let view = VoterView { reachable: completed.reply.error.is_none(), ..VoterView::default() };
             let state = {
                 let mut health = health.lock().unwrap_or_else(PoisonError::into_inner);
-                if !health.may_be_retired(&completed, node.lists().list()) {
+                if !health.may_be_retired(&completed, voter.scope.lists().list()) {
                     health.record(now, &completed, &*metrics_sink);
                     health.record_warnings(now, index, voter.warnings(), &*metrics_sink);
                 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use quorate_host::{random, task};
+use quorate_host::random;
 use quorate_proto::{
     Ballot, ClockReading, Instance, KnownVoter, Moment, RequestId, Timing, VoterIndex, VoterRequest,
     VoterResponse, VoterSet,
@@ -17,9 +17,9 @@ use quorate_redis::{Reply, VoterErrorKind, Warnings};
 use tokio::sync::oneshot;
 
 use super::metrics_sink::OperationKind;
+use super::pauses::{CopyPlan, Pauses};
 use super::port::{BoxFuture, ScopedVoter};
 use super::randomness::SystemRandomness;
-use super::steering::{NoteStore, PauseCheck, PauseCopy};
 
 /// How many requests may be on their way to one voter. Within one voter timeout a candidate sends one or two polls, a
 /// renewal, and, to a silent voter, a grant and a release per attempt; attempts leave silent voters out and pause
@@ -59,7 +59,7 @@ pub(super) enum Handling {
     /// The confirm of a leader.
     Renewal,
     /// A join with a floor, after which the voter speaks for the pauses.
-    Floor(PauseCopy),
+    Floor(CopyPlan),
 }
 
 pub(super) struct InFlight {
@@ -68,7 +68,7 @@ pub(super) struct InFlight {
     ttl: Duration,
     /// The voters at which a request has timed out since the last confirm that was answered in time.
     slow: VoterSet,
-    pause_check: Option<Arc<PauseCheck>>,
+    pauses: Box<dyn Pauses>,
     randomness: SystemRandomness,
     open: Vec<(SentRequest, BoxFuture<Reply>)>,
     /// How many of them, from the oldest on, have been sent.
@@ -79,14 +79,14 @@ impl InFlight {
     pub(super) fn new(
         voters: Arc<[ScopedVoter]>,
         timing: &Timing,
-        pause_check: Option<Arc<PauseCheck>>,
+        pauses: Box<dyn Pauses>,
     ) -> Result<Self, random::Error> {
         Ok(Self {
             voters,
             timeout: timing.voter_timeout,
             ttl: timing.ttl,
             slow: VoterSet::EMPTY,
-            pause_check,
+            pauses,
             randomness: SystemRandomness::new()?,
             open: Vec::new(),
             sent_count: 0,
@@ -113,24 +113,14 @@ impl InFlight {
             return self.open.push((sent, Box::pin(async { Reply::unsent() })));
         };
         let asking = place.send_request(request, who, timeout);
-        let asking: BoxFuture<Reply> = match (handling, &self.pause_check) {
-            (Handling::Delayed(by), _) => Box::pin(async move {
+        let asking: BoxFuture<Reply> = match handling {
+            Handling::Delayed(by) => Box::pin(async move {
                 tokio::time::sleep(by).await;
                 asking.await
             }),
-            (Handling::Confirmation, Some(check)) => Box::pin(Arc::clone(check).guard(
-                sent.voter,
-                place.scope.election().to_owned(),
-                timeout,
-                asking,
-            )),
-            (Handling::Floor(copy), _) => {
-                // A task, because the copy may take longer than a short lock lives.
-                let store = NoteStore::new(self.voters.to_vec(), timeout);
-                let joining = task::spawn(copy.before(asking, place.voter.clone(), store));
-                Box::pin(async { joining.await.unwrap_or_else(|_| Reply::unsent()) })
-            }
-            (Handling::Plain | Handling::Renewal | Handling::Confirmation, _) => asking,
+            Handling::Confirmation => self.pauses.guard(sent.voter, place.scope.election(), timeout, asking),
+            Handling::Floor(plan) => self.pauses.copy_before(plan, &self.voters, timeout, asking),
+            Handling::Plain | Handling::Renewal => asking,
         };
         self.open.push((sent, asking));
     }

@@ -22,10 +22,13 @@ mod marks;
 pub mod metrics;
 mod metrics_sink;
 mod node;
+mod node_resources;
 mod observed;
+mod pauses;
 mod port;
 mod predecessor;
 mod randomness;
+mod releases;
 mod renewals;
 mod resigner;
 mod set_status;
@@ -62,9 +65,12 @@ pub use metrics_sink::{
     AttemptResult, ENDS, ElectionReason, MetricEvent, MetricsSink, OperationKind, end_word, reset_word,
 };
 pub use node::{ElectionSet, JoinedElection, Node};
+pub use node_resources::NodeResources;
 pub use observed::{ObservedLeader, VoterState};
+pub use pauses::{CopyPlan, Pauses};
 pub use port::{BoxFuture, NoWork, ScopedVoter, Work};
 pub use randomness::SystemRandomness;
+pub use releases::ReleaseListener;
 pub use resigner::Resigner;
 pub use set_status::SetStatus;
 pub use shared_node::shared_node;
@@ -73,6 +79,7 @@ pub use steering::Preference;
 pub use verify::{Verification, Verifier};
 pub use voter_change::{VoterChangeStage, VoterChangeStatus, voter_change};
 pub use waiting::{Wait, seconds};
+pub use wake_filter::filtered;
 
 pub use quorate_host::alarm::Alarm;
 use quorate_host::{clock, random};
@@ -161,8 +168,7 @@ pub struct ElectionTask {
     member: Option<u64>,
     lock_log: Option<LockLog>,
     turns: Option<Box<turns::Turns>>,
-    /// `None` for a lock of a library or an agent, which no pause concerns.
-    pause_check: Option<Arc<steering::PauseCheck>>,
+    pauses: Box<dyn Pauses>,
     admitted: driver::Admitted,
     lookouts: driver::Lookouts,
 }
@@ -184,7 +190,7 @@ pub struct Dependencies<W> {
 impl ElectionTask {
     /// An election that does not run yet: it has no leader, and [`ElectionHandle::is_alive`] is false after a ttl.
     #[must_use]
-    pub fn new(settings: ElectionSettings) -> Self {
+    pub fn new(settings: ElectionSettings, pauses: impl Pauses + 'static) -> Self {
         let (control, control_receiver) = CandidateControl::new();
         let resigner = Resigner::new(control.inbox());
         // Two quorum rounds: the one under way, and the requested one.
@@ -202,7 +208,7 @@ impl ElectionTask {
             member: None,
             lock_log: None,
             turns: None,
-            pause_check: None,
+            pauses: Box::new(pauses),
             admitted: driver::Admitted::default(),
             lookouts: driver::Lookouts::default(),
         }
@@ -233,8 +239,10 @@ impl ElectionTask {
         Self { member, ..self }
     }
 
-    pub(crate) fn with_lock_log(self, lock_log: Option<LockLog>) -> Self {
-        Self { lock_log, ..self }
+    /// Makes it the task of a lock, which has been admitted already. To be called after [`NodeResources::attach`].
+    pub fn start_as_lock(&mut self, lock_log: LockLog, permit: admission::Permit) {
+        self.lock_log = Some(lock_log);
+        self.admitted.start_with(permit);
     }
 
     /// Campaigns, leads and campaigns again until the shutdown token is cancelled. Then stops the work, releases, and
@@ -287,7 +295,7 @@ impl ElectionTask {
             member: self.member,
             lock_log: self.lock_log,
             turns: self.turns,
-            pause_check: self.pause_check,
+            pauses: self.pauses,
             admitted: self.admitted,
             lookouts: self.lookouts,
             rounds: verify::Rounds::new(self.control.inbox()),

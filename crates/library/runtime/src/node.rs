@@ -1,13 +1,12 @@
 //! A process at the voters of one key prefix: the one place where an election is put together.
 //!
 //! A [`Node`] takes locks, and has candidacies. A candidacy is for a set of elections, and a single election is a
-//! set of one. One scheduler (`steering`) follows pauses, switchovers, priorities and balance for all candidacies. A
+//! set of one. One scheduler follows pauses, switchovers, priorities and balance for all candidacies. A
 //! lock has no candidacy, so it starts none of this.
 
 mod candidacy;
 mod election_set;
 mod joined;
-mod releases;
 mod renewal_load;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,15 +17,12 @@ use quorate_redis::{Scope, Voter, VoterLists};
 use self::candidacy::Candidacy;
 pub use self::election_set::ElectionSet;
 pub use self::joined::JoinedElection;
-pub(crate) use self::releases::ReleaseListener;
 use super::admission::{Admission, Permit};
 use super::directory::{Directory, ElectionEntry, Mode};
-use super::driver::Lookouts;
 use super::metrics_sink::MetricsSink;
 use super::port::ScopedVoter;
-use super::steering::{Preference, Schedulers};
-use super::turns::Queues;
-use super::{ElectionError, ElectionSettings, ElectionTask, LockLog};
+use super::steering::{PauseRules, Preference, Schedulers};
+use super::{ElectionError, ElectionSettings, ElectionTask, LockLog, NodeResources};
 
 /// Clones are the same node.
 #[derive(Clone)]
@@ -38,9 +34,7 @@ struct NodeState {
     voters: Arc<[Voter]>,
     lists: Arc<VoterLists>,
     key_prefix: String,
-    queues: Arc<Queues>,
-    admission: Admission,
-    lookouts: Lookouts,
+    resources: NodeResources,
     schedulers: Schedulers,
 }
 
@@ -50,11 +44,10 @@ impl Node {
     #[must_use]
     pub fn new(voters: &[Voter], lists: Arc<VoterLists>, key_prefix: &str, admission: Admission) -> Self {
         let voters: Arc<[Voter]> = voters.iter().map(|voter| voter.for_prefix(key_prefix)).collect();
-        let queues = Arc::new(Queues::new(voters.len()));
+        let resources = NodeResources::new(voters.len(), admission);
         let key_prefix = key_prefix.to_owned();
         let schedulers = Schedulers::default();
-        let lookouts = Lookouts::default();
-        let state = NodeState { voters, lists, key_prefix, queues, admission, lookouts, schedulers };
+        let state = NodeState { voters, lists, key_prefix, resources, schedulers };
         Self { shared: Arc::new(state) }
     }
 
@@ -67,7 +60,7 @@ impl Node {
     /// Limits how many of its candidates ask the voters at a time.
     #[must_use]
     pub fn admission(&self) -> &Admission {
-        &self.shared.admission
+        self.shared.resources.admission()
     }
 
     /// Each voter whose last request has failed, and why, if the others are not a quorum.
@@ -142,8 +135,8 @@ impl Node {
         permit: Permit,
     ) -> JoinedElection {
         let mut joined =
-            JoinedElection::new(self, ElectionTask::new(settings).with_lock_log(Some(lock_log)), takes_turns);
-        joined.task.admitted.start_with(permit);
+            JoinedElection::new(self, ElectionTask::new(settings, PauseRules::COPY_ONLY), takes_turns);
+        joined.task.start_as_lock(lock_log, permit);
         joined
     }
 

@@ -18,7 +18,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::ScopedVoter;
 use crate::driver::candidate_span;
-use crate::node::ReleaseListener;
+use crate::releases::ReleaseListener;
 
 /// How often a waiter checks on the first one. With the grace of `queue.lua` this is what a stopped waiter costs.
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);

@@ -30,7 +30,7 @@ impl Wake for SourceWaker {
 }
 
 /// Polls `future` only after it has woken the task.
-pub(crate) fn filtered<F: Future>(mut future: Pin<&mut F>) -> impl Future<Output = F::Output> + Unpin {
+pub fn filtered<F: Future>(mut future: Pin<&mut F>) -> impl Future<Output = F::Output> + Unpin {
     let mut filter = WakeFilter::default();
     poll_fn(move |context| filter.poll(context, |context| future.as_mut().poll(context)))
 }

@@ -67,7 +67,7 @@ pub fn serve_leases(config: &Config, stops: Stops, limits: LeaseLimits) -> anyho
             node.admission(),
         )?;
         tokio::spawn(poll_voters(
-            node.clone(),
+            node.scoped(&settings.candidate_info.election).collect(),
             seen.clone(),
             settings.timing,
             server.directory.metrics_sink(),

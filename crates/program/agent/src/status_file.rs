@@ -313,7 +313,7 @@ mod tests {
             voters: quorate_redis::VoterLists::for_names(["a"]),
             ..CandidateInfo::example(name, ttl)
         };
-        ElectionTask::new(ElectionSettings::example(info))
+        ElectionTask::new(ElectionSettings::example(info), quorate_runtime::steering::PauseRules::COPY_ONLY)
     }
 
     #[test]

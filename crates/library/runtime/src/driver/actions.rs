@@ -11,8 +11,8 @@ use super::{Driver, Releasing, inertness};
 use crate::in_flight::{Handling, SentRequest};
 use crate::metrics_sink::{AttemptResult, MetricEvent, OperationKind};
 use crate::observed::CandidateActivity;
+use crate::pauses::CopyPlan;
 use crate::port::Work;
-use crate::steering::PauseCopy;
 
 impl<W: Work> Driver<W> {
     /// Carries out an action. If that sends a confirm, adds its voter to `asked_to_confirm`.
@@ -133,7 +133,7 @@ impl<W: Work> Driver<W> {
             Operation::Confirm { .. } if self.leadership.is_leading() => Handling::Renewal,
             Operation::Confirm { .. } => Handling::Confirmation,
             Operation::Join { instance, floor: Some(_), .. } => {
-                Handling::Floor(PauseCopy::plan(&self.core, voter, instance))
+                Handling::Floor(CopyPlan::new(&self.core, voter, instance))
             }
             _ => delay.map_or(Handling::Plain, Handling::Delayed),
         };

@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use super::Node;
 use super::joined::{JoinedElection, Membership};
 use crate::directory::{Directory, ElectionEntry};
-use crate::steering::{Change, EntryId, Preference, SteeringPort, SteeringSettings};
+use crate::steering::{Change, EntryId, PauseRules, Preference, SteeringPort, SteeringSettings};
 use crate::{ElectionError, ElectionSettings, ElectionTask};
 
 /// Clones are the same candidacy. When all are dropped, the scheduler writes its last notes.
@@ -51,8 +51,8 @@ impl Candidacy {
     pub(super) fn join(&self, settings: ElectionSettings) -> (JoinedElection, Arc<ElectionEntry>) {
         let CandidacyState { node, member, directory, port, entries } = &*self.shared;
         let takes_turns = settings.policy.takes_turns();
-        let mut task = ElectionTask::new(settings).as_member(directory.is_set().then_some(*member));
-        task.pause_check = Some(port.pause_check());
+        let pauses = PauseRules::checked_by(port.pause_check());
+        let task = ElectionTask::new(settings, pauses).as_member(directory.is_set().then_some(*member));
         // Only the scheduler ends this wait, when it knows who goes first.
         task.control.defer(Duration::MAX);
         let handle = task.steering_handle();

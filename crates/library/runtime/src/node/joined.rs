@@ -9,15 +9,12 @@ use tokio_util::sync::CancellationToken;
 
 use super::Node;
 use super::candidacy::Candidacy;
-use super::releases::ReleaseListener;
 use crate::directory::{Directory, ElectionEntry};
-use crate::driver::Admitted;
 use crate::metrics_sink::MetricsSink;
 use crate::port::Work;
 use crate::steering::{Change, EntryId};
-use crate::turns::Turns;
 use crate::wake_filter::filtered;
-use crate::{Dependencies, ElectionError, ElectionTask, SteeringHandle};
+use crate::{Dependencies, ElectionError, ElectionTask, ReleaseListener, SteeringHandle};
 
 /// An election that is ready to [`run`](Self::run). The handles of its task work before that.
 pub struct JoinedElection {
@@ -43,12 +40,9 @@ pub(super) struct Membership {
 
 impl JoinedElection {
     pub(super) fn new(node: &Node, mut task: ElectionTask, takes_turns: bool) -> Self {
-        let (releases, notifications) =
-            ReleaseListener::new(node.scoped(&task.handle.candidate_info().election));
-        task.admitted = Admitted::new(node.admission().clone());
-        task.lookouts = node.shared.lookouts.clone();
-        task.turns =
-            takes_turns.then(|| Box::new(Turns::new(Arc::clone(&node.shared.queues), releases.clone())));
+        let handle = task.handle.clone();
+        let voters = node.scoped(&handle.candidate_info().election);
+        let (releases, notifications) = node.shared.resources.attach(&mut task, voters, takes_turns);
         Self {
             task,
             node: node.clone(),

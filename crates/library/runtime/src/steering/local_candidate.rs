@@ -194,7 +194,7 @@ fn election_obstacle(
         // Reported before the lease is released, so that no candidate defers to this one.
         Phase::Stopping => Some(HANDING_OVER),
         _ if !control.is_campaigning() => {
-            (has_begun && !control.inbox().repeats_campaigns()).then_some("its program does not campaign now")
+            (has_begun && !control.repeats_campaigns()).then_some("its program does not campaign now")
         }
         Phase::Resigned => Some(match handle.work().cooldown_cause() {
             Some(CooldownCause::WorkFailed) => FAILED,
@@ -232,7 +232,7 @@ mod tests {
         entries.add(
             EntryId { election: "orders".to_owned(), number: 0 },
             handle.for_steering(),
-            CandidateControl::new().0,
+            CandidateControl::detached(),
             false,
         );
         entries

@@ -14,8 +14,8 @@ use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_host::clock;
 use quorate_proto::VoterList;
 use quorate_redis::{
-    Audience, Note, NotesAbout, NotesKey, Notification, Retention, Scope, Selection, VoterError,
-    VoterErrorKind, VoterLists,
+    Audience, Note, NotesAbout, NotesKey, Notification, Retention, Selection, VoterError, VoterErrorKind,
+    VoterLists,
 };
 use ring::digest::{Context, SHA256};
 use tokio::sync::mpsc;
@@ -165,14 +165,14 @@ impl NoteStore {
     /// Subscribes to hints. Those for a full listener are dropped.
     pub(super) fn listen(&self, listener: &mpsc::Sender<Box<Notification>>) {
         for (_, place) in self.asked() {
-            place.voter.listen(&place.changes(), listener.clone());
+            place.voter.listen(&place.scope.for_prefix(), listener.clone());
         }
     }
 
     /// Ends the subscriptions.
     pub(super) fn stop_listening(&self, listener: &mpsc::Sender<Box<Notification>>) {
         for place in self.places.iter() {
-            place.voter.stop_listening(&place.changes(), listener);
+            place.voter.stop_listening(&place.scope.for_prefix(), listener);
         }
     }
 
@@ -446,11 +446,4 @@ fn set_id(names: &BTreeSet<String>) -> String {
 fn first_kinds(responses: Vec<Kinds>) -> Vec<(usize, Vec<Note>)> {
     let first = |(place, response): (usize, Kinds)| Some((place, response.ok()?.into_iter().next()?));
     responses.into_iter().enumerate().filter_map(first).collect()
-}
-
-impl ScopedVoter {
-    /// The channel for notifications of operator requests. Made when it is needed: there may be thousands of elections.
-    fn changes(&self) -> Scope {
-        self.scope.for_prefix()
-    }
 }

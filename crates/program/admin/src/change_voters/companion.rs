@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_config::Config;
+use quorate_runtime::steering::PauseRules;
 use quorate_runtime::{Dependencies, ElectionTask, NoWork, ScopedVoter};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
@@ -20,7 +21,7 @@ pub(super) async fn run(config: &Config, voters: Vec<ScopedVoter>) -> ChangeErro
         scope.election().clone_into(&mut settings.candidate_info.election);
         settings.candidate_info.voters = Arc::clone(scope.lists());
     }
-    let task = ElectionTask::new(settings);
+    let task = ElectionTask::new(settings, PauseRules::COPY_ONLY);
     task.control.defer(Duration::MAX);
     let (_no_releases, notifications) = mpsc::channel(1);
     let dependencies = Dependencies {

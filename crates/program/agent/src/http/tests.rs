@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{EndReason, Now, VoterView};
+use quorate_runtime::steering::PauseRules;
 use quorate_runtime::{
     CandidateInfo, DriverHandle, ElectionReason, ElectionSettings, ElectionTask, Margins, Mode, VoterState,
     WorkEvent,
@@ -48,7 +49,7 @@ impl Agent {
         };
         let mut settings = ElectionSettings::example(info);
         settings.timing.voter_timeout = Duration::from_millis(50);
-        let election = ElectionTask::new(settings);
+        let election = ElectionTask::new(settings, PauseRules::COPY_ONLY);
         let (listener, address) = bind("127.0.0.1:0".parse().unwrap()).unwrap();
         let closing = CancellationToken::new();
         let handle = election.driver_handle();

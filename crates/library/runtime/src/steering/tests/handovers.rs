@@ -33,7 +33,7 @@ impl Leader {
             entries.add(
                 EntryId { election, number: 0 },
                 handle.for_steering(),
-                CandidateControl::new().0,
+                CandidateControl::detached(),
                 true,
             );
             handles.push(handle);

@@ -98,7 +98,7 @@ impl Leader {
         let handle = handle.for_steering();
         let mut entries = SteeringEntries::default();
         let id = EntryId { election: "orders".to_owned(), number: 0 };
-        entries.add(id, handle.clone(), CandidateControl::new().0, false);
+        entries.add(id, handle.clone(), CandidateControl::detached(), false);
         Self { elected, handle, entries, requests: KnownRequests::default(), is_roster_current: true }
     }
 

@@ -11,7 +11,7 @@ use crate::{NOTIFICATION_QUEUE_CAPACITY, ScopedVoter};
 
 /// Clones share the subscriptions.
 #[derive(Clone)]
-pub(crate) struct ReleaseListener {
+pub struct ReleaseListener {
     voters: Arc<[ScopedVoter]>,
     notification: mpsc::Sender<Box<Notification>>,
     is_subscribed: Arc<AtomicBool>,
@@ -26,7 +26,9 @@ impl ReleaseListener {
         (Self { voters: voters.collect(), notification, is_subscribed: Arc::default() }, notifications)
     }
 
-    pub(super) fn voters(&self) -> Arc<[ScopedVoter]> {
+    /// The voters, with the keys of this election.
+    #[must_use]
+    pub fn voters(&self) -> Arc<[ScopedVoter]> {
         Arc::clone(&self.voters)
     }
 
@@ -35,7 +37,7 @@ impl ReleaseListener {
     }
 
     /// Subscribes to release notifications.
-    pub(super) fn subscribe(&self) {
+    pub fn subscribe(&self) {
         self.is_subscribed.store(true, Ordering::Relaxed);
         for ScopedVoter { voter, scope } in self.asked() {
             voter.listen(scope, self.notification.clone());
@@ -64,7 +66,7 @@ impl ReleaseListener {
     }
 
     /// Ends the subscriptions.
-    pub(super) fn unsubscribe(&self) {
+    pub fn unsubscribe(&self) {
         for ScopedVoter { voter, scope } in self.voters.iter() {
             voter.stop_listening(scope, &self.notification);
         }
