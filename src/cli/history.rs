@@ -7,8 +7,8 @@ use jiff::Timestamp;
 use quorate_admin::history::History;
 use quorate_config::{Config, Loaded, duration};
 use quorate_proto::Term;
-use quorate_runtime::steering::gap_text;
 use quorate_runtime::{JobEnd, Tenure};
+use quorate_steering::gap_text;
 
 use super::flags::{ConfigFlags, election_name, of_asking};
 use super::output::OutputFormat;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use quorate_admin::switchover::{SwitchoverEvent, SwitchoverFailure, SwitchoverOptions, switch_over};
 use quorate_config::Loaded;
-use quorate_runtime::steering::SwitchoverError;
+use quorate_steering::SwitchoverError;
 
 use super::flags::{ConfigFlags, of_asking, positive};
 use super::output::OutputFormat;

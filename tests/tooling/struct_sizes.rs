@@ -35,7 +35,7 @@ fn large_structs(items: &[Item]) -> Vec<String> {
 fn no_struct_of_the_core_or_the_runtime_has_more_than_twenty_fields() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut large = Vec::new();
-    for path in ["crates/library/proto/src", "crates/library/runtime/src"]
+    for path in ["crates/library/proto/src", "crates/library/runtime/src", "crates/library/steering/src"]
         .into_iter()
         .flat_map(|folder| sources(root.join(folder)))
     {

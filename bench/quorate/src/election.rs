@@ -15,11 +15,11 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use quorate_proto::{LeasePolicy, ResetPolicy, Timing, quorum_of};
 use quorate_redis::{Endpoint, Scope, Voter, VoterSettings};
-use quorate_runtime::steering::PauseRules;
 use quorate_runtime::{
     CandidateInfo, Dependencies, ElectionSettings, ElectionTask, Margins, MetricEvent, MetricsSink, NoWork,
     OperationKind, ScopedVoter,
 };
+use quorate_steering::PauseRules;
 use redis::aio::MultiplexedConnection;
 use redis::{Client, Script};
 use tokio::runtime::Builder;

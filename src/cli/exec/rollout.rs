@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 use quorate_agent::exec::RolloutSettings;
-use quorate_runtime::steering::MAX_TRIALS;
+use quorate_steering::MAX_TRIALS;
 
 use crate::cli::flags::{positive, time};
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use quorate_admin::status::CandidateReport;
 use quorate_admin::wording::some_of;
-use quorate_runtime::steering::{RevisionStanding, RevisionStatus};
+use quorate_steering::{RevisionStanding, RevisionStatus};
 
 use crate::cli::style::Mark;
 

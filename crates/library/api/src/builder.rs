@@ -10,9 +10,8 @@ use std::time::Duration;
 use quorate_host::task;
 use quorate_proto::{LeasePolicy, ResetPolicy, Timing};
 use quorate_redis::{DEFAULT_KEY_PREFIX, check_display_text, check_election, check_key_prefix, slot_name};
-use quorate_runtime::{
-    self as driver, CandidateInfo, Directory, ElectionSet, LockLog, Margins, MetricsSink, Mode, Preference,
-};
+use quorate_runtime::{self as driver, CandidateInfo, LockLog, Margins, MetricsSink};
+use quorate_steering::{Directory, ElectionSet, Mode, Preference};
 use quorate_validation::timing::{ElectionTiming, TTL, VOTER_TIMEOUT, is_valid_ttl};
 use quorate_validation::{PRIORITY, would_never_halt};
 use tokio::runtime::Handle;
@@ -24,6 +23,7 @@ pub(super) use self::defaults::Defaults;
 use super::election::Election;
 use super::error::Error;
 use super::lock::LockRequest;
+
 #[cfg(feature = "metrics")]
 use super::metrics::Metrics;
 use super::voters::Voters;

@@ -7,9 +7,10 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_runtime::{
-    self as driver, CandidateControl, ElectionProgress, ForeignRecord, JoinedElection, Leader, Node,
-    REQUESTS_OF_ONE_TRY, Snapshot, Verifier, VoterStatus,
+    self as driver, CandidateControl, ElectionProgress, ForeignRecord, Leader, REQUESTS_OF_ONE_TRY, Snapshot,
+    Verifier, VoterStatus,
 };
+use quorate_steering::{JoinedElection, Node};
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
 use tracing::warn;

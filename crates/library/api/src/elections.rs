@@ -10,7 +10,7 @@ use std::fmt;
 
 use quorate_host::task;
 use quorate_proto::{EndReason, Term, Timing};
-use quorate_runtime::{Directory, ElectionSet};
+use quorate_steering::{Directory, ElectionSet};
 use quorate_validation::WEIGHT;
 use tokio::sync::{mpsc, watch};
 use tokio::task::{JoinHandle, JoinSet};

@@ -8,9 +8,8 @@ use std::task::{Context, Poll};
 use futures_util::stream::{self, BoxStream, Stream, StreamExt};
 use quorate_host::clock;
 use quorate_proto::Term;
-use quorate_runtime::{
-    Directory, ElectionEvent, ElectionEventKind, ElectionHandle, ElectionProgress, Leader,
-};
+use quorate_runtime::{ElectionEvent, ElectionEventKind, ElectionHandle, ElectionProgress, Leader};
+use quorate_steering::Directory;
 use serde::Serialize;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{broadcast, watch};

@@ -7,7 +7,8 @@ use std::time::Duration;
 use quorate_proto::lease::Deadlines;
 use quorate_proto::{EndReason, Term};
 use quorate_redis::Voter;
-use quorate_runtime::{ElectionEntry, ElectionSettings, MetricsSink, Node, Preference};
+use quorate_runtime::{ElectionSettings, MetricsSink};
+use quorate_steering::{ElectionEntry, Node, Preference};
 use tokio::sync::watch;
 
 use super::builder::{Configured, ElectionBuilder};

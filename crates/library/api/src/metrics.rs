@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use quorate_host::clock;
 use quorate_runtime::admission::Admission;
-use quorate_runtime::metrics;
-use quorate_runtime::{CandidateInfo, Directory, ElectionHandle, MetricsSink};
+use quorate_runtime::{CandidateInfo, ElectionHandle, MetricsSink, metrics};
+use quorate_steering::Directory;
 
 use super::error::Error;
 use super::voters::Voters;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_runtime::Node;
+use quorate_steering::Node;
 
 use super::error::{Error, NotAcquired};
 

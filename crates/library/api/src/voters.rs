@@ -11,8 +11,8 @@ use quorate_redis::{
     Credentials, Endpoint, Listed, PasswordSource, Secret, TlsIdentity, TlsSettings, Voter, VoterLists,
     VoterSettings, check_voter,
 };
-use quorate_runtime::Node;
 use quorate_runtime::admission::Admission;
+use quorate_steering::Node;
 use quorate_validation::{
     CredentialsError, Duplicate, VoterCountError, check_voter_count, duplicates, lacks_password,
     merge_credentials, with_former_voters,

@@ -37,6 +37,15 @@ pub struct Leader {
     pub(crate) member: Option<u64>,
 }
 
+impl Leader {
+    /// Its number among the members of a set.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn member(&self) -> Option<u64> {
+        self.member
+    }
+}
+
 /// The same leadership is equal to itself whenever it was seen, so the two durations are not compared.
 impl PartialEq for Leader {
     fn eq(&self, other: &Self) -> bool {

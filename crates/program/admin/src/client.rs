@@ -6,8 +6,8 @@ use std::{env, fmt};
 use nix::unistd::gethostname;
 use quorate_config::Config;
 use quorate_redis::{Listed, MAX_SLOTS, Note, VoterError, slot_name};
-use quorate_runtime::steering::{NoteStore, OperatorRequests};
 use quorate_runtime::{Leader, printable};
+use quorate_steering::{NoteStore, OperatorRequests};
 use rustix::process::geteuid;
 
 use crate::status::report::{Report, State};

@@ -4,7 +4,7 @@ use futures_util::stream::{self, StreamExt};
 use quorate_config::Config;
 use quorate_proto::Term;
 use quorate_runtime::Tenure;
-use quorate_runtime::steering::read_settled_history;
+use quorate_steering::read_settled_history;
 
 use crate::client::{AdminClient, QuorumError, leader};
 use crate::status::Report;

@@ -12,8 +12,8 @@ use std::time::Duration;
 use quorate_config::Config;
 use quorate_host::clock;
 use quorate_proto::whole_ms;
-use quorate_runtime::steering::{MAX_PAUSES, OperatorRequests};
 use quorate_runtime::{Leader, Pause};
+use quorate_steering::{MAX_PAUSES, OperatorRequests};
 use serde::Serialize;
 
 use crate::client::{AdminClient, QuorumError, REPORT_WAIT_AFTER, VoterFailure, leader, may_be_led, myself};

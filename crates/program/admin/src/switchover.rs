@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use quorate_config::Config;
 use quorate_host::clock;
-use quorate_runtime::steering::{
+use quorate_runtime::{Leader, Tenure};
+use quorate_steering::{
     AwaitedWork, CandidateStatus, OperatorRequests, Succession, SwitchoverError, SwitchoverOutcome,
     SwitchoverPlan, SwitchoverRequest, WorkOutcome, begin_switchover, gap_before, read_history,
     unready_leader,
 };
-use quorate_runtime::{Leader, Tenure};
 use serde::Serialize;
 
 use crate::client::{AdminClient, POLL_INTERVAL, QuorumError, REPORT_WAIT_AFTER, leader, may_be_led, myself};

@@ -9,8 +9,8 @@ use quorate_config::Config;
 use quorate_host::clock;
 use quorate_proto::{Moment, Now, Observation, Operation, RecordLocation, VoterRequest, VoterResponse};
 use quorate_redis::{GroupSurvey, Reply, Scope, Voter, VoterError, VoterLists};
-use quorate_runtime::steering::NoteStore;
 use quorate_runtime::{ScopedVoter, ask_all};
+use quorate_steering::NoteStore;
 
 use crate::status::report::Report;
 use crate::status::voter::PollResult;

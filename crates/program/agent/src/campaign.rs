@@ -18,10 +18,8 @@ use quorate_config::{Config, Loaded, Log};
 use quorate_proto::LeasePolicy;
 use quorate_redis::Voter;
 use quorate_runtime::admission::Admission;
-use quorate_runtime::steering::WorkPolicy;
-use quorate_runtime::{
-    Directory, ElectionError, ElectionSet, ElectionSettings, JoinedElection, Mode, Node, Preference,
-};
+use quorate_runtime::{ElectionError, ElectionSettings};
+use quorate_steering::{Directory, ElectionSet, JoinedElection, Mode, Node, Preference, WorkPolicy};
 use quorate_supervisor::gate::Gate;
 use quorate_supervisor::guardian::Stops;
 use quorate_supervisor::processes;

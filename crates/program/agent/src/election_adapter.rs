@@ -11,9 +11,10 @@ use quorate_host::clock;
 use quorate_proto::{Cooldown, Moment, Now};
 use quorate_redis::{object_name, without_slot};
 use quorate_runtime::{
-    CandidateControl, Claim, CooldownCause, Directory, ElectionHandle, MetricEvent, MetricsSink, Resigner,
-    StopDecision, WorkEnd, WorkEvent, WorkHandle, WorkState,
+    CandidateControl, Claim, CooldownCause, ElectionHandle, MetricEvent, MetricsSink, Resigner, StopDecision,
+    WorkEnd, WorkEvent, WorkHandle, WorkState,
 };
+use quorate_steering::Directory;
 use quorate_supervisor::gate::runner::{Acquire, CommandPlan, Obstacle, Report};
 use quorate_supervisor::gate::worker_health::WorkerElections;
 use quorate_supervisor::gate::{Election, Leadership, LeaseName};

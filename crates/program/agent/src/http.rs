@@ -23,7 +23,7 @@ use std::sync::Arc;
 
 use quorate_config::Readiness;
 pub(crate) use quorate_http::server::CONNECTIONS_LIMIT;
-use quorate_runtime::Directory;
+use quorate_steering::Directory;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 

@@ -24,15 +24,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::OptionFuture;
+use quorate_config::{Config, PodInfo};
+use quorate_runtime::{Alarm, ElectionHandle, MetricsSink};
+use quorate_steering::Directory;
+use quorate_supervisor::gate::{COMMAND_QUEUE_CAPACITY, Gate, GateKind, thread, threaded};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::LocalSet;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use events::{EventRecorder, write_events};
 use publishers::publish;
-use quorate_config::{Config, PodInfo};
-use quorate_runtime::{Alarm, Directory, ElectionHandle, MetricsSink};
-use quorate_supervisor::gate::{COMMAND_QUEUE_CAPACITY, Gate, GateKind, thread, threaded};
 use server::ApiClient;
 
 /// How long closing waits for the API server: this part of the ttl, and at most [`MAX_CLOSE_TIME`]. That is ten times

@@ -9,7 +9,8 @@ use std::io;
 use std::sync::Arc;
 
 use quorate_config::Config;
-use quorate_runtime::{Directory, ElectionHandle, MetricsSink};
+use quorate_runtime::{ElectionHandle, MetricsSink};
+use quorate_steering::Directory;
 use quorate_supervisor::gate::Gate;
 
 /// There is never one.

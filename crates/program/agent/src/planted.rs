@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::Cooldown;
-use quorate_runtime::{ElectionHandle, JoinedElection};
+use quorate_runtime::ElectionHandle;
+use quorate_steering::JoinedElection;
 
 fn is_planted(variable: &str) -> bool {
     cfg!(feature = "planted-bugs") && std::env::var_os(variable).is_some()

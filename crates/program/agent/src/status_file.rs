@@ -15,10 +15,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use futures_util::stream::{self, BoxStream, StreamExt};
-use quorate_host::clock;
-use quorate_host::files;
+use quorate_host::{clock, files};
 use quorate_proto::{Moment, Now, Term};
-use quorate_runtime::{Alarm, Claim, Directory, ElectionEntry, ElectionHandle, Leader, Phase, Role};
+use quorate_runtime::{Alarm, Claim, ElectionHandle, Leader, Phase, Role};
+use quorate_steering::{Directory, ElectionEntry};
 use quorate_supervisor::gate::{Gate, GateCommand, GateKind, thread, threaded};
 use serde::Serialize;
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
@@ -313,7 +313,7 @@ mod tests {
             voters: quorate_redis::VoterLists::for_names(["a"]),
             ..CandidateInfo::example(name, ttl)
         };
-        ElectionTask::new(ElectionSettings::example(info), quorate_runtime::steering::PauseRules::COPY_ONLY)
+        ElectionTask::new(ElectionSettings::example(info), quorate_steering::PauseRules::COPY_ONLY)
     }
 
     #[test]
@@ -324,7 +324,7 @@ mod tests {
         let election = election("orders");
         let handle = election.driver_handle();
         let directory = Directory::new(handle.candidate_info().clone(), Mode::One, Arc::new(()));
-        let _entry = directory.enter(&election, quorate_runtime::steering::switchover_channel().0);
+        let _entry = directory.enter(&election, quorate_steering::switchover_channel().0);
         let mut file = Writer::new(place.join("status.json"), directory);
         file.open.insert("orders".to_owned(), None);
         file.write().unwrap();

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_config::Config;
 use quorate_host::output;
-use quorate_runtime::Directory;
+use quorate_steering::Directory;
 use quorate_supervisor::gate::Gate;
 use tokio::sync::oneshot;
 

@@ -10,7 +10,7 @@ use quorate_api::{Election, Error, Leadership};
 use quorate_host::{clock, task};
 use quorate_proto::Moment;
 use quorate_runtime::metrics::LeaseFailure;
-use quorate_runtime::{Directory, ElectionEntry};
+use quorate_steering::{Directory, ElectionEntry};
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedMutexGuard, Semaphore};
 use tokio::time::timeout;

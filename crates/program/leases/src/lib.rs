@@ -18,8 +18,9 @@ use std::sync::Arc;
 use axum::Router;
 use quorate_proto::Mutation;
 use quorate_redis::Voter;
+use quorate_runtime::ElectionSettings;
 use quorate_runtime::metrics::LeaseMetrics;
-use quorate_runtime::{Directory, ElectionSettings, Node, Preference};
+use quorate_steering::{Directory, Node, Preference};
 use tokio_util::sync::CancellationToken;
 
 use self::broker::Leases;

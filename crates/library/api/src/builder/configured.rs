@@ -44,8 +44,8 @@ impl fmt::Debug for Configured {
 }
 
 impl super::ElectionBuilder {
-    pub(crate) fn configured(configured: Configured, preference: quorate_runtime::Preference) -> Self {
-        let quorate_runtime::Preference { priority, failback } = preference;
+    pub(crate) fn configured(configured: Configured, preference: quorate_steering::Preference) -> Self {
+        let quorate_steering::Preference { priority, failback } = preference;
         Self {
             priority: Some(priority),
             failback,
@@ -59,7 +59,7 @@ impl super::ElectionBuilder {
         self,
         voters: &crate::Voters,
         sink: Arc<dyn MetricsSink>,
-    ) -> Result<(crate::Election, Arc<quorate_runtime::ElectionEntry>), crate::Error> {
+    ) -> Result<(crate::Election, Arc<quorate_steering::ElectionEntry>), crate::Error> {
         let settings = self.settings(voters, &self.election, LeasePolicy::Election)?;
         let voter_timeout = settings.timing.voter_timeout;
         let (joined, entry) = voters

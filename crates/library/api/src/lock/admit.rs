@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use quorate_host::{clock, task};
 use quorate_runtime::admission::{Caller, Full, Permit, Place};
-use quorate_runtime::{ElectionSettings, LockLog, MetricsSink, Node, REQUESTS_OF_ONE_TRY};
+use quorate_runtime::{ElectionSettings, LockLog, MetricsSink, REQUESTS_OF_ONE_TRY};
+use quorate_steering::Node;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::instrument::WithSubscriber;
 

@@ -11,8 +11,8 @@ use quorate_proto::{
     VoterIndex, VoterList, VoterSet,
 };
 use quorate_redis::{Reply, Survey, VoterError, VoterErrorKind, VoterLists};
-use quorate_runtime::steering::{NoteStore, replicate_history};
 use quorate_runtime::{ScopedVoter, SystemRandomness};
+use quorate_steering::{NoteStore, replicate_history};
 
 use super::refusal::{self, ChangeError};
 use crate::format_1::LegacyRecords;

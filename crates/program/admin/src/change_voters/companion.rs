@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_config::Config;
-use quorate_runtime::steering::PauseRules;
 use quorate_runtime::{Dependencies, ElectionTask, NoWork, ScopedVoter};
+use quorate_steering::PauseRules;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 

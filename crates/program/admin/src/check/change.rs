@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 
 use quorate_config::Config;
 use quorate_proto::{LeaseKey, ListStage, ListVersion, VoterResponse, VoterSet, quorum_of};
-use quorate_runtime::steering::{CandidateStatus, NoteStore};
 use quorate_runtime::{HolderInfo, VoterChangeStage, printable};
+use quorate_steering::{CandidateStatus, NoteStore};
 
 use super::examine::Examined;
 use super::finding::{Findings, Topic};

@@ -1,8 +1,8 @@
 //! The report of a check, for people and programs.
 
 use quorate_config::Loaded;
-use quorate_runtime::steering::CandidateStatus;
 use quorate_runtime::{ForeignKey, HolderInfo, VoterChangeStatus, printable};
+use quorate_steering::CandidateStatus;
 use serde::Serialize;
 
 use super::examine::Examined;

@@ -2,7 +2,7 @@
 
 use quorate_redis::without_slot;
 use quorate_runtime::ask_all;
-use quorate_runtime::steering::read_settled_history;
+use quorate_steering::read_settled_history;
 
 use crate::client::AdminClient;
 

@@ -6,7 +6,7 @@ use quorate_host::clock;
 use quorate_proto::Moment;
 use quorate_redis::Note;
 use quorate_runtime::Leader;
-use quorate_runtime::steering::{OperatorRequests, StoredPause};
+use quorate_steering::{OperatorRequests, StoredPause};
 
 use super::awaited::Awaited;
 use super::{PauseError, UNHEARD};

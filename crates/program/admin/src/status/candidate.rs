@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use quorate_runtime::steering::{AMBIGUOUS_CLUSTERS, CandidateStatus, ClusterMark, RevisionStatus};
+use quorate_steering::{AMBIGUOUS_CLUSTERS, CandidateStatus, ClusterMark, RevisionStatus};
 use serde::Serialize;
 
 /// A candidate, as it describes itself.

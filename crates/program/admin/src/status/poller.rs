@@ -6,8 +6,8 @@ use futures_util::future::OptionFuture;
 use quorate_config::Config;
 use quorate_host::clock;
 use quorate_proto::TrustServers;
-use quorate_runtime::steering::{CandidateStatus, OperatorRequests, RevisionStatus, read_last_failure};
 use quorate_runtime::{Leader, VoterChangeStatus, WorkState};
+use quorate_steering::{CandidateStatus, OperatorRequests, RevisionStatus, read_last_failure};
 use serde::Serialize;
 
 use super::candidate::{CandidateReport, absent_revisions};

@@ -6,8 +6,8 @@
 use std::time::Duration;
 
 use quorate_proto::{Term, TrustServers, VoterList, VoterSet, whole_ms};
-use quorate_runtime::steering::RevisionStatus;
 use quorate_runtime::{Leader, Pause, Tenure, VoterChangeStatus, WorkState, shared_node, voter_change};
+use quorate_steering::RevisionStatus;
 use serde::Serialize;
 
 use super::candidate::CandidateReport;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 use quorate_config::{Config, Readiness, Watchdog};
 use quorate_http::agent_discovery::reachable;
-use quorate_runtime::steering::{InCluster, Revision, TrialTimeout, WorkPolicy};
+use quorate_steering::{InCluster, Revision, TrialTimeout, WorkPolicy};
 use quorate_supervisor::gate::health::Check;
 use quorate_supervisor::gate::lifecycle::Lifecycle;
 use quorate_supervisor::gate::runner::{Acquire, Backoffs, CommandPlan, OnExit, OnLost, Roles};

@@ -9,7 +9,7 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use nix::fcntl::OFlag;
-use quorate_runtime::Directory;
+use quorate_steering::Directory;
 
 /// The default of `terminationMessagePath`.
 const DEFAULT_PATH: &str = "/dev/termination-log";

@@ -11,8 +11,8 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, MethodRouter, get, on, post};
 use axum::{Json, Router};
 use quorate_host::clock;
-use quorate_runtime::steering::{CandidateStatus, RevisionStatus};
-use quorate_runtime::{ElectionHandle, InertReason, SetStatus, WorkState};
+use quorate_runtime::{ElectionHandle, InertReason, WorkState};
+use quorate_steering::{CandidateStatus, RevisionStatus, SetStatus};
 use serde::Serialize;
 
 use super::choice::{ErrorResponse, parameter};

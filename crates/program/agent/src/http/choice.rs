@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use quorate_runtime::ElectionEntry;
+use quorate_steering::ElectionEntry;
 use url::form_urlencoded;
 
 use super::Endpoints;

@@ -15,11 +15,10 @@ use axum::http::header::{AUTHORIZATION, ORIGIN};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use futures_util::future::join_all;
-use quorate_host::clock;
-use quorate_host::files;
+use quorate_host::{clock, files};
 use quorate_http::server::{Connection, Peer};
 use quorate_proto::{Moment, Term, whole_ms};
-use quorate_runtime::ElectionEntry;
+use quorate_steering::ElectionEntry;
 use subtle::ConstantTimeEq;
 
 use super::Endpoints;

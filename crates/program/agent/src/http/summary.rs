@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use quorate_proto::Moment;
-use quorate_runtime::{ElectionEntry, ElectionHandle};
+use quorate_runtime::ElectionHandle;
+use quorate_steering::ElectionEntry;
 
 use super::Endpoints;
 

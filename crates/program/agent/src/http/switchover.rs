@@ -9,11 +9,11 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use quorate_host::clock;
 use quorate_http::server::{Connection, Peer};
-use quorate_runtime::steering::{
-    AwaitedWork, CandidateStatus, Succession, SwitchoverError, SwitchoverRequest, WorkOutcome, gap_before,
-    unready_leader,
+use quorate_runtime::{Leader, Tenure};
+use quorate_steering::{
+    AwaitedWork, CandidateStatus, ElectionEntry, Succession, SwitchoverError, SwitchoverRequest, WorkOutcome,
+    gap_before, unready_leader,
 };
-use quorate_runtime::{ElectionEntry, Leader, Tenure};
 use url::form_urlencoded;
 
 use super::Endpoints;
@@ -52,7 +52,7 @@ async fn switch(entry: &ElectionEntry, peer: Peer, query: &str) -> Response {
         Peer::Socket => "a client of the socket".to_owned(),
     };
     let plan = match entry
-        .switcher
+        .switchovers
         .switch(&entry.handle, SwitchoverRequest { to, by, is_dry_run: is_rehearsal })
         .await
     {
@@ -105,7 +105,7 @@ fn status_code(is_done: bool, work: WorkOutcome) -> StatusCode {
 /// Waits for the work of the present leader, as a repeated switchover has to.
 async fn present_work(entry: &ElectionEntry) -> WorkOutcome {
     let Some(leader) = entry.handle.leader(clock::now().at) else { return WorkOutcome::Ended };
-    let Some(note_store) = entry.switcher.note_store() else { return WorkOutcome::Ready };
+    let Some(note_store) = entry.switchovers.note_store() else { return WorkOutcome::Ready };
     match unready_leader(&note_store, &entry.handle.candidate_info().election, &leader).await {
         Some(chosen) => work_outcome(entry, &chosen, &leader, false).await,
         None => WorkOutcome::Ready,
@@ -120,7 +120,7 @@ async fn work_outcome(
     is_new: bool,
 ) -> WorkOutcome {
     let is_chosen = next.identity.as_ref() == Some(&chosen.identity);
-    let Some(note_store) = &entry.switcher.note_store().filter(|_| is_chosen) else {
+    let Some(note_store) = &entry.switchovers.note_store().filter(|_| is_chosen) else {
         return WorkOutcome::Ready;
     };
     let election = &entry.handle.candidate_info().election;

@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{EndReason, Now, VoterView};
-use quorate_runtime::steering::PauseRules;
 use quorate_runtime::{
-    CandidateInfo, DriverHandle, ElectionReason, ElectionSettings, ElectionTask, Margins, Mode, VoterState,
+    CandidateInfo, DriverHandle, ElectionReason, ElectionSettings, ElectionTask, Margins, VoterState,
     WorkEvent,
 };
+use quorate_steering::{Mode, PauseRules};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
@@ -55,7 +55,7 @@ impl Agent {
         let handle = election.driver_handle();
         let scrape: Scrape = Arc::new(|| Ok("quorate_build_info 1\n".to_owned()));
         let directory = Directory::new(handle.candidate_info().clone(), Mode::One, Arc::new(()));
-        let _entry = directory.enter(&election, quorate_runtime::steering::switchover_channel().0);
+        let _entry = directory.enter(&election, quorate_steering::switchover_channel().0);
         let endpoints = Endpoints::new(directory, scrape, readiness, None, closing.clone());
         let serving = tokio::spawn(serve(listener, None, endpoints));
         Self { handle, address, serving, _close: closing.clone().drop_guard(), closing, _election: election }

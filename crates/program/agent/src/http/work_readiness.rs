@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use quorate_proto::Moment;
-use quorate_runtime::steering::RevisionStanding;
-use quorate_runtime::{Directory, ElectionEntry, WorkState};
+use quorate_runtime::WorkState;
+use quorate_steering::{Directory, ElectionEntry, RevisionStanding};
 
 use super::{Endpoints, Readiness};
 

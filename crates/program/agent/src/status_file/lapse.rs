@@ -12,7 +12,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Term};
-use quorate_runtime::{BoxFuture, Directory, ElectionEntry};
+use quorate_runtime::BoxFuture;
+use quorate_steering::{Directory, ElectionEntry};
 use quorate_supervisor::gate::{Gate, GateKind};
 use tokio::sync::watch;
 use tokio::task::JoinSet;

@@ -11,7 +11,8 @@ use quorate_proto::Mutation;
 use quorate_redis::Voter;
 use quorate_runtime::admission::Admission;
 use quorate_runtime::metrics::Metrics;
-use quorate_runtime::{Directory, DriverHandle, ElectionSettings, Mode, Node, Preference};
+use quorate_runtime::{DriverHandle, ElectionSettings};
+use quorate_steering::{Directory, Mode, Node, Preference};
 use tokio::time::{sleep, timeout};
 
 pub use self::client::{Client, Ending, Granted};

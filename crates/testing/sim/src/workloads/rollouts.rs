@@ -10,7 +10,7 @@ use std::time::Duration;
 use fastrand::Rng;
 pub use quorate_fakes::deployment::{Behavior, Strategy};
 use quorate_fakes::deployment::{ReplicaSet, back_off, reconcile};
-use quorate_runtime::steering::RevisionStanding;
+use quorate_steering::RevisionStanding;
 use tokio::time::sleep;
 use tracing::info;
 

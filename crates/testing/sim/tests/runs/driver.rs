@@ -6,9 +6,10 @@ use quorate_host::{clock, task};
 use quorate_proto::{EndReason, Term};
 use quorate_runtime::{
     BoxFuture, CandidateControl, ElectionError, ElectionEvent, ElectionEventKind, ElectionHandle,
-    ElectionReason, MetricEvent, MetricsSink, NoWork, Phase, Preference, Resigner, Verifier, Work,
+    ElectionReason, MetricEvent, MetricsSink, NoWork, Phase, Resigner, Verifier, Work,
 };
 use quorate_sim::workloads::agent;
+use quorate_steering::Preference;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 

@@ -10,8 +10,8 @@ use futures_util::future::join_all;
 use quorate_host::clock;
 use quorate_proto::VoterSet;
 use quorate_redis::{KeyedNames, SurveyedRecord, VoterErrorKind};
-use quorate_runtime::steering::{BulkReader, CandidateStatus, ListedSet, OperatorRequests};
 use quorate_runtime::{HolderInfo, Tenure};
+use quorate_steering::{BulkReader, CandidateStatus, ListedSet, OperatorRequests};
 
 use crate::client::AdminClient;
 use crate::status::Report;

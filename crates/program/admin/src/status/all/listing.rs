@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use quorate_host::clock;
 use quorate_proto::Term;
-use quorate_runtime::steering::ListedSet;
 use quorate_runtime::{Pause, WorkState};
+use quorate_steering::ListedSet;
 use serde::Serialize;
 
 use super::inventory::Inventory;

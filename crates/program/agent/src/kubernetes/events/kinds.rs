@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use quorate_proto::{ResetKind, Term};
 use quorate_runtime::reset_word;
-use quorate_runtime::steering::RevisionStanding;
+use quorate_steering::RevisionStanding;
 
 /// What is worth an Event.
 #[derive(Clone, Debug, PartialEq, Eq)]

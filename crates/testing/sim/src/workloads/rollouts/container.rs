@@ -12,10 +12,8 @@ use quorate_agent::Endpoints;
 use quorate_config::Readiness;
 use quorate_host::{clock, task};
 use quorate_proto::{EndReason, Term};
-use quorate_runtime::steering::{Revision, RevisionStanding, TrialTimeout, WorkPolicy};
-use quorate_runtime::{
-    BoxFuture, Directory, Mode, Preference, Resigner, StopDecision, Work, WorkEvent, WorkHandle, WorkState,
-};
+use quorate_runtime::{BoxFuture, Resigner, StopDecision, Work, WorkEvent, WorkHandle, WorkState};
+use quorate_steering::{Directory, Mode, Preference, Revision, RevisionStanding, TrialTimeout, WorkPolicy};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep;
 use tokio_util::sync::{CancellationToken, DropGuard};

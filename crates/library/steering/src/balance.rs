@@ -1,0 +1,227 @@
+//! The share of a process in a set of elections: each member writes its weight to every voter, and reads those of the
+//! others.
+
+pub(crate) mod handover_limit;
+pub(crate) mod retries;
+pub(crate) mod unlisted_preferred;
+
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_proto::balance::{Balancer, MemberId, Members, Order, Seen};
+use quorate_proto::{Moment, whole_ms};
+use quorate_redis::{Note, VoterError};
+
+use self::retries::Retries;
+use crate::NOTE_TTL_INTERVALS;
+use crate::notes::local_candidate;
+use crate::notes::roster::Roster;
+use crate::notes::store::NoteStore;
+use crate::placement::{SteeringEntries, SteeringEntry};
+
+/// How many notes a member writes per ttl. A note lasts for [`NOTE_TTL_INTERVALS`] intervals, which is less than a ttl. So when the
+/// lease of a crashed member ends, the others know already which of them takes over.
+const NOTES_PER_TTL: u32 = 4;
+/// In a large group each member writes less often, so that a voter gets at most a hundred of these notes a second.
+const INTERVAL_PER_MEMBER: Duration = Duration::from_millis(10);
+
+/// Work that another member has led for this part of the ttl counts as sound.
+const LASTING_PART_OF_TTL: u32 = 2;
+
+/// The members as each voter lists them.
+pub(crate) struct MembersRead {
+    responses: Vec<Result<Vec<Note>, VoterError>>,
+    /// Whether this member has asked for a share.
+    wants_share: bool,
+}
+
+pub(crate) struct Rebalancer {
+    member: MemberId,
+    weight: u16,
+    ttl: Duration,
+    elections: usize,
+    /// All members at the last read, including this one if it wants a share.
+    members: Members,
+    /// `None` until the members for the present names were asked for.
+    balancer: Option<Balancer>,
+    /// No voter responded to the last request.
+    is_cut_off: bool,
+    /// When a process whose work only fails may ask for a share again.
+    retries: Retries,
+    has_sound_work: bool,
+    checked: Moment,
+}
+
+impl Rebalancer {
+    pub(crate) fn new(member: MemberId, weight: u16, ttl: Duration, elections: usize) -> Self {
+        Self {
+            member,
+            weight,
+            ttl,
+            elections,
+            members: Members::from([(member, weight)]),
+            balancer: None,
+            is_cut_off: false,
+            retries: Retries::default(),
+            has_sound_work: false,
+            checked: clock::now().at,
+        }
+    }
+
+    pub(crate) fn set_elections(&mut self, elections: usize) {
+        (self.elections, self.balancer) = (elections, None);
+    }
+
+    /// How long to wait between two notes.
+    pub(crate) fn interval(&self) -> Duration {
+        (self.ttl / NOTES_PER_TTL).max(self.shortest_interval())
+    }
+
+    /// What the voters bear from each of so many members.
+    pub(crate) fn shortest_interval(&self) -> Duration {
+        INTERVAL_PER_MEMBER.saturating_mul(u32::try_from(self.members.len()).unwrap_or(u32::MAX))
+    }
+
+    /// Announces this member, if it wants a share, or else removes its note. Reads the members, for [`Self::learn`].
+    pub(crate) fn renew(
+        &self,
+        note_store: NoteStore,
+        wants_share: bool,
+    ) -> impl Future<Output = MembersRead> + use<> {
+        let note = self.note(if wants_share { self.weight.to_string() } else { String::new() });
+        async move { MembersRead { responses: note_store.members(&note).await, wants_share } }
+    }
+
+    /// Takes the members from the voters that responded. If none did, nothing changes.
+    pub(crate) fn learn(&mut self, set: &str, MembersRead { responses, wants_share }: MembersRead) {
+        self.balancer.get_or_insert_with(|| Balancer::new(self.elections));
+        let was_cut_off = std::mem::replace(&mut self.is_cut_off, responses.iter().all(Result::is_err));
+        if self.is_cut_off {
+            if let Some(Err(error)) = responses.first().filter(|_| !was_cut_off) {
+                tracing::warn!(%error, "no voter returned the list of processes; elections are not redistributed");
+            }
+            return;
+        }
+        let listed = responses.iter().flatten().flatten().filter_map(member).collect();
+        let before = std::mem::replace(&mut self.members, listed);
+        if wants_share {
+            self.members.insert(self.member, self.weight);
+        } else {
+            self.members.remove(&self.member);
+        }
+        if self.members != before {
+            tracing::debug!(
+                election = set,
+                processes = self.members.len(),
+                wants_share,
+                "the processes that share the set have changed"
+            );
+        }
+    }
+
+    /// An empty text removes the note.
+    fn note(&self, text: String) -> Note {
+        Note { name: local_candidate::id(self.member), text, left: self.interval() * NOTE_TTL_INTERVALS }
+    }
+
+    /// Whether this process does without a share for a while, because all its work has failed and that of others lasts.
+    /// They would stop sound work for it again and again. If work fails everywhere, all keep their shares.
+    pub(crate) fn is_failing(&mut self, entries: &SteeringEntries, now: Moment) -> bool {
+        let checked = std::mem::replace(&mut self.checked, now);
+        let is_sound = |entry: &SteeringEntry| entry.handle.holds(now) && !entry.handle.has_failed_work(now);
+        let has_sound_work = entries.iter().any(is_sound);
+        if std::mem::replace(&mut self.has_sound_work, has_sound_work) != has_sound_work {
+            self.retries.record_success(now, has_sound_work);
+        }
+        let is_waiting = !self.retries.may_begin(now);
+        if has_sound_work
+            || !is_waiting && !entries.iter().any(|entry| entry.handle.work().has_failed_since(checked))
+        {
+            return false;
+        }
+        let lasts_elsewhere =
+            |entry: &SteeringEntry| entry.handle.other_has_led_for(now) >= self.ttl / LASTING_PART_OF_TTL;
+        if !entries.iter().any(lasts_elsewhere) {
+            self.retries = Retries::default();
+            return false;
+        }
+        if !is_waiting {
+            let pause_ms = whole_ms(self.retries.begin(now, self.ttl));
+            tracing::warn!(
+                pause_ms,
+                "all work of this process has failed: leaving its share to the others for a while"
+            );
+        }
+        true
+    }
+
+    /// How many members there are.
+    pub(crate) fn members(&self) -> usize {
+        self.members.len()
+    }
+
+    /// Whether a member is in no list of candidates.
+    pub(crate) fn has_unlisted(&self, roster: &Roster, now: Moment) -> bool {
+        let listed = roster.priorities(now);
+        self.members.keys().any(|member| *member != self.member && !listed.contains_key(member))
+    }
+
+    /// Spreads the elections over the members that have this priority, once all have joined.
+    pub(crate) fn rebalance(
+        &mut self,
+        entries: &mut SteeringEntries,
+        roster: &Roster,
+        priority: u16,
+        now: Moment,
+    ) {
+        // After this time no member counts a crashed one any more, even if it read the note just before the end.
+        let grace_period = self.interval() * (NOTE_TTL_INTERVALS + 1);
+        let Some(balancer) = self.balancer.as_mut().filter(|_| entries.len() == self.elections) else {
+            return;
+        };
+        let me = self.member;
+        let priorities = roster.priorities(now);
+        let mut peers = self.members.clone();
+        peers.retain(|member, _| *member == me || priorities.get(member).copied().unwrap_or(0) == priority);
+        let seen: Vec<_> = entries.iter().map(|entry| seen(entry, me, now)).collect();
+        let orders = balancer.decide(Duration::from_nanos(now.boot_ns()), grace_period, me, &peers, &seen);
+        let mut elections = 0;
+        let processes = peers.len();
+        let interval = self.interval();
+        for ((entry, order), seen) in entries.iter_mut().zip(orders).zip(seen) {
+            entry.leaderless_since =
+                entry.leaderless_since.or(Some(now)).filter(|_| !matches!(seen, Seen::Led(_)));
+            // The rule gives a free election back to the member that has just released it. Its successor goes on.
+            let is_succeeding = entry.order == Order::Campaign
+                && entry.leaderless_since.is_some_and(|since| now.observer_elapsed(since) < interval)
+                && !entry.handle.is_paused();
+            if !is_succeeding && std::mem::replace(&mut entry.order, order) != order {
+                elections += usize::from(order == Order::HandOver && !entry.is_chosen(now));
+            }
+        }
+        if elections > 0 {
+            tracing::info!(
+                elections,
+                processes,
+                "handing over elections, so that each process has its share"
+            );
+        }
+    }
+}
+
+fn seen(entry: &SteeringEntry, me: MemberId, now: Moment) -> Seen {
+    if entry.handle.holds(now) {
+        return Seen::Led(me);
+    }
+    match entry.handle.leading_member(now) {
+        Some(leader) => Seen::Led(leader),
+        // Nobody neglects a paused election.
+        None if entry.handle.is_free(now) && !entry.handle.is_paused() => Seen::Free,
+        None => Seen::Unclear,
+    }
+}
+
+/// The member and its weight, if the note is valid.
+fn member(note: &Note) -> Option<(MemberId, u16)> {
+    Some((local_candidate::member(&note.name)?, note.text.parse().ok()?))
+}

@@ -1,0 +1,71 @@
+//! When work may move again to a candidate at which it has not lasted: back to a higher priority, or to a member of a
+//! set whose work only fails. Work that fails there must not keep stopping sound work elsewhere.
+
+use std::time::Duration;
+
+use quorate_proto::Moment;
+
+/// How many ttls to wait after one try before the next. The wait doubles each time …
+const TTLS_BETWEEN: u32 = 6;
+/// … but no more often than this.
+const MAX_DOUBLINGS: u32 = 6;
+
+#[derive(Debug, Default)]
+pub(crate) struct Retries {
+    /// Tries since the work there last ran for longer than the wait at that time.
+    in_a_row: u32,
+    wait: Duration,
+    next: Moment,
+    /// Since when the work runs there, if it does.
+    running_since: Option<Moment>,
+}
+
+impl Retries {
+    pub(crate) fn may_begin(&self, now: Moment) -> bool {
+        self.next.is_at_or_before(now)
+    }
+
+    /// Records a try. Returns the wait before the next one.
+    pub(crate) fn begin(&mut self, now: Moment, ttl: Duration) -> Duration {
+        self.wait = ttl * TTLS_BETWEEN * (1 << self.in_a_row.min(MAX_DOUBLINGS));
+        self.next = now.plus(self.wait);
+        self.in_a_row += 1;
+        self.wait
+    }
+
+    /// Records whether the work runs there from now on.
+    pub(crate) fn record_success(&mut self, now: Moment, runs: bool) {
+        let since = std::mem::replace(&mut self.running_since, runs.then_some(now));
+        if since.is_some_and(|since| now.observer_elapsed(since) > self.wait) {
+            self.in_a_row = 0;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TTL: Duration = Duration::from_secs(10);
+
+    #[test]
+    fn work_that_fails_in_the_preferred_site_gets_the_lease_less_and_less_often() {
+        let mut failbacks = Retries::default();
+        let mut now = Moment::default().plus(TTL);
+        // For how many ttls this candidate does not hand over, if the other one leads for `led_for` ttls.
+        let mut waits_after = |led_for: u32| {
+            assert!(failbacks.may_begin(now));
+            failbacks.begin(now, TTL);
+            let begun = now;
+            failbacks.record_success(now, true);
+            now = now.plus(TTL * led_for);
+            failbacks.record_success(now, false);
+            while !failbacks.may_begin(now) {
+                now = now.plus(TTL);
+            }
+            now.observer_elapsed(begun).as_secs() / TTL.as_secs()
+        };
+        assert_eq!([0, 1, 0, 3, 0, 0, 0, 0].map(&mut waits_after), [6, 12, 24, 48, 96, 192, 384, 384]);
+        assert_eq!([385, 0].map(&mut waits_after), [385, 6], "the other one had stayed");
+    }
+}

@@ -1,0 +1,431 @@
+//! The steering of one candidacy: what it knows, what it tells the others, and what it decides for its elections.
+//!
+//! It has no task and no timer. The scheduler calls it, and runs the futures that it returns. One read has these steps:
+//! `prepare_read`, `begin_read`, `on_quorum` and `end_read`.
+
+mod clusters;
+mod view;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use futures_util::future::{BoxFuture, FutureExt, OptionFuture};
+use quorate_host::clock;
+use quorate_proto::Moment;
+use quorate_redis::{Audience, Note};
+use tokio_util::sync::{CancellationToken, DropGuard};
+
+use self::clusters::ClusterWatch;
+use self::view::VoterView;
+use crate::balance::{MembersRead, Rebalancer};
+use crate::directory::{Directory, Mode};
+use crate::notes::local_candidate::LocalCandidate;
+use crate::notes::store::{Announcement, NoteStore, NotesRead};
+use crate::operator_requests::known::{KnownRequests, Topics};
+use crate::placement::change_log::ChangeLog;
+use crate::placement::propagation::MIN_PROPAGATION;
+use crate::placement::rule::Contenders;
+use crate::placement::{DecisionInputs, PendingActions, SteeringEntries};
+use crate::rollout::work_steering::{Notes, WorkSteering};
+use crate::rollout::{Move, RevisionNote, Rollout};
+use crate::scheduler::pacing::{DEBOUNCE, NextRead, TICK};
+use crate::{
+    Change, NOTE_TTL_INTERVALS, SteeringSettings, SwitchoverQueue, all_have_read_after, first_read_limit,
+    interval,
+};
+
+/// How long a note lasts by which a process that ends passes on what it knows of its revision.
+const LAST_NOTE_TTL: Duration = Duration::from_secs(1);
+
+pub(crate) struct Steering {
+    /// Replaced when the names change, because the list of candidates belongs to the names.
+    note_store: NoteStore,
+    /// The former one, from which this candidate has yet to remove its notes.
+    left_store: Option<Box<NoteStore>>,
+    switchovers: SwitchoverQueue,
+    directory: Directory,
+    local: LocalCandidate,
+    entries: SteeringEntries,
+    /// `None` unless the elections are spread.
+    rebalancer: Option<Box<Rebalancer>>,
+    /// `None` without a command.
+    work: Option<Box<WorkSteering>>,
+    /// The switchover to request at the end of the present read.
+    wanted_move: Option<Box<Move>>,
+    view: VoterView,
+    clusters: ClusterWatch,
+    pending_actions: PendingActions,
+    /// The status of this candidate has changed since its last note.
+    is_note_outdated: bool,
+    /// Who got a hint with the present read.
+    called: Option<Audience>,
+    /// Cancelled by its tombstone.
+    unlisted: CancellationToken,
+    /// Tells the elections that nobody steers them any more.
+    _ended: DropGuard,
+}
+
+/// What a change makes necessary.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Need {
+    /// To see whether the status of the candidate has changed.
+    Check,
+    Decision,
+    Read,
+}
+
+impl Steering {
+    pub(crate) fn new(
+        settings: SteeringSettings,
+        elections: usize,
+        note_store: NoteStore,
+        switchovers: SwitchoverQueue,
+        ended: DropGuard,
+    ) -> Self {
+        let SteeringSettings { member, preference, directory } = settings;
+        let info = directory.candidate_info();
+        let weight = match directory.mode() {
+            Mode::Set { weight } => weight,
+            Mode::One => None,
+        };
+        Self {
+            local: LocalCandidate::new(member, preference, info, note_store.timeout()),
+            rebalancer: weight.map(|weight| Box::new(Rebalancer::new(member, weight, info.ttl, elections))),
+            work: directory
+                .work_policy()
+                .map(|policy| Box::new(WorkSteering::new(policy, directory.clone()))),
+            wanted_move: None,
+            left_store: None,
+            entries: SteeringEntries::default(),
+            view: VoterView::default(),
+            clusters: ClusterWatch::default(),
+            pending_actions: PendingActions::default(),
+            is_note_outdated: false,
+            called: None,
+            unlisted: CancellationToken::new(),
+            note_store,
+            switchovers,
+            directory,
+            _ended: ended,
+        }
+    }
+
+    pub(crate) fn is_set(&self) -> bool {
+        self.directory.is_set()
+    }
+
+    pub(crate) fn elections(&self) -> usize {
+        self.entries.len()
+    }
+
+    pub(crate) fn voter_timeout(&self) -> Duration {
+        self.note_store.timeout()
+    }
+
+    /// Whether the next decision may differ although nothing was read.
+    pub(crate) fn may_change(&self) -> bool {
+        self.pending_actions.may_change
+    }
+
+    /// How many processes share its set, if the elections are spread.
+    pub(crate) fn members(&self) -> Option<usize> {
+        self.rebalancer.as_deref().map(Rebalancer::members)
+    }
+
+    /// Takes constant or logarithmic time, unless the names change.
+    pub(crate) fn apply(&mut self, change: Change, requests: &KnownRequests) -> Need {
+        let is_spread = self.rebalancer.is_some();
+        match change {
+            Change::Names(names) => {
+                self.set_names(&names);
+                Need::Read
+            }
+            Change::Join(entry, handle, control) => {
+                self.entries.add(entry, handle, control, is_spread);
+                Need::Decision
+            }
+            Change::Event(handle, event) if self.entries.on_event(&handle, &event, requests) => Need::Read,
+            // Each new leader of a set needs a successor.
+            Change::Event(_, event)
+                if self.pending_actions.may_change || is_spread && event.leader.is_some() =>
+            {
+                Need::Decision
+            }
+            Change::Event(..) => Need::Check,
+            Change::Leave(entry, _) => {
+                let left = self.entries.remove(&entry);
+                if let Some((work, left)) = self.work.as_mut().zip(left) {
+                    work.collect_results(&left);
+                }
+                Need::Check
+            }
+            Change::Withdraw => {
+                self.local.withdraw();
+                if is_spread { Need::Read } else { Need::Check }
+            }
+        }
+    }
+
+    fn set_names(&mut self, names: &BTreeSet<String>) {
+        let note_store = self.note_store.clone().for_names(names);
+        self.switchovers.set_note_store(note_store.clone());
+        let former = std::mem::replace(&mut self.note_store, note_store);
+        if self.local.candidate.heartbeat > 0 {
+            self.left_store.get_or_insert_with(|| Box::new(former));
+        }
+        let now = clock::now().at;
+        let has_preferred =
+            Contenders::new(&self.local.candidate, self.view.roster.present(now)).has_preferred();
+        self.entries.reserve_new_names(has_preferred, now);
+        self.entries.keep_only(names);
+        if let Some(rebalancer) = &mut self.rebalancer {
+            rebalancer.set_elections(names.len());
+        }
+    }
+
+    /// Notes requests that the read of another candidacy has brought. Returns whether they concern this one.
+    pub(crate) fn on_requests(&mut self, new: &Topics) -> bool {
+        let is_concerned = self.entries.are_concerned_by(new);
+        if is_concerned {
+            self.view.outdate_roster();
+        }
+        is_concerned
+    }
+
+    /// Whether hints name its list of candidates, or one of its elections.
+    pub(crate) fn is_called_by(&self, hinted: &Topics) -> bool {
+        hinted.names(self.note_store.topic()) || self.entries.are_concerned_by(hinted)
+    }
+
+    /// Whether another candidate may be of version 0.2.0 or earlier.
+    pub(crate) fn has_earlier_rival(&self) -> bool {
+        self.view.roster.may_have_earlier_version()
+    }
+
+    /// The smallest audience that has all its rivals.
+    pub(crate) fn audience(&self) -> Audience {
+        if self.is_set() || self.has_earlier_rival() { Audience::Prefix } else { Audience::Election }
+    }
+
+    /// Updates the status that this candidate shares with the others. Returns whether it has changed.
+    pub(crate) fn refresh(&mut self, requests: &KnownRequests, now: Moment) -> bool {
+        let is_away = self.directory.is_set() && self.directory.is_away(now);
+        let is_failing =
+            self.rebalancer.as_mut().is_some_and(|rebalancer| rebalancer.is_failing(&self.entries, now));
+        let is_news = self.local.refresh(&self.entries, is_away, is_failing, now);
+        if is_news {
+            let me = &self.local.candidate;
+            tracing::debug!(election = %self.directory.candidate_info().election, unable = me.unable,
+                wants_back = me.wants_back, "steering: the status of this candidate has changed");
+        }
+        self.refresh_work(requests, now) || is_news
+    }
+
+    /// The same for its work and its revision. These stay as they are until a wanted switchover has been requested.
+    fn refresh_work(&mut self, requests: &KnownRequests, now: Moment) -> bool {
+        let Some(work) = self.work.as_mut().filter(|_| self.wanted_move.is_none()) else { return false };
+        let VoterView { roster, has_quorum, .. } = &self.view;
+        let notes = Notes { roster, requests: requests.all(), is_informed: *has_quorum };
+        let is_news = work.refresh(&mut self.local.candidate, &self.entries, notes, now);
+        self.local.hold_back(work.rollout().holds_back());
+        is_news
+    }
+
+    /// Tells each election when to ask for the lease, and whether to hand over.
+    pub(crate) fn decide(&mut self, requests: &KnownRequests, now: Moment, log: &mut ChangeLog) {
+        let ttl = self.directory.candidate_info().ttl;
+        let is_informed = self.view.is_informed(now);
+        let me = &self.local.candidate;
+        let roster = &self.view.roster;
+        if let Some(rebalancer) = self.rebalancer.as_mut().filter(|_| is_informed) {
+            rebalancer.rebalance(&mut self.entries, roster, me.priority, now);
+        }
+        // A member that is in no list of candidates may run 8712a15, which shares reads for half an interval.
+        let has_unlisted =
+            self.rebalancer.as_ref().is_some_and(|rebalancer| rebalancer.has_unlisted(roster, now));
+        let slower = if has_unlisted { interval(ttl) / 2 } else { Duration::ZERO };
+        let rollout = self.work.as_ref().map(|work| work.rollout());
+        let inputs = DecisionInputs {
+            now,
+            me,
+            requests,
+            roster,
+            is_set: self.directory.is_set(),
+            is_roster_current: self.view.is_roster_current(),
+            awaits_roster: self.view.awaits_roster(),
+            is_informed,
+            // The core counts this from when the voters are back, which leaves time to read of a pause.
+            min_defer: if self.view.has_read() { Duration::ZERO } else { first_read_limit(&self.note_store) },
+            has_unlisted,
+            max_propagation: all_have_read_after(ttl, &self.note_store) + slower,
+            holds_back: rollout.is_some_and(Rollout::holds_back),
+            keeps_trial: rollout.is_some_and(|rollout| rollout.keeps_trial(now)),
+        };
+        let pending_actions = self.entries.decide(&inputs, log);
+        self.pending_actions =
+            PendingActions { calls: self.pending_actions.calls || pending_actions.calls, ..pending_actions };
+    }
+
+    pub(crate) fn next_read(&mut self, now: Moment) -> NextRead {
+        let regular = self.interval();
+        let waiting = |after| NextRead::Waiting { after, regular };
+        let VoterView { roster, has_quorum, .. } = &self.view;
+        let awaits_work =
+            self.work.as_mut().is_some_and(|work| work.awaits_leader(&self.entries, roster, regular, now));
+        match (*has_quorum, self.pending_actions) {
+            (_, PendingActions { calls: true, .. }) => NextRead::News(Duration::ZERO),
+            (true, _) if self.is_note_outdated => NextRead::News(DEBOUNCE),
+            (_, PendingActions { awaits_propagation: true, .. }) => waiting(
+                MIN_PROPAGATION
+                    .max(self.rebalancer.as_deref().map_or(MIN_PROPAGATION, Rebalancer::shortest_interval)),
+            ),
+            (false, _) => waiting(self.note_store.timeout()),
+            (true, PendingActions { awaits_others, .. }) if awaits_others || awaits_work => {
+                waiting(TICK.min(regular))
+            }
+            (true, _) => NextRead::Regular(regular),
+        }
+    }
+
+    /// The usual interval between two reads.
+    fn interval(&self) -> Duration {
+        let longest = interval(self.directory.candidate_info().ttl);
+        self.rebalancer.as_ref().map_or(longest, |rebalancer| {
+            rebalancer.interval().min(longest.max(rebalancer.shortest_interval()))
+        })
+    }
+
+    /// How long its notes last.
+    fn record_lifetime(&self) -> Duration {
+        self.interval().max(interval(self.directory.candidate_info().ttl)) * NOTE_TTL_INTERVALS
+    }
+
+    /// Returns what has to be done before the next note is written, if anything. Call it again after that.
+    pub(crate) fn prepare_read(
+        &mut self,
+        requests: &KnownRequests,
+        now: Moment,
+    ) -> Option<BoxFuture<'static, ()>> {
+        self.clusters.refresh(&mut self.local.candidate, &self.directory, &self.entries, now);
+        self.refresh(requests, now);
+        if let Some(left_store) = self.left_store.take() {
+            let tombstone = left_store.announcement(Some(self.local.candidate.tombstone()), None);
+            let mut unlisting = left_store.announce(tombstone.into_iter().collect());
+            let leaving = self.leave_members(*left_store);
+            let removing = async move {
+                tokio::join!(unlisting.all(), leaving);
+            };
+            return Some(removing.boxed());
+        }
+        // A trial is counted, stored and published before it is requested.
+        Some(self.work.as_mut()?.save()?.boxed())
+    }
+
+    /// Returns its next note, with a hint if the others have to be notified.
+    pub(crate) fn begin_read(&mut self, requests: &KnownRequests, now: Moment) -> Option<Announcement> {
+        if let Some(work) = &mut self.work {
+            self.pending_actions.calls |= work.take_update();
+            self.wanted_move = work.take_move().map(Box::new);
+        }
+        self.is_note_outdated = false;
+        self.view.begin_read(now, first_read_limit(&self.note_store));
+        let note = self.local.note(self.record_lifetime());
+        self.called = std::mem::take(&mut self.pending_actions.calls).then(|| self.audience());
+        let switchover = requests.all().stored_apart(self.note_store.topic(), now);
+        Some(
+            self.note_store
+                .announcement(Some(note), self.called)?
+                .restoring(switchover)
+                .until(self.unlisted.clone()),
+        )
+    }
+
+    /// Takes in what a quorum shows, which silent voters must not delay. Returns the further requests of a set.
+    pub(crate) fn on_quorum(
+        &mut self,
+        read: &NotesRead,
+        index: usize,
+        requests: &KnownRequests,
+        log: &mut ChangeLog,
+    ) -> Option<BoxFuture<'static, Option<MembersRead>>> {
+        let now = clock::now().at;
+        self.view.learn(now, read, index, &self.directory);
+        self.is_note_outdated = self.refresh_work(requests, now);
+        self.decide(requests, now, log);
+        if !self.is_set() || self.left_store.is_some() {
+            return None;
+        }
+        let note_store = self.note_store.clone();
+        let lasts = self.record_lifetime();
+        let renew = |rebalancer: &Rebalancer| rebalancer.renew(note_store.clone(), self.local.wants_share());
+        let sharing = OptionFuture::from(self.rebalancer.as_deref().map(renew));
+        Some(async move { tokio::join!(sharing, note_store.list_set(lasts)).0 }.boxed())
+    }
+
+    /// Takes in the responses of all voters. Returns the operator requests to write.
+    pub(crate) fn end_read(
+        &mut self,
+        read: &NotesRead,
+        index: usize,
+        members: Option<MembersRead>,
+        requests: &KnownRequests,
+        log: &mut ChangeLog,
+    ) -> Vec<Note> {
+        let now = clock::now();
+        let election = &self.directory.candidate_info().election;
+        // If the names have changed meanwhile, these are the members of another set.
+        if let (Some(rebalancer), Some(members), None) = (&mut self.rebalancer, members, &self.left_store) {
+            rebalancer.learn(election, members);
+        }
+        self.view.learn(now.at, read, index, &self.directory);
+        self.view.end_read();
+        self.clusters.report(election, &self.local.candidate, &self.view.roster, &self.entries, now.at);
+        // The list has shown a rival that has not understood the hint.
+        self.pending_actions.calls |= self.called == Some(Audience::Election) && self.has_earlier_rival();
+        self.view.log_refusal(read, index, election, log);
+        self.decide(requests, now.at, log);
+        let mut notes = Vec::new();
+        if !self.view.awaits_roster() {
+            let mut finished = self.entries.finished_switchovers(requests, read.is_informed);
+            if self.has_earlier_rival() {
+                // If that one leads, it does not see them.
+                finished.extend(self.entries.outlived_switchovers(requests, now.at));
+            }
+            notes.extend(finished.iter().map(|election| requests.all().to_end_switchover(now, election)));
+        }
+        if let Some((work, wanted)) = self.work.as_ref().zip(self.wanted_move.take()) {
+            notes.extend(work.request(*wanted, requests.all(), self.audience()));
+        }
+        notes
+    }
+
+    /// Prepares its end. Returns what stores its ledger, if that has changed.
+    pub(crate) fn prepare_end(&mut self, requests: &KnownRequests) -> Option<BoxFuture<'static, ()>> {
+        self.wanted_move = None;
+        // Work that has just failed may have withdrawn a proof.
+        self.refresh_work(requests, clock::now().at);
+        Some(self.work.as_mut()?.save()?.boxed())
+    }
+
+    /// Returns what removes its note, or a last note with news about its revision and a hint.
+    pub(crate) fn tombstone(&mut self) -> Option<Announcement> {
+        self.unlisted.cancel();
+        // The others may not have read a verdict that was published a moment ago.
+        let has_update = self.work.as_deref_mut().is_some_and(WorkSteering::take_update)
+            || self.local.candidate.revision.as_ref().is_some_and(RevisionNote::has_own_report);
+        let note =
+            if has_update { self.local.last_note(LAST_NOTE_TTL) } else { self.local.candidate.tombstone() };
+        self.note_store.announcement(Some(note), has_update.then(|| self.audience()))
+    }
+
+    /// What removes it from the members of its set.
+    pub(crate) fn leave_set(&self) -> impl Future<Output = Option<MembersRead>> + use<> {
+        self.leave_members(self.note_store.clone())
+    }
+
+    fn leave_members(&self, note_store: NoteStore) -> impl Future<Output = Option<MembersRead>> + use<> {
+        OptionFuture::from(
+            self.rebalancer.as_ref().map(|rebalancer| rebalancer.renew(note_store, false).boxed()),
+        )
+    }
+}

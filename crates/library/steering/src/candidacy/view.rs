@@ -1,0 +1,159 @@
+//! What a candidacy has read about the other candidates, and how far it can rely on that.
+
+use std::time::Duration;
+
+use quorate_proto::Moment;
+
+use crate::directory::Directory;
+use crate::notes::roster::Roster;
+use crate::notes::store::NotesRead;
+use crate::placement::change_log::{self, ChangeLog};
+
+#[derive(Default)]
+pub(super) struct VoterView {
+    pub(super) roster: Roster,
+    age: RosterAge,
+    first_read: FirstRead,
+    /// A quorum of voters responded to the last read.
+    pub(super) has_quorum: bool,
+    /// A voter refused the last read.
+    is_refused: bool,
+}
+
+/// Whether the roster was read after the operator requests for the elections of the candidacy.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum RosterAge {
+    #[default]
+    Current,
+    /// The read of another candidacy has brought a new request.
+    Outdated,
+    /// A read has begun since.
+    Refreshing,
+    /// That read has ended without the list, and so has each one since.
+    Unavailable,
+}
+
+impl RosterAge {
+    /// After responses that are a quorum and have the list, or not.
+    fn after_responses(self, has_list: bool) -> Self {
+        if has_list && self != Self::Outdated { Self::Current } else { self }
+    }
+
+    fn after_read(self) -> Self {
+        if self == Self::Refreshing { Self::Unavailable } else { self }
+    }
+}
+
+/// The shared copy of the requests may be older than a candidacy. So only its own read shows that there is no pause.
+#[derive(Clone, Copy, Default)]
+enum FirstRead {
+    #[default]
+    NotSent,
+    /// No quorum has responded yet. From this instant on, the candidacy takes part all the same.
+    AwaitedUntil(Moment),
+    Done,
+}
+
+impl VoterView {
+    /// Whether the candidacy may act as if there were no pause but the known ones.
+    pub(super) fn is_informed(&self, now: Moment) -> bool {
+        match self.first_read {
+            FirstRead::NotSent => false,
+            FirstRead::AwaitedUntil(until) => until.is_at_or_before(now),
+            FirstRead::Done => true,
+        }
+    }
+
+    /// Whether a quorum of voters has ever responded.
+    pub(super) fn has_read(&self) -> bool {
+        matches!(self.first_read, FirstRead::Done)
+    }
+
+    pub(super) fn is_roster_current(&self) -> bool {
+        self.age == RosterAge::Current
+    }
+
+    /// Whether a read that may make the roster current is due or under way.
+    pub(super) fn awaits_roster(&self) -> bool {
+        matches!(self.age, RosterAge::Outdated | RosterAge::Refreshing)
+    }
+
+    pub(super) fn end_read(&mut self) {
+        self.age = self.age.after_read();
+    }
+
+    pub(super) fn outdate_roster(&mut self) {
+        self.age = RosterAge::Outdated;
+    }
+
+    pub(super) fn begin_read(&mut self, now: Moment, first_read_limit: Duration) {
+        if self.age == RosterAge::Outdated {
+            self.age = RosterAge::Refreshing;
+        }
+        if matches!(self.first_read, FirstRead::NotSent) {
+            self.first_read = FirstRead::AwaitedUntil(now.plus(first_read_limit));
+        }
+    }
+
+    /// Takes in the responses to the announcement with this index.
+    pub(super) fn learn(&mut self, now: Moment, read: &NotesRead, index: usize, directory: &Directory) {
+        let election = &directory.candidate_info().election;
+        let was_full = self.roster.is_full();
+        self.roster.learn(now, read.candidates(index));
+        if self.roster.is_full() && !was_full {
+            change_log::full_roster(election);
+        }
+        directory.set_roster(self.roster.clone());
+        self.age = self.age.after_responses(read.is_informed && !read.candidates(index).is_empty());
+        if read.is_informed {
+            self.first_read = FirstRead::Done;
+        }
+        if std::mem::replace(&mut self.has_quorum, read.is_informed) != read.is_informed {
+            tracing::debug!(%election, quorum_responded = read.is_informed, "steering: asked for pauses and other candidates");
+        }
+    }
+
+    pub(super) fn log_refusal(
+        &mut self,
+        read: &NotesRead,
+        index: usize,
+        election: &str,
+        log: &mut ChangeLog,
+    ) {
+        let refusal = read.refusal(index);
+        if let Some(error) = refusal.filter(|_| !self.is_refused) {
+            log.refusal(election, error);
+        }
+        self.is_refused = refusal.is_some();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_candidacy_waits_for_its_first_read_but_not_for_ever() {
+        let limit = Duration::from_secs(2);
+        let began = Moment::default();
+        let mut view = VoterView::default();
+        assert!(!view.is_informed(began.plus(limit * 10)), "the limit counts from the request");
+        view.begin_read(began, limit);
+        view.begin_read(began.plus(limit / 2), limit);
+        assert!(!view.is_informed(began.plus(limit / 2)));
+        assert!(view.is_informed(began.plus(limit)) && !view.has_read());
+    }
+
+    #[test]
+    fn a_failed_read_leaves_the_roster_stale_but_holds_up_no_propagation() {
+        let mut view = VoterView::default();
+        view.outdate_roster();
+        view.begin_read(Moment::default(), Duration::ZERO);
+        view.age = view.age.after_responses(false);
+        assert!(!view.is_roster_current() && view.awaits_roster());
+        view.end_read();
+        assert!(!view.is_roster_current() && !view.awaits_roster());
+        assert_eq!(view.age.after_responses(true), RosterAge::Current);
+        assert_eq!(RosterAge::Outdated.after_responses(true), RosterAge::Outdated);
+    }
+}

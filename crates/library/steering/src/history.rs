@@ -1,0 +1,255 @@
+//! Who led, from when to when, and why it ended. Each leader writes this down at its beginning and at its end.
+//!
+//! For people. Times are those of the leaders' wall clocks.
+
+pub(crate) mod query;
+pub(crate) mod recorder;
+pub(crate) mod retention;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use quorate_proto::Term;
+use quorate_redis::{MAX_NOTE_TTL, Note};
+use quorate_runtime::{Tenure, printable, rfc3339};
+
+/// For a leader that wrote no end, although another one followed.
+const EXPIRED: &str = "expired";
+/// Time after which a leader has written down why it ended, in microseconds: twice the time that candidates give it.
+const SETTLES_AFTER_US: u64 = 2_000_000;
+/// How many characters are left of an identity that does not fit into a note.
+const SHORTENED: usize = 60;
+/// How far a measured gap may differ from the leaders' times, in ms: by a release on its way, and by their clocks.
+const GAP_TOLERANCE_MS: f64 = 50.0;
+
+/// How a leadership is stored at the voters, and what is concluded where its end is missing.
+pub(crate) trait StoredTenure: Sized {
+    /// The note about this leadership, which replaces the one before. Long names are cut or left out until it fits.
+    fn note(&self) -> Note;
+
+    /// Makes the texts printable, because anybody may have written them.
+    fn read(note: &Note) -> Option<Self>;
+
+    /// Whether it counts as expired, but ended so recently that its leader may still write down why.
+    fn is_unsettled(&self, wall_us: u64) -> bool;
+
+    /// Whether its leader has not written down why it ended.
+    fn is_expired(&self) -> bool;
+
+    /// Removes the end that was concluded from the next leadership.
+    fn reopen(&mut self);
+
+    /// Concludes the missing end of this leadership from the next one of the election.
+    fn end_before(&mut self, next: &Self);
+}
+
+impl StoredTenure for Tenure {
+    fn note(&self) -> Note {
+        let shorten: [fn(&mut Self); 3] = [
+            |tenure| tenure.cluster = None,
+            |tenure| tenure.by = None,
+            |tenure| tenure.identity = tenure.identity.chars().take(SHORTENED).chain(['…']).collect(),
+        ];
+        let text = crate::shorten_to_fit(self, &shorten);
+        Note { name: format!("{} {}", self.term, self.election), text, left: MAX_NOTE_TTL }
+    }
+
+    fn read(note: &Note) -> Option<Self> {
+        let mut tenure: Self = serde_json::from_str(&note.text).ok()?;
+        tenure.ended_before = None;
+        let Self { election, identity, from, cluster, to, ended, by, cut_off, .. } = &mut tenure;
+        let optional = [cluster, to, ended, by, cut_off].into_iter().flatten();
+        for text in [election, identity, from].into_iter().chain(optional) {
+            *text = printable(text);
+        }
+        Some(tenure)
+    }
+
+    fn is_unsettled(&self, wall_us: u64) -> bool {
+        let lately = rfc3339(wall_us.saturating_sub(SETTLES_AFTER_US));
+        self.is_expired() && self.to.as_ref().or(self.ended_before.as_ref()) > Some(&lately)
+    }
+
+    fn is_expired(&self) -> bool {
+        self.ended.as_deref() == Some(EXPIRED)
+    }
+
+    fn reopen(&mut self) {
+        if self.is_expired() {
+            (self.to, self.ended_before, self.ended) = (None, None, None);
+        }
+    }
+
+    fn end_before(&mut self, next: &Self) {
+        if self.to.is_some() {
+            return;
+        }
+        self.ended = Some(EXPIRED.to_owned());
+        let gap = next.nobody_led_ms.map(|ms| Duration::from_secs_f64(ms.clamp(0.0, 1e12) / 1e3));
+        let from: Option<Timestamp> = next.from.parse().ok();
+        let last_seen_alive = from.zip(gap).and_then(|(from, gap)| from.checked_sub(gap).ok());
+        self.to = last_seen_alive.map(|at| format!("{at:.3}"));
+        self.ended_before = self.to.is_none().then(|| next.from.clone());
+    }
+}
+
+/// The leaderships at these voters, oldest first.
+#[must_use]
+pub(crate) fn merged(responses: &[Vec<Note>]) -> Vec<Tenure> {
+    concluded(gathered(responses.iter().flatten()))
+}
+
+/// What these notes say of each leadership, by election and term.
+pub(crate) fn gathered<'a>(notes: impl Iterator<Item = &'a Note>) -> Vec<Tenure> {
+    let mut known: BTreeMap<(String, Term), Tenure> = BTreeMap::new();
+    for tenure in notes.filter_map(Tenure::read) {
+        let key = (tenure.election.clone(), tenure.term);
+        let before = known.entry(key).or_insert_with(|| tenure.clone());
+        // A voter may have missed the end.
+        if before.to.is_none() {
+            *before = tenure;
+        }
+    }
+    known.into_values().collect()
+}
+
+/// The election that a note is about, by its name alone.
+pub(crate) fn election_of(note: &Note) -> Option<&str> {
+    Some(note.name.split_once(' ')?.1)
+}
+
+/// Whether the leader has written its end into this note.
+pub(crate) fn has_end(note: &Note) -> bool {
+    Tenure::read(note).is_some_and(|tenure| tenure.to.is_some())
+}
+
+/// Takes each gap from the times of the two leaderships if the measured one contradicts them. A successor that was cut off
+/// or stopped has not seen when the last leader ended. `all` has the oldest first.
+pub(crate) fn reconcile_gaps(all: &mut [Tenure]) {
+    let mut ends: BTreeMap<String, Option<Timestamp>> = BTreeMap::new();
+    for tenure in all {
+        let to = tenure.to.as_ref().and_then(|to| to.parse().ok());
+        let before = ends.insert(tenure.election.clone(), to).flatten();
+        if let (Some(before), Ok(from), Some(measured)) =
+            (before, tenure.from.parse::<Timestamp>(), &mut tenure.nobody_led_ms)
+        {
+            let between = from.duration_since(before).as_millis_f64().max(0.0);
+            if (between - *measured).abs() > GAP_TOLERANCE_MS {
+                *measured = between;
+            }
+        }
+    }
+}
+
+/// For how long nobody led, for people.
+#[must_use]
+pub fn gap_text(ms: f64) -> String {
+    if ms < 1000.0 { format!("{ms} ms") } else { format!("{:.1} s", ms / 1e3) }
+}
+
+/// Adds the ends that follow from the next leaderships, and sorts the oldest first.
+pub(crate) fn concluded(mut all: Vec<Tenure>) -> Vec<Tenure> {
+    for index in 1..all.len() {
+        let (before, from) = all.split_at_mut(index);
+        if let (Some(before), Some(next)) = (before.last_mut(), from.first())
+            && before.election == next.election
+        {
+            before.end_before(next);
+        }
+    }
+    all.sort_by(|a, b| (&a.from, a.term).cmp(&(&b.from, b.term)));
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tests::tenure;
+    use quorate_redis::MAX_NOTE_BYTES;
+
+    fn tenure(election: &str, term: Term, to: Option<&str>) -> Tenure {
+        tenure! {
+            election: election.to_owned(),
+            identity: format!("candidate-{term}"),
+            term,
+            from: format!("2026-01-02T03:04:{term:02}.000Z"),
+            to: to.map(str::to_owned),
+            ended: to.map(|_| "resigned".to_owned())
+        }
+    }
+
+    #[test]
+    fn a_gap_agrees_with_the_times_around_it() {
+        let at = |second| format!("2026-01-01T00:00:{second:02}.000Z");
+        let led = |election: &str, from, to, gap| {
+            tenure! {
+                election: election.to_owned(),
+                from: at(from),
+                to: Some(at(to)),
+                nobody_led_ms: Some(gap)
+            }
+        };
+        let mut all =
+            [led("a", 0, 10, 7.0), led("b", 1, 2, 8.0), led("a", 14, 20, 10_200.0), led("a", 20, 30, 0.4)];
+        all.iter_mut().zip(1..).for_each(|(tenure, term)| tenure.term = term);
+        assert_eq!(crate::gap_before(&all, "a", 3), Some(4000.0), "as a switchover reports it");
+        reconcile_gaps(&mut all);
+        assert_eq!(all.map(|tenure| tenure.nobody_led_ms), [7.0, 8.0, 4000.0, 0.4].map(Some));
+    }
+
+    #[test]
+    fn the_end_of_a_leadership_is_known_if_one_voter_has_it_or_the_next_one_shows_it() {
+        let next = tenure! { nobody_led_ms: Some(1500.0), ..tenure("a", 30, None) };
+        let ended = tenure("a", 10, Some("2026-01-02T03:04:11.000Z"));
+        let responses = [
+            vec![next.note(), tenure("a", 20, None).note(), tenure("a", 10, None).note()],
+            vec![tenure("a", 40, None).note()],
+            vec![tenure("b", 15, None).note(), ended.note()],
+        ];
+        let shown = merged(&responses);
+        let told: Vec<_> = shown
+            .iter()
+            .map(|one| (one.term, one.to.as_deref(), one.ended_before.as_deref(), one.ended.as_deref()))
+            .collect();
+        let expected = [
+            (10, Some("2026-01-02T03:04:11.000Z"), None, Some("resigned")),
+            (15, None, None, None),
+            (20, Some("2026-01-02T03:04:28.500Z"), None, Some("expired")),
+            (30, None, Some("2026-01-02T03:04:40.000Z"), Some("expired")),
+            (40, None, None, None),
+        ];
+        assert_eq!(told, expected);
+    }
+
+    #[test]
+    fn the_longest_names_fit_into_a_note() {
+        let longest = tenure! {
+            election: "\"".repeat(200),
+            identity: "\"".repeat(253),
+            cluster: Some("\"".repeat(253)),
+            term: Term::MAX,
+            ended: Some("clock_diverged".to_owned()),
+            by: Some("\"".repeat(1000)),
+            nobody_led_ms: Some(1_234_567_890.1),
+            exit_code: Some(255),
+            cut_off: Some("children".to_owned()),
+            ..tenure("", 1, Some("2026-01-02T03:04:11.000Z"))
+        };
+        let note = longest.note();
+        assert!(note.text.len() <= MAX_NOTE_BYTES, "{}", note.text.len());
+        let shown = merged(&[vec![note]]);
+        assert_eq!((shown[0].election.len(), shown[0].identity.chars().count()), (200, SHORTENED + 1));
+    }
+
+    #[test]
+    fn what_a_voter_has_may_be_anything() {
+        let note = |text: &str| Note { name: "7 a".to_owned(), text: text.to_owned(), left: MAX_NOTE_TTL };
+        let odd = tenure! { nobody_led_ms: Some(-1e300), from: "soon".to_owned(), ..tenure("a", 9, None) };
+        let responses = [vec![note("{}"), note("x"), odd.note(), tenure("a", 8, None).note()]];
+        let shown = merged(&responses);
+        assert_eq!(shown.len(), 2, "{shown:?}");
+        let before = shown.iter().find(|one| one.term == 8);
+        assert_eq!(before.and_then(|one| one.ended_before.as_deref()), Some("soon"));
+    }
+}

@@ -1,0 +1,176 @@
+//! Records the leaderships of all elections of a scheduler, and reads those of others.
+
+mod bucket_recorder;
+
+use std::collections::BTreeMap;
+use std::iter::from_fn;
+use std::time::Duration;
+
+use futures_util::stream::{self, StreamExt};
+use quorate_host::clock;
+use quorate_proto::Moment;
+use quorate_redis::MAX_NOTES;
+use quorate_runtime::{ElectionEvent, SteeringHandle};
+use tokio::sync::{mpsc, oneshot};
+
+use self::bucket_recorder::BucketRecorder;
+use crate::LAST_NOTES_TIMEOUT;
+use crate::notes::store::{Bucket, NoteStore};
+
+/// How long to wait after a change before writing: the voters are busy with an election.
+const WRITE_DELAY: Duration = Duration::from_millis(300);
+/// The same for candidates that only read: the leaders have written by then.
+pub(crate) const READ_DELAY: Duration = Duration::from_secs(1);
+/// All members of a set read after each change, so for each of so many they wait once more.
+const MEMBERS_PER_READ_DELAY: usize = 10;
+/// About how long the voters need for each of many elections.
+const TIME_PER_ELECTION: Duration = Duration::from_millis(1);
+/// How long a flush waits for the other voters after a quorum. Well below [`LAST_NOTES_TIMEOUT`], which cancels it.
+const FLUSH_GRACE: Duration = Duration::from_millis(50);
+
+/// How many buckets are read or written at a time.
+pub(crate) const MAX_CONCURRENT_BUCKETS: usize = 8;
+
+/// What the recorder learns about the elections of a scheduler.
+pub(crate) enum Recorded {
+    Joined(Bucket, SteeringHandle),
+    Event(Bucket, SteeringHandle, Box<ElectionEvent>),
+    /// How many processes share a set.
+    Members(usize),
+    /// A single election has a candidate that reads only [`Bucket::Earlier`].
+    EarlierRival,
+    Left(Bucket, SteeringHandle),
+}
+
+/// The way to the future that records leaderships.
+pub(crate) struct Recorder {
+    /// Unbounded for the same reason as the commands of the scheduler.
+    queue: mpsc::UnboundedSender<Recorded>,
+    /// Each sender is dropped when its flush is done.
+    flushes: mpsc::UnboundedSender<oneshot::Sender<()>>,
+}
+
+impl Recorder {
+    /// The recorder, and the future that writes for it until it is dropped.
+    pub(crate) fn new(note_store: NoteStore) -> (Self, impl Future<Output = ()> + use<>) {
+        let (queue, recorded) = mpsc::unbounded_channel();
+        let (flushes, requested) = mpsc::unbounded_channel();
+        (Self { queue, flushes }, keep(note_store, recorded, requested))
+    }
+
+    pub(crate) fn record(&self, recorded: Recorded) {
+        // The future is a part of the scheduler's task, and ends with it.
+        let _ = self.queue.send(recorded);
+    }
+
+    /// Writes what has been recorded without delay. The future returns when that is done, or its limit has passed.
+    pub(crate) fn flush(&self) -> impl Future<Output = ()> + use<> {
+        let (done, is_done) = oneshot::channel();
+        let _ = self.flushes.send(done);
+        async move {
+            let _ = is_done.await;
+        }
+    }
+}
+
+async fn keep(
+    note_store: NoteStore,
+    mut queue: mpsc::UnboundedReceiver<Recorded>,
+    mut flushes: mpsc::UnboundedReceiver<oneshot::Sender<()>>,
+) {
+    let mut buckets = Buckets::default();
+    loop {
+        // A flush interrupts a write that waits for a silent voter: the process may be about to exit.
+        let flush = tokio::select! {
+            biased;
+            flush = flushes.recv() => flush,
+            () = buckets.step(&note_store, &mut queue) => continue,
+        };
+        let Some(flush) = flush else { return };
+        let waiting: Vec<_> = from_fn(|| flushes.try_recv().ok()).chain([flush]).collect();
+        buckets.take_queued(&mut queue);
+        buckets.flush(&note_store).await;
+        drop(waiting);
+    }
+}
+
+#[derive(Default)]
+struct Buckets {
+    all: BTreeMap<Bucket, BucketRecorder>,
+    last_event: Moment,
+}
+
+impl Buckets {
+    /// A wave of elections goes first, for a while.
+    fn next_write(&self) -> Option<Moment> {
+        let due = self.all.values().filter_map(|bucket| bucket.due).reduce(Moment::earliest)?;
+        Some(due.latest(self.last_event.plus(WRITE_DELAY).earliest(due.plus(READ_DELAY))))
+    }
+
+    /// Takes in what is recorded next, or writes what becomes due before that.
+    async fn step(&mut self, note_store: &NoteStore, queue: &mut mpsc::UnboundedReceiver<Recorded>) {
+        let left = self.next_write().map(|next| next.observer_elapsed(clock::now().at));
+        tokio::select! {
+            biased;
+            Some(recorded) = queue.recv() => {
+                self.ingest(recorded);
+                self.take_queued(queue);
+            }
+            () = tokio::time::sleep(left.unwrap_or_default()), if left.is_some() => {
+                let now = clock::now().at;
+                self.write(note_store, MAX_CONCURRENT_BUCKETS, note_store.timeout(), |bucket| bucket.is_due(now)).await;
+            }
+            else => {}
+        }
+    }
+
+    async fn flush(&mut self, note_store: &NoteStore) {
+        let unwritten = self.all.values().map(|bucket| bucket.unwritten.len()).sum::<usize>();
+        if unwritten > MAX_NOTES {
+            // The successors are being elected, which keeps the voters busy.
+            let wait = TIME_PER_ELECTION.saturating_mul(u32::try_from(unwritten).unwrap_or(u32::MAX));
+            tokio::time::sleep(wait.min(READ_DELAY)).await;
+        }
+        // All at once: each waits for a silent voter. What is due may have been interrupted by this flush.
+        let now = clock::now().at;
+        let is_meant = |bucket: &BucketRecorder| !bucket.unwritten.is_empty() || bucket.is_due(now);
+        let writing = self.write(note_store, usize::MAX, FLUSH_GRACE, is_meant);
+        let _ = tokio::time::timeout(LAST_NOTES_TIMEOUT, writing).await;
+        self.all.retain(|_, bucket| !bucket.elections.is_empty() || !bucket.unwritten.is_empty());
+    }
+
+    fn take_queued(&mut self, queue: &mut mpsc::UnboundedReceiver<Recorded>) {
+        from_fn(|| queue.try_recv().ok()).for_each(|recorded| self.ingest(recorded));
+    }
+
+    fn ingest(&mut self, recorded: Recorded) {
+        match recorded {
+            Recorded::Joined(bucket, handle) => self.all.entry(bucket).or_default().add(bucket, handle),
+            Recorded::Event(bucket, handle, event) => {
+                self.last_event = clock::now().at;
+                self.all.entry(bucket).or_default().on_event(&handle, &event);
+            }
+            Recorded::Members(members) => {
+                let slowness = u32::try_from(members / MEMBERS_PER_READ_DELAY).unwrap_or(u32::MAX);
+                self.all
+                    .values_mut()
+                    .for_each(|bucket| bucket.further_delay = READ_DELAY.saturating_mul(slowness));
+            }
+            Recorded::EarlierRival => self.all.entry(Bucket::Singles).or_default().meet_earlier_rival(),
+            Recorded::Left(bucket, handle) => self.all.entry(bucket).or_default().remove(&handle),
+        }
+    }
+
+    async fn write(
+        &mut self,
+        note_store: &NoteStore,
+        at_once: usize,
+        grace: Duration,
+        is_meant: impl Fn(&BucketRecorder) -> bool,
+    ) {
+        let meant = self.all.iter_mut().filter(|(_, recorder)| is_meant(recorder));
+        let writes: Vec<_> =
+            meant.map(|(bucket, recorder)| recorder.write(note_store, *bucket, grace)).collect();
+        stream::iter(writes).buffer_unordered(at_once).count().await;
+    }
+}

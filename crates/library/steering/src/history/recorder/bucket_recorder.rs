@@ -1,0 +1,337 @@
+//! Writes, reads and repairs the history of the elections that share a bucket.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use futures_util::future::{OptionFuture, join};
+use quorate_host::clock;
+use quorate_proto::{Moment, Term};
+use quorate_redis::{MAX_NOTES, Note};
+use quorate_runtime::{ElectionEvent, ElectionEventKind, RunResult, SteeringHandle, Tenure, rfc3339};
+
+use super::{READ_DELAY, WRITE_DELAY};
+use crate::history::query::read_elsewhere;
+use crate::history::retention::{removals, repairs, take_excess};
+use crate::history::{StoredTenure, concluded, election_of, gathered, has_end};
+use crate::notes::store::{Bucket, NoteStore};
+
+/// How many times a candidate reads after a change while leaders have yet to write: one on a busy host is late, and one
+/// that has crashed, or is of an earlier version, never writes. Each wait is a [`READ_DELAY`] longer than the one before.
+const MAX_REREADS: u32 = 6;
+/// The same for a bucket of sets, in which some leader has nearly always crashed.
+const MAX_REREADS_OF_SETS: u32 = 2;
+/// Interval of attempts to write while fewer than a quorum of voters respond.
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+/// How often a leader checks whether the voters still have the history. A voter that has lost its data gets it again.
+const RESYNC_INTERVAL: Duration = Duration::from_mins(1);
+/// The same for every candidate in a pause, when voters may be restarted one soon after the other.
+const PAUSED_RESYNC_INTERVAL: Duration = Duration::from_secs(15);
+/// How many leaderships are kept of each election of a set, so that one that churns does not push out the others.
+const MAX_PER_ELECTION: usize = 10;
+/// How many leaderships the single elections of a process read together, unless each would have fewer than that.
+const MAX_READ_OF_SINGLES: usize = 500;
+
+/// The elections whose history is in one bucket.
+#[derive(Default)]
+pub(super) struct BucketRecorder {
+    /// By name. A process may have several candidates for one.
+    pub(super) elections: BTreeMap<String, Vec<SteeringHandle>>,
+    /// The present leaderships of this process.
+    leads: BTreeMap<(String, Term), Tenure>,
+    pub(super) unwritten: Vec<Tenure>,
+    /// The notes that voters have had about these elections, even if they have lost them.
+    known: Vec<Note>,
+    /// The names of those that no voter had at the last repair.
+    restored: BTreeSet<String>,
+    /// The notes about them that other processes have written to another bucket.
+    elsewhere: Vec<Note>,
+    /// The single elections whose past has not been looked for there.
+    unsearched: BTreeSet<String>,
+    /// Such a rival would read its whole list again and again while that lacks the leader.
+    has_earlier_rival: bool,
+    /// Reads since the last change.
+    reads: u32,
+    pub(super) due: Option<Moment>,
+    /// How much longer a member of a large group waits before it only reads.
+    pub(super) further_delay: Duration,
+}
+
+impl BucketRecorder {
+    pub(super) fn is_due(&self, now: Moment) -> bool {
+        self.due.is_some_and(|due| due.is_at_or_before(now))
+    }
+
+    pub(super) fn add(&mut self, bucket: Bucket, handle: SteeringHandle) {
+        let election = handle.candidate_info().election.clone();
+        if bucket == Bucket::Singles {
+            self.unsearched.insert(election.clone());
+        }
+        self.elections.entry(election).or_default().push(handle);
+        self.changed();
+    }
+
+    pub(super) fn remove(&mut self, handle: &SteeringHandle) {
+        let election = &handle.candidate_info().election;
+        let Some(handles) = self.elections.get_mut(election) else { return };
+        handles.retain(|other| !other.is(handle));
+        if handles.is_empty() {
+            self.elections.remove(election);
+            self.unsearched.remove(election);
+            // A task that was dropped has reported no end.
+            self.leads.retain(|(led, _), _| led != election);
+        }
+    }
+
+    pub(super) fn meet_earlier_rival(&mut self) {
+        if !std::mem::replace(&mut self.has_earlier_rival, true) {
+            self.leads.clone().into_values().for_each(|tenure| self.queue(tenure));
+            self.changed();
+        }
+    }
+
+    pub(super) fn on_event(&mut self, handle: &SteeringHandle, event: &ElectionEvent) {
+        let wall_us = clock::now().wall_us;
+        let info = handle.candidate_info();
+        match (event.kind, event.term) {
+            (ElectionEventKind::Elected, Some(term)) => {
+                let mut tenure = Tenure::default();
+                tenure.election.clone_from(&info.election);
+                tenure.identity.clone_from(&info.identity);
+                tenure.cluster.clone_from(&info.cluster);
+                tenure.term = term;
+                tenure.from = rfc3339(handle.start_of(term).unwrap_or(wall_us));
+                tenure.nobody_led_ms =
+                    handle.gap_before(term).map(|gap| (gap.as_secs_f64() * 1e4).round() / 10.0);
+                self.leads.insert((info.election.clone(), term), tenure.clone());
+                self.queue(tenure);
+            }
+            (ElectionEventKind::Released | ElectionEventKind::Lost, Some(term)) => {
+                let Some(mut led) = self.leads.remove(&(info.election.clone(), term)) else { return };
+                let end = handle.end_of(term).map(|end| (end.to_us, Some(end.why), end.by, end.run));
+                let (to_us, why, by, run) =
+                    end.unwrap_or((wall_us, event.reason, None, RunResult::default()));
+                led.to = Some(rfc3339(to_us));
+                led.ended = why.map(str::to_owned);
+                led.by = by;
+                led.exit_code = run.exit_code;
+                led.cut_off = run.cut_off.map(|how| how.word().to_owned());
+                self.queue(led);
+            }
+            _ => {}
+        }
+        self.changed();
+    }
+
+    /// Only a read of a single election is put off without limit: else nothing would be written while leaders churn.
+    fn changed(&mut self) {
+        let only_reads = self.unwritten.is_empty();
+        let due =
+            clock::now().at.plus(if only_reads { READ_DELAY + self.further_delay } else { WRITE_DELAY });
+        let before = self.due.filter(|_| !only_reads || self.elections.len() > 1);
+        self.due = Some(before.map_or(due, |before| before.earliest(due)));
+        self.reads = 0;
+    }
+
+    fn queue(&mut self, tenure: Tenure) {
+        self.unwritten.retain(|before| (before.term, &before.election) != (tenure.term, &tenure.election));
+        // Voters may refuse notes for ever. They keep no more than this anyway.
+        if self.unwritten.len() == MAX_NOTES {
+            self.unwritten.remove(0);
+        }
+        self.unwritten.push(tenure);
+    }
+
+    /// Writes new notes, reads those of others, and notes when to do so again, if at all.
+    pub(super) async fn write(&mut self, note_store: &NoteStore, bucket: Bucket, grace: Duration) {
+        let latest = self.latest(bucket);
+        let responses = self.exchange(note_store, bucket, grace).await;
+        if !note_store.is_quorum(&responses) {
+            self.due = Some(clock::now().at.plus(RETRY_INTERVAL));
+            return;
+        }
+        let mut elected = std::mem::take(&mut self.unwritten);
+        let written: Vec<_> = elected.iter().map(Tenure::note).collect();
+        elected.retain(|tenure| tenure.to.is_none());
+        let stored: BTreeSet<_> =
+            responses.iter().flat_map(|(_, notes)| notes).map(|note| &note.name).collect();
+        if bucket == Bucket::Singles {
+            self.forget_settled(&stored, &written);
+        }
+        let all = responses.iter().flat_map(|(_, notes)| notes).chain(&self.known);
+        let mut history = gathered(
+            all.filter(|note| election_of(note).is_some_and(|name| self.elections.contains_key(name))),
+        );
+        let surplus = take_excess(&mut history, latest, bucket.room());
+        self.known = history.iter().map(Tenure::note).collect();
+        let split = self.maybe_split(&history);
+        if !split.is_empty()
+            && let Some(read) = read_elsewhere(note_store, bucket, split, latest, grace).await
+        {
+            self.add_from_elsewhere(bucket, &read);
+        }
+        if !self.elsewhere.is_empty() {
+            history = gathered(self.known.iter().chain(&self.elsewhere));
+        }
+        // Leaderships that a full bucket has dropped never appear.
+        let has_room =
+            bucket == Bucket::Singles || responses.iter().all(|(_, notes)| notes.len() < MAX_NOTES);
+        self.reads += 1;
+        let max_rereads = if bucket == Bucket::Singles { MAX_REREADS } else { MAX_REREADS_OF_SETS };
+        let is_late = self.show(history, &elected) && has_room && self.reads <= max_rereads;
+        // The leader restores what voters have lost; in a pause, everybody does.
+        let is_keeper =
+            !self.leads.is_empty() || self.elections.values().flatten().any(SteeringHandle::is_paused);
+        let review =
+            is_keeper.then_some(if self.leads.is_empty() { PAUSED_RESYNC_INTERVAL } else { RESYNC_INTERVAL });
+        let wait = if is_late || !elected.is_empty() {
+            Some(READ_DELAY * self.reads + self.further_delay)
+        } else {
+            review
+        };
+        // After an election the leader before may be writing down its end, which must stay. The next call follows soon.
+        if is_keeper && elected.is_empty() {
+            note_store
+                .replicate_history(bucket, &responses, |notes| {
+                    repairs(&self.known, &surplus, notes, bucket.room())
+                })
+                .await;
+            self.restored = self
+                .known
+                .iter()
+                .filter(|note| !stored.contains(&note.name))
+                .map(|note| note.name.clone())
+                .collect();
+        } else if bucket != Bucket::Singles {
+            note_store.replicate_history(bucket, &responses, |notes| removals(&surplus, notes)).await;
+        } else if !written.is_empty() {
+            // Others take its note as a sign that the past has been copied.
+            let past: Vec<_> = self.elsewhere.iter().filter(|note| has_end(note)).cloned().collect();
+            note_store
+                .replicate_history(bucket, &responses, |notes| repairs(&past, &[], notes, bucket.room()))
+                .await;
+        }
+        self.due = wait.map(|wait| clock::now().at.plus(wait));
+    }
+
+    /// How many leaderships of each election it keeps.
+    fn latest(&self, bucket: Bucket) -> usize {
+        let share = MAX_READ_OF_SINGLES / self.elections.len().max(1);
+        if bucket == Bucket::Singles { share.clamp(MAX_PER_ELECTION, MAX_NOTES) } else { MAX_PER_ELECTION }
+    }
+
+    /// Writes the unwritten notes, and returns those of each voter that responds.
+    async fn exchange(
+        &self,
+        note_store: &NoteStore,
+        bucket: Bucket,
+        grace: Duration,
+    ) -> Vec<(usize, Vec<Note>)> {
+        let notes: Vec<_> = self.unwritten.iter().map(Tenure::note).collect();
+        if bucket != Bucket::Singles {
+            return note_store.history_within(bucket, &notes, grace).await;
+        }
+        let note_store = note_store.selecting(self.elections.keys().cloned(), self.latest(bucket));
+        let write = |bucket| note_store.history_within(bucket, &notes, grace);
+        let for_rival = (self.has_earlier_rival && !notes.is_empty()).then(|| write(Bucket::Earlier));
+        join(write(bucket), OptionFuture::from(for_rival)).await.0
+    }
+
+    /// Forgets what needs no further request, given the names of the notes that voters have in [`Bucket::Singles`].
+    fn forget_settled(&mut self, stored: &BTreeSet<&String>, written: &[Note]) {
+        // What they have not kept after a repair has no room. With fewer than are assured, the repair has failed.
+        let restored = std::mem::take(&mut self.restored);
+        let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+        for (_, election) in stored.iter().filter_map(|name| name.split_once(' ')) {
+            *counts.entry(election).or_default() += 1;
+        }
+        let has_room = |note: &Note| {
+            stored.contains(&note.name)
+                || !restored.contains(&note.name)
+                || election_of(note).and_then(|election| counts.get(election)) < Some(&MAX_PER_ELECTION)
+        };
+        self.known.retain(has_room);
+        self.elsewhere.retain(has_room);
+        if self.has_earlier_rival {
+            return;
+        }
+        self.elsewhere.retain(|note| !stored.contains(&note.name));
+        // A leader before this process has copied the past.
+        let own: BTreeSet<_> = self
+            .leads
+            .values()
+            .map(Tenure::note)
+            .chain(written.iter().cloned())
+            .map(|note| note.name)
+            .collect();
+        for (_, election) in
+            stored.iter().filter(|name| !own.contains(**name)).filter_map(|name| name.split_once(' '))
+        {
+            self.unsearched.remove(election);
+        }
+    }
+
+    fn add_from_elsewhere(&mut self, bucket: Bucket, read: &[Note]) {
+        let latest_of = |one: &[Note], other: &[Note]| -> Vec<Note> {
+            let ours = |note: &&Note| election_of(note).is_some_and(|name| self.elections.contains_key(name));
+            let mut tenures = gathered(one.iter().chain(other).filter(ours));
+            take_excess(&mut tenures, self.latest(bucket), bucket.room());
+            tenures.iter().map(Tenure::note).collect()
+        };
+        let mut elsewhere = latest_of(read, &self.elsewhere);
+        if bucket == Bucket::Singles {
+            // Nobody else restores what an earlier version has stored.
+            self.known = latest_of(&self.known, &elsewhere);
+            elsewhere.retain(|note| self.known.iter().any(|known| known.name == note.name));
+        }
+        self.elsewhere = elsewhere;
+        self.unsearched.clear();
+    }
+
+    /// The elections that may have news in another bucket: they are new, had some there and have changed, or this history
+    /// lacks their leader.
+    fn maybe_split(&self, history: &[Tenure]) -> BTreeSet<String> {
+        let now = clock::now().at;
+        let recorded: BTreeSet<_> = history.iter().map(|tenure| (&tenure.election, tenure.term)).collect();
+        let had_notes: BTreeSet<_> = self.elsewhere.iter().filter_map(election_of).collect();
+        let split = self.elections.iter().filter(|(election, handles)| {
+            let mut leaders = handles.iter().filter(|one| !one.holds(now)).filter_map(|one| one.leader(now));
+            self.unsearched.contains(*election)
+                || self.reads <= MAX_REREADS && had_notes.contains(election.as_str())
+                || leaders.any(|leader| !recorded.contains(&(*election, leader.term)))
+        });
+        split.map(|(election, _)| election.clone()).collect()
+    }
+
+    /// Gives each election its history. Returns whether a leader has yet to write.
+    fn show(&self, history: Vec<Tenure>, elected: &[Tenure]) -> bool {
+        let mut by_election: BTreeMap<String, Vec<Tenure>> = BTreeMap::new();
+        for tenure in concluded(history) {
+            by_election.entry(tenure.election.clone()).or_default().push(tenure);
+        }
+        let mut is_late = false;
+        for (election, handles) in &self.elections {
+            let mut history = by_election.remove(election).unwrap_or_default();
+            // The leader before may not have written down yet why it ended.
+            if let [.., before, _] = &mut history[..]
+                && elected.iter().any(|tenure| tenure.election == *election)
+            {
+                before.reopen();
+            }
+            for handle in handles {
+                is_late |= is_behind(handle, &history);
+                handle.set_history(history.clone());
+            }
+        }
+        is_late
+    }
+}
+
+/// Whether a leader has yet to write down its beginning, or why it ended.
+fn is_behind(handle: &SteeringHandle, history: &[Tenure]) -> bool {
+    let leader = handle.leader(clock::now().at).map(|leader| leader.term);
+    let open = history.last().filter(|last| last.to.is_none()).map(|last| last.term);
+    open != leader || history.iter().rev().nth(1).is_some_and(Tenure::is_expired)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,45 @@
+//! Tests of the recorder.
+
+use quorate_runtime::{CandidateInfo, DriverHandle, ElectionReason};
+
+use super::*;
+use crate::tests::tenure;
+
+#[test]
+fn while_voters_refuse_notes_no_more_leaderships_are_kept_than_they_would_keep() {
+    let mut record = BucketRecorder::default();
+    for term in 1..=150 {
+        record.queue(tenure! { term });
+        record.queue(tenure! { term, to: Some(String::new()) });
+    }
+    assert_eq!((record.unwritten.len(), record.unwritten[0].term), (MAX_NOTES, 51));
+}
+
+#[test]
+fn further_changes_do_not_put_off_a_write() {
+    let due = Some(clock::now().at);
+    let mut record = BucketRecorder { due, ..BucketRecorder::default() };
+    record.queue(Tenure::default());
+    record.changed();
+    assert_eq!(record.due, due);
+}
+
+#[test]
+fn the_notes_are_read_again_until_the_present_leader_and_the_one_before_have_written() {
+    let begun = clock::now();
+    let handle = DriverHandle::new(CandidateInfo::example("orders", RETRY_INTERVAL), begun);
+    handle.elected(begun, 7, begun.at.plus(RESYNC_INTERVAL), ElectionReason::Vacant);
+    let handle = handle.for_steering();
+    let tenure = |term, ended: Option<&str>| {
+        tenure! {
+            term,
+            to: ended.map(|_| String::new()),
+            ended: ended.map(str::to_owned)
+        }
+    };
+    let resigned = tenure(5, Some("resigned"));
+    let expired = tenure(5, Some("expired"));
+    assert!(is_behind(&handle, &[]) && is_behind(&handle, std::slice::from_ref(&resigned)));
+    assert!(is_behind(&handle, &[expired, tenure(7, None)]));
+    assert!(!is_behind(&handle, &[resigned, tenure(7, None)]));
+}

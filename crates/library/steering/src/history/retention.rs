@@ -1,0 +1,97 @@
+//! Which leaderships the voters keep, and what a voter needs to have these.
+
+use quorate_redis::Note;
+use quorate_runtime::Tenure;
+
+use super::{StoredTenure, has_end};
+
+/// Keeps the latest `max` leaderships of each election, and `room` in all. Returns those beyond `max`.
+/// `history` is sorted by election and term.
+pub(crate) fn take_excess(history: &mut Vec<Tenure>, max: usize, room: usize) -> Vec<Note> {
+    let by_election = history.chunk_by(|one, other| one.election == other.election);
+    let surplus: Vec<_> =
+        by_election.flat_map(|all| &all[..all.len().saturating_sub(max)]).cloned().collect();
+    history.retain(|tenure| !surplus.contains(tenure));
+    let mut begins: Vec<_> = history.iter().map(|tenure| tenure.from.clone()).collect();
+    begins.sort_unstable();
+    if let Some(oldest) = begins.len().checked_sub(room.saturating_add(1)).map(|dropped| &begins[dropped + 1])
+    {
+        history.retain(|tenure| tenure.from >= *oldest);
+    }
+    surplus.iter().map(Tenure::note).collect()
+}
+
+/// What a voter with these notes needs. The removals come first: they make room for what it dropped before older notes.
+pub(crate) fn repairs(known: &[Note], surplus: &[Note], notes: &[Note], room: usize) -> Vec<Note> {
+    let removed = removals(surplus, notes);
+    let stays = |note: &&Note| removed.iter().all(|gone| gone.name != note.name);
+    let left: Vec<_> = notes.iter().filter(stays).cloned().collect();
+    [removed, lacking(known, &left, room)].concat()
+}
+
+/// The notes that remove the surplus from a voter with these notes.
+pub(crate) fn removals(surplus: &[Note], notes: &[Note]) -> Vec<Note> {
+    let present = surplus.iter().filter(|note| notes.iter().any(|present| present.name == note.name));
+    present.map(|note| Note { text: String::new(), ..note.clone() }).collect()
+}
+
+/// The known notes that a voter with these notes lacks, or has without their end. None if it has no room: it may have
+/// dropped them itself.
+fn lacking(known: &[Note], notes: &[Note], room: usize) -> Vec<Note> {
+    let present = |note: &Note| notes.iter().find(|present| present.name == note.name);
+    let absent = known.iter().filter(|note| present(note).is_none()).count();
+    if notes.len() + absent > room {
+        return Vec::new();
+    }
+    // A candidate that had not read the end yet may have given the voter its note first.
+    let is_lacking = |note: &&Note| present(note).is_none_or(|present| has_end(note) && !has_end(present));
+    known.iter().filter(is_lacking).cloned().collect()
+}
+
+/// What gives a voter with these notes `all`, in that order; nothing if it lacks none. A leadership without an end is
+/// not written again, because its leader may be adding the end.
+pub(crate) fn in_order(all: &[Note], notes: &[Note]) -> Vec<Note> {
+    let is_absent = |note: &Note| notes.iter().all(|present| present.name != note.name);
+    if !all.iter().any(is_absent) {
+        return Vec::new();
+    }
+    all.iter().filter(|note| has_end(note) || is_absent(note)).cloned().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tests::tenure;
+
+    const ROOM: usize = 100;
+
+    #[test]
+    fn a_voter_that_has_lost_the_history_is_given_it_unless_it_has_as_much_as_it_keeps() {
+        let notes = |terms: std::ops::Range<u64>| -> Vec<Note> {
+            terms.map(|term| tenure! { term }.note()).collect()
+        };
+        let known = notes(0..60);
+        assert_eq!(lacking(&known, &notes(59..60), ROOM), notes(0..59));
+        assert!(lacking(&known, &known, ROOM).is_empty());
+        assert!(lacking(&known, &notes(30..130), ROOM).is_empty(), "it has dropped them");
+    }
+
+    #[test]
+    fn an_election_that_churns_does_not_push_out_the_others() {
+        let tenure = |election: &str, term| tenure! { election: election.to_owned(), term };
+        let mut history: Vec<_> = (1..=12).map(|term| tenure("a", term)).chain([tenure("b", 1)]).collect();
+        let at_voter: Vec<_> = history[1..].iter().map(Tenure::note).collect();
+        let surplus = take_excess(&mut history, 10, ROOM);
+        assert_eq!((history.len(), history[0].term), (11, 3));
+        let removed = removals(&surplus, &at_voter);
+        assert_eq!((removed.len(), removed[0].name.as_str(), removed[0].text.as_str()), (1, "2 a", ""));
+    }
+
+    #[test]
+    fn an_end_is_given_to_a_voter_that_got_the_leadership_back_from_somebody_who_knew_none() {
+        let open = tenure! { term: 7 };
+        let ended = [tenure! { to: Some(String::new()), ..open.clone() }.note()];
+        assert_eq!(lacking(&ended, &[open.note()], ROOM), ended);
+        assert!(lacking(&[open.note()], &ended, ROOM).is_empty() && lacking(&ended, &ended, ROOM).is_empty());
+    }
+}

@@ -1,0 +1,189 @@
+//! A process at the voters of one key prefix: the one place where an election is put together.
+//!
+//! A [`Node`] takes locks, and has candidacies. A candidacy is for a set of elections, and a single election is a
+//! set of one. One scheduler follows pauses, switchovers, priorities and balance for all candidacies. A
+//! lock has no candidacy, so it starts none of this.
+
+mod candidacy;
+mod election_set;
+mod joined;
+mod renewal_load;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use quorate_redis::{Scope, Voter, VoterLists};
+use quorate_runtime::admission::{Admission, Permit};
+use quorate_runtime::{
+    ElectionError, ElectionSettings, ElectionTask, LockLog, MetricsSink, NodeResources, ScopedVoter,
+};
+
+use self::candidacy::Candidacy;
+pub use self::election_set::ElectionSet;
+pub use self::joined::JoinedElection;
+use crate::directory::{Directory, ElectionEntry, Mode};
+use crate::{PauseRules, Preference, Schedulers};
+
+/// Clones are the same node.
+#[derive(Clone)]
+pub struct Node {
+    shared: Arc<NodeState>,
+}
+
+struct NodeState {
+    voters: Arc<[Voter]>,
+    lists: Arc<VoterLists>,
+    key_prefix: String,
+    resources: NodeResources,
+    schedulers: Schedulers,
+}
+
+impl Node {
+    /// Connects to no voter yet. The settings of its elections must have the same `lists`. Nodes that share their
+    /// connections share the `admission`, too.
+    #[must_use]
+    pub fn new(voters: &[Voter], lists: Arc<VoterLists>, key_prefix: &str, admission: Admission) -> Self {
+        let voters: Arc<[Voter]> = voters.iter().map(|voter| voter.for_prefix(key_prefix)).collect();
+        let resources = NodeResources::new(voters.len(), admission);
+        let key_prefix = key_prefix.to_owned();
+        let schedulers = Schedulers::default();
+        let state = NodeState { voters, lists, key_prefix, resources, schedulers };
+        Self { shared: Arc::new(state) }
+    }
+
+    /// Its voters by name, and which of them decide.
+    #[must_use]
+    pub fn lists(&self) -> &Arc<VoterLists> {
+        &self.shared.lists
+    }
+
+    /// Limits how many of its candidates ask the voters at a time.
+    #[must_use]
+    pub fn admission(&self) -> &Admission {
+        self.shared.resources.admission()
+    }
+
+    /// Each voter whose last request has failed, and why, if the others are not a quorum.
+    #[must_use]
+    pub fn missing_voters(&self) -> Option<BTreeMap<String, String>> {
+        let voters = &self.shared.voters;
+        let list = self.lists().list().for_leases();
+        let failure = |index: usize| voters[index].failure().filter(|error| !error.may_concern_one_name());
+        let responding = list.asked().iter().filter(|&index| failure(index).is_none()).collect();
+        let cause = |index: usize| Some((voters[index].name().to_owned(), failure(index)?.to_string()));
+        (!list.is_quorum(responding)).then(|| list.asked().iter().filter_map(cause).collect())
+    }
+
+    /// Takes part in the elections with these names, which `directory` lists. `template` has all other settings.
+    ///
+    /// Must be called within the tokio runtime that runs the elections.
+    ///
+    /// # Errors
+    ///
+    /// If the operating system gives no random bits.
+    pub fn join_set(
+        &self,
+        names: BTreeSet<String>,
+        template: ElectionSettings,
+        preference: Preference,
+        directory: Directory,
+    ) -> Result<ElectionSet, ElectionError> {
+        let candidacy = Candidacy::start(self, &template, preference, directory, &names)?;
+        Ok(ElectionSet::new(candidacy, template, names))
+    }
+
+    /// Takes part in one election: a set of one whose name never changes.
+    ///
+    /// Must be called within the tokio runtime that runs the election.
+    ///
+    /// # Errors
+    ///
+    /// If the operating system gives no random bits.
+    pub fn join(
+        &self,
+        settings: ElectionSettings,
+        preference: Preference,
+        metrics_sink: Arc<dyn MetricsSink>,
+    ) -> Result<JoinedElection, ElectionError> {
+        Ok(self.join_listed(settings, preference, metrics_sink)?.0)
+    }
+
+    /// As [`join`](Self::join), and returns the election's entry, for [`Directory::list`].
+    ///
+    /// # Errors
+    ///
+    /// The same.
+    pub fn join_listed(
+        &self,
+        settings: ElectionSettings,
+        preference: Preference,
+        metrics_sink: Arc<dyn MetricsSink>,
+    ) -> Result<(JoinedElection, Arc<ElectionEntry>), ElectionError> {
+        let directory = Directory::new(settings.candidate_info.clone(), Mode::One, metrics_sink);
+        let names = BTreeSet::from([settings.candidate_info.election.clone()]);
+        Ok(Candidacy::start(self, &settings, preference, directory, &names)?.join(settings))
+    }
+
+    /// Takes part in the election for a lock. Locks ignore pauses: they are held for a moment, and a pause is not a reason
+    /// to interrupt what they protect. A lock that `takes_turns` respects the queue of its waiters.
+    #[must_use]
+    pub fn lock(
+        &self,
+        settings: ElectionSettings,
+        lock_log: LockLog,
+        takes_turns: bool,
+        permit: Permit,
+    ) -> JoinedElection {
+        let mut joined =
+            JoinedElection::new(self, ElectionTask::new(settings, PauseRules::COPY_ONLY), takes_turns);
+        joined.task.start_as_lock(lock_log, permit);
+        joined
+    }
+
+    /// Each voter, with the keys of this election.
+    pub fn scoped(&self, election: &str) -> impl Iterator<Item = ScopedVoter> {
+        let NodeState { voters, lists, key_prefix, .. } = &*self.shared;
+        let scope = Scope::with_lists(key_prefix, election, Arc::clone(lists), "");
+        voters.iter().map(move |voter| ScopedVoter { voter: voter.clone(), scope: scope.at(voter.name()) })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use std::time::Duration;
+
+    use tokio::runtime;
+    use tokio_util::sync::CancellationToken;
+
+    use super::*;
+    use quorate_redis::{Credentials, Endpoint, VoterSettings};
+    use quorate_runtime::{CandidateInfo, NoWork};
+
+    #[test]
+    fn an_election_ends_with_an_error_when_the_task_of_its_candidacy_is_gone() {
+        let runtime = || runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        let voter = |name: &str| {
+            let (endpoint, _) =
+                Endpoint::parse(&format!("unix://{}/{name}", directory.path().display())).unwrap();
+            Voter::new(VoterSettings {
+                name: name.to_owned(),
+                endpoint,
+                credentials: Credentials::default(),
+                trust: quorate_proto::TrustServers::None,
+                listed: quorate_redis::Listed::Present,
+            })
+        };
+        let voters = ["a", "b", "c"].map(voter);
+        let node = Node::new(&voters, VoterLists::from_voters(&voters), "quorate", Admission::default());
+        let settings = ElectionSettings::example(CandidateInfo::example("orders", Duration::from_secs(10)));
+        // The task ends with the runtime on which it was started.
+        let joined =
+            runtime().block_on(async { node.join(settings, Preference::default(), Arc::new(())).unwrap() });
+        let ended = runtime().block_on(async {
+            tokio::time::timeout(Duration::from_secs(30), joined.run(NoWork, CancellationToken::new())).await
+        });
+        assert!(matches!(ended, Ok(Err(ElectionError::Steering))), "{ended:?}");
+    }
+}

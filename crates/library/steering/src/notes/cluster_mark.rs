@@ -1,0 +1,99 @@
+//! Whether two candidates run in different Kubernetes clusters (ADR 0019).
+//!
+//! Two pods of one cluster must not be taken for different ones, because a broken revision would then get no trial. So
+//! what is missing or unreadable proves nothing, and a collision of digests only makes two clusters look like one.
+
+use std::net::IpAddr;
+use std::path::Path;
+
+use quorate_host::files;
+use serde::{Deserialize, Serialize};
+
+use super::digest::Digest;
+
+/// The kubelet keeps these files current in running pods.
+const SERVICE_ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
+/// These take a tenth of a note. A larger bundle counts as unknown, because a part of it may lack the common certificate.
+const MAX_AUTHORITIES: usize = 16;
+
+/// The warning for candidates of which [`ClusterMark::is_ambiguous`] holds.
+pub const AMBIGUOUS_CLUSTERS: &str = "the candidates seem to run in several clusters, so a rollout in one may take the \
+    work from another. Set `cluster` to a different name in each (docs/rollouts.md#several-clusters)";
+
+/// What a candidate publishes about its cluster. None of it comes from a secret.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ClusterMark {
+    /// The setting `cluster`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    name: Option<Digest>,
+    /// Each certificate that the pod trusts for its API server.
+    #[serde(rename = "ca", skip_serializing_if = "Vec::is_empty")]
+    authorities: Vec<u16>,
+    /// The header of the pod's token, which names the public key that verifies it.
+    #[serde(rename = "key", skip_serializing_if = "Option::is_none")]
+    signing_key: Option<Digest>,
+    #[serde(rename = "api", skip_serializing_if = "Option::is_none")]
+    api_address: Option<u16>,
+    /// It reaches no more than a quorum of voters. Only set next to another cluster, so that other notes stay the same.
+    #[serde(rename = "bare", skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_bare_quorum: bool,
+}
+
+/// A pod of Kubernetes, which may have the files of a service account.
+#[derive(Clone, Copy, Debug)]
+pub struct InCluster {
+    /// The address of the API server, unless the pod is given a host name.
+    pub api_address: Option<IpAddr>,
+}
+
+impl ClusterMark {
+    /// The present mark of this process; `None` if nothing is known.
+    pub(crate) fn read(name: Option<&str>, pod: Option<InCluster>) -> Option<Box<Self>> {
+        let mut mark = Self { name: name.map(Digest::of), ..Self::default() };
+        if let Some(InCluster { api_address }) = pod {
+            let directory = Path::new(SERVICE_ACCOUNT);
+            mark.authorities = authorities(&directory.join("ca.crt")).unwrap_or_default();
+            mark.signing_key = signing_key(&directory.join("token"));
+            mark.api_address = api_address.map(|address| Digest::of(&address.to_string()).short());
+        }
+        (mark != Self::default()).then(|| Box::new(mark))
+    }
+
+    /// Whether the clusters are known to differ. Without two names that takes both credentials, because a cluster may
+    /// replace either at once.
+    pub(crate) fn differs_from(&self, other: &Self) -> bool {
+        differ(self.name, other.name).unwrap_or_else(|| {
+            self.authorities_differ(other) == Some(true)
+                && differ(self.signing_key, other.signing_key) == Some(true)
+        })
+    }
+
+    /// Whether the clusters seem to differ, although rollouts treat them as one.
+    #[must_use]
+    pub fn is_ambiguous(&self, other: &Self) -> bool {
+        let seem_to_differ = self.authorities_differ(other).or(differ(self.api_address, other.api_address));
+        self.name == other.name && seem_to_differ == Some(true) && !self.differs_from(other)
+    }
+
+    /// During a rotation, a bundle has both the old and the new certificate.
+    fn authorities_differ(&self, other: &Self) -> Option<bool> {
+        let are_known = !self.authorities.is_empty() && !other.authorities.is_empty();
+        are_known.then(|| !self.authorities.iter().any(|one| other.authorities.contains(one)))
+    }
+}
+
+/// `None` unless both are known.
+fn differ<T: PartialEq>(ours: Option<T>, theirs: Option<T>) -> Option<bool> {
+    Some(ours? != theirs?)
+}
+
+fn authorities(bundle: &Path) -> Option<Vec<u16>> {
+    let certificates = files::read_certificates(bundle).ok().filter(|all| all.len() <= MAX_AUTHORITIES)?;
+    Some(certificates.iter().map(|certificate| Digest::of_bytes(certificate).short()).collect())
+}
+
+fn signing_key(token: &Path) -> Option<Digest> {
+    let token = String::from_utf8(files::read(token).ok()?).ok()?;
+    token.split_once('.').map(|(header, _)| Digest::of(header))
+}

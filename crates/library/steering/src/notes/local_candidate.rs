@@ -1,0 +1,279 @@
+//! What a candidate tells the others about itself: whether it could lead now, and whether it wants to.
+
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_proto::Moment;
+use quorate_proto::balance::MemberId;
+use quorate_redis::Note;
+use quorate_runtime::{CandidateInfo, CooldownCause, Phase, SteeringHandle};
+
+use super::roster::{CandidateStatus, NOTES_VERSION};
+use crate::placement::{SteeringEntries, SteeringEntry};
+
+/// A candidate whose requests take longer than half of the voter timeout would lose leases.
+const MAX_ROUND_TRIP_OF_TIMEOUT: u32 = 2;
+/// How many slow polls in a row count: one slow response means nothing.
+const FAR_POLLS: u32 = 4;
+/// How long a new candidate does not report that it reaches no majority of the voters: it has sent them only its first
+/// note. Nor that it does not campaign: a program starts an election first, and campaigns then.
+const STARTUP_GRACE_PERIOD: Duration = Duration::from_millis(500);
+
+/// The priority of a candidate, and its failback.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Preference {
+    /// A candidate with a higher priority leads if it is able to.
+    pub priority: u16,
+    /// How long it must have been able to lead before it takes over from a lower priority; `None`: it never does.
+    pub failback: Option<Duration>,
+}
+
+pub(crate) struct LocalCandidate {
+    pub(crate) candidate: CandidateStatus,
+    failback: Option<Duration>,
+    begun: Moment,
+    /// Since when it has been a standby that is able to lead.
+    able_since: Option<Moment>,
+    farthest: Duration,
+    /// The round trip that was counted last, and how many in a row were too slow.
+    far_polls: (Duration, u32),
+    is_withdrawn: bool,
+    wants_share: bool,
+    holds_back: bool,
+}
+
+/// The name of a member's notes.
+pub(crate) fn id(member: MemberId) -> String {
+    format!("{member:016x}")
+}
+
+/// The member whose notes have this name.
+pub(crate) fn member(id: &str) -> Option<MemberId> {
+    MemberId::from_str_radix(id, 16).ok()
+}
+
+impl LocalCandidate {
+    pub(crate) fn new(
+        member: MemberId,
+        preference: Preference,
+        info: &CandidateInfo,
+        voter_timeout: Duration,
+    ) -> Self {
+        let Preference { priority, failback } = preference;
+        let identity = info.identity.clone();
+        let address = info.address.clone();
+        Self {
+            candidate: CandidateStatus {
+                id: id(member),
+                identity,
+                address,
+                owner: info.owner.clone(),
+                priority,
+                notes_version: NOTES_VERSION,
+                has_former_voters: !info.voters.list().former().is_empty(),
+                ..CandidateStatus::default()
+            },
+            failback,
+            begun: clock::now().at,
+            able_since: None,
+            farthest: voter_timeout / MAX_ROUND_TRIP_OF_TIMEOUT,
+            far_polls: (Duration::ZERO, 0),
+            is_withdrawn: false,
+            wants_share: true,
+            holds_back: false,
+        }
+    }
+
+    /// The next note about this candidate.
+    pub(crate) fn note(&mut self, lasts: Duration) -> Note {
+        self.candidate.heartbeat += 1;
+        self.candidate.note(lasts)
+    }
+
+    /// A last note, which says that this candidate ends.
+    pub(crate) fn last_note(&mut self, lasts: Duration) -> Note {
+        self.candidate.unable = Some(ENDING.to_owned());
+        self.note(lasts)
+    }
+
+    /// Records that it hands all elections over, and ends.
+    pub(crate) fn withdraw(&mut self) {
+        self.is_withdrawn = true;
+    }
+
+    /// Whether it asks for a share of its set.
+    pub(crate) fn wants_share(&self) -> bool {
+        self.wants_share && !self.holds_back
+    }
+
+    /// While it lets a proven revision go first, it asks neither for a share nor for a failback.
+    pub(crate) fn hold_back(&mut self, holds_back: bool) {
+        self.holds_back = holds_back;
+    }
+
+    /// Updates the status. Returns whether it has changed. A member of a set `is_away` on request or while it is stuck,
+    /// and `is_failing` while none of its work lasts.
+    pub(crate) fn refresh(
+        &mut self,
+        entries: &SteeringEntries,
+        is_away: bool,
+        is_failing: bool,
+        now: Moment,
+    ) -> bool {
+        let only = entries.iter().next().filter(|_| entries.len() == 1);
+        let has_begun = now.observer_elapsed(self.begun) >= STARTUP_GRACE_PERIOD;
+        let unable = (self.is_withdrawn.then_some(ENDING))
+            .or_else(|| only.and_then(|entry| election_obstacle(entry, has_begun, now)))
+            .or_else(|| {
+                is_away.then_some(
+                    "it has resigned all its elections, is stuck in one, or its worker is unhealthy",
+                )
+            })
+            .or_else(|| is_failing.then_some(FAILED))
+            // All elections have the same voters.
+            .or_else(|| self.global_obstacle(&entries.iter().next()?.handle, has_begun));
+        // A leader's note outlives a crash. If it said `wants_back`, the crashed leader would get the lease back.
+        let is_ready = unable.is_none() && only.is_none_or(|entry| !entry.handle.holds(now));
+        self.able_since = self.able_since.or(Some(now)).filter(|_| is_ready);
+        let is_settled =
+            |after: Duration| self.able_since.is_some_and(|since| now.observer_elapsed(since) >= after);
+        let wants_back = self.failback.is_some_and(is_settled) && !self.holds_back;
+        self.wants_share = !(self.is_withdrawn || is_away || is_failing);
+        // The history has the code only when the term has ended.
+        let exit_code =
+            only.and_then(|entry| entry.handle.work().run_result(entry.handle.term(now)?).exit_code);
+        let unable = unable.map(|why| match exit_code {
+            Some(code @ 1..) => format!("{why}: its command ended with exit code {code}"),
+            _ => why.to_owned(),
+        });
+        let shared = &mut self.candidate;
+        let is_news = shared.unable != unable || shared.wants_back != wants_back;
+        shared.unable = unable;
+        shared.wants_back = wants_back;
+        is_news
+    }
+
+    /// Why it could lead no election at these voters.
+    fn global_obstacle(&mut self, handle: &SteeringHandle, has_begun: bool) -> Option<&'static str> {
+        let Some(round_trip) = handle.quorum_round_trip() else {
+            return has_begun.then_some("it does not reach a majority of the voters");
+        };
+        let (counted, far) = self.far_polls;
+        // The same poll is seen until the next one has ended.
+        if round_trip != counted {
+            self.far_polls = (round_trip, if round_trip > self.farthest { far + 1 } else { 0 });
+        }
+        (self.far_polls.1 >= FAR_POLLS)
+            .then_some("it is too far from a majority of the voters for timing.voterTimeout")
+    }
+}
+
+pub(crate) const HANDING_OVER: &str = "it is handing over";
+const ENDING: &str = "it is being stopped";
+const FAILED: &str = "its work failed there, and is not tried again yet";
+
+/// Why it could not lead this election.
+fn election_obstacle(
+    SteeringEntry { handle, control, .. }: &SteeringEntry,
+    has_begun: bool,
+    now: Moment,
+) -> Option<&'static str> {
+    if let Some(inert_reason) = handle.inert_reason() {
+        return Some(inert_reason.message());
+    }
+    let reasons = [
+        (handle.has_failed_work(now), FAILED),
+        (handle.work().is_preparing(), "its --demote is still running"),
+        (handle.work().is_worker_unhealthy(), "its worker is not healthy"),
+        (handle.is_ending(), ENDING),
+    ];
+    reasons.into_iter().find_map(|(is_so, why)| is_so.then_some(why)).or(match handle.phase(now) {
+        // Reported before the lease is released, so that no candidate defers to this one.
+        Phase::Stopping => Some(HANDING_OVER),
+        _ if !control.is_campaigning() => {
+            (has_begun && !control.repeats_campaigns()).then_some("its program does not campaign now")
+        }
+        Phase::Resigned => Some(match handle.work().cooldown_cause() {
+            Some(CooldownCause::WorkFailed) => FAILED,
+            Some(CooldownCause::CommandEnded) => {
+                "its command has ended there, and is not started again yet; see `exec --on-exit restart`"
+            }
+            Some(CooldownCause::Request(_)) | None => {
+                "it was asked to resign, and campaigns again when the time of `resign --for` is over"
+            }
+        }),
+        _ => None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::EntryId;
+    use quorate_proto::{EndReason, Now, VoterView};
+    use quorate_runtime::CandidateControl;
+    use quorate_runtime::DriverHandle;
+    use quorate_runtime::ElectionReason;
+    use quorate_runtime::VoterState;
+
+    const TTL: Duration = Duration::from_secs(10);
+
+    /// A candidate that has one voter.
+    fn alone(begun: Now) -> DriverHandle {
+        let voters = quorate_redis::VoterLists::for_names(["a"]);
+        DriverHandle::new(CandidateInfo { voters, ..CandidateInfo::example("orders", TTL) }, begun)
+    }
+
+    fn entries(handle: &DriverHandle) -> SteeringEntries {
+        let mut entries = SteeringEntries::default();
+        entries.add(
+            EntryId { election: "orders".to_owned(), number: 0 },
+            handle.for_steering(),
+            CandidateControl::detached(),
+            false,
+        );
+        entries
+    }
+
+    /// The voter responds after this time.
+    fn responds(handle: &DriverHandle, round_trip: Duration) {
+        let view = VoterView { reachable: true, round_trip: Some(round_trip), ..VoterView::default() };
+        handle.set_voter(0, VoterState { view, ..VoterState::default() });
+    }
+
+    #[test]
+    fn a_candidate_whose_voters_are_slow_several_times_in_a_row_is_too_far_from_them() {
+        const VOTER_TIMEOUT: Duration = Duration::from_secs(1);
+        let begun = clock::now();
+        let handle = alone(begun);
+        let mut own = LocalCandidate::new(1, Preference::default(), handle.candidate_info(), VOTER_TIMEOUT);
+        let mut is_far = |milliseconds| {
+            responds(&handle, Duration::from_millis(milliseconds));
+            own.refresh(&entries(&handle), false, false, begun.at);
+            own.candidate.unable.as_ref().is_some_and(|reason| reason.starts_with("it is too far"))
+        };
+        let slow_once = [501, 501, 501, 501, 501, 500, 501, 502, 503].map(&mut is_far);
+        assert_eq!(slow_once, [false; 9], "one slow poll counts once, however often it is seen");
+        assert!(is_far(504) && !is_far(500));
+    }
+
+    #[test]
+    fn only_a_standby_wants_the_lease_back_some_time_after_it_last_led() {
+        const AFTER: Duration = Duration::from_mins(10);
+        let begun = clock::now();
+        let after = |passed| Now { at: begun.at.plus(passed), ..begun };
+        let handle = alone(begun);
+        responds(&handle, Duration::ZERO);
+        let preference = Preference { priority: 100, failback: Some(AFTER) };
+        let mut own = LocalCandidate::new(1, preference, handle.candidate_info(), TTL);
+        let mut wants_back = |passed| {
+            own.refresh(&entries(&handle), false, false, after(passed).at);
+            own.candidate.wants_back
+        };
+        handle.elected(begun, 7, begun.at.plus(AFTER * 3), ElectionReason::Vacant);
+        assert!(!wants_back(Duration::ZERO) && !wants_back(AFTER * 2), "it leads");
+        handle.withdraw(after(AFTER * 2), EndReason::Lost);
+        assert!(!wants_back(AFTER * 2) && !wants_back(AFTER * 2 + TTL));
+        assert!(wants_back(AFTER * 3));
+    }
+}

@@ -1,0 +1,260 @@
+//! The candidates of an election, as each describes itself.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_proto::balance::MemberId;
+use quorate_proto::{Moment, Term};
+use quorate_redis::{MAX_NOTES, Note};
+use quorate_runtime::{Leader, WorkState, printable};
+use serde::{Deserialize, Serialize};
+
+use super::cluster_mark::ClusterMark;
+use super::local_candidate::{HANDING_OVER, member};
+use super::work::{Listing, WorkNote};
+use crate::rollout::{RevisionNote, RevisionStatus};
+
+/// What this version writes as [`CandidateStatus::notes_version`].
+pub(crate) const NOTES_VERSION: u8 = 1;
+
+/// The status that a candidate shares with the others.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct CandidateStatus {
+    /// A number of this process, so that names need not be unique.
+    #[serde(skip)]
+    pub id: String,
+    /// Its name.
+    pub identity: String,
+    /// The address of its agent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub address: Option<String>,
+    /// Its workload or namespace, unless it shares the election with others on purpose.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owner: Option<String>,
+    /// What tells its cluster from others. `None`: it knows nothing, or is of version 0.2.0 or earlier.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "crate::notes::unknown::as_missing")]
+    pub cluster: Option<Box<ClusterMark>>,
+    /// A candidate with a higher priority leads if it is able to.
+    #[serde(default)]
+    pub priority: u16,
+    /// Why it could not lead now: a message without a full stop.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unable: Option<String>,
+    /// It has been able to lead for so long that it takes over from a leader with a lower priority.
+    #[serde(default)]
+    pub wants_back: bool,
+    /// How many notes it has written. The last note of a crashed candidate stays for a while, with the same number. 0:
+    /// an earlier version, which does not count them.
+    #[serde(default)]
+    pub heartbeat: u64,
+    /// It has `formerVoters`, and so goes on during a change of voters.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_former_voters: bool,
+    /// From 1 on, it understands hints on the channel of its election, and reads the history that is stored by
+    /// election. Up to version 0.2.0 it is 0.
+    #[serde(default)]
+    pub notes_version: u8,
+    /// The state of its work. `None`: it has no command, or is of an earlier version.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "crate::notes::unknown::as_missing")]
+    pub(crate) work: Option<WorkNote>,
+    /// Its revision, if it has trials.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "crate::notes::unknown::as_missing")]
+    pub(crate) revision: Option<RevisionNote>,
+}
+
+impl CandidateStatus {
+    /// Its revision, if it has trials.
+    #[must_use]
+    pub fn revision_status(&self) -> Option<RevisionStatus> {
+        self.revision.as_ref().map(|note| note.status(&self.identity))
+    }
+
+    /// The state of the work of a leadership of this candidate; `None` if only the lease counts.
+    #[must_use]
+    pub fn work_state(&self, election: &str, term: Term) -> Option<WorkState> {
+        self.work.as_ref()?.state(election, term)
+    }
+
+    /// Which of these candidates is this leader. The note of a crashed process with the same name may still be there.
+    pub fn for_leader<'a>(
+        candidates: impl Iterator<Item = &'a Self>,
+        election: &str,
+        leader: &Leader,
+    ) -> Option<&'a Self> {
+        let is_it = |one: &&Self| match leader.member() {
+            Some(number) => member(&one.id) == Some(number),
+            None => leader.identity.as_ref() == Some(&one.identity),
+        };
+        let is_silent = |one: &&Self| {
+            one.work.as_ref().is_none_or(|work| work.listing(election, leader.term) == Listing::Missing)
+        };
+        candidates.filter(is_it).min_by_key(is_silent)
+    }
+
+    /// Whether it could lead now, or once the handover that it is in has ended.
+    pub(crate) fn is_able_soon(&self) -> bool {
+        self.unable.as_deref().is_none_or(|why| why == HANDING_OVER)
+    }
+
+    /// The note with this status. What matters least is left out until it fits.
+    pub(crate) fn note(&self, lasts: Duration) -> Note {
+        let shorten: [fn(&mut Self); 8] = [
+            |status| status.owner = None,
+            |status| status.revision.iter_mut().for_each(|note| note.keep_reports(1)),
+            |status| status.address = None,
+            |status| status.revision.iter_mut().for_each(RevisionNote::shorten),
+            |status| status.revision.iter_mut().for_each(|note| note.keep_reports(0)),
+            |status| status.cluster = None,
+            |status| status.work = None,
+            |status| status.revision = None,
+        ];
+        Note { name: self.id.clone(), text: crate::shorten_to_fit(self, &shorten), left: lasts }
+    }
+
+    /// Whether it has written another note since this number. Assumed for earlier versions, which do not count them.
+    pub(crate) fn has_responded_since(&self, heartbeat: u64) -> bool {
+        self.heartbeat == 0 || self.heartbeat > heartbeat
+    }
+
+    /// The note that removes it.
+    pub(crate) fn tombstone(&self) -> Note {
+        Note { name: self.id.clone(), text: String::new(), left: Duration::ZERO }
+    }
+
+    fn read(note: &Note) -> Option<Self> {
+        let status: Self = serde_json::from_str(&note.text).ok()?;
+        Some(Self {
+            id: note.name.clone(),
+            identity: printable(&status.identity),
+            address: status.address.as_deref().map(printable),
+            owner: status.owner.as_deref().map(printable),
+            unable: status.unable.as_deref().map(printable),
+            ..status
+        })
+    }
+}
+
+/// The candidates whose notes were read last, and when these expire. Clones share the memory.
+#[derive(Clone, Debug, Default)]
+pub struct Roster(Arc<[(CandidateStatus, Moment)]>);
+
+impl Roster {
+    /// Takes the candidates from the voters that responded. If none did, the known ones stay until their notes expire.
+    pub(crate) fn learn(&mut self, now: Moment, responses: &[Vec<Note>]) {
+        if responses.is_empty() {
+            return;
+        }
+        let mut notes: Vec<&Note> = responses.iter().flatten().collect();
+        notes.sort_by(|a, b| (&a.name, b.left).cmp(&(&b.name, a.left)));
+        notes.dedup_by(|later, first| later.name == first.name && later.text == first.text);
+        let mut known: Vec<_> = notes
+            .into_iter()
+            .filter_map(|note| Some((CandidateStatus::read(note)?, now.plus(note.left))))
+            .collect();
+        // A note that was delayed lasts longer than its successor. Only those of earlier versions have no count.
+        known.sort_by(|(a, _), (b, _)| (&a.id, b.heartbeat).cmp(&(&b.id, a.heartbeat)));
+        known.dedup_by(|(later, _), (first, _)| later.id == first.id);
+        self.0 = known.into();
+    }
+
+    /// Adds the candidates that were not known before.
+    pub(crate) fn add_newcomers(&mut self, now: &Self) {
+        let newcomers = now.0.iter().filter(|(one, _)| self.heartbeat(one).is_none());
+        self.0 = self.0.iter().chain(newcomers).cloned().collect();
+    }
+
+    /// Whether there are so many candidates that voters may drop the notes of some.
+    pub(crate) fn is_full(&self) -> bool {
+        self.0.len() >= MAX_NOTES
+    }
+
+    /// Whether a candidate may be of version 0.2.0 or earlier.
+    pub(crate) fn may_have_earlier_version(&self) -> bool {
+        self.is_full() || self.0.iter().any(|(candidate, _)| candidate.notes_version == 0)
+    }
+
+    /// How many notes a candidate had written, if it is known.
+    pub(crate) fn heartbeat(&self, of: &CandidateStatus) -> Option<u64> {
+        self.0.iter().find(|(candidate, _)| candidate.id == of.id).map(|(candidate, _)| candidate.heartbeat)
+    }
+
+    /// The priority of each candidate that is present.
+    pub(crate) fn priorities(&self, now: Moment) -> BTreeMap<MemberId, u16> {
+        self.present(now).filter_map(|one| Some((member(&one.id)?, one.priority))).collect()
+    }
+
+    /// The candidates other than this one, first the one whose note lasts longest: it is the least likely to have crashed.
+    pub(crate) fn others(&self, id: &str, now: Moment) -> Vec<&CandidateStatus> {
+        let mut others: Vec<_> =
+            self.0.iter().filter(|(one, ends)| one.id != id && now.is_before(*ends)).collect();
+        others.sort_by_key(|(_, ends)| std::cmp::Reverse(ends.boot_ns()));
+        others.into_iter().map(|(one, _)| one).collect()
+    }
+
+    /// The state of the work of this leader, as it has published it.
+    pub(crate) fn work_state(&self, election: &str, leader: &Leader, now: Moment) -> Option<WorkState> {
+        CandidateStatus::for_leader(self.present(now), election, leader)?.work_state(election, leader.term)
+    }
+
+    /// The candidates whose notes have not expired.
+    pub fn present(&self, now: Moment) -> impl Iterator<Item = &CandidateStatus> {
+        self.0.iter().filter(move |(_, ends)| now.is_before(*ends)).map(|(candidate, _)| candidate)
+    }
+}
+
+/// The candidates in these responses of voters, the highest priority first.
+pub(crate) fn ranked(responses: &[Vec<Note>]) -> Vec<CandidateStatus> {
+    let now = Moment::default();
+    let mut roster = Roster::default();
+    roster.learn(now, responses);
+    // A command may keep thousands of these lists, so each gets no spare capacity.
+    let mut candidates = Vec::with_capacity(roster.0.len());
+    candidates.extend(roster.present(now).cloned());
+    candidates.sort_by(|a, b| (b.priority, &a.identity).cmp(&(a.priority, &b.identity)));
+    candidates
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use super::*;
+    use quorate_redis::MAX_NOTE_BYTES;
+
+    #[test]
+    fn of_each_candidate_the_latest_note_counts_until_it_ends() {
+        let candidate = |id: &str, priority| CandidateStatus {
+            id: id.to_owned(),
+            identity: id.to_owned(),
+            priority,
+            ..CandidateStatus::default()
+        };
+        let seconds = Duration::from_secs;
+        let mut roster = Roster::default();
+        let now = Moment::default().plus(seconds(10));
+        let behind = vec![candidate("a", 1).note(seconds(3)), candidate("b", 1).note(seconds(9))];
+        roster.learn(now, &[behind, vec![candidate("a", 2).note(seconds(5))]]);
+        let priorities = |roster: &Roster, after: u64| -> Vec<_> {
+            roster.present(now.plus(seconds(after))).map(|one| (one.id.clone(), one.priority)).collect()
+        };
+        assert_eq!(priorities(&roster, 0), [("a".to_owned(), 2), ("b".to_owned(), 1)]);
+        roster.learn(now.plus(seconds(1)), &[]);
+        assert_eq!(priorities(&roster, 6), [("b".to_owned(), 1)]);
+    }
+
+    #[test]
+    fn the_longest_names_fit_into_a_note() {
+        let candidate = CandidateStatus {
+            identity: "\"".repeat(253),
+            address: Some("\"".repeat(253)),
+            ..CandidateStatus::default()
+        };
+        let note = candidate.note(Duration::from_secs(1));
+        assert!(note.text.len() <= MAX_NOTE_BYTES, "{}", note.text.len());
+        assert_eq!(CandidateStatus::read(&note).unwrap().identity, candidate.identity);
+    }
+}

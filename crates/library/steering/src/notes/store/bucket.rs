@@ -1,0 +1,53 @@
+//! Where voters keep the history of a key prefix.
+
+use quorate_redis::{ELECTION_GROUPS, MAX_NOTES, NotesAbout, NotesKey, Retention, Scope, Selection};
+use ring::digest::{SHA256, digest};
+
+/// How many buckets there are for the elections of sets.
+const SET_BUCKETS: u8 = 64;
+
+/// A part of the history that one request can read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Bucket {
+    /// That of the single elections which the request names.
+    Singles,
+    /// That of one group of single elections, for those who read all.
+    GroupOfSingles(u8),
+    /// The one list in which versions up to 0.2.0 keep all single elections.
+    Earlier,
+    /// One of [`SET_BUCKETS`] for the elections of sets, by their names. Thousands of them are written by a few
+    /// requests, and do not push out the history of single elections.
+    Sets(u8),
+}
+
+impl Bucket {
+    pub(crate) fn for_set(election: &str) -> Self {
+        Self::Sets(digest(&SHA256, election.as_bytes()).as_ref()[0] % SET_BUCKETS)
+    }
+
+    /// Those that may have notes of this election.
+    pub(crate) fn of(election: &str) -> [Self; 3] {
+        [Self::Singles, Self::Earlier, Self::for_set(election)]
+    }
+
+    /// Those that have the whole history.
+    pub(crate) fn all() -> impl Iterator<Item = Self> {
+        let singles = (0..ELECTION_GROUPS).map(Self::GroupOfSingles);
+        (0..SET_BUCKETS).map(Self::Sets).chain(singles).chain([Self::Earlier])
+    }
+
+    /// How many notes a process may give it, for all its elections together.
+    pub(crate) fn room(self) -> usize {
+        if self == Self::Singles { usize::MAX } else { MAX_NOTES }
+    }
+
+    pub(super) fn key(self, scope: &Scope, selection: &Selection) -> NotesKey {
+        let key = |kind: &str| scope.notes(NotesAbout::Prefix, kind).with_selection(selection.clone());
+        match self {
+            Self::Singles => key("history:singles").with_retention(Retention::ByElection),
+            Self::GroupOfSingles(number) => Self::Singles.key(scope, &Selection::Group(number)),
+            Self::Earlier => key("history").with_retention(Retention::History),
+            Self::Sets(number) => key(&format!("history:{number}")),
+        }
+    }
+}

@@ -1,0 +1,256 @@
+//! One read of the notes at all voters, and when enough of them have responded.
+//!
+//! One request to each voter announces any number of candidates, and reads their lists and the operator requests. So a
+//! new note of a candidate shows that it has read every request that the voter had before.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::{BoxFuture, join, join_all};
+use futures_util::stream::{FuturesUnordered, StreamExt};
+use quorate_proto::{ListStage, VoterSet};
+use quorate_redis::{Note, NotesKey, Voter, VoterError, VoterErrorKind, VoterLists};
+use tokio_util::sync::CancellationToken;
+
+use super::{NoteKind, NoteStore};
+
+/// A list of candidates to read, and the note to write to it first.
+pub(crate) struct Announcement {
+    pub(super) list: NotesKey,
+    pub(super) note: Option<Note>,
+    /// Only a single election has one.
+    pub(super) switchover_key: Option<NotesKey>,
+    pub(super) switchover: Option<Note>,
+    /// Once it is cancelled, the note is not sent any more.
+    pub(super) withdrawn: Option<CancellationToken>,
+}
+
+impl Announcement {
+    /// Keeps a retry from writing the note again after the tombstone that cancels this token.
+    pub(crate) fn until(self, withdrawn: CancellationToken) -> Self {
+        Self { withdrawn: Some(withdrawn), ..self }
+    }
+
+    /// Also writes this switchover to the key of the election, in case a voter has lost or missed it.
+    pub(crate) fn restoring(self, switchover: Option<Note>) -> Self {
+        Self { switchover, ..self }
+    }
+
+    fn notes(&self) -> &[Note] {
+        let is_withdrawn = self.withdrawn.as_ref().is_some_and(CancellationToken::is_cancelled);
+        if is_withdrawn { &[] } else { self.note.as_slice() }
+    }
+}
+
+/// Requests to all voters for their notes about candidates and operator requests. They are sent when it is first awaited.
+pub(crate) struct Reading {
+    responses: FuturesUnordered<BoxFuture<'static, (usize, Response)>>,
+    read: NotesRead,
+    lists: Arc<VoterLists>,
+}
+
+/// The notes of each voter that responded.
+#[derive(Debug, Default)]
+pub(crate) struct NotesRead {
+    /// For each announcement.
+    lists: Vec<ListRead>,
+    /// By the number of the voter. Those that are stored apart come first.
+    pub(crate) requests: Vec<(usize, Vec<Note>)>,
+    /// The voters that have shown their operator requests, or deny this user the right to them.
+    responded: Vec<usize>,
+    /// They are a quorum.
+    pub(crate) is_informed: bool,
+    /// A voter was asked in parts, so a list may be older than the requests, or missing.
+    pub(crate) is_split: bool,
+}
+
+#[derive(Debug, Default)]
+struct ListRead {
+    by_voter: Vec<Vec<Note>>,
+    refusal: Option<VoterError>,
+}
+
+/// The request to one voter.
+struct Request {
+    voter: Voter,
+    requests_key: NotesKey,
+    timeout: Duration,
+}
+
+/// What one voter has responded.
+struct Response {
+    /// For each announcement.
+    lists: Vec<Result<Vec<Note>, VoterError>>,
+    /// Those that are stored apart.
+    switchovers: Vec<Note>,
+    requests: Result<Vec<Note>, VoterError>,
+    is_split: bool,
+}
+
+impl Reading {
+    pub(super) fn start(store: &NoteStore, announcements: Vec<Announcement>) -> Self {
+        let lists = announcements.iter().map(|_| ListRead::default()).collect();
+        let announcements: Arc<[Announcement]> = announcements.into();
+        let responses = store.asked().map(|(number, place)| {
+            let request = Request {
+                voter: place.voter.clone(),
+                requests_key: store.key(place, NoteKind::Requests),
+                timeout: store.timeout,
+            };
+            let announcements = Arc::clone(&announcements);
+            async move { (number, request.send(&announcements).await) }.boxed()
+        });
+        let read = NotesRead { lists, ..NotesRead::default() };
+        Self { responses: responses.collect(), read, lists: store.lists() }
+    }
+
+    /// All notes so far.
+    pub(crate) fn notes(&self) -> &NotesRead {
+        &self.read
+    }
+
+    /// Waits until a quorum of voters has responded, or all others have timed out. Returns all notes so far.
+    pub(crate) async fn quorum(&mut self) -> &NotesRead {
+        self.until(|read| read.is_informed).await
+    }
+
+    /// Waits until all voters have responded or timed out.
+    pub(crate) async fn all(&mut self) -> &NotesRead {
+        self.until(|_| false).await
+    }
+
+    async fn until(&mut self, is_enough: fn(&NotesRead) -> bool) -> &NotesRead {
+        while !is_enough(&self.read) {
+            let Some((voter, response)) = self.responses.next().await else {
+                self.read.is_informed = self.lists.list().is_quorum(self.read.responded());
+                break;
+            };
+            self.read.add(voter, response);
+            // A new process may yet learn that its former voters are retired, and those hear of no pause.
+            let list = self.lists.list();
+            let is_former = list.version().stage == ListStage::Former;
+            let strictest = if is_former { list.at(list.version().next()) } else { list };
+            self.read.is_informed = strictest.is_quorum(self.read.responded());
+        }
+        &self.read
+    }
+}
+
+impl NotesRead {
+    /// The list of the announcement with this index, as each voter has it.
+    pub(crate) fn candidates(&self, index: usize) -> &[Vec<Note>] {
+        self.lists.get(index).map_or(&[], |list| &list.by_voter)
+    }
+
+    /// The error of a voter that responded, but refused the announcement with this index.
+    pub(crate) fn refusal(&self, index: usize) -> Option<&VoterError> {
+        self.lists.get(index)?.refusal.as_ref()
+    }
+
+    fn responded(&self) -> VoterSet {
+        self.responded.iter().copied().collect()
+    }
+
+    fn add(&mut self, voter: usize, Response { lists, switchovers, requests, is_split }: Response) {
+        self.is_split |= is_split;
+        for (known, list) in self.lists.iter_mut().zip(lists) {
+            match list {
+                Ok(notes) => known.by_voter.push(notes),
+                Err(error) if error.is_refusal() && known.refusal.is_none() => known.refusal = Some(error),
+                Err(_) => {}
+            }
+        }
+        if requests.as_ref().err().is_none_or(|error| error.kind == VoterErrorKind::NoPerm) {
+            self.responded.push(voter);
+        }
+        self.requests
+            .extend(requests.ok().map(|notes| (voter, switchovers.into_iter().chain(notes).collect())));
+    }
+}
+
+impl Response {
+    /// Joins the responses to single announcements, and to a read of the operator requests `alone`. Only that read can
+    /// show that the voter refuses the requests: any other refusal may be about a list, and hide a pause.
+    fn of_parts(parts: Vec<Self>, alone: Result<Vec<Note>, VoterError>) -> Self {
+        let mut lists = Vec::new();
+        let mut switchovers = Vec::new();
+        let mut latest = None;
+        for part in parts {
+            lists.extend(part.lists);
+            switchovers.extend(part.switchovers);
+            latest = part.requests.ok().or(latest);
+        }
+        Self { lists, switchovers, requests: alone.or_else(|error| latest.ok_or(error)), is_split: true }
+    }
+}
+
+impl Request {
+    /// If the voter refuses the request, each part is sent alone: the user may lack the right to the keys of one election.
+    async fn send(&self, announcements: &[Announcement]) -> Response {
+        let together = self.send_together(announcements).await;
+        if announcements.is_empty() || !together.requests.as_ref().is_err_and(VoterError::is_refusal) {
+            return together;
+        }
+        let lists = async {
+            if announcements.len() == 1 {
+                return vec![together];
+            }
+            let parts: Vec<_> = announcements.chunks(1).map(|one| self.send_together(one)).collect();
+            join_all(parts).await
+        };
+        let (parts, alone) = join(lists, self.send_together(&[])).await;
+        Response::of_parts(parts, alone.requests)
+    }
+
+    async fn send_together(&self, announcements: &[Announcement]) -> Response {
+        let mut writes: Vec<_> = announcements.iter().map(|one| (&one.list, one.notes())).collect();
+        writes.extend(
+            announcements
+                .iter()
+                .filter_map(|one| Some((one.switchover_key.as_ref()?, one.switchover.as_slice()))),
+        );
+        writes.push((&self.requests_key, &[]));
+        match self.voter.exchange_notes(&writes, self.timeout).await {
+            Ok(mut kinds) => {
+                let requests = Ok(kinds.pop().unwrap_or_default());
+                let mut kinds = kinds.into_iter();
+                let lists = kinds.by_ref().take(announcements.len()).map(Ok).collect();
+                Response { lists, switchovers: kinds.flatten().collect(), requests, is_split: false }
+            }
+            Err(error) => Response {
+                lists: vec![Err(error.clone()); announcements.len()],
+                switchovers: Vec::new(),
+                requests: Err(error),
+                is_split: false,
+            },
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_redis::VoterErrorKind::{self, NoPerm, Timeout};
+
+    use super::*;
+
+    fn failed(kind: VoterErrorKind) -> Response {
+        Response {
+            lists: vec![Err(VoterError::new(kind))],
+            switchovers: Vec::new(),
+            requests: Err(VoterError::new(kind)),
+            is_split: false,
+        }
+    }
+
+    #[test]
+    fn a_refused_list_does_not_count_as_a_read_of_the_requests() {
+        let mut read = NotesRead::default();
+        read.add(0, Response::of_parts(vec![failed(NoPerm), failed(Timeout)], Err(VoterError::new(Timeout))));
+        read.add(1, Response::of_parts(vec![failed(NoPerm)], Err(VoterError::new(Timeout))));
+        assert!(read.responded.is_empty());
+        read.add(2, Response::of_parts(vec![failed(NoPerm)], Ok(Vec::new())));
+        read.add(3, Response::of_parts(vec![failed(NoPerm)], Err(VoterError::new(NoPerm))));
+        assert_eq!((read.responded, read.requests.len()), (vec![2, 3], 1));
+    }
+}

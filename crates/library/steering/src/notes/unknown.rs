@@ -1,0 +1,51 @@
+//! Reads the optional parts of notes, to which a later version may add values.
+//!
+//! Such a value must not hide the whole note: a pause would not wait for that candidate, or a switchover would be ignored.
+
+use std::sync::Once;
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Deserializer};
+use serde_json::Value;
+
+/// A part that cannot be read counts as missing, as in the note of an earlier version.
+pub(crate) fn as_missing<'de, D: Deserializer<'de>, T: DeserializeOwned>(
+    from: D,
+) -> Result<Option<T>, D::Error> {
+    /// Notes are read again every few seconds.
+    static WARNING: Once = Once::new();
+    Ok(serde_json::from_value(Value::deserialize(from)?).unwrap_or_else(|_| {
+        WARNING.call_once(|| {
+            tracing::warn!(
+                "a note on the voters has an unknown value, probably of a newer version; ignoring that part"
+            );
+        });
+        None
+    }))
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use serde_json::{from_value, json};
+
+    use crate::notes::digest::Digest;
+    use crate::notes::roster::CandidateStatus;
+    use crate::operator_requests::Switchover;
+
+    #[test]
+    fn a_candidate_with_an_unknown_state_or_standing_is_still_seen() {
+        for (state, is_known) in [("ready", true), ("hibernating", false)] {
+            let work = json!({"leads": [[Digest::of("orders"), 7, state]], "later": 1});
+            let note = json!({"identity": "a", "later": 1, "work": work, "revision": {"standing": "canary"}});
+            let candidate: CandidateStatus = from_value(note).unwrap();
+            assert_eq!(candidate.work_state("orders", 7).is_some(), is_known);
+        }
+    }
+
+    #[test]
+    fn a_switchover_with_an_unknown_cause_counts_as_that_of_an_operator() {
+        let note = json!({"to": "1", "identity": "a", "term": 7, "by": "b", "cause": "drain"});
+        assert_eq!(from_value::<Switchover>(note).unwrap().cause, None);
+    }
+}

@@ -1,0 +1,145 @@
+//! What a candidate with a command publishes about the work of the elections that it leads.
+
+use std::cmp::Reverse;
+use std::time::Duration;
+
+use quorate_proto::Term;
+use quorate_runtime::WorkState;
+use serde::{Deserialize, Serialize};
+
+use super::digest::Digest;
+
+/// How many elections a note lists. It has 1,000 bytes for everything, and an entry takes about 40.
+const MAX_LISTED: usize = 6;
+
+/// An election that this candidate leads.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct OwnWork<'a> {
+    pub(crate) election: &'a str,
+    pub(crate) term: Term,
+    pub(crate) led_for: Duration,
+    /// `None`: the command has completed, and only the lease counts.
+    pub(crate) state: Option<WorkState>,
+    /// How long the work has had that state.
+    pub(crate) state_for: Duration,
+    /// How long after the election the work was first ready.
+    pub(crate) ready_after: Option<Duration>,
+    /// A switchover has chosen this candidate, so somebody may be waiting for the state.
+    pub(crate) is_chosen: bool,
+    /// A switchover of this election is under way.
+    pub(crate) has_request: bool,
+}
+
+impl OwnWork<'_> {
+    pub(crate) fn is_ready(&self) -> bool {
+        self.state.is_none_or(|state| state == WorkState::Ready)
+    }
+}
+
+/// The state of a candidate's work.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct WorkNote {
+    /// Election, term and state: first of those that somebody waits for, then of work that is not ready.
+    leads: Vec<(Digest, Term, Option<WorkState>)>,
+    /// It leads more elections than are listed; `true` if the work of all these is ready.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    more: Option<bool>,
+    /// Work that has been ready in its term is being started again, under `--on-exit restart`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_restarting: bool,
+}
+
+/// What a note says about the work of one leadership.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Listing {
+    /// The note does not name this leadership.
+    Missing,
+    /// Its state; `None` if only the lease counts.
+    Listed(Option<WorkState>),
+}
+
+impl WorkNote {
+    pub(crate) fn new(leads: &[OwnWork<'_>]) -> Self {
+        let mut sorted: Vec<_> = leads.iter().collect();
+        // An operator's choice stays for the whole term, so the latest ones go first.
+        sorted.sort_by_key(|work| (!work.is_chosen, work.is_ready() && !work.is_chosen, Reverse(work.term)));
+        let (listed, rest) = sorted.split_at(sorted.len().min(MAX_LISTED));
+        Self {
+            leads: listed.iter().map(|work| (Digest::of(work.election), work.term, work.state)).collect(),
+            more: (!rest.is_empty()).then(|| rest.iter().all(|work| work.is_ready())),
+            is_restarting: leads
+                .iter()
+                .any(|work| work.state == Some(WorkState::Starting) && work.ready_after.is_some()),
+        }
+    }
+
+    /// Whether the candidate leads any election.
+    pub(crate) fn is_busy(&self) -> bool {
+        !self.leads.is_empty()
+    }
+
+    pub(crate) fn listing(&self, election: &str, term: Term) -> Listing {
+        let election = Digest::of(election);
+        let entry = self.leads.iter().find(|(name, led, _)| *name == election && *led == term);
+        entry.map_or(Listing::Missing, |(.., state)| Listing::Listed(*state))
+    }
+
+    /// The state of the work of a leadership that this candidate is known to have; `None` if only the lease counts.
+    pub(crate) fn state(&self, election: &str, term: Term) -> Option<WorkState> {
+        match (self.listing(election, term), self.more) {
+            (Listing::Listed(state), _) => state,
+            // The note is older than the leadership.
+            (Listing::Missing, None) => Some(WorkState::Starting),
+            (Listing::Missing, Some(are_ready)) => are_ready.then_some(WorkState::Ready),
+        }
+    }
+
+    /// The same for one who waits: work for which there is no room counts as starting until all such work is ready.
+    pub(crate) fn awaited_state(&self, election: &str, term: Term) -> Option<WorkState> {
+        let is_unknown = self.listing(election, term) == Listing::Missing && self.more == Some(false);
+        if is_unknown { Some(WorkState::Starting) } else { self.state(election, term) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn work(election: &str, term: Term, state: WorkState) -> OwnWork<'_> {
+        OwnWork {
+            election,
+            term,
+            led_for: Duration::ZERO,
+            state: Some(state),
+            state_for: Duration::ZERO,
+            ready_after: None,
+            is_chosen: false,
+            has_request: false,
+        }
+    }
+
+    #[test]
+    fn a_note_from_before_a_leadership_does_not_call_its_work_ready() {
+        let note = WorkNote::new(&[work("orders", 7, WorkState::Ready)]);
+        assert_eq!(note.state("orders", 7), Some(WorkState::Ready));
+        assert_eq!(note.state("orders", 9), Some(WorkState::Starting));
+    }
+
+    #[test]
+    fn of_many_elections_the_chosen_one_and_work_that_is_not_ready_are_listed() {
+        let names: Vec<_> = (0..1000).map(|number| format!("shard-{number}")).collect();
+        let mut leads: Vec<_> =
+            names.iter().zip(1..).map(|(name, term)| work(name, term, WorkState::Ready)).collect();
+        leads[0].is_chosen = true;
+        leads[1].state = Some(WorkState::Unready);
+        let note = WorkNote::new(&leads);
+        assert_eq!(note.listing("shard-0", 1), Listing::Listed(Some(WorkState::Ready)));
+        assert_eq!(note.state("shard-1", 2), Some(WorkState::Unready));
+        assert_eq!(note.state("shard-2", 3), Some(WorkState::Ready));
+        for work in &mut leads {
+            work.state = Some(WorkState::Unready);
+        }
+        assert_eq!(WorkNote::new(&leads).state("shard-2", 3), None, "there is no room for it");
+        assert_eq!(WorkNote::new(&leads).awaited_state("shard-2", 3), Some(WorkState::Starting));
+    }
+}

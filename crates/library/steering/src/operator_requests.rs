@@ -1,0 +1,363 @@
+//! Operator requests: a pause, in which nobody leads for a while, or a switchover to a certain candidate.
+//!
+//! Each request is a note at every voter, with a growing number; the newest counts. Another note withdraws it. A note
+//! lasts at least as long as the one that it replaces, or a voter that was away could bring that back.
+//! Ended requests take no room from others: voters drop the oldest of them first, and candidates go on remembering them.
+//!
+//! All elections of a key prefix share one list, except for switchovers that are *stored apart*, in a key of their election.
+//! Those of rollouts are, because there may be hundreds at a time.
+
+mod kinds;
+pub(crate) mod known;
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use quorate_proto::{Moment, Now, whole_ms};
+use quorate_redis::{MAX_NOTES, Note};
+use quorate_runtime::{Pause, printable};
+use serde::de::{DeserializeOwned, IgnoredAny};
+use serde::{Deserialize, Serialize};
+
+pub use self::kinds::{Switchover, SwitchoverCause};
+
+/// How long an ended request is remembered: a voter that was away, or whose clock is behind, may still show it.
+pub(crate) const TOMBSTONE_TTL: Duration = Duration::from_hours(2);
+/// How much longer the note that ends a pause lasts than the pause.
+const TOMBSTONE_EXTRA_TTL: Duration = Duration::from_mins(10);
+/// How long the note that ends a switchover lasts. All candidates have read it by then, and remember it. There may be
+/// one for each of many elections, so it must not stay for long.
+const SWITCHOVER_TOMBSTONE_TTL: Duration = Duration::from_mins(1);
+/// With so many requests in force, a further pause is refused. The rest of [`MAX_NOTES`] is left to switchovers.
+pub const MAX_PAUSES: usize = MAX_NOTES * 9 / 10;
+/// The same for a switchover. The rest is for the pause of all, and for requests that are written at the same moment.
+const MAX_REQUESTS: usize = MAX_NOTES * 19 / 20;
+
+/// What a note says.
+#[derive(Serialize, Deserialize)]
+struct RequestDocument<T> {
+    number: u64,
+    /// `None`: the request before is over.
+    wish: Option<T>,
+    /// For how many milliseconds the note lasts after the request has ended.
+    #[serde(default)]
+    outlives_ms: u64,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    apart: bool,
+}
+
+/// Where voters keep a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Storage {
+    Shared,
+    Apart,
+}
+
+impl Storage {
+    pub(crate) fn of(text: &str) -> Self {
+        match serde_json::from_str(text) {
+            Ok(RequestDocument::<IgnoredAny> { apart: true, .. }) => Self::Apart,
+            _ => Self::Shared,
+        }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Written {
+    number: u64,
+    text: String,
+    /// When the note expires.
+    ends: Moment,
+    /// When the request ends; `None` if the note withdraws one.
+    request_ends: Option<Moment>,
+    storage: Storage,
+}
+
+impl Written {
+    fn note(&self, name: &str, now: Moment) -> Note {
+        Note { name: name.to_owned(), text: self.text.clone(), left: self.ends.observer_elapsed(now) }
+    }
+
+    fn is_in_force(&self, now: Moment) -> bool {
+        self.request_ends.is_some_and(|ends| now.is_before(ends))
+    }
+}
+
+/// All known operator requests for the elections of a key prefix.
+#[derive(Clone, Debug, Default)]
+pub struct OperatorRequests(BTreeMap<String, Written>);
+
+/// The name of the note about a pause of one election, or of all.
+fn pause_of(election: Option<&str>) -> String {
+    election.map_or_else(|| "pause".to_owned(), |election| format!("pause {election}"))
+}
+
+fn switchover_of(election: &str) -> String {
+    format!("switchover {election}")
+}
+
+impl OperatorRequests {
+    /// Adds the notes of a voter. Returns the election of each one that is new; `None` for a pause of all.
+    pub(crate) fn learn<'a>(&mut self, now: Moment, notes: &'a [Note]) -> Vec<Option<&'a str>> {
+        self.0.retain(|_, known| now.observer_elapsed(known.ends) < TOMBSTONE_TTL);
+        let mut elections = Vec::new();
+        for Note { name, text, left } in notes {
+            let known = self.0.get(name);
+            if known.is_some_and(|known| known.text == *text) {
+                continue;
+            }
+            let Ok(RequestDocument::<IgnoredAny> { number, wish, outlives_ms, .. }) =
+                serde_json::from_str(text)
+            else {
+                continue;
+            };
+            if known.is_none_or(|known| (number, text) > (known.number, &known.text)) {
+                let ends = now.plus(*left);
+                let request_ends = wish.map(|_| ends.minus(Duration::from_millis(outlives_ms)));
+                self.0.insert(
+                    name.clone(),
+                    Written { number, text: text.clone(), ends, request_ends, storage: Storage::of(text) },
+                );
+                elections.push(name.split_once(' ').map(|(_, election)| election));
+            }
+        }
+        elections
+    }
+
+    /// Forgets the switchovers that are in none of these responses, except those of elections that `is_own`.
+    pub(crate) fn forget_vanished(
+        &mut self,
+        now: Moment,
+        responses: &[(usize, Vec<Note>)],
+        is_own: impl Fn(&str) -> bool,
+    ) {
+        let stored: BTreeSet<_> =
+            responses.iter().flat_map(|(_, notes)| notes).map(|note| &note.name).collect();
+        let before_election = switchover_of("");
+        self.0.retain(|name, known| {
+            !known.is_in_force(now)
+                || stored.contains(name)
+                || name.strip_prefix(&before_election).is_none_or(&is_own)
+        });
+    }
+
+    /// The notes that the shared list of a voter lacks. Those that it may have dropped itself are only given as far as it
+    /// has room, or it would get them again and again.
+    pub(crate) fn lacking(&self, now: Moment, notes: &[Note]) -> Vec<Note> {
+        let stored: BTreeMap<&String, &String> = notes.iter().map(|note| (&note.name, &note.text)).collect();
+        let all_fit = self.shared_in_force(now) <= MAX_NOTES;
+        let mut lacking = Vec::new();
+        let mut optional = Vec::new();
+        for (name, known) in self.0.iter().filter(|(_, known)| now.is_before(known.ends)) {
+            match stored.get(name) {
+                Some(text) if **text == known.text => {}
+                // Its end also ends an operator's request that it has overtaken.
+                Some(text) if !known.is_in_force(now) && Storage::of(text) == Storage::Shared => {
+                    lacking.push((name, known));
+                }
+                _ if known.storage == Storage::Apart => {}
+                None if !(all_fit && known.is_in_force(now)) => optional.push((name, known)),
+                _ => lacking.push((name, known)),
+            }
+        }
+        let room = MAX_NOTES.saturating_sub(notes.len() + lacking.len());
+        if room > 0 {
+            optional.sort_by_key(|(_, known)| Reverse((known.is_in_force(now), known.number)));
+            lacking.extend(optional.into_iter().take(room));
+        }
+        lacking.into_iter().map(|(name, known)| known.note(name, now)).collect()
+    }
+
+    /// What the key of this election should have: a switchover that is stored apart, or the end of any that has followed.
+    pub(crate) fn stored_apart(&self, election: &str, now: Moment) -> Option<Note> {
+        let (name, known) = self.0.get_key_value(&switchover_of(election))?;
+        let belongs_there = known.storage == Storage::Apart || !known.is_in_force(now);
+        (belongs_there && now.is_before(known.ends)).then(|| known.note(name, now))
+    }
+
+    fn shared_in_force(&self, now: Moment) -> usize {
+        self.0.values().filter(|known| known.storage == Storage::Shared && known.is_in_force(now)).count()
+    }
+
+    /// The names of the notes whose requests have not ended.
+    fn in_force(&self, now: Moment) -> impl Iterator<Item = &str> {
+        self.0.iter().filter(move |(_, known)| known.is_in_force(now)).map(|(name, _)| name.as_str())
+    }
+
+    /// Whether the request of the note with this name has not ended.
+    pub(crate) fn is_in_force(&self, name: &str, now: Moment) -> bool {
+        self.0.get(name).is_some_and(|known| known.is_in_force(now))
+    }
+
+    /// Whether a voter with these notes has the latest one of this name.
+    pub(crate) fn is_latest_among(&self, name: &str, notes: &[Note]) -> bool {
+        self.0
+            .get(name)
+            .is_some_and(|known| notes.iter().any(|note| note.name == name && note.text == known.text))
+    }
+
+    /// Whether `note` was to end a request, and a voter has a newer one in force among its notes instead.
+    pub(crate) fn is_overruled(note: &Note, stored: &[Note]) -> bool {
+        let has_request = |notes: &[Note]| {
+            let mut requests = Self::default();
+            requests.learn(Moment::default(), notes);
+            requests.is_in_force(&note.name, Moment::default())
+        };
+        !has_request(std::slice::from_ref(note)) && has_request(stored)
+    }
+
+    /// Whether the election would be paused after these notes were added.
+    pub(crate) fn is_paused_with(&self, notes: &[Note], election: &str, now: Moment) -> bool {
+        let names = [pause_of(None), pause_of(Some(election))];
+        let known = names.iter().filter_map(|name| Some((name.clone(), self.0.get(name)?.clone())));
+        let mut pauses = Self(known.collect());
+        for note in notes.iter().filter(|note| names.contains(&note.name)) {
+            pauses.learn(now, std::slice::from_ref(note));
+        }
+        pauses.pause(election, now).is_some()
+    }
+
+    /// Whether the voters can keep a pause of this election. One that replaces another needs no room.
+    #[must_use]
+    pub fn has_room_for_pause(&self, election: &str, now: Moment) -> bool {
+        self.shared_in_force(now) < MAX_PAUSES || self.pause_of_one(election, now).is_some()
+    }
+
+    /// Whether the voters can keep another switchover without losing a pause.
+    pub(crate) fn has_room_for_switchover(&self, now: Moment) -> bool {
+        self.shared_in_force(now) < MAX_REQUESTS
+    }
+
+    /// The pause of this election, and when it ends.
+    #[must_use]
+    pub fn pause(&self, election: &str, now: Moment) -> Option<(Pause, Moment)> {
+        let of_it = self.shown_pause(Some(election), now);
+        let of_all = self.pause_of_all(now);
+        match (of_it, of_all) {
+            (Some(one), Some(other)) => Some(if one.1.is_before(other.1) { other } else { one }),
+            (one, other) => one.or(other),
+        }
+    }
+
+    /// The pause of this election alone, even if there is also one of all elections.
+    #[must_use]
+    pub fn pause_of_one(&self, election: &str, now: Moment) -> Option<Pause> {
+        self.shown_pause(Some(election), now).map(|(pause, _)| pause)
+    }
+
+    /// The elections that have a pause of their own.
+    #[must_use]
+    pub fn paused_elections(&self, now: Moment) -> Vec<String> {
+        let names = self.0.keys().filter_map(|name| name.strip_prefix(&pause_of(Some(""))));
+        names.filter(|name| self.pause_of_one(name, now).is_some()).map(printable).collect()
+    }
+
+    /// The elections for which there may be a request of their own.
+    pub(crate) fn named_elections(&self, now: Moment) -> BTreeSet<&str> {
+        self.in_force(now).filter_map(|name| Some(name.split_once(' ')?.1)).collect()
+    }
+
+    /// The elections for which a switchover is requested.
+    pub(crate) fn switchover_elections(&self, now: Moment) -> BTreeSet<&str> {
+        let mut named = self.named_elections(now);
+        named.retain(|election| self.switchover(election, now).is_some());
+        named
+    }
+
+    /// The pause of all elections of the key prefix, and when it ends.
+    #[must_use]
+    pub fn pause_of_all(&self, now: Moment) -> Option<(Pause, Moment)> {
+        self.shown_pause(None, now)
+    }
+
+    fn shown_pause(&self, election: Option<&str>, now: Moment) -> Option<(Pause, Moment)> {
+        self.present::<Pause>(&pause_of(election), now)
+            .map(|(pause, ends)| (kinds::printable_pause(pause), ends))
+    }
+
+    /// The requested switchover of this election.
+    #[must_use]
+    pub fn switchover(&self, election: &str, now: Moment) -> Option<Switchover> {
+        self.present(&switchover_of(election), now).map(|(switchover, _)| switchover)
+    }
+
+    fn present<T: DeserializeOwned>(&self, name: &str, now: Moment) -> Option<(T, Moment)> {
+        let known = self.0.get(name).filter(|known| known.is_in_force(now))?;
+        let RequestDocument { wish, .. } = serde_json::from_str(&known.text).ok()?;
+        wish.zip(known.request_ends)
+    }
+
+    /// The note that pauses an election, or all of them.
+    #[must_use]
+    pub fn to_pause(&self, now: Now, election: Option<&str>, pause: &Pause, lasts: Duration) -> Note {
+        self.note(now, pause_of(election), Some(pause), lasts, Storage::Shared)
+    }
+
+    /// The note that ends such a pause.
+    #[must_use]
+    pub fn to_resume(&self, now: Now, election: Option<&str>) -> Note {
+        self.to_end(now, pause_of(election))
+    }
+
+    /// The note that requests a switchover.
+    #[must_use]
+    pub fn to_switch(&self, now: Now, election: &str, switchover: &Switchover, lasts: Duration) -> Note {
+        self.note(now, switchover_of(election), Some(switchover), lasts, Storage::Shared)
+    }
+
+    /// The same for the key of the election, which only its own candidates read, and none of version 0.2.0.
+    pub(crate) fn to_switch_apart(
+        &self,
+        now: Now,
+        election: &str,
+        switchover: &Switchover,
+        lasts: Duration,
+    ) -> Note {
+        self.note(now, switchover_of(election), Some(switchover), lasts, Storage::Apart)
+    }
+
+    /// The note that ends a switchover.
+    #[must_use]
+    pub fn to_end_switchover(&self, now: Now, election: &str) -> Note {
+        // The next number, whatever the clock says: an operator may be writing a new request now, which is to count.
+        let now = Now { wall_us: 0, ..now };
+        Note { left: SWITCHOVER_TOMBSTONE_TTL, ..self.to_end(now, switchover_of(election)) }
+    }
+
+    fn to_end(&self, now: Now, name: String) -> Note {
+        let storage = self.0.get(&name).map_or(Storage::Shared, |known| known.storage);
+        let note = self.note(now, name, None::<&()>, Duration::ZERO, storage);
+        Note { left: note.left + TOMBSTONE_EXTRA_TTL, ..note }
+    }
+
+    /// The note that withdraws this one.
+    #[must_use]
+    pub fn to_undo(wish: &Note) -> Note {
+        let mut requests = Self::default();
+        requests.learn(Moment::default(), std::slice::from_ref(wish));
+        requests.to_end(Now::default(), wish.name.clone())
+    }
+
+    fn note<T: Serialize>(
+        &self,
+        now: Now,
+        name: String,
+        wish: Option<&T>,
+        lasts: Duration,
+        storage: Storage,
+    ) -> Note {
+        let before = self.0.get(&name);
+        // Voters forget ended requests before candidates do. Then only the clock gives a number that is large enough.
+        let number = before.map_or(0, |known| known.number.saturating_add(1)).max(now.wall_us);
+        let left = before.map_or(lasts, |known| known.ends.observer_elapsed(now.at).max(lasts));
+        let outlives_ms = whole_ms(left.saturating_sub(lasts));
+        let apart = storage == Storage::Apart;
+        let text =
+            serde_json::to_string(&RequestDocument { number, wish, outlives_ms, apart }).unwrap_or_default();
+        Note { name, text, left }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,90 @@
+//! The one copy of the operator requests from which all candidacies of a scheduler decide.
+
+use std::collections::BTreeSet;
+
+use quorate_proto::Moment;
+use quorate_redis::{Note, without_slot};
+use quorate_runtime::Pause;
+
+use super::OperatorRequests;
+
+/// The requests, with the responses that each of thousands of elections needs.
+#[derive(Default)]
+pub(crate) struct KnownRequests {
+    all: OperatorRequests,
+    pause_of_all: Option<(Pause, Moment)>,
+    /// The elections that had a request of their own at the last read.
+    named: BTreeSet<String>,
+}
+
+/// What hints are about, or the requests that were not known before a read.
+#[derive(Default)]
+pub(crate) struct Topics {
+    is_for_all: bool,
+    named: BTreeSet<String>,
+}
+
+impl KnownRequests {
+    pub(crate) fn learn<'a>(&mut self, now: Moment, responses: impl Iterator<Item = &'a [Note]>) -> Topics {
+        let mut new = Topics::default();
+        for election in responses.flat_map(|notes| self.all.learn(now, notes)) {
+            new.add(election);
+        }
+        self.pause_of_all = self.all.pause_of_all(now);
+        self.named = self.all.named_elections(now).into_iter().map(str::to_owned).collect();
+        new
+    }
+
+    /// As [`OperatorRequests::forget_vanished`].
+    pub(crate) fn forget_vanished(
+        &mut self,
+        now: Moment,
+        responses: &[(usize, Vec<Note>)],
+        is_own: impl Fn(&Topics) -> bool,
+    ) {
+        self.all.forget_vanished(now, responses, |election| {
+            is_own(&Topics { is_for_all: false, named: BTreeSet::from([election.to_owned()]) })
+        });
+    }
+
+    pub(crate) fn all(&self) -> &OperatorRequests {
+        &self.all
+    }
+
+    /// The pause of all elections of the key prefix, and when it ends.
+    pub(crate) fn pause_of_all(&self, now: Moment) -> Option<&(Pause, Moment)> {
+        self.pause_of_all.as_ref().filter(|(_, ends)| now.is_before(*ends))
+    }
+
+    /// Whether there may be a request for this election, or for the name whose slot it is.
+    pub(crate) fn names(&self, election: &str) -> bool {
+        is_named(&self.named, election)
+    }
+}
+
+impl Topics {
+    pub(crate) const ALL: Self = Self { is_for_all: true, named: BTreeSet::new() };
+
+    /// Adds an election or a set. `None` concerns all.
+    pub(crate) fn add(&mut self, topic: Option<&str>) {
+        self.is_for_all |= topic.is_none();
+        self.named.extend(topic.map(str::to_owned));
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        !self.is_for_all && self.named.is_empty()
+    }
+
+    pub(crate) fn is_for_all(&self) -> bool {
+        self.is_for_all
+    }
+
+    /// As [`KnownRequests::names`].
+    pub(crate) fn names(&self, election: &str) -> bool {
+        is_named(&self.named, election)
+    }
+}
+
+fn is_named(named: &BTreeSet<String>, election: &str) -> bool {
+    !named.is_empty() && (named.contains(election) || named.contains(without_slot(election)))
+}

@@ -1,0 +1,176 @@
+//! Tests of the operator requests.
+
+#![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+use super::*;
+
+const HOUR: Duration = Duration::from_hours(1);
+
+fn at(seconds: u64) -> Moment {
+    Moment::default().plus(Duration::from_secs(1_000_000 + seconds))
+}
+
+fn clocks(seconds: u64) -> Now {
+    Now { at: at(seconds), wall_us: (1_700_000_000 + seconds) * 1_000_000, ..Now::default() }
+}
+
+fn pause(by: &str) -> Pause {
+    let time = "2026-01-02T03:04:05.678Z".to_owned();
+    let mut pause = Pause::new(by.to_owned(), None, 0, Duration::ZERO);
+    (pause.since, pause.until) = (time.clone(), time);
+    pause
+}
+
+#[test]
+fn the_newest_wish_counts_whichever_voter_has_it() {
+    let mut requests = OperatorRequests::default();
+    let now = at(0);
+    let paused = requests.to_pause(clocks(0), Some("orders"), &pause("ann"), HOUR);
+    requests.learn(now, std::slice::from_ref(&paused));
+    assert_eq!(requests.pause("orders", now).unwrap().0.by, "ann");
+    assert!(requests.pause("reports", now).is_none());
+    let resumed = requests.to_resume(clocks(0), Some("orders"));
+    assert!(resumed.left > paused.left, "a voter that was away must not bring the pause back");
+    // One voter has heard of the end, and another one has not.
+    for notes in [[&resumed, &paused], [&paused, &resumed]] {
+        let mut requests = OperatorRequests::default();
+        for note in notes {
+            requests.learn(now, std::slice::from_ref(note));
+        }
+        assert!(requests.pause("orders", now).is_none());
+        assert_eq!(requests.lacking(now, std::slice::from_ref(&paused)), std::slice::from_ref(&resumed));
+    }
+}
+
+#[test]
+fn a_voter_that_lost_its_data_is_given_a_pause_for_what_is_left_of_it() {
+    let mut requests = OperatorRequests::default();
+    let paused = requests.to_pause(clocks(0), None, &pause("ann"), HOUR);
+    requests.learn(at(0), std::slice::from_ref(&paused));
+    assert!(requests.lacking(at(0), std::slice::from_ref(&paused)).is_empty());
+    let lacking = requests.lacking(at(600), &[]);
+    assert_eq!((lacking.len(), lacking[0].left), (1, Duration::from_mins(50)));
+    assert_eq!(requests.pause("any", at(600)).unwrap().1, at(3600));
+}
+
+#[test]
+fn a_pause_ends_by_itself_also_if_a_voter_still_shows_it() {
+    let mut requests = OperatorRequests::default();
+    let paused = requests.to_pause(clocks(0), Some("orders"), &pause("ann"), HOUR);
+    requests.learn(at(0), std::slice::from_ref(&paused));
+    // The voter's clock stands still.
+    requests.learn(at(3601), std::slice::from_ref(&paused));
+    assert!(requests.pause("orders", at(3601)).is_none());
+    assert!(requests.lacking(at(3601), &[]).is_empty());
+}
+
+/// The voters have dropped the first pause, so the second one is written without knowing its number.
+#[test]
+fn a_pause_counts_for_those_who_remember_one_that_has_ended() {
+    let mut requests = OperatorRequests::default();
+    // Of notes with the same number the one whose text comes later in the alphabet would count.
+    for (begins, by) in [(0, "bob"), (3601, "ann")] {
+        let paused = OperatorRequests::default().to_pause(clocks(begins), Some("orders"), &pause(by), HOUR);
+        requests.learn(at(begins), std::slice::from_ref(&paused));
+        assert_eq!(requests.pause("orders", at(begins)).unwrap().0.by, by);
+    }
+}
+
+#[test]
+fn a_voter_that_was_away_while_a_shorter_pause_replaced_a_longer_one_does_not_bring_that_back() {
+    let long = OperatorRequests::default().to_pause(clocks(0), None, &pause("ann"), HOUR);
+    let mut requests = OperatorRequests::default();
+    requests.learn(at(0), std::slice::from_ref(&long));
+    let short = requests.to_pause(clocks(60), None, &pause("bob"), Duration::from_mins(1));
+    requests.learn(at(60), std::slice::from_ref(&short));
+    assert_eq!(requests.pause("any", at(60)).unwrap(), (pause("bob"), at(120)));
+    // For a candidate that has just started.
+    let later =
+        |note: Note, passed| Note { left: note.left.saturating_sub(Duration::from_secs(passed)), ..note };
+    let mut requests = OperatorRequests::default();
+    requests.learn(at(122), &[later(short, 62), later(long, 122)]);
+    assert!(requests.pause("any", at(122)).is_none());
+}
+
+#[test]
+fn a_switchover_that_is_over_needs_no_room_and_does_not_come_back() {
+    let to = "1".to_owned();
+    let identity = "a".to_owned();
+    let by = "ann".to_owned();
+    let switchover = Switchover { to, identity, term: 7, by, cause: None };
+    let mut requests = OperatorRequests::default();
+    for second in 0..100 {
+        let election = format!("shard-{second}");
+        let wanted = requests.to_switch(clocks(second), &election, &switchover, HOUR);
+        requests.learn(at(second), std::slice::from_ref(&wanted));
+        assert!(
+            requests.switchover(&election, at(second)).is_some()
+                && requests.has_room_for_switchover(at(second))
+        );
+        let over = requests.to_end_switchover(clocks(second), &election);
+        requests.learn(at(second), &[over]);
+        // A voter was away.
+        requests.learn(at(second + 600), &[wanted]);
+        assert!(requests.switchover(&election, at(second + 600)).is_none());
+    }
+    for number in 0..100 {
+        let wanted = requests.to_switch(clocks(600), &format!("shard-{number}"), &switchover, HOUR);
+        requests.learn(at(600), &[wanted]);
+    }
+    assert!(!requests.has_room_for_switchover(at(600)), "these are not over");
+}
+
+#[test]
+fn of_two_pauses_the_longer_one_counts() {
+    let mut requests = OperatorRequests::default();
+    let notes = [
+        requests.to_pause(clocks(0), Some("orders"), &pause("ann"), HOUR),
+        requests.to_pause(clocks(0), None, &pause("bob"), 2 * HOUR),
+        Note { name: "pause x".to_owned(), text: "of another version".to_owned(), left: HOUR },
+    ];
+    requests.learn(at(0), &notes);
+    let by = |election| requests.pause(election, at(0)).unwrap().0.by;
+    assert_eq!((by("orders"), by("x")), ("bob".to_owned(), "bob".to_owned()));
+    assert!(requests.pause("orders", at(2 * 3600)).is_none());
+}
+
+#[test]
+fn a_full_voter_is_given_pauses_and_corrections_but_no_ended_requests_that_it_has_dropped() {
+    let mut requests = OperatorRequests::default();
+    let mut paused = Vec::new();
+    let mut resumed = Vec::new();
+    for second in 0..300 {
+        let election = format!("tenant-{second}");
+        paused.push(requests.to_pause(clocks(second), Some(&election), &pause("ann"), HOUR));
+        resumed.push(requests.to_resume(clocks(second + 1), Some(&election)));
+    }
+    requests.learn(at(0), &paused);
+    requests.learn(at(0), &resumed[1..]);
+    assert!(requests.has_room_for_pause("orders", at(0)) && requests.has_room_for_switchover(at(0)));
+    let mut stored = resumed[200..].to_vec();
+    // It was away when this one was resumed.
+    stored.push(paused[1].clone());
+    assert_eq!(requests.lacking(at(0), &stored), [paused[0].clone(), resumed[1].clone()]);
+
+    let restored = requests.lacking(at(0), &[]);
+    assert_eq!((restored.len(), &restored[..2]), (MAX_NOTES, &[paused[0].clone(), resumed[299].clone()][..]));
+    assert!(requests.lacking(at(0), &restored).is_empty());
+}
+
+/// Else a candidate that starts later would find only the overtaken request, and wait for it for an hour.
+#[test]
+fn the_end_of_a_switchover_also_goes_to_where_an_overtaken_one_is_stored() {
+    let wanted = Switchover { to: "1".into(), identity: "a".into(), term: 7, by: "ann".into(), cause: None };
+    let now = Now::default();
+    for order in [[Storage::Shared, Storage::Apart], [Storage::Apart, Storage::Shared]] {
+        let mut requests = OperatorRequests::default();
+        let [overtaken, _] = order.map(|storage| {
+            let notes = [requests.note(now, switchover_of("orders"), Some(&wanted), TOMBSTONE_TTL, storage)];
+            requests.learn(now.at, &notes);
+            notes
+        });
+        let end = [requests.to_end_switchover(now, "orders")];
+        requests.learn(now.at, &end);
+        assert_eq!(requests.stored_apart("orders", now.at).as_slice(), end);
+        assert_eq!(requests.lacking(now.at, &overtaken), end);
+    }
+}

@@ -1,0 +1,55 @@
+//! Connects the driver of a candidate with the pauses at the voters.
+
+pub(crate) mod check;
+pub(crate) mod copy;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_host::task;
+use quorate_proto::VoterIndex;
+use quorate_redis::Reply;
+use quorate_runtime::{BoxFuture, CopyPlan, Pauses, ScopedVoter};
+
+use self::check::PauseCheck;
+use crate::notes::store::NoteStore;
+
+/// Every candidate copies pauses to a voter that has lost them. Only that of an election is stopped by one.
+pub struct PauseRules(Option<Arc<PauseCheck>>);
+
+impl PauseRules {
+    /// For a candidate that nobody steers, such as a lock.
+    pub const COPY_ONLY: Self = Self(None);
+
+    pub(crate) fn checked_by(check: Arc<PauseCheck>) -> Self {
+        Self(Some(check))
+    }
+}
+
+impl Pauses for PauseRules {
+    fn guard(
+        &self,
+        voter: VoterIndex,
+        election: &str,
+        timeout: Duration,
+        confirm: BoxFuture<Reply>,
+    ) -> BoxFuture<Reply> {
+        match &self.0 {
+            Some(check) => Box::pin(Arc::clone(check).guard(voter, election.to_owned(), timeout, confirm)),
+            None => confirm,
+        }
+    }
+
+    fn copy_before(
+        &self,
+        plan: CopyPlan,
+        voters: &[ScopedVoter],
+        timeout: Duration,
+        join: BoxFuture<Reply>,
+    ) -> BoxFuture<Reply> {
+        let store = NoteStore::new(voters.to_vec(), timeout);
+        // A task, because the copy may take longer than a short lock lives.
+        let joining = task::spawn(copy::before(plan, join, voters[plan.target].voter.clone(), store));
+        Box::pin(async { joining.await.unwrap_or_else(|_| Reply::unsent()) })
+    }
+}

@@ -1,0 +1,91 @@
+//! Reads the pauses at each voter that is asked to confirm an attempt (protocol.md §8).
+//!
+//! Promise: a confirmation counts only with a read that was sent after the grants, and shows no pause. For the core any
+//! other one is lost, so the attempt fails. Attempts of the same moment share a read.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_proto::{VoterIndex, VoterResponse};
+use quorate_redis::{Note, Reply, VoterError, without_slot};
+use quorate_runtime::BoxFuture;
+use tokio::sync::{Notify, OnceCell};
+
+use crate::notes::store::NoteStore;
+use crate::operator_requests::OperatorRequests;
+
+/// How long a read waits for the one before. It limits the reads at a slow voter to 200 a second.
+const MAX_QUEUE_TIME: Duration = Duration::from_millis(5);
+
+/// Shared by the elections of one scheduler.
+pub(crate) struct PauseCheck {
+    note_store: NoteStore,
+    voters: Vec<VoterReads>,
+    /// What the scheduler has read. It overrules a voter that has missed the end of a pause.
+    known: Mutex<OperatorRequests>,
+    /// Tells the scheduler that a pause has stopped an attempt.
+    found: Notify,
+}
+
+#[derive(Default)]
+struct VoterReads {
+    /// The read that is not sent yet.
+    next: Mutex<Arc<SharedRead>>,
+    /// Held while one is under way.
+    turn: tokio::sync::Mutex<()>,
+}
+
+type SharedRead = OnceCell<Result<Vec<Note>, VoterError>>;
+
+impl PauseCheck {
+    pub(crate) fn new(note_store: NoteStore) -> Arc<Self> {
+        let voters = note_store.list().all().iter().map(|_| VoterReads::default()).collect();
+        Arc::new(Self { note_store, voters, known: Mutex::default(), found: Notify::new() })
+    }
+
+    pub(crate) fn learn(&self, notes: &[Note]) {
+        lock(&self.known).learn(clock::now().at, notes);
+    }
+
+    /// Returns when a pause has stopped an attempt.
+    pub(crate) async fn found(&self) {
+        self.found.notified().await;
+    }
+
+    /// The reply to `confirm`, unless the election may be paused.
+    pub(crate) async fn guard(
+        self: Arc<Self>,
+        voter: VoterIndex,
+        election: String,
+        timeout: Duration,
+        confirm: BoxFuture<Reply>,
+    ) -> Reply {
+        let shared = Arc::clone(&lock(&self.voters[voter].next));
+        let (read, reply) = tokio::join!(shared.get_or_init(|| self.read(voter, timeout)), confirm);
+        match read {
+            _ if !matches!(reply.response, VoterResponse::Confirmed { .. }) => reply,
+            Ok(notes)
+                if lock(&self.known).is_paused_with(notes, without_slot(&election), clock::now().at) =>
+            {
+                tracing::debug!(%election, "the attempt has met a pause");
+                self.found.notify_one();
+                Reply::unsent()
+            }
+            Ok(_) => reply,
+            Err(error) => Reply { error: Some(error.clone()), ..Reply::unsent() },
+        }
+    }
+
+    async fn read(&self, voter: VoterIndex, timeout: Duration) -> Result<Vec<Note>, VoterError> {
+        let VoterReads { next, turn } = &self.voters[voter];
+        let _turn = tokio::time::timeout(MAX_QUEUE_TIME, turn.lock()).await;
+        *lock(next) = Arc::default();
+        self.note_store.clone().with_timeout(timeout).exchange_requests(voter, &[]).await
+    }
+}
+
+/// Code that holds one of these locks does not panic.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,84 @@
+//! Copies the pauses to a voter that has lost its data, before it gets its floor (protocol.md §8).
+//!
+//! Every candidate does that, also a lock: the paused election may have no candidate that runs.
+
+use futures_util::stream::{FuturesUnordered, StreamExt};
+use quorate_host::{clock, task};
+use quorate_proto::VoterSet;
+use quorate_redis::{Reply, Voter};
+use quorate_runtime::{BoxFuture, CopyPlan};
+use tokio::time::{sleep, timeout};
+
+use crate::notes::store::NoteStore;
+use crate::operator_requests::OperatorRequests;
+
+/// So many tries, a voter timeout apart, cover at least half of a default ttl.
+const LATE_COPIES: u32 = 10;
+
+/// Sends `join` once `target` has the pauses. One election of a process copies them for all.
+pub(crate) async fn before(plan: CopyPlan, join: BoxFuture<Reply>, target: Voter, store: NoteStore) -> Reply {
+    let Ok(mut restored) = timeout(store.timeout(), target.memory_with_notes().lock()).await else {
+        return Reply::unsent();
+    };
+    if *restored != Some(plan.memory) {
+        let Some(responded) = copy(plan, &store).await else {
+            // The core asks again at once.
+            sleep(store.timeout()).await;
+            return Reply::unsent();
+        };
+        if !plan.list.is_quorum(responded.among(plan.informed)) {
+            task::spawn(copy_from_the_rest(plan, responded, store));
+        }
+    }
+    *restored = Some(plan.memory);
+    drop(restored);
+    join.await
+}
+
+/// Returns the voters from which it has copied; `None` if it has failed.
+async fn copy(plan: CopyPlan, store: &NoteStore) -> Option<VoterSet> {
+    let read = |voter| async move { (voter, store.exchange_requests(voter, &[]).await) };
+    let mut reads: FuturesUnordered<_> = plan.sources.iter().map(read).collect();
+    let mut requests = OperatorRequests::default();
+    let mut responded = VoterSet::EMPTY;
+    while !plan.list.is_quorum(responded.among(plan.informed)) {
+        match reads.next().await {
+            Some((voter, Ok(notes))) => {
+                requests.learn(clock::now().at, &notes);
+                responded.insert(voter);
+            }
+            Some((_, Err(_))) => {}
+            None if plan.needs_quorum => return None,
+            None => break,
+        }
+    }
+    write(plan, requests, store).await.then_some(responded)
+}
+
+/// A voter that was slow or failed may be the only one with a pause. The floor does not wait for it, and need not: a
+/// new memory lets nobody lead an election for a ttl.
+async fn copy_from_the_rest(plan: CopyPlan, responded: VoterSet, store: NoteStore) {
+    let mut sources =
+        plan.list.asked().without(responded).iter().filter(|&voter| voter != plan.target).collect();
+    for _ in 0..LATE_COPIES {
+        let copied = copy(CopyPlan { sources, needs_quorum: false, ..plan }, &store).await;
+        sources = sources.without(copied.unwrap_or(VoterSet::EMPTY));
+        if sources.is_empty() {
+            return;
+        }
+        sleep(store.timeout()).await;
+    }
+}
+
+/// Returns whether `target` has these requests now.
+async fn write(plan: CopyPlan, mut requests: OperatorRequests, store: &NoteStore) -> bool {
+    if requests.lacking(clock::now().at, &[]).is_empty() {
+        return true;
+    }
+    // An operator may have written a newer request there.
+    let Ok(stored) = store.exchange_requests(plan.target, &[]).await else { return false };
+    let now = clock::now().at;
+    requests.learn(now, &stored);
+    let lacking = requests.lacking(now, &stored);
+    lacking.is_empty() || store.exchange_requests(plan.target, &lacking).await.is_ok()
+}

@@ -1,0 +1,94 @@
+//! Propagation: the time that a leader gives the others to read an operator's request before it hands over. A candidate
+//! that has not read it asks for the lease as always.
+
+use std::sync::OnceLock;
+use std::time::Duration;
+
+use quorate_proto::Moment;
+
+use super::DecisionInputs;
+use super::rule::HandoverReason;
+use crate::notes::roster::{CandidateStatus, Roster};
+
+/// The shortest propagation, and the interval of reads during one.
+pub(crate) const MIN_PROPAGATION: Duration = Duration::from_millis(200);
+
+/// Shared by all elections that learn of their requests at the same time.
+pub(crate) struct Propagation {
+    begun: Moment,
+    /// The candidates as they were then. `None` if they could not be read: then no note shows that its writer knows
+    /// of the request.
+    before: Option<Roster>,
+    /// How long it took until all had read of a pause.
+    took: OnceLock<Duration>,
+}
+
+impl Propagation {
+    pub(crate) fn new(inputs: &DecisionInputs<'_>) -> Self {
+        let before = inputs.is_roster_current.then(|| inputs.roster.clone());
+        Self { begun: inputs.now, before, took: OnceLock::new() }
+    }
+
+    /// How long the propagation took, once it is over. In a pause no work may begin elsewhere, so that propagation lasts until
+    /// all others have read the notes.
+    pub(crate) fn took(&self, reason: HandoverReason, inputs: &DecisionInputs<'_>) -> Option<Duration> {
+        let DecisionInputs { now, me, roster, has_unlisted, max_propagation, .. } = *inputs;
+        let waited = now.observer_elapsed(self.begun);
+        if reason != HandoverReason::Pause {
+            return (waited >= MIN_PROPAGATION).then_some(waited);
+        }
+        let have_all_read = |before: &Roster| {
+            let has_read = |one: &CandidateStatus| {
+                one.id == me.id || before.heartbeat(one).is_none_or(|before| one.has_responded_since(before))
+            };
+            roster.present(now).all(has_read)
+        };
+        let is_over = self.took.get().is_some()
+            || waited >= max_propagation
+            || waited >= MIN_PROPAGATION && !has_unlisted && self.before.as_ref().is_some_and(have_all_read);
+        is_over.then(|| *self.took.get_or_init(|| waited))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::operator_requests::known::KnownRequests;
+
+    #[test]
+    fn no_note_shortens_the_propagation_of_a_pause_that_began_with_a_stale_roster() {
+        let begun = Moment::default();
+        let max_propagation = MIN_PROPAGATION * 10;
+        let roster_with = |heartbeat| {
+            let other = CandidateStatus { id: "other".to_owned(), heartbeat, ..CandidateStatus::default() };
+            let mut roster = Roster::default();
+            roster.learn(begun, &[vec![other.note(max_propagation * 2)]]);
+            roster
+        };
+        let before = roster_with(1);
+        let after = roster_with(2);
+        let current = DecisionInputs {
+            is_set: false,
+            now: begun,
+            me: &CandidateStatus::default(),
+            requests: &KnownRequests::default(),
+            roster: &before,
+            is_roster_current: true,
+            awaits_roster: false,
+            is_informed: true,
+            min_defer: Duration::ZERO,
+            has_unlisted: false,
+            max_propagation,
+            holds_back: false,
+            keeps_trial: false,
+        };
+        let is_over = |is_roster_current, waited| {
+            let propagation = Propagation::new(&DecisionInputs { is_roster_current, ..current });
+            let later = DecisionInputs { now: begun.plus(waited), roster: &after, ..current };
+            propagation.took(HandoverReason::Pause, &later).is_some()
+        };
+        assert!(is_over(true, MIN_PROPAGATION * 2));
+        assert!(!is_over(false, MIN_PROPAGATION * 2));
+        assert!(is_over(false, max_propagation + MIN_PROPAGATION));
+    }
+}

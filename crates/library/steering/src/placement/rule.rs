@@ -1,0 +1,363 @@
+//! Who should lead: when a candidate may ask for the lease, and whether a leader hands over. One pure rule, in which a
+//! pause goes before a switchover, a switchover before priorities, and priorities before the share of a set.
+//! A candidate whose revision is not proven waits longer than the others (`rollout`).
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use quorate_proto::balance::{MemberId, Order};
+use quorate_proto::{Term, words};
+
+use crate::notes::local_candidate;
+use crate::notes::roster::CandidateStatus;
+use crate::operator_requests::{Switchover, SwitchoverCause};
+
+/// The part of the ttl for which a free election is left to each higher priority: two polls, in case the release
+/// notification is lost, and an election with a slow voter.
+const PRIORITY_WAITS_OF_TTL: u32 = 5;
+/// How many levels of priority are waited for at most, so that somebody leads within a ttl.
+const MAX_LEVELS: u32 = 4;
+/// The part of the ttl for which it is left to the candidate that an operator has chosen.
+const SWITCHOVER_WAITS_OF_TTL: u32 = 2;
+/// The part of the ttl for which it is also left to a proven revision. Not for ever: their notes outlive a crash.
+const PROVEN_WAITS_OF_TTL: u32 = 2;
+
+words! {
+    /// Why a leader hands over although its work has not failed.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum HandoverReason {
+        /// The election is paused.
+        Pause = "pause",
+        /// An operator has chosen another candidate.
+        Switchover = "switchover",
+        /// A candidate with a higher priority is back.
+        Failback = "failback",
+        /// Another member of the set has less than its share.
+        Balance = "balance",
+        /// A candidate of a new revision has to show that its work gets ready.
+        Trial = "trial",
+        /// The work has not been ready for too long.
+        Unready = "unready",
+    }
+}
+
+words! {
+    /// What has decided a placement, for the debug log.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum PlacementReason {
+        /// A pause.
+        Paused = "the election is paused",
+        /// A switchover to this candidate.
+        ChosenHere = "a switchover has chosen this candidate",
+        /// A switchover to another one.
+        ChosenElsewhere = "a switchover has chosen another candidate",
+        /// The balance of a set.
+        OutsideShare = "the election is not in the share of this process",
+        /// Priorities.
+        LowerPriority = "a candidate with a higher priority is able to lead",
+        /// A rollout.
+        Unproven = "this revision is not proven, so a proven one goes first",
+        /// None of these.
+        Unhindered = "no other candidate goes first",
+    }
+}
+
+words! {
+    /// Why a handover has not begun, for the debug log.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum HandoverDelay {
+        /// The propagation is not over.
+        Propagation = "the other candidates may not know of the request yet",
+        /// The preferred candidate may have crashed.
+        Failback = "the preferred candidate has yet to write a new note",
+        /// The successors would get to it late.
+        TooMany = "too many other elections are being handed over",
+        /// The work need not stop.
+        ShortPause = "less of the pause is left than the others needed to notice it",
+    }
+}
+
+/// The other candidates, which are the same for all elections of a set.
+#[derive(Debug)]
+pub(crate) struct Contenders<'a> {
+    me: &'a CandidateStatus,
+    unable: Vec<&'a CandidateStatus>,
+    able: Vec<&'a CandidateStatus>,
+    /// Those of them with a higher priority.
+    preferred: Vec<&'a CandidateStatus>,
+    /// How many different higher priorities are waited for.
+    levels: u32,
+}
+
+/// All that decides about one election.
+#[derive(Clone, Copy, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
+pub(crate) struct View<'a> {
+    pub(crate) ttl: Duration,
+    pub(crate) is_paused: bool,
+    /// The requested switchover, if there is one.
+    pub(crate) switchover: Option<&'a Switchover>,
+    pub(crate) contenders: &'a Contenders<'a>,
+    /// What the balance among the members of this priority wants. Without one: to campaign.
+    pub(crate) order: Order,
+    /// The term that this candidate leads.
+    pub(crate) leads: Option<Term>,
+    /// Whether this process has ever handed the election over.
+    pub(crate) has_handed_over: bool,
+    /// Whether an operator has chosen it for that term.
+    pub(crate) is_chosen: bool,
+    /// Whether the last handover to a higher priority is long enough ago.
+    pub(crate) may_fail_back: bool,
+    /// Whether its revision is not proven, and a candidate of a proven one could lead.
+    pub(crate) holds_back: bool,
+    /// Whether it has the name only because a higher priority had read other names.
+    pub(crate) stands_in: bool,
+    /// Members of a set that have read other names are missing from the contenders.
+    pub(crate) is_set: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Placement {
+    /// How long it leaves a free election to others before it asks for the lease; [`Duration::MAX`]: for ever.
+    pub(crate) defer: Duration,
+    pub(crate) hand_over: Option<HandoverReason>,
+    pub(crate) reason: PlacementReason,
+}
+
+impl<'a> Contenders<'a> {
+    pub(crate) fn new(me: &'a CandidateStatus, all: impl Iterator<Item = &'a CandidateStatus>) -> Self {
+        let (able, unable): (Vec<_>, Vec<_>) =
+            all.filter(|one| one.id != me.id).partition(|one| one.unable.is_none());
+        let preferred: Vec<_> = able.iter().copied().filter(|one| one.priority > me.priority).collect();
+        let levels: BTreeSet<u16> = preferred.iter().map(|one| one.priority).collect();
+        let levels = u32::try_from(levels.len()).unwrap_or(MAX_LEVELS).min(MAX_LEVELS);
+        Self { me, unable, able, preferred, levels }
+    }
+
+    pub(crate) fn has_preferred(&self) -> bool {
+        !self.preferred.is_empty()
+    }
+
+    pub(crate) fn preferred(&self) -> impl Iterator<Item = &'a CandidateStatus> {
+        self.preferred.iter().copied()
+    }
+
+    pub(crate) fn is_preferred(&self, member: MemberId) -> bool {
+        self.preferred.iter().any(|one| local_candidate::member(&one.id) == Some(member))
+    }
+
+    /// Those with a higher priority that want the lease back.
+    pub(crate) fn wanting_back(&self) -> impl Iterator<Item = &'a CandidateStatus> {
+        self.preferred().filter(|one| one.wants_back)
+    }
+}
+
+pub(crate) fn place(view: &View<'_>) -> Placement {
+    let View {
+        ttl,
+        is_paused,
+        switchover,
+        contenders,
+        order,
+        leads,
+        has_handed_over,
+        is_chosen,
+        may_fail_back,
+        holds_back,
+        stands_in,
+        is_set,
+    } = *view;
+    if is_paused {
+        let hand_over = leads.map(|_| HandoverReason::Pause);
+        return Placement { defer: Duration::MAX, hand_over, reason: PlacementReason::Paused };
+    }
+    let for_proven = if holds_back { ttl / PROVEN_WAITS_OF_TTL } else { Duration::ZERO };
+    let within_share = |defer| if order == Order::Watch { Duration::MAX } else { defer + for_proven };
+    if let Some(Switchover { to, identity, term, cause, .. }) = switchover {
+        if *to == contenders.me.id {
+            return Placement { defer: Duration::ZERO, hand_over: None, reason: PlacementReason::ChosenHere };
+        }
+        let is_target = |other: &&CandidateStatus| other.id == *to;
+        let is_able = contenders.able.iter().any(is_target);
+        // The target of a trial is more likely to have ended.
+        let may_be_able = is_set && cause.is_none() && !contenders.unable.iter().any(is_target);
+        // The target has been restarted, and must not wait for the note of its former process. A trial is for that process.
+        let replaces_target = *identity == contenders.me.identity
+            && leads.is_none()
+            && !has_handed_over
+            && *cause != Some(SwitchoverCause::Trial);
+        if (is_able || may_be_able) && !replaces_target {
+            let is_meant = is_able && leads.is_some_and(|led| led <= *term);
+            let hand_over = is_meant.then_some(match cause {
+                None => HandoverReason::Switchover,
+                Some(SwitchoverCause::Trial) => HandoverReason::Trial,
+                Some(SwitchoverCause::Unready) => HandoverReason::Unready,
+            });
+            let defer = within_share(ttl / SWITCHOVER_WAITS_OF_TTL);
+            return Placement { defer, hand_over, reason: PlacementReason::ChosenElsewhere };
+        }
+    }
+    let hand_over = if leads.is_none() || is_chosen {
+        None
+    } else if may_fail_back
+        && (contenders.wanting_back().next().is_some() || stands_in && contenders.has_preferred())
+    {
+        Some(HandoverReason::Failback)
+    } else {
+        (order == Order::HandOver).then_some(HandoverReason::Balance)
+    };
+    let defer = ttl / PRIORITY_WAITS_OF_TTL * contenders.levels + for_proven;
+    let (defer, reason) = match order {
+        // What is handed over for the balance must not be taken again.
+        Order::Watch | Order::HandOver => (Duration::MAX, PlacementReason::OutsideShare),
+        Order::Campaign if contenders.has_preferred() => (defer, PlacementReason::LowerPriority),
+        Order::Campaign if holds_back => (defer, PlacementReason::Unproven),
+        Order::Campaign => (defer, PlacementReason::Unhindered),
+    };
+    Placement { defer, hand_over, reason }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TTL: Duration = Duration::from_secs(10);
+
+    fn candidate(id: &str, priority: u16) -> CandidateStatus {
+        CandidateStatus { id: id.to_owned(), identity: id.to_owned(), priority, ..CandidateStatus::default() }
+    }
+
+    fn placed(
+        me: &CandidateStatus,
+        others: &[&CandidateStatus],
+        change: impl for<'a> FnOnce(View<'a>) -> View<'a>,
+        switchover: Option<&Switchover>,
+    ) -> Placement {
+        let contenders = Contenders::new(me, others.iter().copied());
+        let is_paused = false;
+        let is_chosen = false;
+        let may_fail_back = true;
+        let order = Order::Campaign;
+        let view = View {
+            stands_in: false,
+            has_handed_over: true,
+            is_set: false,
+            ttl: TTL,
+            is_paused,
+            switchover,
+            contenders: &contenders,
+            order,
+            leads: None,
+            is_chosen,
+            may_fail_back,
+            holds_back: false,
+        };
+        place(&change(view))
+    }
+
+    #[test]
+    fn the_share_counts_last_and_does_not_undo_a_switchover() {
+        let me = candidate("a", 0);
+        let other = candidate("b", 0);
+        let to = |to: &str| Switchover {
+            to: to.to_owned(),
+            identity: to.to_owned(),
+            term: 7,
+            by: "ann".to_owned(),
+            cause: None,
+        };
+        let watching = |switchover| {
+            placed(&me, &[&other], |view| View { order: Order::Watch, ..view }, switchover).defer
+        };
+        let to_me = to("a");
+        let to_other = to("b");
+        assert_eq!(
+            [None, Some(&to_me), Some(&to_other)].map(watching),
+            [Duration::MAX, Duration::ZERO, Duration::MAX]
+        );
+        let surplus = |is_chosen| {
+            placed(
+                &me,
+                &[&other],
+                |view| View { order: Order::HandOver, leads: Some(8), is_chosen, ..view },
+                None,
+            )
+        };
+        assert_eq!(
+            surplus(false),
+            Placement {
+                defer: Duration::MAX,
+                hand_over: Some(HandoverReason::Balance),
+                reason: PlacementReason::OutsideShare
+            }
+        );
+        assert_eq!(surplus(true).hand_over, None);
+    }
+
+    #[test]
+    fn a_lower_priority_waits_for_each_higher_one_that_is_able() {
+        let high = candidate("a", 100);
+        let middle = candidate("b", 50);
+        let low = candidate("c", 0);
+        let ill = CandidateStatus { unable: Some("its work failed".to_owned()), ..high.clone() };
+        let defers = |me, others: &[&CandidateStatus]| placed(me, others, |view| view, None).defer;
+        assert_eq!(defers(&high, &[&middle, &low]), Duration::ZERO);
+        assert_eq!(defers(&middle, &[&high, &low]), TTL / 5);
+        assert_eq!(defers(&low, &[&high, &middle, &high]), TTL / 5 * 2);
+        assert_eq!(defers(&low, &[&ill]), Duration::ZERO);
+        let many: Vec<_> = (1..20).map(|priority| candidate("x", priority)).collect();
+        assert!(defers(&low, &many.iter().collect::<Vec<_>>()) < TTL);
+    }
+
+    #[test]
+    fn a_leader_hands_over_to_a_higher_priority_only_when_that_one_wants_it_back() {
+        let high = candidate("a", 100);
+        let low = candidate("b", 0);
+        let back = CandidateStatus { wants_back: true, ..high.clone() };
+        let hands_over = |me, other, may_fail_back| {
+            placed(me, &[other], |view| View { leads: Some(7), may_fail_back, ..view }, None).hand_over
+        };
+        assert_eq!(hands_over(&low, &high, true), None);
+        assert_eq!(hands_over(&low, &back, true), Some(HandoverReason::Failback));
+        assert_eq!(hands_over(&low, &back, false), None);
+        assert_eq!(hands_over(&back, &low, true), None);
+    }
+
+    #[test]
+    fn a_switchover_ends_the_leadership_that_is_meant_and_lets_its_target_go_first() {
+        let target = candidate("a", 0);
+        let leader = candidate("b", 50);
+        let other = candidate("c", 100);
+        let switchover = Switchover {
+            to: "a".to_owned(),
+            identity: "a".to_owned(),
+            term: 7,
+            by: "ann".to_owned(),
+            cause: None,
+        };
+        let take = |me, others: &[&CandidateStatus], leads| {
+            placed(me, others, |view| View { leads, ..view }, Some(&switchover))
+        };
+        let now = Placement { defer: Duration::ZERO, hand_over: None, reason: PlacementReason::ChosenHere };
+        assert_eq!(take(&target, &[&leader, &other], None), now);
+        let waits = Placement { defer: TTL / 2, hand_over: None, reason: PlacementReason::ChosenElsewhere };
+        assert_eq!(take(&other, &[&leader, &target], None), waits);
+        let hands_over = Placement { hand_over: Some(HandoverReason::Switchover), ..waits };
+        assert_eq!(take(&leader, &[&other, &target], Some(7)), hands_over);
+        assert_eq!(take(&leader, &[&other, &target], Some(8)).hand_over, None, "a later leadership");
+        assert_eq!(take(&leader, &[&other], Some(7)).hand_over, None, "its target is gone");
+    }
+
+    #[test]
+    fn in_a_pause_nobody_leads_whatever_else_is_wanted() {
+        let me = candidate("a", 100);
+        let other = candidate("b", 0);
+        let others = [&other];
+        let paused = |leads| placed(&me, &others, |view| View { is_paused: true, leads, ..view }, None);
+        assert_eq!(
+            paused(None),
+            Placement { defer: Duration::MAX, hand_over: None, reason: PlacementReason::Paused }
+        );
+        assert_eq!(paused(Some(7)).hand_over, Some(HandoverReason::Pause));
+    }
+}

@@ -1,0 +1,238 @@
+//! Rollouts: a new revision has to show that its work gets ready before its pods are Ready (docs/rollouts.md).
+//!
+//! A standby runs no work, so Kubernetes cannot tell a broken revision from a good one. One candidate of a new revision
+//! therefore asks for a switchover to itself: the *trial*. Work that stays ready *proves* the revision.
+//!
+//! All of this decides only who campaigns and who is Ready, so nothing here can make two leaders. [`Rollout`] is pure:
+//! the test `model` runs it against a model of a Deployment.
+
+mod last_pod;
+mod ledger;
+#[cfg(test)]
+mod model;
+mod own_trial;
+mod peers;
+mod reports;
+mod revision;
+mod timeouts;
+mod trials;
+pub(crate) mod work_steering;
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use quorate_proto::{Moment, Term};
+use quorate_runtime::{CandidateInfo, FailureCause, Leader, WorkResults, WorkState};
+
+pub(crate) use self::ledger::Ledger;
+use self::peers::Peers;
+pub(crate) use self::reports::TrialReports;
+pub(crate) use self::revision::RevisionNote;
+pub use self::revision::{RevisionStanding, RevisionStatus};
+pub use self::timeouts::TrialTimeout;
+use self::timeouts::seconds_rounded_up;
+pub use self::trials::MAX_TRIALS;
+use self::trials::Trials;
+use crate::notes::cluster_mark::InCluster;
+use crate::notes::roster::CandidateStatus;
+use crate::notes::work::OwnWork;
+use crate::operator_requests::SwitchoverCause;
+
+/// The time for which work may stay unready doubles with each handover in a row, at most this often.
+const MAX_UNREADY_DOUBLINGS: u32 = 4;
+
+/// When work moves to another candidate because of its state.
+#[derive(Clone, Debug)]
+pub struct WorkPolicy {
+    /// The revision of this candidate; `None`: there are no trials.
+    pub revision: Option<Revision>,
+    /// Whether the work has a probe or hook that says when it is ready. Other work is ready as soon as it runs.
+    pub has_readiness: bool,
+    /// How long work on trial may take to get ready, while a proven candidate can take over.
+    pub trial_timeout: TrialTimeout,
+    /// How long work may stay unready, while a proven candidate can take over. `None`: for ever.
+    pub unready_timeout: Option<Duration>,
+    /// The elections are the slots of one name, and a candidate leads at most one of them.
+    pub has_slots: bool,
+}
+
+/// One version of a workload's pod template.
+#[derive(Clone, Debug)]
+pub struct Revision {
+    /// What all revisions have in common, as `NAMESPACE/KIND/NAME`.
+    pub workload: String,
+    /// What tells it from the other revisions.
+    pub name: String,
+    /// How long work must be ready to prove it.
+    pub min_ready: Duration,
+    /// How often it may interrupt ready work by itself, from 1 to [`MAX_TRIALS`].
+    pub trials: u32,
+    /// Only the leader is Ready, so a rollout cannot go on without a trial.
+    pub needs_trial: bool,
+    /// Its pods have a set of elections.
+    pub has_set: bool,
+    /// Where proofs and verdicts outlive this process.
+    pub state_dir: Option<PathBuf>,
+    /// `None` outside Kubernetes.
+    pub in_cluster: Option<InCluster>,
+}
+
+/// An election that another candidate leads, or nobody.
+#[derive(Clone, Debug)]
+pub(crate) struct OtherElection<'a> {
+    pub(crate) election: &'a str,
+    pub(crate) leader: Option<Leader>,
+    /// How long this candidate has seen that leader.
+    pub(crate) led_for: Duration,
+    /// That leader has missed a renewal.
+    pub(crate) is_leader_late: bool,
+    /// It is paused, or this candidate is inert in it.
+    pub(crate) is_closed: bool,
+    /// A switchover of this election is under way.
+    pub(crate) has_request: bool,
+}
+
+/// What a candidate knows at one instant, after it has read the notes.
+#[derive(Clone, Copy)]
+pub(crate) struct Facts<'a> {
+    pub(crate) now: Moment,
+    pub(crate) me: &'a CandidateStatus,
+    /// The other candidates, first the one that wrote its note last.
+    pub(crate) others: &'a [&'a CandidateStatus],
+    pub(crate) own_work: &'a [OwnWork<'a>],
+    /// May be left empty unless [`Rollout::watches_leaders`].
+    pub(crate) other_elections: &'a [OtherElection<'a>],
+    /// How work has ended here since the last step.
+    pub(crate) results: WorkResults,
+    /// The term that an operator's switchover to this candidate is to end, while there is one.
+    pub(crate) requested_term: Option<Term>,
+}
+
+/// A switchover that this candidate asks for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Move {
+    pub(crate) election: String,
+    /// The leadership that is to end.
+    pub(crate) term: Term,
+    pub(crate) to: CandidateStatus,
+    pub(crate) cause: SwitchoverCause,
+}
+
+/// Decides when work moves because of its state, and how this candidate's revision stands.
+#[derive(Debug)]
+pub(crate) struct Rollout {
+    policy: WorkPolicy,
+    trials: Option<Trials>,
+    /// Handovers of unready work since work last stayed ready here.
+    unready_handovers: u32,
+    last_unready_handover: Moment,
+}
+
+impl Rollout {
+    /// `ledger` and `reports` are what an earlier process of this pod knew.
+    pub(crate) fn new(
+        policy: WorkPolicy,
+        info: &CandidateInfo,
+        ledger: Ledger,
+        reports: TrialReports,
+        now: Moment,
+    ) -> Self {
+        let trials = Trials::new(&policy, info, ledger, reports, now);
+        Self { policy, trials, unready_handovers: 0, last_unready_handover: now }
+    }
+
+    /// What this candidate publishes about its revision.
+    pub(crate) fn note(&self) -> Option<RevisionNote> {
+        self.trials.as_ref().map(Trials::note)
+    }
+
+    pub(crate) fn ledger(&self) -> Option<&Ledger> {
+        self.trials.as_ref().map(Trials::ledger)
+    }
+
+    pub(crate) fn reports(&self) -> Option<&TrialReports> {
+        self.trials.as_ref().map(Trials::reports)
+    }
+
+    /// Whether it lets candidates of a proven revision go first, and does without a share of a set.
+    pub(crate) fn holds_back(&self) -> bool {
+        self.trials.as_ref().is_some_and(Trials::holds_back)
+    }
+
+    /// Whether a leadership that began as a trial still has to stay here.
+    pub(crate) fn keeps_trial(&self, now: Moment) -> bool {
+        self.trials.as_ref().is_some_and(|trials| trials.keeps_trial(now))
+    }
+
+    /// Whether the next step needs [`Facts::other_elections`].
+    pub(crate) fn watches_leaders(&self) -> bool {
+        self.trials.as_ref().is_some_and(Trials::watches_leaders)
+    }
+
+    /// Why the last step has asked for no trial, for the debug log.
+    pub(crate) fn trial_hindrance(&self) -> Option<&'static str> {
+        self.trials.as_ref()?.hindrance()
+    }
+
+    pub(crate) fn is_unproven(&self) -> bool {
+        self.trials.as_ref().is_some_and(|trials| !trials.is_proven())
+    }
+
+    /// A trial is counted when it is returned: publish [`Self::note`] before the request.
+    pub(crate) fn step(&mut self, facts: &Facts<'_>) -> Option<Move> {
+        let trial = self.trials.as_mut().and_then(|trials| trials.step(facts));
+        trial.or_else(|| self.hand_over_unready_work(facts))
+    }
+
+    /// The time that work on trial has to get ready.
+    pub(crate) fn trial_timeout(&self) -> Duration {
+        self.trials.as_ref().map_or(Duration::MAX, Trials::trial_timeout)
+    }
+
+    /// Hands over work that has not been ready for too long, if a proven candidate can take it.
+    fn hand_over_unready_work(&mut self, facts: &Facts<'_>) -> Option<Move> {
+        let trial_timeout = self.trial_timeout();
+        let WorkPolicy { has_readiness, has_slots, .. } = self.policy;
+        let unready_timeout = self.policy.unready_timeout.unwrap_or(Duration::MAX);
+        // A start that a trial would allow is not too slow after a failover either.
+        let start_timeout = unready_timeout
+            .max(self.policy.trial_timeout.of_attempt(MAX_TRIALS))
+            .max(self.trials.as_ref().map_or(Duration::ZERO, |trials| trials.timeouts().for_failover()));
+        let is_exhausted = self.trials.as_ref().is_some_and(Trials::is_exhausted);
+        let growth = 1 << self.unready_handovers.min(MAX_UNREADY_DOUBLINGS);
+        let has_lasted = |work: &OwnWork<'_>| work.is_ready() && work.state_for >= unready_timeout;
+        if !facts.own_work.is_empty() && facts.own_work.iter().all(has_lasted) {
+            self.unready_handovers = 0;
+        }
+        let is_on_trial = self.is_unproven();
+        let since_handover = facts.now.observer_elapsed(self.last_unready_handover);
+        let is_overdue = |work: &&OwnWork<'_>| {
+            let timeout = match work.state {
+                Some(WorkState::Starting | WorkState::Unready) if is_on_trial => {
+                    // A failed revision that has won an election only stands in until a proven candidate is back.
+                    return work.led_for >= trial_timeout || is_exhausted && !work.is_chosen;
+                }
+                Some(WorkState::Starting) if has_readiness => start_timeout,
+                Some(WorkState::Unready) => unready_timeout,
+                _ => return false,
+            };
+            // Of a set, one election moves at a time.
+            work.state_for.min(since_handover) >= timeout.saturating_mul(growth)
+        };
+        let work = facts.own_work.iter().filter(|work| !work.has_request).find(is_overdue)?;
+        let peers = self.trials.as_ref().map(Trials::peers);
+        let to = Peers::successor(peers, facts.others, has_slots)?.clone();
+        if !is_on_trial {
+            self.unready_handovers += 1;
+            self.last_unready_handover = facts.now;
+        } else if let Some(trials) = self.trials.as_mut().filter(|_| work.led_for >= trial_timeout) {
+            trials.record_cause(facts, FailureCause::Timeout { seconds: seconds_rounded_up(trial_timeout) });
+        }
+        Some(Move {
+            election: work.election.to_owned(),
+            term: work.term,
+            to,
+            cause: SwitchoverCause::Unready,
+        })
+    }
+}

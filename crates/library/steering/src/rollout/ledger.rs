@@ -1,0 +1,162 @@
+//! What is known about the recent revisions of a workload: which are proven, and how many trials each has had.
+//!
+//! Every candidate publishes its ledger and merges those of the others. All numbers only grow, so the order of merges
+//! does not matter, and the ledger outlives any one process and the voters' data.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::notes::digest::Digest;
+
+/// How many revisions are remembered. A note has 1,000 bytes for everything, and an entry takes about 30.
+const MAX_REVISIONS: usize = 8;
+
+/// One revision.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "[u32; 4]", into = "[u32; 4]")]
+pub(super) struct Record {
+    /// How often the revision was forgotten. A record of a later epoch replaces all others.
+    epoch: u32,
+    /// Grows with each proof and each withdrawal: odd while the revision is proven.
+    proofs: u32,
+    /// Trials that interrupted ready work.
+    pub(super) trials: u32,
+    /// All trials. At least 1 after any failure without a proof.
+    pub(super) attempts: u32,
+}
+
+impl From<[u32; 4]> for Record {
+    fn from([epoch, proofs, trials, attempts]: [u32; 4]) -> Self {
+        Self { epoch, proofs, trials, attempts }
+    }
+}
+
+impl From<Record> for [u32; 4] {
+    fn from(Record { epoch, proofs, trials, attempts }: Record) -> Self {
+        [epoch, proofs, trials, attempts]
+    }
+}
+
+impl Record {
+    pub(super) fn is_proven(self) -> bool {
+        self.proofs % 2 == 1
+    }
+
+    /// Changes when the revision is proven, loses its proof, or is forgotten.
+    pub(super) fn generation(self) -> [u32; 2] {
+        [self.epoch, self.proofs]
+    }
+
+    /// Whether it says nothing that a new revision's record would not.
+    pub(super) fn is_blank(self) -> bool {
+        self == Self { epoch: self.epoch, ..Self::default() }
+    }
+
+    pub(super) fn set_proven(&mut self, is_proven: bool) {
+        self.proofs = self.proofs.saturating_add(u32::from(self.is_proven() != is_proven));
+    }
+
+    /// The revision counts as new from now on.
+    pub(super) fn forget(&mut self) {
+        *self = Self { epoch: self.epoch.saturating_add(1), ..Self::default() };
+    }
+
+    fn merged(self, other: Self) -> Self {
+        if self.epoch != other.epoch {
+            return if self.epoch > other.epoch { self } else { other };
+        }
+        Self {
+            epoch: self.epoch,
+            proofs: self.proofs.max(other.proofs),
+            trials: self.trials.max(other.trials),
+            attempts: self.attempts.max(other.attempts),
+        }
+    }
+}
+
+/// The records of at most [`MAX_REVISIONS`] revisions.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "Vec<(Digest, Record)>", into = "Vec<(Digest, Record)>")]
+pub(crate) struct Ledger(BTreeMap<Digest, Record>);
+
+impl From<Vec<(Digest, Record)>> for Ledger {
+    fn from(records: Vec<(Digest, Record)>) -> Self {
+        Self(records.into_iter().take(MAX_REVISIONS).collect())
+    }
+}
+
+impl From<Ledger> for Vec<(Digest, Record)> {
+    fn from(ledger: Ledger) -> Self {
+        ledger.0.into_iter().collect()
+    }
+}
+
+impl Ledger {
+    pub(super) fn get(&self, revision: Digest) -> Record {
+        self.0.get(&revision).copied().unwrap_or_default()
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = (Digest, Record)> {
+        self.0.iter().map(|(revision, record)| (*revision, *record))
+    }
+
+    /// The ledger may be too long until [`Self::trim`].
+    pub(super) fn record_mut(&mut self, revision: Digest) -> &mut Record {
+        self.0.entry(revision).or_default()
+    }
+
+    /// The ledger may be too long until [`Self::trim`].
+    pub(super) fn merge(&mut self, other: &Self) {
+        for (revision, record) in other.iter() {
+            let known = self.record_mut(revision);
+            *known = known.merged(record);
+        }
+    }
+
+    /// Drops the records of the lowest rank until the rest fits.
+    pub(super) fn trim<R: Ord>(&mut self, rank: impl Fn(Digest, Record) -> R) {
+        while self.0.len() > MAX_REVISIONS
+            && let Some((lowest, _)) = self.iter().min_by_key(|(revision, record)| rank(*revision, *record))
+        {
+            self.0.remove(&lowest);
+        }
+    }
+
+    /// The records of these revisions alone.
+    pub(super) fn only(&self, revisions: impl Iterator<Item = Digest>) -> Self {
+        Self(revisions.map(|revision| (revision, self.get(revision))).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn records_merge_to_the_same_in_any_order() {
+        let all: Vec<Record> =
+            (0..81_u32).map(|digits| [1, 3, 9, 27].map(|place| digits / place % 3).into()).collect();
+        for &one in &all {
+            assert_eq!(one.merged(one), one);
+            for &other in &all {
+                assert_eq!(one.merged(other), other.merged(one));
+                let grouped =
+                    |&third: &Record| one.merged(other).merged(third) == one.merged(other.merged(third));
+                assert!(all.iter().all(grouped));
+            }
+        }
+    }
+
+    #[test]
+    fn an_old_copy_undoes_neither_a_withdrawal_nor_forgetting() {
+        let mut proven = Record::default();
+        proven.set_proven(true);
+        let mut withdrawn = proven;
+        withdrawn.set_proven(false);
+        assert!(!withdrawn.merged(proven).is_proven());
+        let mut forgotten = proven;
+        forgotten.forget();
+        assert!(forgotten.merged(proven).is_blank());
+    }
+}

@@ -1,0 +1,108 @@
+//! What the ledger has no room for: where an unproven revision was tried last, and why that failed.
+//!
+//! Version 0.2.0 refuses a ledger with longer records, so reports have a field in the note and a file of their own.
+//! Every candidate passes them on, so that a verdict outlives the broken pod. A lost report never allows a further trial.
+
+use std::cmp::Reverse;
+
+use quorate_runtime::FailureCause;
+use serde::{Deserialize, Serialize};
+
+use super::ledger::{Ledger, Record};
+use super::trials::MAX_TRIALS;
+use crate::notes::digest::Digest;
+
+/// A broken release, and its broken fix. A note has 1,000 bytes for everything, and a report takes about 170.
+const MAX_REPORTS: usize = 2;
+
+/// The trials of one revision. Of two reports about it, the greater one is the later.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct TrialReport {
+    /// Greater than that of every report that its writer knew.
+    pub(super) serial: u32,
+    pub(super) name: String,
+    /// The report ends with this [generation](Record::generation) of the revision's record.
+    pub(super) generation: [u32; 2],
+    /// The candidate that was tried last.
+    pub(super) pod: String,
+    /// Its `--trials`.
+    pub(super) trials: u32,
+    /// Counted trials in which the candidate never led.
+    pub(super) missed: u32,
+    /// How often an operator has asked for another trial.
+    pub(super) retries: u32,
+    /// `None` during a trial, and after one that was cut short.
+    pub(super) cause: Option<FailureCause>,
+}
+
+impl TrialReport {
+    pub(super) fn id(&self) -> Digest {
+        Digest::of(&self.name)
+    }
+
+    /// A missed trial may have stopped the old work all the same, so these are limited, too.
+    pub(super) fn has_trials_left(&self, record: Record) -> bool {
+        record.trials < self.trials.saturating_add(self.missed).min(MAX_TRIALS)
+    }
+}
+
+/// At most one report for each revision, the most important first.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct TrialReports(Vec<TrialReport>);
+
+impl TrialReports {
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = &TrialReport> {
+        self.0.iter()
+    }
+
+    pub(super) fn get(&self, revision: Digest) -> Option<&TrialReport> {
+        self.iter().find(|report| report.id() == revision)
+    }
+
+    /// Replaces the report about this candidate's revision, unless nothing has changed.
+    pub(super) fn publish(&mut self, report: TrialReport) {
+        if self.0.contains(&report) {
+            return;
+        }
+        let serial = self.iter().map(|known| known.serial).max().unwrap_or(0).saturating_add(1);
+        self.0.retain(|known| known.name != report.name);
+        self.0.insert(0, TrialReport { serial, ..report });
+        self.truncate(MAX_REPORTS);
+    }
+
+    /// Adds the reports of others, and drops those about revisions that have been proven or forgotten since.
+    pub(super) fn merge<'a>(&mut self, others: impl Iterator<Item = &'a Self>, ledger: &Ledger, own: Digest) {
+        let is_current = |report: &TrialReport| ledger.get(report.id()).generation() == report.generation;
+        self.0.retain(is_current);
+        for report in others.flat_map(Self::iter).filter(|report| is_current(report)) {
+            match self.0.iter_mut().find(|known| known.name == report.name) {
+                Some(known) if *known < *report => known.clone_from(report),
+                Some(_) => {}
+                None => self.0.push(report.clone()),
+            }
+        }
+        self.0.sort_by_key(|report| (report.id() != own, Reverse(report.serial), report.id()));
+        self.truncate(MAX_REPORTS);
+    }
+
+    pub(super) fn truncate(&mut self, count: usize) {
+        self.0.truncate(count);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_report_of_a_later_version_is_read() {
+        let text = r#"{"name": "v2", "new": 1, "cause": {"kind": "outOfMemory", "bytes": 7}}"#;
+        let report = serde_json::from_str::<TrialReport>(text).ok();
+        assert_eq!(report.and_then(|report| report.cause), Some(FailureCause::Other));
+    }
+}

@@ -1,0 +1,191 @@
+//! How a candidate's revision stands: what it publishes, and what people are shown.
+
+use std::cmp::Reverse;
+
+use quorate_proto::words;
+use quorate_runtime::{FailureCause, printable};
+use serde::{Deserialize, Serialize};
+
+use super::ledger::Ledger;
+use super::reports::{TrialReport, TrialReports};
+use crate::notes::digest::Digest;
+
+words! {
+    /// Whether a revision has shown that it works.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+    #[serde(rename_all = "camelCase")]
+    pub enum RevisionStanding {
+        /// It waits for a trial, or for an election.
+        Pending = "pending",
+        /// One of its candidates leads, and its work has not been ready for long enough yet.
+        Trial = "trial",
+        /// Its work has been ready.
+        Proven = "proven",
+        /// It has failed, and interrupts no more work by itself.
+        Failed = "failed",
+        /// It can have no trial now, and its pods are Ready without one.
+        Untried = "untried",
+    }
+}
+
+/// A candidate's revision, for people.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RevisionStatus {
+    /// The name that `--revision` gives.
+    pub name: String,
+    /// Whether it has shown that it works.
+    pub standing: RevisionStanding,
+    /// How often it has been tried.
+    pub attempts: u32,
+    /// Why its last trial failed, if that is known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cause: Option<FailureCause>,
+    /// The command that tries it again, if it has failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub retry: Option<String>,
+    /// The other unproven revisions that the candidate knows, as they stand if their pods are down.
+    #[serde(skip)]
+    others: Vec<Self>,
+    /// Another revision has been tried in vain, so a rollout may be stalled.
+    #[serde(skip)]
+    pub is_fallback: bool,
+}
+
+impl RevisionStatus {
+    /// Whether it has been tried in vain, and is not on trial now.
+    #[must_use]
+    pub fn has_failed(&self) -> bool {
+        matches!(self.standing, RevisionStanding::Pending | RevisionStanding::Failed) && self.attempts > 0
+    }
+
+    /// The revisions that have been tried in vain and have no candidate now, from the revisions of all candidates.
+    #[must_use]
+    pub fn absent<'a>(present: impl Iterator<Item = &'a Self>) -> Vec<Self> {
+        let present: Vec<_> = present.collect();
+        let known = present.iter().flat_map(|one| &one.others);
+        let mut absent: Vec<_> =
+            known.filter(|other| present.iter().all(|one| one.name != other.name)).collect();
+        // Some candidates may not have read the latest verdict yet.
+        absent.sort_by_key(|one| (&one.name, Reverse((one.attempts, one.cause))));
+        absent.dedup_by(|later, first| later.name == first.name);
+        absent.into_iter().cloned().collect()
+    }
+
+    /// The standing and its reason.
+    #[must_use]
+    pub fn message(&self) -> String {
+        let Self { name, standing, attempts, cause, retry, others: _, is_fallback: _ } = self;
+        let retry = retry.as_deref().unwrap_or_default();
+        let advice = match cause {
+            Some(FailureCause::Timeout { .. }) => "; if the work only starts slowly, raise --trial-timeout",
+            None => "; a pause, an eviction or a lost lease may also have cut the trial short",
+            Some(_) => "",
+        };
+        let cause = cause.map_or_else(String::new, |cause| format!(" ({})", cause.message()));
+        let tries = if *attempts == 1 { "1 try".to_owned() } else { format!("{attempts} tries") };
+        match standing {
+            RevisionStanding::Proven => format!("revision {name} is proven"),
+            RevisionStanding::Trial if cause.is_empty() => {
+                format!("revision {name} is on trial: its work has yet to stay ready")
+            }
+            RevisionStanding::Trial => {
+                format!("revision {name} is on trial: its work has yet to stay ready, and has failed{cause}")
+            }
+            RevisionStanding::Pending if *attempts == 0 => format!("revision {name} waits for its trial"),
+            RevisionStanding::Pending => {
+                format!("revision {name} is not proven after {tries}{cause}, and waits for a trial")
+            }
+            RevisionStanding::Failed => format!(
+                "revision {name} has failed: its work did not stay ready in {tries}{cause}. \
+                 `{retry}` tries it again. That pod's log says why{advice}"
+            ),
+            RevisionStanding::Untried => format!(
+                "revision {name} is untried: its work has not run yet. There is no trial during a pause, while this \
+                 candidate cannot campaign, or if the leader has a higher priority or is not known to belong to this \
+                 workload (docs/rollouts.md#other-cases)"
+            ),
+        }
+    }
+}
+
+/// What a candidate publishes about its revision.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct RevisionNote {
+    /// Of its cluster and its workload.
+    pub(super) workload: Digest,
+    pub(super) name: String,
+    pub(super) standing: RevisionStanding,
+    /// It is about to ask for a trial, unless a candidate with a lower number is, too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) wants_trial: bool,
+    /// It has asked for a trial, which is counted already, and does not lead yet.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) awaits_trial: bool,
+    /// It has several elections, so a switchover has to name one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_set: bool,
+    /// How long the work of this revision took to get ready at its last start.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) start_s: Option<u64>,
+    /// How long its work must be ready to prove it.
+    #[serde(default)]
+    pub(super) min_ready_s: u64,
+    pub(super) ledger: Ledger,
+    #[serde(default, skip_serializing_if = "TrialReports::is_empty")]
+    pub(super) reports: TrialReports,
+}
+
+impl RevisionNote {
+    pub(super) fn id(&self) -> Digest {
+        Digest::of(&self.name)
+    }
+
+    /// `identity` is the candidate that publishes this note.
+    pub(crate) fn status(&self, identity: &str) -> RevisionStatus {
+        let is_fallback =
+            self.ledger.iter().any(|(id, other)| id != self.id() && !other.is_proven() && other.attempts > 0);
+        let others = self.reports.iter().filter(|report| report.name != self.name);
+        let others =
+            others.map(|report| self.absent_status(report)).filter(RevisionStatus::has_failed).collect();
+        RevisionStatus { others, is_fallback, ..self.status_of(&self.name, self.standing, identity) }
+    }
+
+    fn absent_status(&self, report: &TrialReport) -> RevisionStatus {
+        let has_trials_left = report.has_trials_left(self.ledger.get(report.id()));
+        let standing = if has_trials_left { RevisionStanding::Pending } else { RevisionStanding::Failed };
+        self.status_of(&report.name, standing, &report.pod)
+    }
+
+    fn status_of(&self, name: &str, standing: RevisionStanding, pod: &str) -> RevisionStatus {
+        let id = Digest::of(name);
+        let report = self.reports.get(id);
+        let election = if self.has_set { " --election NAME" } else { "" };
+        RevisionStatus {
+            name: printable(name),
+            standing,
+            attempts: self.ledger.get(id).attempts.saturating_add(report.map_or(0, |report| report.retries)),
+            cause: report.and_then(|report| report.cause),
+            retry: (standing == RevisionStanding::Failed)
+                .then(|| format!("quorate switchover --to {}{election}", printable(pod))),
+            others: Vec::new(),
+            is_fallback: false,
+        }
+    }
+
+    /// Whether it says how a trial of its own revision went.
+    pub(crate) fn has_own_report(&self) -> bool {
+        self.reports.get(self.id()).is_some()
+    }
+
+    /// Leaves out all further reports, to make a note shorter.
+    pub(crate) fn keep_reports(&mut self, count: usize) {
+        self.reports.truncate(count);
+    }
+
+    /// Leaves out the other revisions that have no report, to make a note shorter.
+    pub(crate) fn shorten(&mut self) {
+        self.ledger = self.ledger.only(self.reports.iter().map(TrialReport::id).chain([self.id()]));
+    }
+}

@@ -1,0 +1,109 @@
+//! How long work may take to get ready, from its options and from the time that proven work took.
+
+use std::time::Duration;
+
+use super::peers::{Peers, Relation};
+use super::reports::TrialReport;
+use super::trials::MAX_TRIALS;
+use super::{Facts, WorkPolicy};
+use crate::notes::roster::CandidateStatus;
+use crate::notes::work::WorkNote;
+
+/// A start may take this many times as long as the last one.
+const START_FACTOR: u64 = 2;
+/// Each trial on request doubles the default, at most this often: two minutes become two hours.
+const MAX_RETRY_DOUBLINGS: u32 = 6;
+
+/// How long work on trial may take to get ready, and where that time comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TrialTimeout {
+    /// The user has given it, so it never grows.
+    Explicit(Duration),
+    /// It follows from a startup probe.
+    Probed(Duration),
+    /// It is a guess, so it doubles for a second and for a third attempt.
+    Guessed(Duration),
+}
+
+impl TrialTimeout {
+    /// The time for the attempt with this number, whatever other work took.
+    pub(super) fn of_attempt(self, attempt: u32) -> Duration {
+        match self {
+            Self::Explicit(time) | Self::Probed(time) => time,
+            Self::Guessed(time) => time.saturating_mul(1 << (attempt.clamp(1, MAX_TRIALS) - 1)),
+        }
+    }
+}
+
+/// The timeouts of a candidate with a revision.
+#[derive(Debug)]
+pub(super) struct Timeouts {
+    configured: TrialTimeout,
+    /// With all three trials, a slow start gets its time from the later ones instead.
+    is_adaptive: bool,
+    /// Work without a probe is ready at once, which says nothing about a release that adds one.
+    is_measurable: bool,
+    /// How long the last start of this revision took.
+    own_start_s: Option<u64>,
+    /// The same for the other revisions that are proven.
+    proven_start_s: Option<u64>,
+}
+
+impl Timeouts {
+    pub(super) fn new(policy: &WorkPolicy, trials: u32) -> Self {
+        Self {
+            configured: policy.trial_timeout,
+            is_adaptive: trials < MAX_TRIALS && !matches!(policy.trial_timeout, TrialTimeout::Explicit(_)),
+            is_measurable: policy.has_readiness,
+            own_start_s: None,
+            proven_start_s: None,
+        }
+    }
+
+    pub(super) fn own_start_s(&self) -> Option<u64> {
+        self.own_start_s
+    }
+
+    /// Standbys keep the time of their leader, because Kubernetes may delete that pod before the trial.
+    pub(super) fn learn(&mut self, facts: &Facts<'_>, peers: Peers<'_>) {
+        let start_s = |one: &&CandidateStatus| one.revision.as_ref()?.start_s;
+        let measured = facts.own_work.iter().filter_map(|work| work.ready_after).max();
+        let measured = measured.filter(|_| self.is_measurable).map(seconds_rounded_up);
+        let leaders = facts.others.iter().filter(|one| {
+            one.work.as_ref().is_some_and(WorkNote::is_busy) && peers.relation(one) == Relation::SameRevision
+        });
+        self.own_start_s = measured.or_else(|| leaders.filter_map(start_s).max()).or(self.own_start_s);
+        let proven = facts.others.iter().filter(|one| peers.is_proven_relative(one));
+        self.proven_start_s = proven.filter_map(start_s).max().or(self.proven_start_s);
+    }
+
+    /// The time for work on trial.
+    pub(super) fn for_trial(&self, attempts: u32, report: &TrialReport) -> Duration {
+        if !self.is_adaptive {
+            return self.configured.of_attempt(attempts);
+        }
+        let by_attempt = self.configured.of_attempt(attempts.saturating_sub(report.missed));
+        let by_start = self.allowance(self.proven_start_s).unwrap_or(self.configured.of_attempt(MAX_TRIALS));
+        by_attempt.max(by_start).saturating_mul(1 << report.retries.min(MAX_RETRY_DOUBLINGS))
+    }
+
+    /// The time for the work of another revision, before this one is tried a second time in its place.
+    pub(super) fn for_other_revision(&self) -> Duration {
+        self.configured.of_attempt(1).max(self.allowance(self.proven_start_s).unwrap_or_default())
+    }
+
+    /// The least time for the work of this revision once it is proven.
+    pub(super) fn for_failover(&self) -> Duration {
+        self.allowance(self.own_start_s).unwrap_or_default()
+    }
+
+    fn allowance(&self, start_s: Option<u64>) -> Option<Duration> {
+        start_s
+            .filter(|_| self.is_adaptive)
+            .map(|start_s| Duration::from_secs(start_s.saturating_mul(START_FACTOR)))
+    }
+}
+
+pub(super) fn seconds_rounded_up(time: Duration) -> u64 {
+    time.as_secs().saturating_add(u64::from(time.subsec_nanos() > 0))
+}

@@ -1,0 +1,508 @@
+//! The rule of trials: when a revision is proven, when it may interrupt the leader, and when its pods are Ready.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use quorate_proto::{Moment, Term};
+use quorate_runtime::{CandidateInfo, FailureCause, WorkState};
+
+use super::last_pod::{Stall, deletion_time};
+use super::ledger::{Ledger, Record};
+use super::own_trial::OwnTrial;
+use super::peers::{Peers, PodOwner, Relation};
+use super::reports::{TrialReport, TrialReports};
+use super::revision::{RevisionNote, RevisionStanding};
+use super::timeouts::Timeouts;
+use super::{Facts, Move, OtherElection, Revision, WorkPolicy};
+use crate::notes::digest::Digest;
+use crate::notes::roster::CandidateStatus;
+use crate::notes::work::WorkNote;
+use crate::operator_requests::SwitchoverCause;
+use crate::{NOTE_TTL_INTERVALS, interval};
+
+/// How often a revision may interrupt ready work at most, with any `--trials` and any number of missed trials.
+pub const MAX_TRIALS: u32 = 3;
+/// The pause after the first attempt, in ttls. It doubles with each further one …
+const TTLS_BETWEEN: u32 = 3;
+/// … at most this often.
+const MAX_DOUBLINGS: u32 = 6;
+/// How long a candidate publishes that it wants a trial before it asks: others that start with it do the same meanwhile.
+const ANNOUNCEMENT: Duration = Duration::from_millis(400);
+/// A proven revision without candidates is forgotten after this time, so that a rollback has to show that it still
+/// works. An old pod that is recreated during a rollout is back sooner.
+const PROOF_TTL: Duration = Duration::from_mins(1);
+/// The same for a revision that has failed, which may be rolled out again. Twice the kubelet's longest back-off.
+const FAILURE_TTL: Duration = Duration::from_mins(10);
+/// After a longer time without a step the voters were out of reach, and nobody is known to have been absent.
+const MAX_STEP: Duration = Duration::from_secs(5);
+
+/// What the leader of one election means for a trial.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum TrialEligibility {
+    /// Nobody leads, or it is not known yet who does.
+    Unknown,
+    /// This revision leads.
+    Own,
+    /// There can be no trial.
+    Closed,
+    /// Another revision leads this term.
+    Open { term: Term, is_ready: bool },
+}
+
+/// Which revisions have had candidates, as of the last step.
+#[derive(Debug)]
+struct Presence {
+    /// When each revision last had a candidate, or was first heard of.
+    seen: BTreeMap<Digest, Moment>,
+    last_step: Moment,
+}
+
+/// The trials of this candidate's revision.
+#[derive(Debug)]
+pub(super) struct Trials {
+    revision: Revision,
+    pod_owner: PodOwner,
+    ttl: Duration,
+    timeouts: Timeouts,
+    has_slots: bool,
+    ledger: Ledger,
+    reports: TrialReports,
+    own_trial: OwnTrial,
+    /// The term that an operator's last switchover to this candidate was to end.
+    last_retry: Option<Term>,
+    presence: Presence,
+    standing: RevisionStanding,
+    holds_back: bool,
+    /// This revision has been seen to lead without a proof.
+    has_led: bool,
+    /// When this revision last led or was tried, or the process began. Pauses count from here.
+    last_try: Moment,
+    /// When the work of another revision was last seen to be ready, or the process began.
+    other_ready_at: Moment,
+    last_unproven: Moment,
+    wants_since: Option<Moment>,
+    /// The `min_ready` of the last old pod, while there is one.
+    last_old_pod: Option<Duration>,
+    stall: Stall,
+    /// Why the last step has asked for no trial.
+    hindrance: Option<&'static str>,
+}
+
+impl Trials {
+    pub(super) fn new(
+        policy: &WorkPolicy,
+        info: &CandidateInfo,
+        ledger: Ledger,
+        reports: TrialReports,
+        now: Moment,
+    ) -> Option<Self> {
+        let revision = policy.revision.clone()?;
+        Some(Self {
+            pod_owner: PodOwner::new(&revision, info),
+            timeouts: Timeouts::new(policy, revision.trials),
+            revision,
+            ttl: info.ttl,
+            has_slots: policy.has_slots,
+            ledger,
+            reports,
+            own_trial: OwnTrial::Idle,
+            last_retry: None,
+            presence: Presence { seen: BTreeMap::new(), last_step: now },
+            // Others may know that a stored proof has been withdrawn.
+            standing: RevisionStanding::Pending,
+            holds_back: true,
+            has_led: false,
+            last_try: now,
+            other_ready_at: now,
+            last_unproven: now,
+            wants_since: None,
+            last_old_pod: None,
+            stall: Stall::default(),
+            hindrance: None,
+        })
+    }
+
+    pub(super) fn note(&self) -> RevisionNote {
+        RevisionNote {
+            workload: self.pod_owner.workload,
+            name: self.revision.name.clone(),
+            standing: self.standing,
+            wants_trial: self.wants_since.is_some(),
+            awaits_trial: self.own_trial.is_awaited(),
+            has_set: self.revision.has_set,
+            start_s: self.timeouts.own_start_s(),
+            min_ready_s: self.revision.min_ready.as_secs(),
+            ledger: self.ledger.clone(),
+            reports: self.reports.clone(),
+        }
+    }
+
+    pub(super) fn ledger(&self) -> &Ledger {
+        &self.ledger
+    }
+
+    pub(super) fn reports(&self) -> &TrialReports {
+        &self.reports
+    }
+
+    pub(super) fn peers(&self) -> Peers<'_> {
+        Peers { pod_owner: &self.pod_owner, ledger: &self.ledger }
+    }
+
+    pub(super) fn is_proven(&self) -> bool {
+        self.standing == RevisionStanding::Proven
+    }
+
+    pub(super) fn holds_back(&self) -> bool {
+        self.holds_back
+    }
+
+    pub(super) fn watches_leaders(&self) -> bool {
+        !self.is_proven() || self.last_old_pod.is_some()
+    }
+
+    pub(super) fn hindrance(&self) -> Option<&'static str> {
+        self.hindrance
+    }
+
+    /// How long the work may take to get ready while the revision is not proven.
+    pub(super) fn trial_timeout(&self) -> Duration {
+        self.timeouts.for_trial(self.record().attempts, &self.report())
+    }
+
+    pub(super) fn timeouts(&self) -> &Timeouts {
+        &self.timeouts
+    }
+
+    /// Whether the last trial of this revision is over.
+    pub(super) fn is_exhausted(&self) -> bool {
+        !self.has_trials_left() && self.own_trial != OwnTrial::Running
+    }
+
+    /// After the proof it takes a moment until this process has its share of a set. The last old pod may have a higher
+    /// priority, and must not take the work back before it is deleted.
+    pub(super) fn keeps_trial(&self, now: Moment) -> bool {
+        let deletion = self.last_old_pod.map_or(Duration::ZERO, |_| deletion_time(self.revision.min_ready));
+        !self.is_proven() || now.observer_elapsed(self.last_unproven) < self.ttl.max(deletion)
+    }
+
+    fn record(&self) -> Record {
+        self.ledger.get(self.pod_owner.revision)
+    }
+
+    fn report(&self) -> TrialReport {
+        let known = self.reports.get(self.pod_owner.revision).cloned().unwrap_or_default();
+        TrialReport { trials: self.revision.trials, ..known }
+    }
+
+    fn has_trials_left(&self) -> bool {
+        self.report().has_trials_left(self.record())
+    }
+
+    pub(super) fn step(&mut self, facts: &Facts<'_>) -> Option<Move> {
+        self.pod_owner.cluster_mark.clone_from(&facts.me.cluster);
+        let before = self.record();
+        self.learn(facts);
+        self.record_own_work(facts);
+        let eligibilities: Vec<_> =
+            facts.other_elections.iter().map(|one| self.eligibility(one, facts)).collect();
+        self.end_stall(facts, &eligibilities);
+        // Two pods of this revision have asked at the same moment, and the other has got the trial.
+        if self.own_trial.is_awaited()
+            && facts.own_work.is_empty()
+            && eligibilities.contains(&TrialEligibility::Own)
+        {
+            self.own_trial = OwnTrial::Idle;
+        }
+        self.update_reports(facts);
+        self.timeouts.learn(facts, Peers { pod_owner: &self.pod_owner, ledger: &self.ledger });
+        let record = self.record();
+        if record != before {
+            self.last_try = facts.now;
+        }
+        if record.is_proven() {
+            self.standing = RevisionStanding::Proven;
+            self.holds_back = false;
+            self.has_led = false;
+            self.wants_since = None;
+            self.hindrance = Some("this revision is proven");
+            return None;
+        }
+        self.last_unproven = facts.now;
+        let can_take_over =
+            |one: &&CandidateStatus| one.is_able_soon() && self.peers().is_proven_relative(one);
+        self.holds_back = facts.others.iter().any(can_take_over);
+        self.standing = self.unproven_standing(facts, &eligibilities);
+        if self.standing == RevisionStanding::Trial {
+            self.last_try = facts.now;
+            self.has_led = true;
+        } else if self.has_led
+            && eligibilities.iter().any(|eligibility| matches!(eligibility, TrialEligibility::Open { .. }))
+        {
+            // An ordinary election was its first attempt. Else it would interrupt its successor's start at once.
+            let record = self.ledger.record_mut(self.pod_owner.revision);
+            record.attempts = record.attempts.max(1);
+        }
+        if eligibilities
+            .iter()
+            .any(|eligibility| matches!(eligibility, TrialEligibility::Open { is_ready: true, .. }))
+        {
+            self.other_ready_at = facts.now;
+        }
+        self.request_trial(facts, &eligibilities)
+    }
+
+    /// Merges the ledgers of this workload, and forgets revisions that have had no candidate for a while.
+    fn learn(&mut self, facts: &Facts<'_>) {
+        let now = facts.now;
+        if now.observer_elapsed(std::mem::replace(&mut self.presence.last_step, now)) > MAX_STEP {
+            self.presence.seen.clear();
+        }
+        self.ledger.record_mut(self.pod_owner.revision);
+        self.presence.seen.insert(self.pod_owner.revision, now);
+        for note in facts.others.iter().filter_map(|one| self.pod_owner.revision_of(one)) {
+            self.ledger.merge(&note.ledger);
+            self.presence.seen.insert(note.id(), now);
+        }
+        let is_present = |revision: Digest| self.presence.seen.get(&revision) == Some(&now);
+        let rank = |revision, record: Record| {
+            (revision == self.pod_owner.revision, is_present(revision), !record.is_blank())
+        };
+        self.ledger.trim(rank);
+        let has_proven =
+            self.ledger.iter().any(|(revision, record)| record.is_proven() && is_present(revision));
+        let mut seen = BTreeMap::new();
+        for (revision, record) in self.ledger.clone().iter() {
+            let last_seen =
+                self.presence.seen.get(&revision).copied().filter(|_| !record.is_blank()).unwrap_or(now);
+            let lasts = if record.is_proven() { PROOF_TTL } else { FAILURE_TTL };
+            if has_proven && now.observer_elapsed(last_seen) >= lasts {
+                self.ledger.record_mut(revision).forget();
+            }
+            seen.insert(revision, last_seen);
+        }
+        self.presence.seen = seen;
+    }
+
+    /// Proves the revision, or withdraws its proof.
+    fn record_own_work(&mut self, facts: &Facts<'_>) {
+        let mut ready = facts.own_work.iter().filter(|work| work.state == Some(WorkState::Ready));
+        // One broken name of a set says nothing about the revision.
+        let has_failed = facts.results.has_failed && ready.clone().next().is_none();
+        let has_worked =
+            facts.results.has_completed || ready.any(|work| work.state_for >= self.revision.min_ready);
+        // A candidate without a revision may be in another cluster, and then no trial could restore the proof.
+        let has_alternative =
+            facts.others.iter().any(|one| one.revision.is_some() && self.peers().is_proven_relative(one));
+        let record = self.ledger.record_mut(self.pod_owner.revision);
+        if has_failed && (has_alternative || !record.is_proven()) {
+            record.set_proven(false);
+            record.attempts = record.attempts.max(1);
+        } else if has_worked {
+            record.set_proven(true);
+        }
+    }
+
+    /// Merges the reports of this workload, and adds what has become of a trial here.
+    fn update_reports(&mut self, facts: &Facts<'_>) {
+        let notes = facts.others.iter().filter_map(|one| self.pod_owner.revision_of(one));
+        self.reports.merge(notes.map(|note| &note.reports), &self.ledger, self.pod_owner.revision);
+        let is_retry = facts.requested_term.is_some_and(|term| self.last_retry.replace(term) != Some(term));
+        if self.record().is_proven() {
+            self.own_trial = OwnTrial::Idle;
+            return;
+        }
+        // Another pod of this revision may have led instead, and failed.
+        if self.own_trial.step(facts, self.ttl) && self.report().cause.is_none() {
+            self.publish(facts, |report| report.missed = report.missed.saturating_add(1));
+        }
+        if is_retry && self.record().attempts > 0 {
+            self.publish(facts, |report| {
+                report.retries = report.retries.saturating_add(1);
+                report.cause = None;
+            });
+        }
+        if let Some(cause) = facts.results.cause {
+            self.record_cause(facts, cause);
+        }
+    }
+
+    /// Records why the work of this unproven revision has failed here.
+    pub(super) fn record_cause(&mut self, facts: &Facts<'_>, cause: FailureCause) {
+        self.publish(facts, |report| report.cause = Some(cause));
+    }
+
+    fn publish(&mut self, facts: &Facts<'_>, change: impl FnOnce(&mut TrialReport)) {
+        let mut report = TrialReport {
+            name: self.revision.name.clone(),
+            generation: self.record().generation(),
+            pod: facts.me.identity.clone(),
+            ..self.report()
+        };
+        change(&mut report);
+        self.reports.publish(report);
+    }
+
+    /// Forgets the proof if the rollout waits for a trial of this revision.
+    fn end_stall(&mut self, facts: &Facts<'_>, eligibilities: &[TrialEligibility]) {
+        let last_pods = facts.others.iter().filter_map(|one| self.pod_owner.last_old_pod(one, facts.others));
+        self.last_old_pod = last_pods.map(|note| Duration::from_secs(note.min_ready_s)).max();
+        let is_waiting = self.record().is_proven()
+            && facts.own_work.is_empty()
+            && facts.me.unable.is_none()
+            && !eligibilities.is_empty()
+            && eligibilities
+                .iter()
+                .all(|eligibility| matches!(eligibility, TrialEligibility::Open { is_ready: true, .. }));
+        if self.stall.is_due(self.last_old_pod.filter(|_| is_waiting), facts.now) {
+            self.ledger.record_mut(self.pod_owner.revision).forget();
+        }
+    }
+
+    fn eligibility(&self, election: &OtherElection<'_>, facts: &Facts<'_>) -> TrialEligibility {
+        if election.is_closed {
+            return TrialEligibility::Closed;
+        }
+        let Some(leader) = &election.leader else { return TrialEligibility::Unknown };
+        let Some(candidate) =
+            CandidateStatus::for_leader(facts.others.iter().copied(), election.election, leader)
+        else {
+            // The voters may have lost the leader's note, which it writes again within an interval.
+            let is_unlisted = election.led_for >= interval(self.ttl) * NOTE_TTL_INTERVALS
+                && facts.now.observer_elapsed(self.other_ready_at) >= interval(self.ttl) * NOTE_TTL_INTERVALS;
+            return if is_unlisted { TrialEligibility::Closed } else { TrialEligibility::Unknown };
+        };
+        // A release that lowers the priority would wait for ever.
+        let is_preferred = candidate.priority > facts.me.priority
+            && self.pod_owner.last_old_pod(candidate, facts.others).is_none();
+        match self.peers().relation_of_leader(leader, candidate) {
+            Relation::SameRevision => TrialEligibility::Own,
+            Relation::Foreign => TrialEligibility::Closed,
+            Relation::OtherRevision if is_preferred => TrialEligibility::Closed,
+            Relation::OtherRevision => {
+                let state = candidate.work_state(election.election, leader.term);
+                // A trial between two runs of a healthy worker stops good work, too.
+                let is_restarting = candidate.work.as_ref().is_some_and(|work| work.is_restarting);
+                TrialEligibility::Open {
+                    term: leader.term,
+                    is_ready: is_restarting || state.is_none_or(|state| state == WorkState::Ready),
+                }
+            }
+        }
+    }
+
+    fn unproven_standing(&self, facts: &Facts<'_>, eligibilities: &[TrialEligibility]) -> RevisionStanding {
+        let record = self.record();
+        let is_closed = !eligibilities.is_empty()
+            && eligibilities.iter().all(|eligibility| *eligibility == TrialEligibility::Closed);
+        let is_open =
+            eligibilities.iter().any(|eligibility| matches!(eligibility, TrialEligibility::Open { .. }));
+        // A revision that has failed must not replace a good one just because no trial is possible.
+        let could_replace = self.ledger.iter().any(|(_, other)| other.is_proven())
+            || facts.others.iter().any(|one| self.peers().is_proven_relative(one));
+        let may_go_untried = record.attempts == 0 || !could_replace;
+        if !facts.own_work.is_empty() || eligibilities.contains(&TrialEligibility::Own) {
+            RevisionStanding::Trial
+        } else if may_go_untried && (is_closed || !is_open && self.standing == RevisionStanding::Untried) {
+            RevisionStanding::Untried
+        } else if is_closed || !self.has_trials_left() && !self.is_verdict_open(facts) {
+            RevisionStanding::Failed
+        } else {
+            RevisionStanding::Pending
+        }
+    }
+
+    /// A trial is counted before it begins. Meanwhile no pod of the revision may report that it has failed.
+    fn is_verdict_open(&self, facts: &Facts<'_>) -> bool {
+        // A note with this pod's name is that of a process that was killed.
+        let is_trying = |one: &&CandidateStatus| {
+            one.identity != facts.me.identity
+                && self.peers().relation(one) == Relation::SameRevision
+                && (one.work.as_ref().is_some_and(WorkNote::is_busy)
+                    || one.revision.as_ref().is_some_and(|note| note.awaits_trial))
+        };
+        let is_under_way = self.own_trial.is_awaited()
+            || facts.other_elections.iter().any(|election| election.has_request)
+            || facts.others.iter().any(is_trying);
+        self.wants_since.is_some() || is_under_way && self.report().cause.is_none()
+    }
+
+    /// Asks for a trial if one is due, and no candidate with a lower number wants one.
+    fn request_trial(&mut self, facts: &Facts<'_>, eligibilities: &[TrialEligibility]) -> Option<Move> {
+        let due = self.due_trial(facts, eligibilities);
+        self.hindrance = due.err();
+        self.wants_since = due.ok().and(self.wants_since.or(Some(facts.now)));
+        let (election, term, is_ready) = due.ok()?;
+        let goes_first = |one: &&CandidateStatus| {
+            one.id < facts.me.id && self.pod_owner.revision_of(one).is_some_and(|note| note.wants_trial)
+        };
+        if facts.now.observer_elapsed(self.wants_since?) < ANNOUNCEMENT || facts.others.iter().any(goes_first)
+        {
+            self.hindrance = Some("another candidate that wants one may go first");
+            return None;
+        }
+        // If it has crashed, the standbys would leave its lease to this candidate, which may have watched it for less long.
+        // The limit is the longest ttl that it may have. Rare polls can make a sound leader look late each time.
+        let may_have_crashed = |one: &OtherElection<'_>| one.is_leader_late && one.led_for < 2 * self.ttl;
+        if facts.other_elections.iter().any(|one| one.election == election && may_have_crashed(one)) {
+            self.hindrance = Some("the leader has missed a renewal");
+            return None;
+        }
+        let record = self.ledger.record_mut(self.pod_owner.revision);
+        record.attempts = record.attempts.saturating_add(1);
+        record.trials = record.trials.saturating_add(u32::from(is_ready));
+        self.publish(facts, |report| report.cause = None);
+        if is_ready {
+            self.own_trial = OwnTrial::Awaited { election: election.to_owned(), since: facts.now };
+        }
+        self.last_try = facts.now;
+        self.wants_since = None;
+        Some(Move {
+            election: election.to_owned(),
+            term,
+            to: facts.me.clone(),
+            cause: SwitchoverCause::Trial,
+        })
+    }
+
+    /// The election and the term that a trial may interrupt now, and whether its work is ready; or why there is none.
+    fn due_trial<'a>(
+        &self,
+        facts: &Facts<'a>,
+        eligibilities: &[TrialEligibility],
+    ) -> Result<(&'a str, Term, bool), &'static str> {
+        let attempts = self.record().attempts;
+        let has_trials_left = self.has_trials_left();
+        let growth = attempts.checked_sub(1).map_or(0, |doublings| 1 << doublings.min(MAX_DOUBLINGS));
+        let must_back_off = facts.now.observer_elapsed(self.last_try) < self.ttl * TTLS_BETWEEN * growth;
+        let hindrances = [
+            (self.standing == RevisionStanding::Trial, "this revision leads already"),
+            (facts.me.unable.is_some(), "this candidate is unable to lead"),
+            (must_back_off, "the last attempt was too recent"),
+            (facts.other_elections.iter().any(|election| election.has_request), "a switchover is under way"),
+            (
+                self.has_slots && eligibilities.contains(&TrialEligibility::Unknown),
+                "a free slot is won by an ordinary election",
+            ),
+        ];
+        if let Some((_, hindrance)) = hindrances.into_iter().find(|(applies, _)| *applies) {
+            return Err(hindrance);
+        }
+        // Work that is not ready may only be slow. It gets more time each time, so that two revisions cannot keep
+        // interrupting each other's start.
+        let unready_for = facts.now.observer_elapsed(self.other_ready_at);
+        let is_overdue = |led_for: Duration| {
+            led_for.min(unready_for) >= self.timeouts.for_other_revision().saturating_mul(growth)
+        };
+        let open = facts.other_elections.iter().zip(eligibilities).filter_map(|(election, eligibility)| {
+            let &TrialEligibility::Open { term, is_ready } = eligibility else { return None };
+            let is_allowed = if is_ready { has_trials_left } else { is_overdue(election.led_for) };
+            is_allowed.then_some((election.election, term, is_ready))
+        });
+        // A name whose work is ready under the other revision is a fair test. Each attempt takes another one.
+        let (ready, unready): (Vec<_>, Vec<_>) = open.partition(|(.., is_ready)| *is_ready);
+        let choices = if ready.is_empty() { unready } else { ready };
+        let index = usize::try_from(attempts).ok().and_then(|attempts| attempts.checked_rem(choices.len()));
+        index.and_then(|index| choices.get(index).copied()).ok_or("no leader may be interrupted now")
+    }
+}

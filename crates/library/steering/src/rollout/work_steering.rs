@@ -1,0 +1,310 @@
+//! Connects the rule of rollouts with a candidacy: gathers the facts, keeps the ledger and the reports in files, and logs.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use futures_util::future::{FutureExt, join_all};
+use quorate_host::{clock, files};
+use quorate_proto::Moment;
+use quorate_redis::{Audience, Note};
+use quorate_runtime::{WorkResults, WorkState};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::{
+    Facts, Ledger, Move, OtherElection, RevisionStanding, RevisionStatus, Rollout, TrialReports, WorkPolicy,
+};
+use crate::directory::Directory;
+use crate::notes::roster::{CandidateStatus, Roster};
+use crate::notes::work::{OwnWork, WorkNote};
+use crate::operator_requests::{OperatorRequests, Switchover, SwitchoverCause};
+use crate::placement::{SteeringEntries, SteeringEntry};
+use crate::switchover::REQUEST_TTL;
+
+/// A file system that hangs must not hold back pauses and switchovers for longer.
+const SAVE_TIMEOUT: Duration = Duration::from_secs(1);
+/// In `--state-dir`.
+const LEDGER_FILE: &str = "revisions.json";
+const REPORTS_FILE: &str = "trials.json";
+
+/// The part of a candidacy that exists only with a command.
+pub(crate) struct WorkSteering {
+    rollout: Rollout,
+    directory: Directory,
+    ledger: StateFile<Ledger>,
+    reports: StateFile<TrialReports>,
+    /// A switchover that is requested once the next note of this candidate has been written.
+    pending: Option<Move>,
+    /// This candidate has changed the ledger or a report, and the others have to read it.
+    has_update: bool,
+    results: WorkResults,
+    /// The last response of [`Self::awaits_leader`].
+    awaits_leader: bool,
+}
+
+/// A value that outlives this process, if there is a `--state-dir`.
+struct StateFile<T> {
+    path: Option<PathBuf>,
+    /// The value as it was last written.
+    saved: T,
+}
+
+/// What a candidacy has read from the voters.
+#[derive(Clone, Copy)]
+pub(crate) struct Notes<'a> {
+    pub(crate) roster: &'a Roster,
+    pub(crate) requests: &'a OperatorRequests,
+    /// Whether a quorum of voters responded to the last read.
+    pub(crate) is_informed: bool,
+}
+
+impl WorkSteering {
+    pub(crate) fn new(policy: &WorkPolicy, directory: Directory) -> Self {
+        let state_dir = policy.revision.as_ref().and_then(|revision| revision.state_dir.as_deref());
+        let ledger = StateFile::<Ledger>::load(state_dir, LEDGER_FILE);
+        let reports = StateFile::<TrialReports>::load(state_dir, REPORTS_FILE);
+        let info = directory.candidate_info();
+        let rollout =
+            Rollout::new(policy.clone(), info, ledger.saved.clone(), reports.saved.clone(), clock::now().at);
+        directory.set_revision(rollout.note().map(|note| note.status(&info.identity)));
+        Self {
+            rollout,
+            directory,
+            ledger,
+            reports,
+            pending: None,
+            has_update: false,
+            results: WorkResults::default(),
+            awaits_leader: false,
+        }
+    }
+
+    pub(crate) fn rollout(&self) -> &Rollout {
+        &self.rollout
+    }
+
+    /// Takes a step, and updates what `me` publishes. Returns whether the notes have to be written.
+    pub(crate) fn refresh(
+        &mut self,
+        me: &mut CandidateStatus,
+        entries: &SteeringEntries,
+        notes: Notes<'_>,
+        now: Moment,
+    ) -> bool {
+        let requested = notes.requests.switchover_elections(now);
+        let has_request = |entry: &SteeringEntry| requested.contains(election(entry));
+        let own_work: Vec<_> =
+            entries.iter().filter_map(|entry| own_work(entry, has_request(entry), now)).collect();
+        let before = me.revision_status();
+        if notes.is_informed && self.pending.is_none() {
+            let others =
+                entries.iter().filter(|entry| self.rollout.watches_leaders() && !entry.handle.holds(now));
+            let other_elections: Vec<_> =
+                others.map(|entry| other_election(entry, has_request(entry), now)).collect();
+            entries.iter().for_each(|entry| self.collect_results(entry));
+            let results = std::mem::take(&mut self.results);
+            let requested_term = requested
+                .iter()
+                .filter_map(|election| notes.requests.switchover(election, now))
+                .filter(|wanted| wanted.to == me.id && wanted.cause.is_none())
+                .map(|wanted| wanted.term)
+                .max();
+            let hindrance = self.rollout.trial_hindrance();
+            self.pending = self.rollout.step(&Facts {
+                now,
+                me,
+                others: &notes.roster.others(&me.id, now),
+                own_work: &own_work,
+                other_elections: &other_elections,
+                results,
+                requested_term,
+            });
+            if let Some(reason) = self.rollout.trial_hindrance().filter(|reason| Some(*reason) != hindrance) {
+                tracing::debug!(election = %self.directory.candidate_info().election, "steering: no trial: {reason}");
+            }
+            let has_cause = !own_work.is_empty() || results.has_failed || results.has_completed;
+            let is_changed = self.ledger.differs_from(self.rollout.ledger());
+            // Of a set, every leader learns of a report, and only the one on trial has news.
+            let has_verdict = self.rollout.is_unproven() && self.reports.differs_from(self.rollout.reports());
+            self.has_update |= has_cause && is_changed || has_verdict && (has_cause || results.has_run);
+        }
+        let work = Some(WorkNote::new(&own_work));
+        let revision = self.rollout.note();
+        let status = revision.as_ref().map(|note| note.status(&me.identity));
+        if let Some(status) = status.as_ref().filter(|_| status != before) {
+            self.log_standing(status, before.as_ref());
+            self.directory.set_revision(Some(status.clone()));
+        }
+        let is_news = me.work != work || me.revision != revision || self.pending.is_some();
+        me.work = work;
+        me.revision = revision;
+        is_news
+    }
+
+    /// Whether another candidate has led a single election for less than `interval`, and its work is starting. The
+    /// standbys show when it is ready.
+    pub(crate) fn awaits_leader(
+        &mut self,
+        entries: &SteeringEntries,
+        roster: &Roster,
+        interval: Duration,
+        now: Moment,
+    ) -> bool {
+        let Some(entry) = entries.iter().next().filter(|_| !self.directory.is_set()) else { return false };
+        let leader = entry.handle.leader(now).filter(|_| !entry.handle.holds(now));
+        let state = leader.and_then(|leader| roster.work_state(election(entry), &leader, now));
+        let awaits = entry.handle.other_has_led_for(now) < interval && state == Some(WorkState::Starting);
+        if std::mem::replace(&mut self.awaits_leader, awaits) != awaits {
+            tracing::debug!(election = %election(entry), leader_work = state.map(WorkState::word), awaits,
+                "steering: a standby reads the notes more often while the work of a new leader starts");
+        }
+        awaits
+    }
+
+    /// Records for the next step how the work of an election has ended.
+    pub(crate) fn collect_results(&mut self, entry: &SteeringEntry) {
+        self.results.merge(entry.handle.take_work_results());
+    }
+
+    /// Whether the others have to be notified of the next note.
+    pub(crate) fn take_update(&mut self) -> bool {
+        std::mem::take(&mut self.has_update)
+    }
+
+    /// The switchover to request after the next note.
+    pub(crate) fn take_move(&mut self) -> Option<Move> {
+        self.pending.take()
+    }
+
+    /// What writes the ledger and the reports to their files, if they have changed.
+    pub(crate) fn save(&mut self) -> Option<impl Future<Output = ()> + use<>> {
+        let changed =
+            [self.ledger.update(self.rollout.ledger()), self.reports.update(self.rollout.reports())];
+        let writes: Vec<_> = changed.into_iter().flatten().map(|(path, text)| store(path, text)).collect();
+        (!writes.is_empty()).then(|| join_all(writes).map(drop))
+    }
+
+    /// The note that requests this switchover, unless there is another request.
+    pub(crate) fn request(
+        &self,
+        wanted: Move,
+        requests: &OperatorRequests,
+        audience: Audience,
+    ) -> Option<Note> {
+        let Move { election, term, to, cause } = wanted;
+        let now = clock::now();
+        let has_room = audience == Audience::Election || requests.has_room_for_switchover(now.at);
+        // An operator's request goes first.
+        if !has_room || requests.switchover(&election, now.at).is_some() {
+            tracing::debug!(%election, term, ?cause, "not requesting a switchover: other requests go first");
+            return None;
+        }
+        match cause {
+            SwitchoverCause::Trial => {
+                let timeout_s = self.rollout.trial_timeout().as_secs();
+                tracing::info!(%election, term, timeout_s, "asking the leader to hand over, for a trial of this revision");
+            }
+            SwitchoverCause::Unready if self.rollout.is_unproven() => {
+                tracing::warn!(%election, term, to = to.identity,
+                "the work has not become ready within --trial-timeout, or its revision has failed: handing back to a proven candidate");
+            }
+            SwitchoverCause::Unready => tracing::warn!(%election, term, to = to.identity,
+                "the work has not been ready for --unready-timeout: handing over to a standby"),
+        }
+        let by = self.directory.candidate_info().identity.clone();
+        let switchover = Switchover { to: to.id, identity: to.identity, term, by, cause: Some(cause) };
+        Some(match audience {
+            Audience::Election => requests.to_switch_apart(now, &election, &switchover, REQUEST_TTL),
+            Audience::Prefix => requests.to_switch(now, &election, &switchover, REQUEST_TTL),
+        })
+    }
+
+    fn log_standing(&self, status: &RevisionStatus, before: Option<&RevisionStatus>) {
+        let info = self.directory.candidate_info();
+        if before.is_none_or(|before| before.standing == status.standing) {
+            return;
+        }
+        let election = &info.election;
+        let standing = status.standing.word();
+        let reason = status.message();
+        if status.standing == RevisionStanding::Failed {
+            tracing::warn!(%election, standing, reason, "this revision has failed, so its pods are not Ready");
+        } else {
+            tracing::info!(%election, standing, reason, "the standing of this revision has changed");
+        }
+    }
+}
+
+impl<T: Clone + Default + PartialEq + Serialize + DeserializeOwned> StateFile<T> {
+    fn load(state_dir: Option<&Path>, name: &str) -> Self {
+        let path = state_dir.map(|directory| directory.join(name));
+        Self { saved: path.as_deref().map(load).unwrap_or_default(), path }
+    }
+
+    fn differs_from(&self, value: Option<&T>) -> bool {
+        value.is_some_and(|value| *value != self.saved)
+    }
+
+    /// Takes the value as saved. Returns the file and its new text, if it has to be written.
+    fn update(&mut self, value: Option<&T>) -> Option<(PathBuf, Vec<u8>)> {
+        self.saved = value.filter(|value| **value != self.saved)?.clone();
+        Some((self.path.clone()?, serde_json::to_vec(&self.saved).unwrap_or_default()))
+    }
+}
+
+/// A failure is only logged: the other candidates know the ledger, too.
+async fn store(path: PathBuf, text: Vec<u8>) {
+    let file = path.display().to_string();
+    let error = match tokio::time::timeout(SAVE_TIMEOUT, files::store(path, text)).await {
+        Ok(Ok(())) => return,
+        Ok(Err(error)) => error.to_string(),
+        Err(_) => "the write has not ended".to_owned(),
+    };
+    tracing::warn!(
+        file,
+        error,
+        "cannot store which revisions are proven: give --state-dir a writable directory"
+    );
+}
+
+fn load<T: Default + DeserializeOwned>(path: &Path) -> T {
+    let read = files::read(path).and_then(|text| Ok(serde_json::from_slice(&text)?));
+    read.unwrap_or_else(|error| {
+        if error.kind() != std::io::ErrorKind::NotFound {
+            tracing::warn!(file = %path.display(), %error,
+                "cannot read which revisions are proven: learning it from the other candidates");
+        }
+        T::default()
+    })
+}
+
+fn election(entry: &SteeringEntry) -> &str {
+    &entry.handle.candidate_info().election
+}
+
+fn own_work(entry: &SteeringEntry, has_request: bool, now: Moment) -> Option<OwnWork<'_>> {
+    let claim = entry.handle.claim().filter(|claim| claim.holds(now))?;
+    let (state, state_for) = entry.handle.work_state_for(now).unzip();
+    Some(OwnWork {
+        election: election(entry),
+        term: claim.term,
+        led_for: now.observer_elapsed(claim.since),
+        state,
+        state_for: state_for.unwrap_or_default(),
+        ready_after: entry.handle.work().ready_at(claim.term).map(|at| at.observer_elapsed(claim.since)),
+        is_chosen: entry.is_chosen(now),
+        has_request,
+    })
+}
+
+fn other_election(entry: &SteeringEntry, has_request: bool, now: Moment) -> OtherElection<'_> {
+    let handle = &entry.handle;
+    OtherElection {
+        election: election(entry),
+        leader: handle.leader(now),
+        led_for: handle.other_has_led_for(now),
+        is_leader_late: handle.is_other_late(),
+        is_closed: handle.is_paused() || handle.inert_reason().is_some(),
+        has_request,
+    }
+}

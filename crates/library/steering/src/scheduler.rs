@@ -1,0 +1,377 @@
+//! The one task that steers all candidacies of a node: one subscription, one timer, and one copy of the operator requests.
+//!
+//! Promise: a request that any read brings is applied at once to all candidacies, also to those that wait for their turn
+//! to read. Candidacies that are due together share one request to each voter. The task never waits for a voter: requests
+//! run as jobs, whose results come back to the loop.
+
+mod candidacies;
+pub(crate) mod pacing;
+pub(crate) mod ports;
+mod timetable;
+
+use std::iter::from_fn;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::{BoxFuture, FutureExt, join_all};
+use futures_util::stream::{FuturesUnordered, StreamExt};
+use quorate_host::clock;
+use quorate_proto::Moment;
+use quorate_redis::{Audience, Note, Notification};
+use tokio::sync::{Semaphore, mpsc};
+use tokio::time::{sleep, timeout};
+
+use self::candidacies::Candidacies;
+use self::pacing::{DEBOUNCE, TICK};
+use crate::balance::MembersRead;
+use crate::candidacy::Steering;
+use crate::history::recorder::Recorder;
+use crate::notes::store::{NoteStore, NotesRead, Reading};
+use crate::operator_requests::known::Topics;
+use crate::{Change, LAST_NOTES_TIMEOUT, PauseCheck};
+
+/// How many candidacies share a request. The server is blocked while it answers, for a few milliseconds.
+const MAX_BATCH: usize = 100;
+/// How many batches may wait for a quorum. A renewal waits behind no more than these, and a silent voter holds up none.
+const MAX_BATCHES: usize = 4;
+/// How long tombstones wait for their turn, so that a process without a quorum ends in time.
+const MAX_TOMBSTONE_WAIT: Duration = Duration::from_secs(1);
+/// How many commands are taken before the task looks at its timers and jobs again.
+const MAX_COMMANDS: usize = 1024;
+/// How many hints may wait. With more, all candidacies read.
+const MAX_HINTS: usize = 4096;
+
+/// The number of a candidacy in its scheduler.
+pub(crate) type CandidacyId = u64;
+
+pub(crate) enum Command {
+    Start(CandidacyId, Box<Steering>),
+    Change(CandidacyId, Change),
+    End(CandidacyId),
+    /// All candidacies have ended, and no further one starts.
+    Stop,
+}
+
+/// The result of a job.
+enum Done {
+    /// This candidacy can write its next note.
+    Prepared(CandidacyId),
+    /// A quorum of voters has responded to these candidacies, or cannot.
+    Quorum(Vec<CandidacyId>, Reading),
+    /// All voters have responded or timed out. With the members of each set, by its index in the batch.
+    Read(Vec<CandidacyId>, Reading, Vec<(usize, Option<MembersRead>)>),
+    /// Notes were written. Voters that did not take them get them after the next read.
+    Written,
+}
+
+struct Scheduler {
+    note_store: NoteStore,
+    pause_check: Arc<PauseCheck>,
+    candidacies: Candidacies,
+    jobs: FuturesUnordered<BoxFuture<'static, Done>>,
+    /// The jobs that write the last notes of candidacies. The task does not end before them.
+    tombstones: FuturesUnordered<BoxFuture<'static, ()>>,
+    /// Lets [`MAX_BATCHES`] of them wait for a quorum. They have their own window, so that they delay no read of a pause.
+    tombstone_window: Arc<Semaphore>,
+    /// How many batches wait for a quorum.
+    batches: usize,
+    /// When to read the operator requests even if no candidacy is due.
+    requests_due: Option<Duration>,
+    /// The topics of hints, and when the candidacies that they name answer with a new note.
+    hinted: Option<(Duration, Topics)>,
+    /// When all candidacies do, after a hint without a topic.
+    round_due: Option<Duration>,
+    last_round: Duration,
+    next_tick: Duration,
+}
+
+/// Runs until [`Command::Stop`], and until the last notes are written.
+pub(crate) async fn run(
+    note_store: NoteStore,
+    pause_check: Arc<PauseCheck>,
+    commands: mpsc::UnboundedReceiver<Command>,
+) {
+    let (recorder, recording) = Recorder::new(note_store.clone());
+    let (listener, notifications) = mpsc::channel(MAX_HINTS);
+    note_store.listen(&listener);
+    let scheduler = Scheduler {
+        note_store: note_store.clone(),
+        pause_check,
+        candidacies: Candidacies::new(recorder),
+        jobs: FuturesUnordered::new(),
+        tombstones: FuturesUnordered::new(),
+        tombstone_window: Arc::new(Semaphore::new(MAX_BATCHES)),
+        batches: 0,
+        requests_due: None,
+        hinted: None,
+        round_due: None,
+        last_round: Duration::ZERO,
+        next_tick: uptime(clock::now().at) + TICK,
+    };
+    tokio::select! {
+        () = scheduler.run(commands, notifications) => {}
+        () = recording => {}
+    }
+    note_store.stop_listening(&listener);
+}
+
+/// An instant as the scheduler orders them.
+fn uptime(now: Moment) -> Duration {
+    Duration::from_nanos(now.boot_ns())
+}
+
+impl Scheduler {
+    async fn run(
+        mut self,
+        mut commands: mpsc::UnboundedReceiver<Command>,
+        mut notifications: mpsc::Receiver<Box<Notification>>,
+    ) {
+        loop {
+            let idle = self.next_due().saturating_sub(uptime(clock::now().at));
+            tokio::select! {
+                biased;
+                Some(hint) = notifications.recv() => {
+                    let may_have_missed = notifications.len() + 1 >= MAX_HINTS;
+                    self.on_hint(hint.topic.as_deref().filter(|_| !may_have_missed));
+                }
+                () = self.pause_check.found() => self.read_requests_at(uptime(clock::now().at) + DEBOUNCE),
+                Some(done) = self.jobs.next() => self.on_done(done),
+                Some(()) = self.tombstones.next() => {}
+                first = commands.recv() => {
+                    let further = from_fn(|| commands.try_recv().ok()).take(MAX_COMMANDS);
+                    if !self.on_commands([first.unwrap_or(Command::Stop)].into_iter().chain(further)) {
+                        break;
+                    }
+                }
+                () = sleep(idle) => {}
+            }
+            self.run_due();
+            self.candidacies.log.flush();
+        }
+        // A silent voter must not delay the end of the process.
+        self.jobs.clear();
+        while self.tombstones.next().await.is_some() {}
+    }
+
+    fn next_due(&self) -> Duration {
+        let reads = [self.candidacies.next_read(), self.requests_due];
+        let reads = reads.into_iter().filter(|_| self.batches < MAX_BATCHES);
+        let answers_due = self.hinted.as_ref().map(|(due, _)| *due);
+        let all = reads.chain([self.candidacies.next_check(), answers_due, self.round_due]).flatten();
+        all.fold(self.next_tick, Duration::min)
+    }
+
+    fn run_due(&mut self) {
+        let now = clock::now().at;
+        let instant = uptime(now);
+        if self.next_tick <= instant {
+            self.next_tick = instant + TICK;
+            self.candidacies.tick(now);
+        }
+        self.candidacies.run_checks(now);
+        if self.round_due.take_if(|due| *due <= instant).is_some() {
+            self.last_round = instant;
+            self.candidacies.answer(&Topics::ALL, instant);
+        }
+        if let Some((_, topics)) = self.hinted.take_if(|(due, _)| *due <= instant)
+            && self.candidacies.answer(&topics, instant)
+        {
+            // Their own reads may have to wait for a silent voter, or behind others.
+            self.read_requests_at(instant);
+        }
+        let is_due = |due: Option<Duration>| due.is_some_and(|due| due <= instant);
+        while self.batches < MAX_BATCHES
+            && (is_due(self.requests_due) || is_due(self.candidacies.next_read()))
+        {
+            self.send_batch(now);
+        }
+    }
+
+    /// Returns whether to go on.
+    fn on_commands(&mut self, commands: impl Iterator<Item = Command>) -> bool {
+        let mut ended = Vec::new();
+        let mut goes_on = true;
+        for command in commands {
+            match command {
+                Command::Start(id, steering) => self.candidacies.add(id, steering),
+                Command::Change(id, change) => self.candidacies.apply(id, change),
+                Command::End(id) => ended.extend(self.candidacies.remove(id)),
+                Command::Stop => goes_on = false,
+            }
+        }
+        while !ended.is_empty() {
+            self.write_tombstones(ended.split_off(ended.len().saturating_sub(MAX_BATCH)));
+        }
+        goes_on
+    }
+
+    fn on_hint(&mut self, topic: Option<&str>) {
+        let settled = uptime(clock::now().at) + DEBOUNCE;
+        if topic.is_some() {
+            let (_, topics) = self.hinted.get_or_insert_with(|| (settled, Topics::default()));
+            return topics.add(topic);
+        }
+        // The requests are read at once. The notes of all candidacies follow as soon as the voters can bear that.
+        self.read_requests_at(settled);
+        self.round_due.get_or_insert(settled.max(self.last_round + pacing::read_gap(self.candidacies.len())));
+    }
+
+    fn read_requests_at(&mut self, instant: Duration) {
+        self.requests_due = Some(self.requests_due.map_or(instant, |due| due.min(instant)));
+    }
+
+    /// Announces the candidacies that are due, and reads the operator requests.
+    fn send_batch(&mut self, now: Moment) {
+        let mut readers = Vec::new();
+        let mut announcements = Vec::new();
+        let mut voter_timeout = None;
+        while readers.len() < MAX_BATCH
+            && let Some(id) = self.candidacies.take_due_reader(uptime(now))
+        {
+            let preparing =
+                self.candidacies.with(id, |steering, requests, _| steering.prepare_read(requests, now));
+            if let Some(preparing) = preparing.flatten() {
+                self.jobs.push(preparing.map(move |()| Done::Prepared(id)).boxed());
+                continue;
+            }
+            self.candidacies.with(id, |steering, requests, _| {
+                readers.push(id);
+                announcements.extend(steering.begin_read(requests, now));
+                voter_timeout = voter_timeout.max(Some(steering.voter_timeout()));
+            });
+        }
+        if self.requests_due.take_if(|due| *due <= uptime(now)).is_none() && readers.is_empty() {
+            return;
+        }
+        let voter_timeout = voter_timeout.unwrap_or(self.note_store.timeout());
+        let mut reading = self.note_store.clone().with_timeout(voter_timeout).announce(announcements);
+        self.batches += 1;
+        self.jobs.push(Box::pin(async move {
+            reading.quorum().await;
+            Done::Quorum(readers, reading)
+        }));
+    }
+
+    fn on_done(&mut self, done: Done) {
+        match done {
+            Done::Prepared(id) => {
+                let now = clock::now().at;
+                self.candidacies.read_at(id, uptime(now));
+                self.candidacies.read_ended(id, now);
+            }
+            Done::Quorum(readers, reading) => self.on_quorum(readers, reading),
+            Done::Read(readers, reading, members) => self.on_read(&readers, reading.notes(), members),
+            Done::Written => {}
+        }
+    }
+
+    fn on_quorum(&mut self, readers: Vec<CandidacyId>, mut reading: Reading) {
+        self.batches -= 1;
+        let read = reading.notes();
+        self.learn(read, &readers);
+        if !read.is_informed {
+            // Thousands of candidacies try again less often than this.
+            self.read_requests_at(uptime(clock::now().at) + self.note_store.timeout());
+        }
+        let mut sharing = Vec::new();
+        for (index, &id) in readers.iter().enumerate() {
+            let further = self
+                .candidacies
+                .with(id, |steering, requests, log| steering.on_quorum(read, index, requests, log));
+            sharing.extend(further.flatten().map(|job| job.map(move |members| (index, members))));
+        }
+        self.jobs.push(Box::pin(async move {
+            let (_, members) = tokio::join!(reading.all(), join_all(sharing));
+            Done::Read(readers, reading, members)
+        }));
+    }
+
+    fn on_read(
+        &mut self,
+        readers: &[CandidacyId],
+        read: &NotesRead,
+        members: Vec<(usize, Option<MembersRead>)>,
+    ) {
+        // A request may have been written after the first voters responded.
+        self.learn(read, readers);
+        self.candidacies.forget_vanished(&read.requests);
+        self.replicate(read);
+        let mut members = members.into_iter().peekable();
+        for (index, &id) in readers.iter().enumerate() {
+            let members = members.next_if(|(of, _)| *of == index).and_then(|(_, members)| members);
+            let notes = self
+                .candidacies
+                .with(id, |steering, requests, log| steering.end_read(read, index, members, requests, log));
+            if let Some(notes) = notes.filter(|notes| !notes.is_empty()) {
+                self.publish(id, notes);
+            }
+            self.candidacies.read_ended(id, clock::now().at);
+        }
+    }
+
+    fn learn(&mut self, read: &NotesRead, readers: &[CandidacyId]) {
+        for (_, notes) in &read.requests {
+            self.pause_check.learn(notes);
+        }
+        // Only a roster that came in one response with the requests is as new as these.
+        let readers = if read.is_split { &[] } else { readers };
+        self.candidacies.learn(read.requests.iter().map(|(_, notes)| notes.as_slice()), readers);
+    }
+
+    /// Writes the operator requests that a voter lacks.
+    fn replicate(&mut self, read: &NotesRead) {
+        let requests = self.candidacies.requests.all();
+        let now = clock::now().at;
+        if read.requests.iter().all(|(_, notes)| requests.lacking(now, notes).is_empty()) {
+            return;
+        }
+        let note_store = self.note_store.clone();
+        let requests = requests.clone();
+        let responses = read.requests.clone();
+        self.jobs.push(Box::pin(async move {
+            note_store.replicate(&requests, &responses).await;
+            Done::Written
+        }));
+    }
+
+    /// Applies and writes the requests that a candidacy has made or withdrawn.
+    fn publish(&mut self, id: CandidacyId, notes: Vec<Note>) {
+        self.candidacies.learn([notes.as_slice()].into_iter(), &[id]);
+        self.candidacies.with(id, |steering, requests, log| steering.decide(requests, clock::now().at, log));
+        let audience =
+            self.candidacies.with(id, |steering, _, _| steering.audience()).unwrap_or(Audience::Prefix);
+        for note in notes {
+            let note_store = self.note_store.clone();
+            self.jobs.push(Box::pin(async move {
+                note_store.publish_to(&note, audience).await;
+                Done::Written
+            }));
+        }
+    }
+
+    /// Removes the notes of these candidacies, and writes their history. They have ended when they are dropped.
+    fn write_tombstones(&mut self, mut ended: Vec<Steering>) {
+        let requests = &self.candidacies.requests;
+        let saving: Vec<_> = ended.iter_mut().filter_map(|steering| steering.prepare_end(requests)).collect();
+        let mut unlisting =
+            self.note_store.announce(ended.iter_mut().filter_map(Steering::tombstone).collect());
+        let leaving: Vec<_> = ended.iter().map(Steering::leave_set).collect();
+        let window = Arc::clone(&self.tombstone_window);
+        let removing = async move {
+            join_all(saving).await;
+            let turn = timeout(MAX_TOMBSTONE_WAIT, window.acquire_owned()).await;
+            let unlisting = async move {
+                unlisting.quorum().await;
+                drop(turn);
+                unlisting.all().await;
+            };
+            // If that takes too long, the notes expire.
+            let _ = timeout(LAST_NOTES_TIMEOUT, async { tokio::join!(unlisting, join_all(leaving)) }).await;
+        };
+        let recording = self.candidacies.recorder.flush();
+        self.tombstones.push(Box::pin(async move {
+            tokio::join!(removing, recording);
+            drop(ended);
+        }));
+    }
+}

@@ -1,0 +1,251 @@
+//! The candidacies of a scheduler, what they share, and when each is checked and reads the notes. No I/O.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_proto::Moment;
+use quorate_redis::{MAX_NOTES, Note};
+use quorate_runtime::SteeringHandle;
+
+use super::pacing::{self, DEBOUNCE};
+use super::timetable::Timetable;
+use super::{CandidacyId, uptime};
+use crate::Change;
+use crate::candidacy::{Need, Steering};
+use crate::history::recorder::{Recorded, Recorder};
+use crate::notes::store::Bucket;
+use crate::operator_requests::known::{KnownRequests, Topics};
+use crate::placement::change_log::ChangeLog;
+
+/// Up to so many candidacies, each logs its own lines. With more, one line has the changes of all.
+const MAX_LOGGED_APART: usize = 100;
+
+pub(super) struct Candidacies {
+    entries: BTreeMap<CandidacyId, Entry>,
+    pub(super) requests: KnownRequests,
+    pub(super) recorder: Recorder,
+    pub(super) log: ChangeLog,
+    /// Has no candidacy whose read is under way.
+    reads: Timetable,
+    checks: Timetable,
+    /// How many candidacies are recorded in [`Bucket::Singles`].
+    singles: usize,
+    ticks: u64,
+}
+
+struct Entry {
+    steering: Box<Steering>,
+    read: ReadState,
+    /// When its elections were last gone through.
+    checked: Duration,
+    needs_decision: bool,
+    /// Whether it is recorded in [`Bucket::Singles`]. Separate elections for which that has no room are recorded as
+    /// those of sets are.
+    is_in_singles: bool,
+}
+
+#[derive(Clone, Copy)]
+enum ReadState {
+    /// The last read ended at this instant.
+    Idle(Duration),
+    /// With the instant at which the next read is due, if something has happened meanwhile.
+    UnderWay(Option<Duration>),
+}
+
+impl Candidacies {
+    pub(super) fn new(recorder: Recorder) -> Self {
+        Self {
+            entries: BTreeMap::new(),
+            requests: KnownRequests::default(),
+            recorder,
+            log: ChangeLog::default(),
+            reads: Timetable::default(),
+            checks: Timetable::default(),
+            singles: 0,
+            ticks: 0,
+        }
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.entries.len()
+    }
+
+    pub(super) fn add(&mut self, id: CandidacyId, steering: Box<Steering>) {
+        let now = uptime(clock::now().at);
+        let is_in_singles = !steering.is_set() && self.singles < MAX_NOTES;
+        self.singles += usize::from(is_in_singles);
+        let read = ReadState::Idle(now);
+        self.entries.insert(id, Entry { steering, read, checked: now, needs_decision: false, is_in_singles });
+        self.reads.add(id, now);
+    }
+
+    pub(super) fn remove(&mut self, id: CandidacyId) -> Option<Steering> {
+        let entry = self.entries.remove(&id)?;
+        self.singles -= usize::from(entry.is_in_singles);
+        self.reads.remove(id);
+        self.checks.remove(id);
+        Some(*entry.steering)
+    }
+
+    /// Calls a candidacy, unless it has ended.
+    pub(super) fn with<T>(
+        &mut self,
+        id: CandidacyId,
+        call: impl FnOnce(&mut Steering, &KnownRequests, &mut ChangeLog) -> T,
+    ) -> Option<T> {
+        let result = call(&mut self.entries.get_mut(&id)?.steering, &self.requests, &mut self.log);
+        if self.len() <= MAX_LOGGED_APART {
+            self.log.flush();
+        }
+        Some(result)
+    }
+
+    /// Only notes what the change makes necessary, so that a burst of changes costs one pass over the elections.
+    pub(super) fn apply(&mut self, id: CandidacyId, change: Change) {
+        let Some(entry) = self.entries.get_mut(&id) else { return };
+        if let Some(recorded) = entry.to_record(&change) {
+            self.recorder.record(recorded);
+        }
+        let need = entry.steering.apply(change, &self.requests);
+        entry.needs_decision |= need == Need::Decision;
+        let now = uptime(clock::now().at);
+        let earliest = entry.checked + pacing::check_gap(entry.steering.elections());
+        match need {
+            Need::Check => self.checks.add(id, earliest.max(now)),
+            Need::Decision => self.checks.add(id, earliest.max(now + DEBOUNCE)),
+            Need::Read => self.read_at(id, earliest.max(now + DEBOUNCE)),
+        }
+    }
+
+    /// Adds operator requests to the shared copy, and applies new ones to all candidacies that they concern. The
+    /// `readers` have read their rosters with them, and are left to the caller.
+    pub(super) fn learn<'a>(&mut self, responses: impl Iterator<Item = &'a [Note]>, readers: &[CandidacyId]) {
+        let now = clock::now().at;
+        let new = self.requests.learn(now, responses);
+        if new.is_empty() {
+            return;
+        }
+        let others = self.entries.iter_mut().filter(|(id, _)| !readers.contains(id));
+        let concerned: Vec<_> =
+            others.filter_map(|(id, entry)| entry.steering.on_requests(&new).then_some(*id)).collect();
+        for id in concerned {
+            self.with(id, |steering, requests, log| steering.decide(requests, now, log));
+            self.read_at(id, uptime(now));
+        }
+    }
+
+    /// The end of another election's switchover comes without a hint, and voters may have dropped it by now. That switchover
+    /// must neither be restored nor seem to take room.
+    pub(super) fn forget_vanished(&mut self, responses: &[(usize, Vec<Note>)]) {
+        let is_own = |topics: &Topics| self.entries.values().any(|entry| entry.steering.is_called_by(topics));
+        self.requests.forget_vanished(clock::now().at, responses, is_own);
+    }
+
+    /// Makes those that hints name write a new note, which tells the others that they run and know the requests.
+    /// Returns whether there are any.
+    pub(super) fn answer(&mut self, hinted: &Topics, now: Duration) -> bool {
+        let called = self.entries.iter().filter(|(_, entry)| entry.steering.is_called_by(hinted));
+        let called: Vec<_> = called.map(|(id, _)| *id).collect();
+        for &id in &called {
+            self.read_at(id, now);
+        }
+        !called.is_empty()
+    }
+
+    pub(super) fn read_at(&mut self, id: CandidacyId, instant: Duration) {
+        match self.entries.get_mut(&id).map(|entry| &mut entry.read) {
+            Some(ReadState::Idle(_)) => self.reads.add(id, instant),
+            Some(ReadState::UnderWay(next)) => *next = Some(next.map_or(instant, |next| next.min(instant))),
+            None => {}
+        }
+    }
+
+    pub(super) fn next_read(&self) -> Option<Duration> {
+        self.reads.next()
+    }
+
+    /// The candidacy whose read has been due for longest. It is not due again before [`Self::read_ended`].
+    pub(super) fn take_due_reader(&mut self, now: Duration) -> Option<CandidacyId> {
+        let id = self.reads.pop_due(now)?;
+        self.entries.get_mut(&id)?.read = ReadState::UnderWay(None);
+        Some(id)
+    }
+
+    pub(super) fn read_ended(&mut self, id: CandidacyId, now: Moment) {
+        let Some(entry) = self.entries.get_mut(&id) else { return };
+        if let ReadState::UnderWay(Some(next)) = entry.read {
+            self.reads.add(id, next);
+        }
+        entry.read = ReadState::Idle(uptime(now));
+        entry.checked = uptime(now);
+        if entry.is_in_singles && entry.steering.has_earlier_rival() {
+            self.recorder.record(Recorded::EarlierRival);
+        }
+        if let Some(members) = entry.steering.members() {
+            self.recorder.record(Recorded::Members(members));
+        }
+        self.plan_read(id, now);
+    }
+
+    fn plan_read(&mut self, id: CandidacyId, now: Moment) {
+        let candidacies = self.len();
+        if let Some(Entry { steering, read: ReadState::Idle(last), .. }) = self.entries.get_mut(&id) {
+            self.reads.add(id, steering.next_read(now).instant(*last, candidacies));
+        }
+    }
+
+    pub(super) fn next_check(&self) -> Option<Duration> {
+        self.checks.next()
+    }
+
+    pub(super) fn run_checks(&mut self, now: Moment) {
+        while let Some(id) = self.checks.pop_due(uptime(now)) {
+            self.check(id, now);
+        }
+    }
+
+    /// Checks the candidacies for which time may change something, and a share of the others.
+    pub(super) fn tick(&mut self, now: Moment) {
+        self.ticks += 1;
+        let period = pacing::ticks_per_idle_check(self.len());
+        let is_due = |id: CandidacyId, entry: &Entry| {
+            id % period == self.ticks % period || entry.steering.may_change() || entry.steering.is_set()
+        };
+        let due: Vec<_> =
+            self.entries.iter().filter(|(id, entry)| is_due(**id, entry)).map(|(id, _)| *id).collect();
+        for id in due {
+            self.check(id, now);
+        }
+    }
+
+    fn check(&mut self, id: CandidacyId, now: Moment) {
+        let Some(entry) = self.entries.get_mut(&id) else { return };
+        entry.checked = uptime(now);
+        let has_update = entry.steering.refresh(&self.requests, now);
+        if std::mem::take(&mut entry.needs_decision) || entry.steering.may_change() {
+            self.with(id, |steering, requests, log| steering.decide(requests, now, log));
+        }
+        if has_update { self.read_at(id, uptime(now)) } else { self.plan_read(id, now) }
+    }
+}
+
+impl Entry {
+    fn to_record(&self, change: &Change) -> Option<Recorded> {
+        let bucket = |handle: &SteeringHandle| {
+            if self.is_in_singles {
+                Bucket::Singles
+            } else {
+                Bucket::for_set(&handle.candidate_info().election)
+            }
+        };
+        match change {
+            Change::Join(_, handle, _) => Some(Recorded::Joined(bucket(handle), handle.clone())),
+            Change::Event(handle, event) => {
+                Some(Recorded::Event(bucket(handle), handle.clone(), event.clone()))
+            }
+            Change::Leave(_, handle) => Some(Recorded::Left(bucket(handle), handle.clone())),
+            Change::Names(_) | Change::Withdraw => None,
+        }
+    }
+}

@@ -1,0 +1,140 @@
+//! Starts schedulers, and connects candidacies with them.
+//!
+//! A node usually has one scheduler. It has one more for each further tokio runtime, because a task ends with its
+//! runtime, and for each further lane of voter timeouts, because a request waits for the longest timeout in its batch.
+
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::time::Duration;
+
+use quorate_host::task;
+use quorate_redis::Lane;
+use quorate_runtime::{ElectionEvent, EventSink, ScopedVoter, SteeringHandle};
+use tokio::runtime::{self, Handle};
+use tokio::sync::mpsc;
+use tokio_util::sync::CancellationToken;
+
+use super::{CandidacyId, Command};
+use crate::candidacy::Steering;
+use crate::notes::store::NoteStore;
+use crate::{Change, PauseCheck, SteeringSettings, SwitchoverQueue};
+
+/// The schedulers of a node.
+#[derive(Default)]
+pub(crate) struct Schedulers(Mutex<Vec<Weak<SchedulerHandle>>>);
+
+/// The way from a candidacy to its scheduler. Dropping it ends the candidacy.
+pub(crate) struct SteeringPort {
+    scheduler: Arc<SchedulerHandle>,
+    id: CandidacyId,
+    pub(crate) switchovers: SwitchoverQueue,
+    /// Cancelled when the last notes of the candidacy are written, or the scheduler's task is gone.
+    pub(crate) ended: CancellationToken,
+}
+
+/// The way for the events of an election. It keeps neither the candidacy nor the scheduler alive.
+pub(crate) struct EventPort {
+    commands: mpsc::UnboundedSender<Command>,
+    id: CandidacyId,
+}
+
+/// Dropping it stops the scheduler.
+struct SchedulerHandle {
+    runtime: runtime::Id,
+    lane: Lane,
+    note_store: NoteStore,
+    pause_check: Arc<PauseCheck>,
+    /// Unbounded: an election adds a few commands in its life, and one when its leader changes. The scheduler takes
+    /// them at once, because it never waits for a voter.
+    commands: mpsc::UnboundedSender<Command>,
+    next_id: AtomicU64,
+}
+
+impl Schedulers {
+    /// Adds a candidacy for these names. Must be called within the tokio runtime that runs its elections.
+    pub(crate) fn add(
+        &self,
+        voters: impl FnOnce() -> Vec<ScopedVoter>,
+        voter_timeout: Duration,
+        settings: SteeringSettings,
+        names: &BTreeSet<String>,
+    ) -> SteeringPort {
+        let scheduler = self.find_or_start(voters, voter_timeout);
+        let id = scheduler.next_id.fetch_add(1, Ordering::Relaxed);
+        let note_store = scheduler.note_store.clone().with_timeout(voter_timeout).for_names(names);
+        let ended = CancellationToken::new();
+        let switchovers = SwitchoverQueue::new(note_store.clone(), ended.clone());
+        let guard = ended.clone().drop_guard();
+        let steering = Steering::new(settings, names.len(), note_store, switchovers.clone(), guard);
+        scheduler.send(Command::Start(id, Box::new(steering)));
+        SteeringPort { scheduler, id, switchovers, ended }
+    }
+
+    fn find_or_start(
+        &self,
+        voters: impl FnOnce() -> Vec<ScopedVoter>,
+        voter_timeout: Duration,
+    ) -> Arc<SchedulerHandle> {
+        let runtime = Handle::current().id();
+        let lane = Lane::of(voter_timeout);
+        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        all.retain(|scheduler| scheduler.strong_count() > 0);
+        // A new runtime may have the id of one that has ended.
+        let fits = |one: &Arc<SchedulerHandle>| {
+            one.runtime == runtime && one.lane == lane && !one.commands.is_closed()
+        };
+        if let Some(scheduler) = all.iter().filter_map(Weak::upgrade).find(fits) {
+            return scheduler;
+        }
+        let note_store = NoteStore::new(voters(), voter_timeout);
+        let (commands, queue) = mpsc::unbounded_channel();
+        let pause_check = PauseCheck::new(note_store.clone());
+        task::spawn(super::run(note_store.clone(), Arc::clone(&pause_check), queue));
+        let next_id = AtomicU64::new(0);
+        let scheduler =
+            Arc::new(SchedulerHandle { runtime, lane, note_store, pause_check, commands, next_id });
+        all.push(Arc::downgrade(&scheduler));
+        scheduler
+    }
+}
+
+impl SteeringPort {
+    pub(crate) fn change(&self, change: Change) {
+        self.scheduler.send(Command::Change(self.id, change));
+    }
+
+    pub(crate) fn pause_check(&self) -> Arc<PauseCheck> {
+        Arc::clone(&self.scheduler.pause_check)
+    }
+
+    pub(crate) fn events(&self) -> EventPort {
+        EventPort { commands: self.scheduler.commands.clone(), id: self.id }
+    }
+}
+
+impl Drop for SteeringPort {
+    fn drop(&mut self) {
+        self.scheduler.send(Command::End(self.id));
+    }
+}
+
+impl EventSink for EventPort {
+    fn report(&self, election: SteeringHandle, event: ElectionEvent) {
+        // An error means that the scheduler has ended.
+        let _ = self.commands.send(Command::Change(self.id, Change::Event(election, Box::new(event))));
+    }
+}
+
+impl SchedulerHandle {
+    fn send(&self, command: Command) {
+        // If the task is gone, each candidacy notices that by its token.
+        let _ = self.commands.send(command);
+    }
+}
+
+impl Drop for SchedulerHandle {
+    fn drop(&mut self) {
+        self.send(Command::Stop);
+    }
+}

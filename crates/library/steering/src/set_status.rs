@@ -1,0 +1,77 @@
+//! A short status of each of many elections, without a full snapshot.
+
+use quorate_proto::{Now, Term, whole_ms};
+use quorate_runtime::{ElectionHandle, Leader, Phase, Role, VoterChangeStatus, WorkState, voter_change};
+use serde::Serialize;
+
+use crate::directory::Directory;
+
+/// The `/status` document of a candidate that takes part in several elections. Each election also has a longer one.
+#[derive(Clone, Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct SetStatus {
+    identity: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    namespace: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    node: Option<String>,
+    ttl_ms: u64,
+    quorum: usize,
+    voters: usize,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    voter_change: Option<VoterChangeStatus>,
+    elections: Vec<Summary>,
+}
+
+#[derive(Clone, Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Summary {
+    election: String,
+    role: Role,
+    phase: Phase,
+    term: Option<Term>,
+    since: String,
+    validity_remaining_ms: u64,
+    leader: Option<Leader>,
+    /// The state of the leader's work.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    work: Option<WorkState>,
+}
+
+impl SetStatus {
+    /// The status at `now`.
+    #[must_use]
+    pub fn new(directory: &Directory, now: Now) -> Self {
+        let info = directory.candidate_info();
+        Self {
+            identity: info.identity.clone(),
+            namespace: info.namespace.clone(),
+            node: info.node.clone(),
+            ttl_ms: whole_ms(info.ttl),
+            quorum: info.quorum(),
+            voters: info.voters.list().asked().len(),
+            voter_change: voter_change(&info.voters),
+            elections: directory
+                .all()
+                .iter()
+                .map(|entry| Summary::new(&entry.handle, now, entry.leader_work(now.at)))
+                .collect(),
+        }
+    }
+}
+
+impl Summary {
+    fn new(handle: &ElectionHandle, now: Now, work: Option<WorkState>) -> Self {
+        let term = handle.term(now.at);
+        Self {
+            election: handle.candidate_info().election.clone(),
+            role: if term.is_some() { Role::Leader } else { Role::Standby },
+            phase: handle.phase(now.at),
+            term,
+            since: handle.role_since(),
+            validity_remaining_ms: whole_ms(handle.remaining(now.at)),
+            leader: handle.leader(now.at),
+            work,
+        }
+    }
+}

@@ -1,0 +1,331 @@
+//! Begins a switchover: checks that the chosen candidate is able to lead, and notifies the others.
+
+pub(crate) mod queue;
+pub(crate) mod refusal;
+pub(crate) mod seen_terms;
+pub(crate) mod work_wait;
+
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_proto::Term;
+use quorate_runtime::{Leader, Tenure};
+
+use self::refusal::SwitchoverError;
+use self::work_wait::WorkOutcome;
+use crate::all_have_read_after;
+use crate::history::gap_text;
+use crate::notes::roster::{CandidateStatus, Roster};
+use crate::notes::store::NoteStore;
+use crate::operator_requests::{OperatorRequests, Switchover, TOMBSTONE_TTL};
+
+/// How long the request lasts: the longest `timing.drainTimeout` plus the longest ttl. It ends when another one leads.
+pub(crate) const REQUEST_TTL: Duration = Duration::from_mins(70);
+const _: () = assert!(
+    REQUEST_TTL.as_secs() <= TOMBSTONE_TTL.as_secs(),
+    "or a voter that was away could bring one back"
+);
+/// Interval of checks for the response of a candidate.
+const POLL_INTERVAL: Duration = Duration::from_millis(30);
+/// How long the first read waits for the voters beyond a quorum.
+const LATE_VOTER_GRACE: Duration = Duration::from_millis(200);
+
+/// The request for a switchover.
+#[derive(Clone, Debug)]
+pub struct SwitchoverRequest {
+    /// The name of the candidate that is to lead next.
+    pub to: String,
+    /// Who requests it.
+    pub by: String,
+    /// Whether to only report what would happen.
+    pub is_dry_run: bool,
+}
+
+/// What happens next, or would happen.
+#[derive(Clone, Debug)]
+pub struct SwitchoverPlan {
+    /// Who leads now.
+    pub from: Leader,
+    /// Who is to lead next.
+    pub to: CandidateStatus,
+}
+
+impl SwitchoverPlan {
+    /// What would happen.
+    #[must_use]
+    pub fn message(&self) -> String {
+        let Self { from, to } = self;
+        let identity = from.identity.as_deref().unwrap_or("unknown");
+        format!("{} is able to lead, and would take over from {identity}, term {}", to.identity, from.term)
+    }
+}
+
+/// What was seen after a switchover.
+pub struct Succession<'a> {
+    /// The name of the election.
+    pub election: &'a str,
+    /// The first leader after the one that handed over.
+    pub next: &'a Leader,
+    /// Who leads now; `None` only if it is certain that nobody does.
+    pub present: Option<&'a Leader>,
+    /// The leaderships of the election.
+    pub history: &'a [Tenure],
+    /// What became of the work of the chosen candidate, if that took over.
+    pub work: WorkOutcome,
+}
+
+/// How a switchover ended.
+pub struct SwitchoverOutcome {
+    /// Whether the chosen candidate leads, and its work is ready.
+    pub is_done: bool,
+    /// The same for people.
+    pub message: String,
+    /// For how many milliseconds nobody led, if that is known.
+    pub nobody_led_ms: Option<f64>,
+}
+
+impl Succession<'_> {
+    /// The outcome of a switchover, from what was seen.
+    #[must_use]
+    pub fn outcome(&self, plan: &SwitchoverPlan) -> SwitchoverOutcome {
+        let SwitchoverPlan { from, to } = plan;
+        let name = |leader: &Leader| leader.identity.clone().unwrap_or_else(|| "unknown".to_owned());
+        let nobody_led_ms = gap_before(self.history, self.election, self.next.term);
+        let gap = nobody_led_ms.map_or_else(String::new, |ms| format!("; nobody led for {}", gap_text(ms)));
+        let leads = |leader: &Leader| format!("{} leads term {}", name(leader), leader.term);
+        let took_over = format!("{}, after {} with term {}{gap}", leads(self.next), name(from), from.term);
+        let is_chosen = |leader: &Leader| leader.identity.as_ref() == Some(&to.identity);
+        let brief = self.history.iter().find(|one| {
+            one.election == self.election
+                && one.identity == to.identity
+                && one.term > from.term
+                && one.ended.is_some()
+        });
+        let is_current = |leader: &&Leader| self.work != WorkOutcome::Ended || leader.term != self.next.term;
+        let present = self.present.filter(is_current);
+        let (is_done, message) = if present.is_some_and(is_chosen) && self.work != WorkOutcome::Ended {
+            (self.work == WorkOutcome::Ready, self.work.qualify(&took_over))
+        } else if is_chosen(self.next) || brief.is_some() {
+            let why = brief.and_then(|one| one.ended.as_deref());
+            let why = why.map_or_else(String::new, |why| format!(" ({why})"));
+            let now = present.map_or_else(|| "nobody leads now".to_owned(), leads);
+            (false, format!("{} took over, but its leadership has ended already{why}: {now}", to.identity))
+        } else {
+            (false, format!("{} did not take over in time: {took_over}", to.identity))
+        };
+        SwitchoverOutcome { is_done, message, nobody_led_ms }
+    }
+}
+
+/// Checks that the candidate is able to lead. Unless it is a dry run, tells the leader to hand over, and the others to
+/// let that candidate go first. `leader`: who leads now.
+///
+/// # Errors
+///
+/// Why it is not possible. Then nothing was written, or it was withdrawn.
+pub async fn begin(
+    note_store: &NoteStore,
+    election: &str,
+    ttl: Duration,
+    leader: Option<Leader>,
+    order: &SwitchoverRequest,
+) -> Result<SwitchoverPlan, SwitchoverError> {
+    let note_store = &note_store.for_leader(leader.as_ref()).await;
+    let (plan, requests) = prepare(note_store, election, ttl, leader, order).await?;
+    publish(note_store, election, plan, &requests, order).await
+}
+
+/// Checks that the candidate is able to lead, and reads the operator requests. Writes none.
+pub(crate) async fn prepare(
+    note_store: &NoteStore,
+    election: &str,
+    ttl: Duration,
+    leader: Option<Leader>,
+    order: &SwitchoverRequest,
+) -> Result<(SwitchoverPlan, OperatorRequests), SwitchoverError> {
+    let mut requests = OperatorRequests::default();
+    let mut roster = Roster::default();
+    let mut reading = note_store.read_all(false);
+    reading.quorum().await;
+    // A voter of that quorum may have lost its notes, but a silent one must not cost its timeout.
+    let _ = tokio::time::timeout(LATE_VOTER_GRACE, reading.all()).await;
+    let read = reading.notes();
+    if !note_store.is_quorum(&read.requests) {
+        return Err(SwitchoverError::NoQuorum);
+    }
+    let now = clock::now().at;
+    for (_, notes) in &read.requests {
+        requests.learn(now, notes);
+    }
+    roster.learn(now, read.candidates(0));
+    if let Some((pause, _)) = requests.pause(election, now) {
+        return Err(SwitchoverError::Paused(pause.sentence()));
+    }
+    if !requests.has_room_for_switchover(now) {
+        return Err(SwitchoverError::TooMany);
+    }
+    let candidates: Vec<_> = roster.present(now).collect();
+    let mut plan = plan(&candidates, leader, &order.to)?;
+    plan.to = able(response(note_store, &plan.to, all_have_read_after(ttl, note_store)).await)?;
+    Ok((plan, requests))
+}
+
+/// Writes the request to the voters, unless it is a dry run.
+pub(crate) async fn publish(
+    note_store: &NoteStore,
+    election: &str,
+    plan: SwitchoverPlan,
+    requests: &OperatorRequests,
+    order: &SwitchoverRequest,
+) -> Result<SwitchoverPlan, SwitchoverError> {
+    if !order.is_dry_run {
+        let SwitchoverPlan { from, to } = &plan;
+        let identity = to.identity.clone();
+        let to = to.id.clone();
+        let by = order.by.clone();
+        let switchover = Switchover { to, identity, term: from.term, by, cause: None };
+        let request = requests.to_switch(clock::now(), election, &switchover, REQUEST_TTL);
+        let unwritten = note_store.publish(&request).await;
+        if !note_store.is_written(&unwritten) {
+            note_store.publish(&OperatorRequests::to_undo(&request)).await;
+            let why = unwritten.first().map(|(name, error)| format!("{name}: {error}"));
+            return Err(SwitchoverError::TakenBack(why.unwrap_or_default()));
+        }
+    }
+    Ok(plan)
+}
+
+/// The present status of a candidate. The one before may be out of date, or that of a crashed candidate.
+async fn response(note_store: &NoteStore, before: &CandidateStatus, timeout: Duration) -> CandidateStatus {
+    let called = clock::now().at;
+    let mut calls = true;
+    while clock::now().at.observer_elapsed(called) < timeout {
+        let mut roster = Roster::default();
+        let mut reading = note_store.read_all(std::mem::take(&mut calls));
+        roster.learn(called, reading.quorum().await.candidates(0));
+        let later = |one: &&CandidateStatus| one.id == before.id && one.has_responded_since(before.heartbeat);
+        if let Some(candidate) = roster.present(called).find(later) {
+            return candidate.clone();
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+    let unable = "it does not respond: it has crashed, or does not reach the voters";
+    CandidateStatus { unable: Some(unable.to_owned()), ..before.clone() }
+}
+
+fn able(candidate: CandidateStatus) -> Result<CandidateStatus, SwitchoverError> {
+    match candidate.unable {
+        Some(why) => Err(SwitchoverError::Unable { identity: candidate.identity, why }),
+        None => Ok(candidate),
+    }
+}
+
+fn plan(
+    candidates: &[&CandidateStatus],
+    leader: Option<Leader>,
+    to: &str,
+) -> Result<SwitchoverPlan, SwitchoverError> {
+    let from = leader.ok_or(SwitchoverError::NoLeader)?;
+    let is_called = |name: &str| candidates.iter().filter(|one| one.identity == name).count();
+    let leads = from.identity.as_deref().unwrap_or_default();
+    let target = match is_called(to) {
+        0 | 1 if leads == to => return Err(SwitchoverError::LeadsAlready(to.to_owned())),
+        0 if candidates.is_empty() => return Err(SwitchoverError::UnsupportedByLeader(leads.to_owned())),
+        0 => {
+            let mut names: Vec<_> = candidates.iter().map(|one| one.identity.as_str()).collect();
+            names.sort_unstable();
+            let known = format!("there are {}", names.join(", "));
+            return Err(SwitchoverError::Unknown { wanted: to.to_owned(), known });
+        }
+        1 => candidates.iter().find(|one| one.identity == to),
+        several => return Err(SwitchoverError::Several(several, to.to_owned())),
+    };
+    if is_called(leads) == 0 {
+        return Err(SwitchoverError::UnsupportedByLeader(leads.to_owned()));
+    }
+    let Some(&target) = target else { return Err(SwitchoverError::NoLeader) };
+    Ok(SwitchoverPlan { from, to: able(target.clone())? })
+}
+
+/// How long nobody had led before this term, as `quorate history` shows it. `history` may be in any order.
+#[must_use]
+pub fn gap_before(history: &[Tenure], election: &str, term: Term) -> Option<f64> {
+    let mut own: Vec<Tenure> = history.iter().filter(|one| one.election == election).cloned().collect();
+    own.sort_by_key(|one| one.term);
+    crate::history::reconcile_gaps(&mut own);
+    own.iter().find(|one| one.term == term)?.nobody_led_ms
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use super::*;
+    use crate::tests::tenure;
+
+    fn candidate(identity: &str, unable: Option<&str>) -> CandidateStatus {
+        let identity = identity.to_owned();
+        CandidateStatus {
+            id: identity.clone(),
+            identity,
+            unable: unable.map(str::to_owned),
+            ..CandidateStatus::default()
+        }
+    }
+
+    fn leader(identity: &str) -> Leader {
+        let identity = Some(identity.to_owned());
+        quorate_runtime::HolderInfo { identity, ..Default::default() }.leading(7)
+    }
+
+    #[test]
+    fn a_candidate_that_led_for_a_moment_has_not_taken_over() {
+        let plan = SwitchoverPlan { from: leader("a"), to: candidate("b", None) };
+        let of_term = |identity, term| {
+            let mut one = leader(identity);
+            one.term = term;
+            one
+        };
+        let b = of_term("b", 8);
+        let c = of_term("c", 9);
+        let tenure = |identity: &str, term, ended: Option<&str>, gap| {
+            tenure! {
+                election: "orders".to_owned(),
+                identity: identity.to_owned(),
+                term,
+                ended: ended.map(str::to_owned),
+                nobody_led_ms: gap
+            }
+        };
+        let history = [tenure("b", 8, Some("failed"), Some(2.5)), tenure("c", 9, None, None)];
+        let shown = |next, present, history| {
+            let outcome = Succession { election: "orders", next, present, history, work: WorkOutcome::Ready }
+                .outcome(&plan);
+            (outcome.is_done, outcome.message)
+        };
+        let stays = [tenure("b", 8, None, Some(2.5))];
+        let leads = "b leads term 8, after a with term 7; nobody led for 2.5 ms";
+        assert_eq!(shown(&b, Some(&b), &stays), (true, leads.to_owned()));
+        let brief = "b took over, but its leadership has ended already (failed): c leads term 9";
+        assert_eq!(shown(&b, Some(&c), &history), (false, brief.to_owned()));
+        assert_eq!(shown(&c, Some(&c), &history), (false, brief.to_owned()));
+        assert!(shown(&b, None, &[]).1.ends_with("already: nobody leads now"));
+        assert!(shown(&c, Some(&c), &history[1..]).1.starts_with("b did not take over in time: c leads"));
+    }
+
+    #[test]
+    fn only_a_candidate_that_is_there_once_and_able_is_a_target() {
+        let all = [("a", None), ("b", None), ("c", Some("it is ill")), ("d", None), ("d", None)];
+        let all = all.map(|(identity, unable)| candidate(identity, unable));
+        let all: Vec<_> = all.iter().collect();
+        let refused =
+            |from: Option<&str>, to: &str| plan(&all, from.map(leader), to).unwrap_err().to_string();
+        assert_eq!(plan(&all, Some(leader("a")), "b").unwrap().to.identity, "b");
+        assert!(refused(None, "b").starts_with("nobody leads"));
+        assert_eq!(refused(Some("a"), "a"), "a leads already");
+        assert_eq!(refused(Some("a"), "x"), "no candidate is called x; there are a, b, c, d, d");
+        assert_eq!(refused(Some("a"), "c"), "c cannot lead now: it is ill");
+        assert_eq!(refused(Some("a"), "d"), "2 candidates are called d; give each its own identity");
+        assert_eq!(refused(Some("d"), "d"), refused(Some("a"), "d"));
+        assert!(refused(Some("old"), "b").contains("knows no switchover"));
+    }
+}

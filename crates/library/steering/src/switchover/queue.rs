@@ -1,0 +1,145 @@
+//! Switchovers that a process is asked for over HTTP. Those of one candidacy are handled one after the other.
+//!
+//! Most candidacies never get such a request, so the first request starts the task that handles them.
+
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+
+use quorate_host::{clock, task};
+use quorate_runtime::ElectionHandle;
+use tokio::runtime::Handle;
+use tokio::sync::mpsc::error::TrySendError;
+use tokio::sync::{mpsc, oneshot};
+use tokio_util::sync::CancellationToken;
+
+use super::refusal::SwitchoverError;
+use super::{SwitchoverPlan, SwitchoverRequest, prepare, publish};
+use crate::notes::store::NoteStore;
+
+/// How many requests may wait; further ones are refused.
+const MAX_WAITING: usize = 4;
+
+/// Requests a switchover from a candidacy of this process.
+#[derive(Clone)]
+pub struct SwitchoverQueue(Arc<SwitcherState>);
+
+/// The requests of a [`SwitchoverQueue`].
+pub struct SwitchoverRequests(mpsc::Receiver<Queued>);
+
+struct SwitcherState {
+    queue: OnceLock<mpsc::Sender<Queued>>,
+    /// `None` if the caller of [`switchover_channel`] handles the requests.
+    candidacy: Option<Candidacy>,
+}
+
+struct Candidacy {
+    /// The runtime that has the connections to the voters.
+    runtime: Handle,
+    /// The notes of the present names.
+    note_store: Mutex<NoteStore>,
+    ended: CancellationToken,
+}
+
+struct Queued {
+    election: ElectionHandle,
+    request: SwitchoverRequest,
+    note_store: Option<NoteStore>,
+    response: oneshot::Sender<Result<SwitchoverPlan, SwitchoverError>>,
+}
+
+/// The two ends of a queue of requests.
+#[must_use]
+pub fn switchover_channel() -> (SwitchoverQueue, SwitchoverRequests) {
+    let (sender, receiver) = mpsc::channel(MAX_WAITING);
+    let state = SwitcherState { queue: OnceLock::from(sender), candidacy: None };
+    (SwitchoverQueue(Arc::new(state)), SwitchoverRequests(receiver))
+}
+
+impl SwitchoverQueue {
+    /// Must be called within the tokio runtime of the candidacy.
+    pub(crate) fn new(note_store: NoteStore, ended: CancellationToken) -> Self {
+        let candidacy = Candidacy { runtime: Handle::current(), note_store: Mutex::new(note_store), ended };
+        Self(Arc::new(SwitcherState { queue: OnceLock::new(), candidacy: Some(candidacy) }))
+    }
+
+    /// The notes of the candidacy, in which the next leader publishes the state of its work.
+    #[must_use]
+    pub fn note_store(&self) -> Option<NoteStore> {
+        Some(self.0.candidacy.as_ref()?.note_store.lock().unwrap_or_else(PoisonError::into_inner).clone())
+    }
+
+    pub(crate) fn set_note_store(&self, note_store: NoteStore) {
+        if let Some(candidacy) = &self.0.candidacy {
+            *candidacy.note_store.lock().unwrap_or_else(PoisonError::into_inner) = note_store;
+        }
+    }
+
+    /// Begins a switchover of this election, if it is possible.
+    ///
+    /// # Errors
+    ///
+    /// Why it is not possible.
+    pub async fn switch(
+        &self,
+        election: &ElectionHandle,
+        request: SwitchoverRequest,
+    ) -> Result<SwitchoverPlan, SwitchoverError> {
+        let (response, completed) = oneshot::channel();
+        let queued = Queued { election: election.clone(), request, note_store: self.note_store(), response };
+        self.0.queue.get_or_init(|| self.start_task()).try_send(queued).map_err(|error| match error {
+            TrySendError::Full(_) => SwitchoverError::Busy,
+            TrySendError::Closed(_) => SwitchoverError::Ending,
+        })?;
+        completed.await.map_err(|_| SwitchoverError::Ending)?
+    }
+
+    fn start_task(&self) -> mpsc::Sender<Queued> {
+        let (sender, receiver) = mpsc::channel(MAX_WAITING);
+        if let Some(Candidacy { runtime, ended, .. }) = &self.0.candidacy {
+            runtime.spawn(task::own(
+                ended.clone().run_until_cancelled_owned(follow(SwitchoverRequests(receiver))),
+            ));
+        }
+        sender
+    }
+}
+
+async fn follow(mut requests: SwitchoverRequests) {
+    while let Some(Queued { election, request, note_store, mut response }) = requests.0.recv().await {
+        let Some(note_store) = note_store else { continue };
+        let info = election.candidate_info();
+        let leader = election.leader(clock::now().at);
+        let prepared = tokio::select! {
+            biased;
+            // The client is gone, and may assume that the request failed.
+            () = response.closed() => continue,
+            prepared = prepare(&note_store, &info.election, info.ttl, leader, &request) => prepared,
+        };
+        let begun = match prepared {
+            Ok((plan, known)) => publish(&note_store, &info.election, plan, &known, &request).await,
+            Err(refusal) => Err(refusal),
+        };
+        let _ = response.send(begun);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt;
+
+    use super::*;
+    use crate::switchover::REQUEST_TTL;
+
+    #[test]
+    fn a_request_behind_too_many_others_is_told_so() {
+        let (switchovers, waiting) = switchover_channel();
+        let order = SwitchoverRequest { to: "b".to_owned(), by: "ann".to_owned(), is_dry_run: false };
+        let info = quorate_runtime::CandidateInfo::example("orders", REQUEST_TTL);
+        let election = quorate_runtime::DriverHandle::new(info, clock::now());
+        let send_request =
+            || switchovers.switch(&election, order.clone()).now_or_never().map(Result::unwrap_err);
+        assert!((0..MAX_WAITING).all(|_| send_request().is_none()));
+        assert_eq!(send_request(), Some(SwitchoverError::Busy));
+        drop(waiting);
+        assert_eq!(send_request(), Some(SwitchoverError::Ending));
+    }
+}

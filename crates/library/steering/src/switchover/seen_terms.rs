@@ -1,0 +1,36 @@
+//! What a standby remembers of the leaders during a switchover. Pure.
+//!
+//! It tells a leadership from the grants of an attempt that is about to fail, and a crash from a handover.
+
+use std::time::Duration;
+
+use quorate_proto::{Moment, Term};
+
+/// A failed attempt is released within this part of the ttl: a few voter timeouts.
+const ATTEMPT_OF_TTL: u32 = 2;
+
+#[derive(Default)]
+pub(crate) struct SeenTerms {
+    /// The term that is seen now, and since when.
+    present: Option<(Term, Moment)>,
+    /// The last term that has outlasted any attempt. Its holder has led, or has died.
+    pub(crate) settled: Term,
+    /// The last term that was seen, if its holder had long stopped renewing then.
+    pub(crate) abandoned: Option<Term>,
+}
+
+impl SeenTerms {
+    /// `is_expiring`: the lease of the leader that is seen is about to end.
+    pub(crate) fn record(&mut self, seen: Option<Term>, is_expiring: bool, ttl: Duration, now: Moment) {
+        if seen.is_some() {
+            self.abandoned = seen.filter(|_| is_expiring);
+        }
+        let same = self.present.filter(|(term, _)| Some(*term) == seen);
+        self.present = same.or(seen.map(|term| (term, now)));
+        if let Some((term, since)) = self.present
+            && now.observer_elapsed(since) >= ttl / ATTEMPT_OF_TTL
+        {
+            self.settled = term;
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! Waits until the work of a new leader is ready, as its notes at the voters show it.
+
+use std::time::Duration;
+
+use quorate_proto::Term;
+use quorate_runtime::{Leader, WorkState};
+
+use crate::notes::roster::CandidateStatus;
+use crate::notes::store::NoteStore;
+use crate::notes::work::Listing;
+use crate::rollout::RevisionStanding;
+
+/// The time between two reads of the leader's note, which it writes at most twice a second.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// What became of the work of a leadership.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WorkOutcome {
+    /// It is ready, or the leader publishes no state.
+    Ready,
+    /// It is not ready, or has not been ready for long enough to prove its revision.
+    NotYet(WorkState),
+    /// It has failed, or its leadership has ended.
+    Ended,
+}
+
+impl WorkOutcome {
+    fn of(leader: &CandidateStatus, state: Option<WorkState>) -> Self {
+        // Work without a probe is ready as soon as it runs, even if it crashes a second later.
+        let is_proven =
+            leader.revision_status().is_none_or(|status| status.standing == RevisionStanding::Proven);
+        match state.unwrap_or(WorkState::Ready) {
+            WorkState::Ready if is_proven => Self::Ready,
+            state => Self::NotYet(state),
+        }
+    }
+
+    /// Adds what is wrong with the work, if anything, to a message about its leader.
+    #[must_use]
+    pub fn qualify(self, message: &str) -> String {
+        match self {
+            Self::Ready => message.to_owned(),
+            Self::NotYet(WorkState::Ready) => format!("{message}; but its revision is not proven yet"),
+            Self::NotYet(state) => format!("{message}; but its work is still {}", state.word()),
+            Self::Ended => format!("{message}; but its leadership has ended before its work was ready"),
+        }
+    }
+}
+
+/// The candidate that is this leader, if its work is not ready yet.
+pub async fn unready_leader(
+    note_store: &NoteStore,
+    election: &str,
+    leader: &Leader,
+) -> Option<CandidateStatus> {
+    let candidates = note_store.candidates().await;
+    let candidate = candidates.into_iter().find(|one| Some(&one.identity) == leader.identity.as_ref())?;
+    let state = candidate.work.as_ref()?.awaited_state(election, leader.term);
+    (WorkOutcome::of(&candidate, state) != WorkOutcome::Ready).then_some(candidate)
+}
+
+/// The work of one leadership.
+#[derive(Clone, Copy)]
+pub struct AwaitedWork<'a> {
+    /// The notes of the election.
+    pub note_store: &'a NoteStore,
+    /// The name of the election.
+    pub election: &'a str,
+    /// The [number](crate::CandidateStatus::id) of the leader.
+    pub candidate: &'a str,
+    /// The term that it leads.
+    pub term: Term,
+    /// The term has only just begun, so a note that does not list it may be older than it.
+    pub is_new: bool,
+}
+
+impl AwaitedWork<'_> {
+    /// Returns when the work is ready or has ended, or after `timeout`. `still_leads` says whether the term may go on.
+    pub async fn outcome<F: Future<Output = bool>>(
+        self,
+        timeout: Duration,
+        still_leads: impl Fn() -> F,
+    ) -> WorkOutcome {
+        let mut last = WorkOutcome::NotYet(WorkState::Starting);
+        let polling = async {
+            loop {
+                let outcome = self.read().await;
+                // A note says nothing about a leadership that has ended since.
+                let next = if still_leads().await { outcome.unwrap_or(last) } else { WorkOutcome::Ended };
+                if std::mem::replace(&mut last, next) != next {
+                    tracing::debug!(election = %self.election, term = self.term, outcome = ?next,
+                        "steering: the awaited work has changed its state");
+                }
+                if !matches!(last, WorkOutcome::NotYet(_)) {
+                    return;
+                }
+                tokio::time::sleep(POLL_INTERVAL).await;
+            }
+        };
+        // After the timeout the last outcome counts.
+        let _ = tokio::time::timeout(timeout, polling).await;
+        last
+    }
+
+    /// `None` if the leader has not written about this term yet.
+    async fn read(self) -> Option<WorkOutcome> {
+        let candidates = self.note_store.candidates().await;
+        let leader = candidates.iter().find(|one| one.id == self.candidate)?;
+        let Some(work) = &leader.work else { return Some(WorkOutcome::Ready) };
+        let is_covered = !self.is_new || work.listing(self.election, self.term) != Listing::Missing;
+        is_covered.then(|| WorkOutcome::of(leader, work.awaited_state(self.election, self.term)))
+    }
+}

@@ -1,0 +1,105 @@
+//! The balance hands a large set over in parts.
+
+use quorate_proto::balance::Order;
+use quorate_proto::{Ballot, EndReason, Now};
+use quorate_runtime::{DriverHandle, ElectionReason, ObservedLeader, Pause};
+
+use super::*;
+use crate::balance::handover_limit::MAX_HANDOVERS;
+use crate::operator_requests::known::KnownRequests;
+use crate::placement::change_log::ChangeLog;
+use crate::placement::{DecisionInputs, SteeringEntries};
+
+const ELECTIONS: usize = 3 * MAX_HANDOVERS;
+
+/// A process without voters, which the balance has ordered to hand over all its elections.
+struct Leader {
+    elected: Now,
+    handles: Vec<DriverHandle>,
+    entries: SteeringEntries,
+    requests: KnownRequests,
+}
+
+impl Leader {
+    fn new() -> Self {
+        let elected = clock::now();
+        let mut entries = SteeringEntries::default();
+        let mut handles = Vec::new();
+        for number in 0..ELECTIONS {
+            let election = format!("shard-{number}");
+            let handle = DriverHandle::new(CandidateInfo::example(&election, TTL), elected);
+            handle.elected(elected, TERM, elected.at.plus(TTL * 10), ElectionReason::Vacant);
+            entries.add(
+                EntryId { election, number: 0 },
+                handle.for_steering(),
+                CandidateControl::detached(),
+                true,
+            );
+            handles.push(handle);
+        }
+        entries.iter_mut().for_each(|entry| entry.order = Order::HandOver);
+        Self { elected, handles, entries, requests: KnownRequests::default() }
+    }
+
+    fn handed_over(&self) -> impl Iterator<Item = &DriverHandle> {
+        self.handles.iter().filter(|handle| handle.is_handed_over(TERM))
+    }
+
+    /// Decides so long after the election, and returns how many handovers have begun in all.
+    fn decide(&mut self, after: Duration) -> usize {
+        let inputs = DecisionInputs {
+            is_set: false,
+            now: self.elected.at.plus(after),
+            me: &CandidateStatus::default(),
+            requests: &self.requests,
+            roster: &Roster::default(),
+            is_roster_current: true,
+            awaits_roster: false,
+            is_informed: true,
+            min_defer: Duration::ZERO,
+            has_unlisted: false,
+            max_propagation: Duration::ZERO,
+            holds_back: false,
+            keeps_trial: false,
+        };
+        self.entries.decide(&inputs, &mut ChangeLog::default());
+        self.handed_over().count()
+    }
+}
+
+#[test]
+fn a_further_handover_begins_for_each_successor_that_is_seen() {
+    let mut leader = Leader::new();
+    assert_eq!(leader.decide(Duration::ZERO), MAX_HANDOVERS);
+    let now = leader.elected;
+    for handle in leader.handed_over() {
+        handle.withdraw(now, EndReason::Resigned);
+    }
+    assert_eq!(leader.decide(Duration::from_secs(1)), MAX_HANDOVERS, "nobody leads these yet");
+
+    for handle in leader.handed_over().take(10) {
+        let leader = handle.candidate_info().leading(TERM + 1);
+        let next =
+            ObservedLeader { ballot: Ballot(1), leader, last_seen_alive: now.at, ttl: TTL, member: None };
+        handle.observe(now, Some(next));
+    }
+    assert_eq!(leader.decide(Duration::from_secs(2)), MAX_HANDOVERS + 10);
+}
+
+#[test]
+fn work_that_does_not_stop_holds_up_the_other_elections_for_a_ttl() {
+    let mut leader = Leader::new();
+    assert_eq!(leader.decide(Duration::ZERO), MAX_HANDOVERS);
+    assert_eq!(leader.decide(TTL / 2), MAX_HANDOVERS);
+    assert_eq!(leader.decide(TTL * 3 / 2), 2 * MAX_HANDOVERS);
+}
+
+#[test]
+fn a_pause_stops_all_elections_at_once() {
+    let mut leader = Leader::new();
+    let pause = Pause::new("ann".to_owned(), None, leader.elected.wall_us, TTL);
+    let request = OperatorRequests::default().to_pause(leader.elected, None, &pause, TTL);
+    leader.requests.learn(leader.elected.at, [&[request][..]].into_iter());
+    leader.decide(Duration::ZERO);
+    assert_eq!(leader.decide(Duration::from_secs(1)), ELECTIONS);
+}

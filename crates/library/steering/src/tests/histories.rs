@@ -1,0 +1,69 @@
+//! The recorder reads the leaderships of other processes.
+
+use quorate_proto::Ballot;
+use quorate_runtime::{DriverHandle, ObservedLeader};
+
+use super::*;
+use crate::history::StoredTenure;
+use crate::history::recorder::{Recorded, Recorder};
+use crate::notes::store::Bucket;
+
+/// Writes a leadership as another process would.
+async fn write_tenure(note_store: &NoteStore, bucket: Bucket) {
+    let tenure = tenure! { election: "orders".to_owned(), term: TERM };
+    assert!(note_store.is_quorum(&note_store.history(bucket, &[tenure.note()]).await));
+}
+
+/// A standby that has seen that leader, and whose recorder uses this bucket.
+fn standby(note_store: NoteStore, bucket: Bucket) -> (SteeringHandle, Recorder) {
+    let now = clock::now();
+    let info = CandidateInfo::example("orders", TTL);
+    let leader = info.leading(TERM);
+    let handle = DriverHandle::new(info, now);
+    let observed =
+        ObservedLeader { ballot: Ballot(1), leader, last_seen_alive: now.at, ttl: TTL, member: None };
+    handle.observe(now, Some(observed));
+    let handle = handle.for_steering();
+    let (recorder, recording) = Recorder::new(note_store);
+    tokio::spawn(recording);
+    recorder.record(Recorded::Joined(bucket, handle.clone()));
+    (handle, recorder)
+}
+
+fn shows_tenure(handle: &SteeringHandle) -> bool {
+    handle.snapshot(clock::now()).history.iter().map(|tenure| tenure.term).eq([TERM])
+}
+
+#[tokio::test]
+async fn the_history_is_read_while_campaigns_keep_ending_and_a_voter_is_silent() {
+    let servers = Servers::new(3);
+    // Longer than this test waits.
+    let note_store = note_store(&node(&servers.urls()), TTL);
+    write_tenure(&note_store, Bucket::Singles).await;
+    servers.stop(2..3);
+    let (handle, recorder) = standby(note_store, Bucket::Singles);
+    eventually("it shows the leadership", || {
+        // As at the end of another campaign.
+        drop(recorder.flush());
+        shows_tenure(&handle)
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_standby_shows_a_leadership_that_is_recorded_in_the_other_bucket() {
+    let shows = async |written, own| {
+        let servers = Servers::new(1);
+        let note_store = note_store(&node(&servers.urls()), TEST_TIMEOUT);
+        write_tenure(&note_store, written).await;
+        let (handle, _recorder) = standby(note_store, own);
+        eventually("it shows the leadership", || shows_tenure(&handle)).await;
+    };
+    let of_sets = Bucket::for_set("orders");
+    tokio::join!(
+        shows(of_sets, Bucket::Singles),
+        shows(Bucket::Singles, of_sets),
+        shows(Bucket::Earlier, Bucket::Singles),
+        shows(Bucket::Earlier, of_sets)
+    );
+}

@@ -1,0 +1,170 @@
+//! Nobody begins to lead in a pause, and a leader stays until the others know of it.
+
+use std::sync::Arc;
+
+use quorate_proto::Now;
+use quorate_redis::Note;
+use quorate_runtime::{DriverHandle, ElectionReason, ElectionSettings, NoWork, Pause};
+use quorate_testkit::candidate::record;
+use tokio_util::sync::CancellationToken;
+
+use super::*;
+use crate::JoinedElection;
+use crate::operator_requests::known::KnownRequests;
+use crate::placement::change_log::ChangeLog;
+use crate::placement::propagation::MIN_PROPAGATION;
+use crate::placement::{DecisionInputs, SteeringEntries};
+
+fn pause(now: Now) -> Note {
+    let pause = Pause::new("ann".to_owned(), None, now.wall_us, TTL);
+    OperatorRequests::default().to_pause(now, Some("orders"), &pause, TTL)
+}
+
+async fn publish_pause(node: &Node) {
+    assert!(note_store(node, TEST_TIMEOUT).publish(&pause(clock::now())).await.is_empty());
+}
+
+fn join(node: &Node) -> JoinedElection {
+    let info = CandidateInfo { voters: Arc::clone(node.lists()), ..CandidateInfo::example("orders", TTL) };
+    node.join(ElectionSettings::example(info), Preference::default(), Arc::new(())).unwrap()
+}
+
+/// Gives the list of candidates another type, so that each voter refuses any request that reads it.
+fn damage_list(servers: &Servers) {
+    for server in &servers.servers {
+        server.command(&["HSET", "other", "field", "value"]).unwrap();
+        server.command(&["RENAME", "other", "quorate:{orders}:notes:candidates"]).unwrap();
+    }
+}
+
+fn scripts_run(servers: &Servers) -> u64 {
+    let statistics = servers.servers[0].command(&["INFO", "commandstats"]).unwrap();
+    let (_, rest) = statistics.split_once("cmdstat_evalsha:calls=").unwrap();
+    rest.split(',').next().unwrap().parse().unwrap()
+}
+
+#[test]
+fn a_new_candidate_whose_list_is_refused_does_not_lead_in_a_pause() {
+    let servers = Servers::experienced(3, TTL);
+    damage_list(&servers);
+    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
+        let node = node(&servers.urls());
+        publish_pause(&node).await;
+        let joined = join(&node);
+        let handle = joined.task.steering_handle();
+        tokio::spawn(joined.run(NoWork, CancellationToken::new()));
+        eventually("it has decided", || handle.is_paused() || handle.claim().is_some()).await;
+        assert!(handle.claim().is_none(), "it leads in a pause");
+        assert!(servers.servers.iter().all(|server| record(server).is_none()));
+    });
+}
+
+#[tokio::test]
+async fn a_leader_whose_list_is_refused_does_not_shorten_the_propagation_of_a_pause() {
+    let servers = Servers::new(3);
+    let node = node(&servers.urls());
+    let joined = join(&node);
+    let handle = joined.task.steering_handle();
+    let now = clock::now();
+    joined.task.driver_handle().elected(now, TERM, now.at.plus(TTL), ElectionReason::Vacant);
+    let is_listed = || !joined.directory().unwrap().candidates(clock::now().at).is_empty();
+    eventually("it has read its list", is_listed).await;
+
+    // Its roster shows no other candidate, but one may have joined since.
+    damage_list(&servers);
+    publish_pause(&node).await;
+    eventually("it knows of the pause", || handle.is_paused()).await;
+    // A read takes two scripts. The shortest propagation is over after two reads, and the full one after a hundred.
+    let enough = scripts_run(&servers) + 16;
+    eventually("it reads on", || scripts_run(&servers) >= enough || handle.is_handed_over(TERM)).await;
+    assert!(!handle.is_handed_over(TERM));
+}
+
+/// A leader and one other candidate, without voters. Times count from the election, in shortest propagations.
+struct Leader {
+    elected: Now,
+    handle: SteeringHandle,
+    entries: SteeringEntries,
+    requests: KnownRequests,
+    is_roster_current: bool,
+}
+
+impl Leader {
+    const MAX_PROPAGATION: u32 = 50;
+
+    fn new() -> Self {
+        let elected = clock::now();
+        let handle = DriverHandle::new(CandidateInfo::example("orders", TTL), elected);
+        handle.elected(elected, TERM, elected.at.plus(TTL), ElectionReason::Vacant);
+        let handle = handle.for_steering();
+        let mut entries = SteeringEntries::default();
+        let id = EntryId { election: "orders".to_owned(), number: 0 };
+        entries.add(id, handle.clone(), CandidateControl::detached(), false);
+        Self { elected, handle, entries, requests: KnownRequests::default(), is_roster_current: true }
+    }
+
+    fn learn(&mut self, request: Note) {
+        self.requests.learn(self.elected.at, [&[request][..]].into_iter());
+    }
+
+    /// Decides at this time, when the other candidate has written so many notes.
+    fn hands_over(&mut self, time: u32, heartbeat: u64) -> bool {
+        let now = self.elected.at.plus(MIN_PROPAGATION * time);
+        let other = CandidateStatus { id: "other".to_owned(), heartbeat, ..CandidateStatus::default() };
+        let mut roster = Roster::default();
+        roster.learn(now, &[vec![other.note(TTL)]]);
+        let inputs = DecisionInputs {
+            is_set: false,
+            now,
+            me: &CandidateStatus::default(),
+            requests: &self.requests,
+            roster: &roster,
+            is_roster_current: self.is_roster_current,
+            awaits_roster: false,
+            is_informed: true,
+            min_defer: Duration::ZERO,
+            has_unlisted: false,
+            max_propagation: MIN_PROPAGATION * Self::MAX_PROPAGATION,
+            holds_back: false,
+            keeps_trial: false,
+        };
+        self.entries.decide(&inputs, &mut ChangeLog::default());
+        self.handle.is_handed_over(TERM)
+    }
+}
+
+#[test]
+fn a_note_from_between_a_switchover_and_a_pause_does_not_acknowledge_the_pause() {
+    let mut leader = Leader::new();
+    let to = "other".to_owned();
+    let switchover = Switchover { identity: to.clone(), to, term: TERM, by: "bob".to_owned(), cause: None };
+    leader.learn(OperatorRequests::default().to_switch(leader.elected, "orders", &switchover, TTL));
+    assert!(!leader.hands_over(0, 1));
+    leader.learn(pause(leader.elected));
+    assert!(!leader.hands_over(0, 2));
+    assert!(!leader.hands_over(2, 2), "the other candidate has written no note since the pause");
+    assert!(leader.hands_over(3, 3));
+}
+
+#[test]
+fn a_leader_without_a_current_roster_hands_over_after_the_full_propagation_of_a_pause() {
+    let mut leader = Leader { is_roster_current: false, ..Leader::new() };
+    leader.learn(pause(leader.elected));
+    assert!(!leader.hands_over(0, 1));
+    assert!(!leader.hands_over(Leader::MAX_PROPAGATION - 1, 2));
+    assert!(leader.hands_over(Leader::MAX_PROPAGATION + 1, 2));
+}
+
+#[test]
+fn the_end_of_a_pause_fails_if_a_newer_pause_has_overtaken_it() {
+    let servers = Servers::experienced(3, TTL);
+    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
+        let node = node(&servers.urls());
+        let note_store = note_store(&node, TEST_TIMEOUT);
+        let end = || OperatorRequests::default().to_resume(clock::now(), Some("orders"));
+        let overtaken = end();
+        publish_pause(&node).await;
+        assert_eq!(note_store.publish(&overtaken).await.len(), 3);
+        assert!(note_store.publish(&end()).await.is_empty());
+    });
+}
