@@ -95,13 +95,12 @@ impl Timing {
         let interval = self.observe_interval.as_nanos().max(1);
         let apart = STANDBY_POLLS_APART.saturating_mul(u32::try_from(elections).unwrap_or(u32::MAX));
         let times = u32::try_from(apart.as_nanos().div_ceil(interval)).unwrap_or(u32::MAX).max(1);
-        let standby_interval =
-            self.observe_interval.saturating_mul(times).min(self.longest_standby_interval());
+        let standby_interval = self.observe_interval.saturating_mul(times).min(self.max_standby_interval());
         Self { standby_interval, ..self }
     }
 
     /// A multiple of `observe_interval` at which a standby still sees every renewal.
-    pub(super) fn longest_standby_interval(&self) -> Duration {
+    pub(super) fn max_standby_interval(&self) -> Duration {
         let times = self.renew_interval.as_nanos() / self.observe_interval.as_nanos().max(1);
         self.observe_interval * u32::try_from(times.clamp(1, MAX_STANDBY_INTERVAL)).unwrap_or(1)
     }

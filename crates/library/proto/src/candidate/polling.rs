@@ -124,8 +124,7 @@ pub(super) fn quiet_until(voters: &Voters, role: Role) -> Option<Moment> {
     if role != Role::Standby || timing.standby_interval <= timing.observe_interval {
         return None;
     }
-    let longest =
-        Some(timing.longest_standby_interval()).filter(|&longest| longest > timing.standby_interval)?;
+    let longest = Some(timing.max_standby_interval()).filter(|&longest| longest > timing.standby_interval)?;
     let asked = voters.list().asked();
     let holder = voters[asked.iter().next()?].observation()?.seen.holder?;
     let after_renewal = |tracked: &VoterTracker| {

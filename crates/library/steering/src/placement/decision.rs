@@ -1,0 +1,229 @@
+//! One decision about the elections of a candidacy: applies the rule to each, and begins the handovers that are due.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_proto::Moment;
+use quorate_runtime::Pause;
+
+use super::change_log::ChangeLog;
+use super::entry::SteeringEntry;
+use super::propagation::Propagation;
+use super::rule::{Contenders, HandoverDelay, HandoverReason, Placement, View, place};
+use crate::balance::handover_limit::{Handover, MAX_HANDOVERS};
+use crate::notes::roster::{CandidateStatus, Roster};
+use crate::operator_requests::Switchover;
+use crate::operator_requests::known::KnownRequests;
+
+/// The part of the ttl for which nobody else begins the work of a new name. After that a lower priority stands in.
+const NEW_NAME_WAITS_OF_TTL: u32 = 2;
+
+/// What a candidacy knows at one instant.
+#[derive(Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
+pub(crate) struct DecisionInputs<'a> {
+    pub(crate) now: Moment,
+    pub(crate) me: &'a CandidateStatus,
+    pub(crate) requests: &'a KnownRequests,
+    pub(crate) roster: &'a Roster,
+    pub(crate) is_set: bool,
+    /// Whether the roster was read no earlier than the requests for these elections.
+    pub(crate) is_roster_current: bool,
+    /// Whether it is not, but may be after the next read.
+    pub(crate) awaits_roster: bool,
+    /// Whether the absence of a pause is known.
+    pub(crate) is_informed: bool,
+    /// How long it leaves a free election to others at least.
+    pub(crate) min_defer: Duration,
+    /// Whether there are candidates that the roster lacks.
+    pub(crate) has_unlisted: bool,
+    /// After this time all others have read of a pause.
+    pub(crate) max_propagation: Duration,
+    /// Whether it lets candidates of a proven revision go first.
+    pub(crate) holds_back: bool,
+    /// Whether a leadership that began as a trial still has to stay here.
+    pub(crate) keeps_trial: bool,
+}
+
+/// What the last decision leaves to do.
+#[derive(Clone, Copy, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
+pub(crate) struct PendingActions {
+    /// The next decision may differ although no notes were read, as time passes or leaders change.
+    pub(crate) may_change: bool,
+    /// A handover waits until the others have noticed a request.
+    pub(crate) awaits_propagation: bool,
+    /// The others have to be notified, so that each writes a new note. Only once for a propagation: this candidate is
+    /// notified, too, so a call at each read would never end.
+    pub(crate) calls: bool,
+    /// Another candidate is about to report that it cannot lead after all, or that it is there to take over.
+    pub(crate) awaits_others: bool,
+}
+
+/// One decision about all elections.
+pub(super) struct Decision<'a> {
+    pub(super) inputs: &'a DecisionInputs<'a>,
+    pub(super) contenders: Contenders<'a>,
+    /// The propagation for requests that are new.
+    pub(super) propagation: Option<Arc<Propagation>>,
+    /// `None` while no leader has asked.
+    pub(super) responsive: Option<Responsive>,
+    pub(super) failback_requested: &'a mut Option<Roster>,
+    pub(super) handovers_under_way: usize,
+    pub(super) pending_actions: PendingActions,
+    pub(super) log: &'a mut ChangeLog,
+}
+
+/// What the candidates are that have written a new note since this leader first wanted to hand over. An old note may be
+/// that of a crashed candidate.
+#[derive(Clone, Copy)]
+pub(super) struct Responsive {
+    /// One has a higher priority.
+    is_preferred: bool,
+    /// Such a one wants the lease back.
+    wants_back: bool,
+}
+
+impl Decision<'_> {
+    pub(super) fn apply(
+        &mut self,
+        election: &str,
+        entry: &mut SteeringEntry,
+        pause: Option<&(Pause, Moment)>,
+        switchover: Option<Switchover>,
+    ) {
+        let DecisionInputs { now, is_informed, min_defer, holds_back, .. } = *self.inputs;
+        if pause.is_none() && !is_informed {
+            return;
+        }
+        entry.update_choice(switchover.as_ref(), &self.contenders, self.inputs);
+        entry.update_reservation(&self.contenders, now);
+        let handle = &entry.handle;
+        let ttl = entry.handle.candidate_info().ttl;
+        let leads = handle.term(now);
+        if switchover.is_some() {
+            let seen = handle.leader(now).map(|leader| leader.term);
+            entry.seen_terms.record(seen, handle.is_other_expiring(now), ttl, now);
+        }
+        // Another leader ends the request itself, unless it dies. What looks like one may be an attempt that is about to fail.
+        let switchover = switchover.filter(|wanted| {
+            leads.is_none_or(|term| term <= wanted.term) && entry.seen_terms.settled <= wanted.term
+        });
+        // The target may have died with the leader. Only an operator's choice is worth a longer outage.
+        let switchover = switchover.filter(|wanted| {
+            wanted.cause.is_none()
+                || wanted.to == self.inputs.me.id
+                || entry.seen_terms.abandoned != Some(wanted.term)
+        });
+        let placement = place(&View {
+            ttl,
+            is_paused: pause.is_some(),
+            switchover: switchover.as_ref(),
+            contenders: &self.contenders,
+            order: entry.order,
+            leads,
+            is_chosen: entry.is_chosen(now),
+            may_fail_back: entry.failbacks.may_begin(now),
+            holds_back,
+            stands_in: entry.reserved_since.is_some(),
+            has_handed_over: entry.last_handover.is_some(),
+            is_set: self.inputs.is_set,
+        });
+        let Placement { defer, hand_over, .. } = placement;
+        let for_new_name = ttl / NEW_NAME_WAITS_OF_TTL;
+        let is_new = entry.reserved_since.is_some_and(|since| now.observer_elapsed(since) < for_new_name);
+        self.pending_actions.may_change |= is_new;
+        let defer = defer.max(min_defer).max(if is_new { for_new_name } else { Duration::ZERO });
+        if entry.handle.holds(now) {
+            entry.control.defer_after_leadership(defer);
+        } else {
+            entry.control.defer(defer);
+        }
+        entry.defers = !defer.is_zero() && defer != Duration::MAX;
+        self.pending_actions.awaits_others |= entry.defers && handle.leader(now).is_none();
+        let shown = pause.map(|(pause, _)| pause);
+        if handle.set_pause(shown) {
+            self.log.pause(election, shown, pause == self.inputs.requests.pause_of_all(now));
+        }
+        let Some((term, reason)) = leads.filter(|term| !entry.has_handed_over(*term)).zip(hand_over) else {
+            entry.propagation = None;
+            return entry.log_placement(placement, None);
+        };
+        let delay = self.delay(entry, reason, pause.map(|(_, ends)| *ends));
+        entry.log_placement(placement, delay);
+        if delay.is_some() {
+            return;
+        }
+        let by = match reason {
+            HandoverReason::Pause => shown.map(|pause| pause.by.clone()),
+            HandoverReason::Switchover | HandoverReason::Trial => switchover.map(|switchover| switchover.by),
+            HandoverReason::Failback | HandoverReason::Balance | HandoverReason::Unready => None,
+        };
+        if reason == HandoverReason::Failback {
+            entry.failbacks.begin(now, ttl);
+        }
+        entry.last_handover = Some(Handover { term, began: now });
+        self.handovers_under_way += 1;
+        entry.handle.set_cause(term, reason.word(), by.clone());
+        entry.control.hand_over(term);
+        self.log.handover(election, term, reason, by);
+    }
+
+    /// What the handover waits for; `None` if it may begin now.
+    fn delay(
+        &mut self,
+        entry: &mut SteeringEntry,
+        reason: HandoverReason,
+        pause_ends: Option<Moment>,
+    ) -> Option<HandoverDelay> {
+        let inputs = self.inputs;
+        if reason == HandoverReason::Failback {
+            entry.propagation = None;
+            let Responsive { wants_back, is_preferred } = self.responsive();
+            let is_back = wants_back || is_preferred && entry.reserved_since.is_some();
+            return (!is_back).then_some(HandoverDelay::Failback);
+        }
+        if reason == HandoverReason::Balance {
+            entry.propagation = None;
+            return (self.handovers_under_way >= MAX_HANDOVERS).then_some(HandoverDelay::TooMany);
+        }
+        // Who has noticed a switchover need not know of a pause that followed it.
+        let is_pause = reason == HandoverReason::Pause;
+        if std::mem::replace(&mut entry.propagates_pause, is_pause) != is_pause {
+            entry.propagation = None;
+        }
+        // Compared with an older roster, a note from before the request would count as a sign that its writer knows of it.
+        if entry.propagation.is_none() && inputs.awaits_roster {
+            return Some(HandoverDelay::Propagation);
+        }
+        let propagation = entry.propagation.get_or_insert_with(|| {
+            let has_others = inputs.roster.present(inputs.now).any(|one| one.id != inputs.me.id);
+            self.pending_actions.calls |=
+                reason == HandoverReason::Pause && has_others && !inputs.has_unlisted;
+            Arc::clone(self.propagation.get_or_insert_with(|| Arc::new(Propagation::new(inputs))))
+        });
+        let Some(took) = propagation.took(reason, inputs) else {
+            // No note of an unlisted candidate would shorten the propagation of a pause.
+            self.pending_actions.awaits_propagation |=
+                reason != HandoverReason::Pause || !inputs.has_unlisted;
+            return Some(HandoverDelay::Propagation);
+        };
+        // If less of the pause is left than the others needed to notice it, the work need not stop.
+        let is_too_short = pause_ends.is_some_and(|ends| ends.observer_elapsed(inputs.now) < took);
+        is_too_short.then_some(HandoverDelay::ShortPause)
+    }
+
+    fn responsive(&mut self) -> Responsive {
+        *self.responsive.get_or_insert_with(|| {
+            let before = self.failback_requested.get_or_insert_default();
+            before.add_newcomers(self.inputs.roster);
+            let has_responded = |one: &CandidateStatus| {
+                before.heartbeat(one).is_some_and(|before| one.has_responded_since(before))
+            };
+            Responsive {
+                is_preferred: self.contenders.preferred().any(has_responded),
+                wants_back: self.contenders.wanting_back().any(has_responded),
+            }
+        })
+    }
+}

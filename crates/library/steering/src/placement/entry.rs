@@ -1,0 +1,122 @@
+//! What steering keeps about one election between two decisions.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_proto::balance::Order;
+use quorate_proto::{Moment, Term};
+use quorate_runtime::{CandidateControl, SteeringHandle};
+
+use super::propagation::Propagation;
+use super::rule::{Contenders, HandoverDelay, Placement};
+use super::{DecisionInputs, change_log};
+use crate::balance::handover_limit::Handover;
+use crate::balance::retries::Retries;
+use crate::operator_requests::{Switchover, SwitchoverCause};
+use crate::switchover::seen_terms::SeenTerms;
+
+/// For how long a new name is meant for a higher priority that has yet to read it. A mounted file takes minutes to reach all nodes.
+const NEW_NAME_RESERVED: Duration = Duration::from_mins(10);
+
+pub(crate) struct SteeringEntry {
+    pub(crate) handle: SteeringHandle,
+    pub(crate) control: CandidateControl,
+    /// What the balance of the set wants.
+    pub(crate) order: Order,
+    /// Since when the balance has seen no leader.
+    pub(crate) leaderless_since: Option<Moment>,
+    pub(super) propagation: Option<Arc<Propagation>>,
+    pub(super) propagates_pause: bool,
+    pub(super) last_handover: Option<Handover>,
+    /// It leaves a free election to a chosen or preferred candidate for a while.
+    pub(super) defers: bool,
+    /// The leadership that began by a switchover to this candidate: neither a priority nor the balance takes it back.
+    chosen: Option<Term>,
+    /// Why that switchover was requested, if not by an operator.
+    chosen_for: Option<SwitchoverCause>,
+    pub(super) failbacks: Retries,
+    /// Set while a higher priority that should get this name may have read other names, until that has had its chance.
+    pub(super) reserved_since: Option<Moment>,
+    pub(super) seen_terms: SeenTerms,
+    /// The last placement, and what its handover waits for. Only a change is logged.
+    logged: Option<(Placement, Option<HandoverDelay>)>,
+}
+
+impl SteeringEntry {
+    pub(super) fn new(
+        handle: SteeringHandle,
+        control: CandidateControl,
+        is_shared: bool,
+        reserved_since: Option<Moment>,
+    ) -> Self {
+        let order = if is_shared { Order::Watch } else { Order::Campaign };
+        let failbacks = Retries::default();
+        Self {
+            handle,
+            control,
+            order,
+            leaderless_since: None,
+            propagation: None,
+            propagates_pause: false,
+            last_handover: None,
+            defers: false,
+            chosen: None,
+            chosen_for: None,
+            failbacks,
+            reserved_since,
+            seen_terms: SeenTerms::default(),
+            logged: None,
+        }
+    }
+
+    /// Whether it leads because an operator has chosen this candidate.
+    pub(crate) fn is_chosen(&self, now: Moment) -> bool {
+        self.chosen.is_some() && self.chosen == self.handle.term(now)
+    }
+
+    /// Ends the reservation of a new name when its time is up, or a higher priority leads it.
+    pub(super) fn update_reservation(&mut self, contenders: &Contenders<'_>, now: Moment) {
+        self.reserved_since.take_if(|since| {
+            now.observer_elapsed(*since) >= NEW_NAME_RESERVED
+                || self.handle.leading_member(now).is_some_and(|leader| contenders.is_preferred(leader))
+        });
+    }
+
+    /// Notes whether a switchover has chosen this candidate for its present term, and whether that still counts.
+    pub(super) fn update_choice(
+        &mut self,
+        switchover: Option<&Switchover>,
+        contenders: &Contenders<'_>,
+        inputs: &DecisionInputs<'_>,
+    ) {
+        let leads = self.handle.term(inputs.now);
+        if let Some(wanted) =
+            switchover.filter(|wanted| wanted.to == inputs.me.id && Some(wanted.term) < leads)
+        {
+            self.chosen = leads;
+            self.chosen_for = wanted.cause;
+        }
+        // Only an operator's choice outranks a priority for good. The balance must not send work back to where it was
+        // not ready.
+        let is_choice_over = match self.chosen_for {
+            None => false,
+            Some(SwitchoverCause::Trial) => !inputs.keeps_trial,
+            Some(SwitchoverCause::Unready) => self.order == Order::Campaign && contenders.has_preferred(),
+        };
+        self.chosen.take_if(|_| is_choice_over);
+    }
+
+    pub(super) fn has_handed_over(&self, term: Term) -> bool {
+        self.last_handover.is_some_and(|handover| handover.term == term)
+    }
+
+    pub(super) fn is_handing_over(&self, now: Moment) -> bool {
+        self.last_handover.is_some_and(|handover| handover.is_under_way(&self.handle, now))
+    }
+
+    pub(super) fn log_placement(&mut self, placement: Placement, delay: Option<HandoverDelay>) {
+        if self.logged.replace((placement, delay)) != self.logged {
+            change_log::placement(&self.handle, placement, delay);
+        }
+    }
+}
