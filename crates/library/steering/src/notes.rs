@@ -4,6 +4,7 @@
 pub(crate) mod cluster_mark;
 pub(crate) mod digest;
 pub(crate) mod local_candidate;
+mod obstacle;
 pub(crate) mod roster;
 pub(crate) mod store;
 pub(crate) mod unknown;

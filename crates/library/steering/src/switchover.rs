@@ -210,7 +210,7 @@ async fn response(note_store: &NoteStore, before: &CandidateStatus, timeout: Dur
         tokio::time::sleep(POLL_INTERVAL).await;
     }
     let unable = "it does not respond: it has crashed, or does not reach the voters";
-    CandidateStatus { unable: Some(unable.to_owned()), ..before.clone() }
+    CandidateStatus { unable: Some(unable.to_owned()), is_handing_over: false, ..before.clone() }
 }
 
 fn able(candidate: CandidateStatus) -> Result<CandidateStatus, SwitchoverError> {

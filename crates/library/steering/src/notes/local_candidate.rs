@@ -6,10 +6,11 @@ use quorate_host::clock;
 use quorate_proto::Moment;
 use quorate_proto::balance::MemberId;
 use quorate_redis::Note;
-use quorate_runtime::{CandidateInfo, CooldownCause, Phase, SteeringHandle};
+use quorate_runtime::{CandidateInfo, SteeringHandle};
 
+use super::obstacle::Obstacle;
 use super::roster::{CandidateStatus, NOTES_VERSION};
-use crate::placement::{SteeringEntries, SteeringEntry};
+use crate::placement::SteeringEntries;
 
 /// A candidate whose requests take longer than half of the voter timeout would lose leases.
 const MAX_ROUND_TRIP_OF_TIMEOUT: u32 = 2;
@@ -92,7 +93,8 @@ impl LocalCandidate {
 
     /// A last note, which says that this candidate ends.
     pub(crate) fn last_note(&mut self, lasts: Duration) -> Note {
-        self.candidate.unable = Some(ENDING.to_owned());
+        self.candidate.unable = Some(Obstacle::Ending.message().to_owned());
+        self.candidate.is_handing_over = false;
         self.note(lasts)
     }
 
@@ -122,14 +124,10 @@ impl LocalCandidate {
     ) -> bool {
         let only = entries.iter().next().filter(|_| entries.len() == 1);
         let has_begun = now.observer_elapsed(self.begun) >= STARTUP_GRACE_PERIOD;
-        let unable = (self.is_withdrawn.then_some(ENDING))
-            .or_else(|| only.and_then(|entry| election_obstacle(entry, has_begun, now)))
-            .or_else(|| {
-                is_away.then_some(
-                    "it has resigned all its elections, is stuck in one, or its worker is unhealthy",
-                )
-            })
-            .or_else(|| is_failing.then_some(FAILED))
+        let unable = (self.is_withdrawn.then_some(Obstacle::Ending))
+            .or_else(|| only.and_then(|entry| Obstacle::in_election(entry, has_begun, now)))
+            .or_else(|| is_away.then_some(Obstacle::AwayFromSet))
+            .or_else(|| is_failing.then_some(Obstacle::WorkFailed))
             // All elections have the same voters.
             .or_else(|| self.global_obstacle(&entries.iter().next()?.handle, has_begun));
         // A leader's note outlives a crash. If it said `wants_back`, the crashed leader would get the lease back.
@@ -142,7 +140,9 @@ impl LocalCandidate {
         // The history has the code only when the term has ended.
         let exit_code =
             only.and_then(|entry| entry.handle.work().run_result(entry.handle.term(now)?).exit_code);
-        let unable = unable.map(|why| match exit_code {
+        self.candidate.is_handing_over =
+            unable == Some(Obstacle::HandingOver) && matches!(exit_code, None | Some(0));
+        let unable = unable.map(Obstacle::message).map(|why| match exit_code {
             Some(code @ 1..) => format!("{why}: its command ended with exit code {code}"),
             _ => why.to_owned(),
         });
@@ -154,56 +154,17 @@ impl LocalCandidate {
     }
 
     /// Why it could lead no election at these voters.
-    fn global_obstacle(&mut self, handle: &SteeringHandle, has_begun: bool) -> Option<&'static str> {
+    fn global_obstacle(&mut self, handle: &SteeringHandle, has_begun: bool) -> Option<Obstacle> {
         let Some(round_trip) = handle.quorum_round_trip() else {
-            return has_begun.then_some("it does not reach a majority of the voters");
+            return has_begun.then_some(Obstacle::NoQuorum);
         };
         let (counted, far) = self.far_polls;
         // The same poll is seen until the next one has ended.
         if round_trip != counted {
             self.far_polls = (round_trip, if round_trip > self.farthest { far + 1 } else { 0 });
         }
-        (self.far_polls.1 >= FAR_POLLS)
-            .then_some("it is too far from a majority of the voters for timing.voterTimeout")
+        (self.far_polls.1 >= FAR_POLLS).then_some(Obstacle::TooFar)
     }
-}
-
-pub(crate) const HANDING_OVER: &str = "it is handing over";
-const ENDING: &str = "it is being stopped";
-const FAILED: &str = "its work failed there, and is not tried again yet";
-
-/// Why it could not lead this election.
-fn election_obstacle(
-    SteeringEntry { handle, control, .. }: &SteeringEntry,
-    has_begun: bool,
-    now: Moment,
-) -> Option<&'static str> {
-    if let Some(inert_reason) = handle.inert_reason() {
-        return Some(inert_reason.message());
-    }
-    let reasons = [
-        (handle.has_failed_work(now), FAILED),
-        (handle.work().is_preparing(), "its --demote is still running"),
-        (handle.work().is_worker_unhealthy(), "its worker is not healthy"),
-        (handle.is_ending(), ENDING),
-    ];
-    reasons.into_iter().find_map(|(is_so, why)| is_so.then_some(why)).or(match handle.phase(now) {
-        // Reported before the lease is released, so that no candidate defers to this one.
-        Phase::Stopping => Some(HANDING_OVER),
-        _ if !control.is_campaigning() => {
-            (has_begun && !control.repeats_campaigns()).then_some("its program does not campaign now")
-        }
-        Phase::Resigned => Some(match handle.work().cooldown_cause() {
-            Some(CooldownCause::WorkFailed) => FAILED,
-            Some(CooldownCause::CommandEnded) => {
-                "its command has ended there, and is not started again yet; see `exec --on-exit restart`"
-            }
-            Some(CooldownCause::Request(_)) | None => {
-                "it was asked to resign, and campaigns again when the time of `resign --for` is over"
-            }
-        }),
-        _ => None,
-    })
 }
 
 #[cfg(test)]
@@ -255,6 +216,25 @@ mod tests {
         let slow_once = [501, 501, 501, 501, 501, 500, 501, 502, 503].map(&mut is_far);
         assert_eq!(slow_once, [false; 9], "one slow poll counts once, however often it is seen");
         assert!(is_far(504) && !is_far(500));
+    }
+
+    #[test]
+    fn a_handover_is_read_from_a_field_and_from_the_text_only_for_a_released_peer() {
+        let begun = clock::now();
+        let handle = alone(begun);
+        handle.elected(begun, 7, begun.at.plus(TTL), ElectionReason::Vacant);
+        let _ = handle.for_work().seal_past_soft(Now { at: begun.at.plus(TTL), ..begun });
+        let mut own = LocalCandidate::new(1, Preference::default(), handle.candidate_info(), TTL);
+        own.refresh(&entries(&handle), false, false, begun.at);
+        assert_eq!(own.candidate.unable.as_deref(), Some("it is handing over"), "0.2.0 compares it");
+        assert!(
+            CandidateStatus { unable: Some("reworded".to_owned()), ..own.candidate.clone() }.is_able_soon()
+        );
+        let text_only = CandidateStatus { is_handing_over: false, ..own.candidate.clone() };
+        assert!(!text_only.is_able_soon());
+        assert!(CandidateStatus { notes_version: 0, ..text_only }.is_able_soon());
+        own.last_note(TTL);
+        assert!(!own.candidate.is_able_soon());
     }
 
     #[test]

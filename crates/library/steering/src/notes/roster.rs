@@ -11,7 +11,8 @@ use quorate_runtime::{Leader, WorkState, printable};
 use serde::{Deserialize, Serialize};
 
 use super::cluster_mark::ClusterMark;
-use super::local_candidate::{HANDING_OVER, member};
+use super::local_candidate::member;
+use super::obstacle::Obstacle;
 use super::work::{Listing, WorkNote};
 use crate::rollout::{RevisionNote, RevisionStatus};
 
@@ -43,6 +44,9 @@ pub struct CandidateStatus {
     /// Why it could not lead now: a message without a full stop.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unable: Option<String>,
+    /// Only a handover that is under way makes it unable. Up to version 0.2.0 only the message says so.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_handing_over: bool,
     /// It has been able to lead for so long that it takes over from a leader with a lower priority.
     #[serde(default)]
     pub wants_back: bool,
@@ -98,7 +102,9 @@ impl CandidateStatus {
 
     /// Whether it could lead now, or once the handover that it is in has ended.
     pub(crate) fn is_able_soon(&self) -> bool {
-        self.unable.as_deref().is_none_or(|why| why == HANDING_OVER)
+        self.unable.as_deref().is_none_or(|why| {
+            self.is_handing_over || self.notes_version == 0 && why == Obstacle::HandingOver.message()
+        })
     }
 
     /// The note with this status. What matters least is left out until it fits.

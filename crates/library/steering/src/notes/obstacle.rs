@@ -1,0 +1,78 @@
+//! Why a candidate could not lead now.
+
+use quorate_proto::Moment;
+use quorate_runtime::{CooldownCause, InertReason, Phase};
+
+use crate::placement::SteeringEntry;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Obstacle {
+    Inert(InertReason),
+    WorkFailed,
+    Preparing,
+    WorkerUnhealthy,
+    Ending,
+    HandingOver,
+    NotCampaigning,
+    CommandEnded,
+    Resigned,
+    AwayFromSet,
+    NoQuorum,
+    TooFar,
+}
+
+impl Obstacle {
+    /// Why it could not lead this election.
+    pub(super) fn in_election(
+        SteeringEntry { handle, control, .. }: &SteeringEntry,
+        has_begun: bool,
+        now: Moment,
+    ) -> Option<Self> {
+        if let Some(reason) = handle.inert_reason() {
+            return Some(Self::Inert(reason));
+        }
+        let work = handle.work();
+        match handle.phase(now) {
+            _ if handle.has_failed_work(now) => Some(Self::WorkFailed),
+            _ if work.is_preparing() => Some(Self::Preparing),
+            _ if work.is_worker_unhealthy() => Some(Self::WorkerUnhealthy),
+            _ if handle.is_ending() => Some(Self::Ending),
+            // Reported before the lease is released, so that no candidate defers to this one.
+            Phase::Stopping => Some(Self::HandingOver),
+            _ if !control.is_campaigning() => {
+                (has_begun && !control.repeats_campaigns()).then_some(Self::NotCampaigning)
+            }
+            Phase::Resigned => Some(match handle.work().cooldown_cause() {
+                Some(CooldownCause::WorkFailed) => Self::WorkFailed,
+                Some(CooldownCause::CommandEnded) => Self::CommandEnded,
+                Some(CooldownCause::Request(_)) | None => Self::Resigned,
+            }),
+            _ => None,
+        }
+    }
+
+    /// For people, without a full stop.
+    pub(super) fn message(self) -> &'static str {
+        match self {
+            Self::Inert(reason) => reason.message(),
+            Self::WorkFailed => "its work failed there, and is not tried again yet",
+            Self::Preparing => "its --demote is still running",
+            Self::WorkerUnhealthy => "its worker is not healthy",
+            Self::Ending => "it is being stopped",
+            // Version 0.2.0 compares this text, so it must stay.
+            Self::HandingOver => "it is handing over",
+            Self::NotCampaigning => "its program does not campaign now",
+            Self::CommandEnded => {
+                "its command has ended there, and is not started again yet; see `exec --on-exit restart`"
+            }
+            Self::Resigned => {
+                "it was asked to resign, and campaigns again when the time of `resign --for` is over"
+            }
+            Self::AwayFromSet => {
+                "it has resigned all its elections, is stuck in one, or its worker is unhealthy"
+            }
+            Self::NoQuorum => "it does not reach a majority of the voters",
+            Self::TooFar => "it is too far from a majority of the voters for timing.voterTimeout",
+        }
+    }
+}
