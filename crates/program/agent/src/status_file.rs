@@ -305,7 +305,8 @@ mod tests {
 
     use super::*;
     use quorate_proto::EndReason;
-    use quorate_runtime::{CandidateInfo, ElectionReason, ElectionSettings, ElectionTask, Mode};
+    use quorate_runtime::{CandidateInfo, ElectionReason, ElectionSettings, ElectionTask};
+    use quorate_steering::Mode;
 
     fn election(name: &str) -> ElectionTask {
         let ttl = Duration::from_secs(10);
