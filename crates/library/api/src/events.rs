@@ -16,7 +16,7 @@ use tokio::sync::{broadcast, watch};
 
 /// The events of an election or a set, as the agent has them on `/watch`.
 ///
-/// Read them with [`next`](Self::next), or as a [`Stream`].
+/// Read them with [`next`](Self::next), or as a `Stream` of the crate `futures`.
 ///
 /// For each election the first event is its present state. An election keeps 16 events for a reader, and never waits
 /// for one. A reader that falls further behind gets the present state instead, with the number of events that it has

@@ -146,7 +146,7 @@ pub enum EndReason {
     Resigned,
     /// Its validity ended before a quorum of renewals was acknowledged.
     Lapsed,
-    /// q voters reported that this ballot no longer holds them.
+    /// A majority of the voters reported that it no longer holds their lease.
     Lost,
     /// The wall clock and the boot clock diverged: suspend, restore, or a step.
     ClockDiverged,

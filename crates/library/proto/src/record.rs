@@ -9,7 +9,7 @@ pub use super::memory::Memory;
 use super::time::Moment;
 use super::timing::MAX_TTL;
 
-/// The number of a leadership and its fencing token; below [`TERM_LIMIT`].
+/// The number of a leadership and its fencing token. It stays below 2⁵³.
 pub type Term = u64;
 /// Terms stay below 2^53, so that Lua, JSON and `JavaScript` carry them exactly.
 pub const TERM_LIMIT: Term = 1 << 53;
