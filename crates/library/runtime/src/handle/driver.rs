@@ -99,6 +99,7 @@ impl DriverHandle {
     #[expect(clippy::must_use_candidate, reason = "it is called for its effect")]
     pub fn extended(&self, now: Now, until: Moment) -> Option<Claim> {
         let mut observations = self.observations();
+        self.shared.remember_tried_work(&observations, now.at);
         let before = self.claim()?;
         let claim = before.extended(now.at, until, self.shared.candidate_info.margins);
         self.shared.claim.store(Some(Arc::new(claim)));
@@ -282,19 +283,23 @@ mod tests {
     }
 
     #[test]
-    fn a_leadership_that_has_lasted_counts_although_nobody_asked_meanwhile_unless_its_command_crashed() {
-        let ttl = Duration::from_secs(10);
-        let now = clock::now();
-        let later = Now { at: now.at.plus(ttl / 2), ..now };
-        for has_crashed in [false, true] {
-            let handle = DriverHandle::new(CandidateInfo::example("orders", ttl), now);
+    fn a_leadership_that_has_lasted_counts_although_nobody_asked_unless_its_command_crashed_at_once() {
+        let ttl = Duration::from_mins(10);
+        for (crashes_after, is_untried) in
+            [(None, false), (Some(ttl / 100), false), (Some(Duration::ZERO), true)]
+        {
+            let now = clock::now();
+            let elected = Now { at: now.at.minus(crashes_after.unwrap_or_default()), ..now };
+            let ended = Now { at: now.at.plus(ttl / 2), ..now };
+            let handle = DriverHandle::new(CandidateInfo::example("orders", ttl), elected);
+            handle.shared.able.store(true, Ordering::Relaxed);
             handle.for_work().report(crate::WorkEvent::CommandExpected);
-            handle.elected(now, 7, now.at.plus(ttl), ElectionReason::Vacant);
-            if has_crashed {
+            handle.elected(elected, 7, now.at.plus(ttl), ElectionReason::Vacant);
+            if crashes_after.is_some() {
                 handle.for_work().report(crate::WorkEvent::Crashed(7, 1));
             }
-            handle.withdraw(later, EndReason::Resigned);
-            assert_eq!(handle.has_untried_work(later.at), has_crashed);
+            handle.withdraw(ended, EndReason::Resigned);
+            assert_eq!(handle.has_untried_work(ended.at), is_untried, "{crashes_after:?}");
         }
     }
 }

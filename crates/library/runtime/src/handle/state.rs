@@ -1,6 +1,6 @@
 //! What all handles of an election share, and the changes that more than one of them makes.
 
-use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -151,8 +151,8 @@ impl SharedState {
 
     /// Whether the present leader has lasted, or this candidate is kept from finding out whether its command works.
     pub(super) fn shows_tried_work(&self, observations: &Observations, now: Moment) -> bool {
-        let steady = match self.claim.load().as_deref() {
-            Some(claim) => now.earliest(claim.until).observer_elapsed(claim.since),
+        let steady = match self.claim.load().as_deref().filter(|claim| claim.holds(now)) {
+            Some(claim) => now.observer_elapsed(claim.since),
             // A crashed leader is shown as one until its lease is over.
             None => observations
                 .observed
@@ -165,12 +165,13 @@ impl SharedState {
             || observations.inert_reason.is_some()
     }
 
-    /// Once is enough. To be called before a change of what [`Self::shows_tried_work`] reads.
+    /// Once is enough. To be called before a change of the claim, the leader, the pause, the inertness or the work.
     pub(super) fn remember_tried_work(&self, observations: &Observations, now: Moment) {
         let mut work = self.work();
         // A lease may be kept for work that has failed.
-        let term = || self.claim.load().as_ref().map(|claim| claim.term);
-        if work.is_untried() && !work.has_failed(term(), now) && self.shows_tried_work(observations, now) {
+        let could_work =
+            || self.able.load(Ordering::Relaxed) && work.can_begin() && !work.has_failed(self.term(now), now);
+        if work.is_untried() && could_work() && self.shows_tried_work(observations, now) {
             work.apply(WorkEvent::Tried, now);
         }
     }

@@ -16,7 +16,9 @@ pub struct WorkHandle(pub(super) ElectionHandle);
 impl WorkHandle {
     /// Applies the event to the status of the work.
     pub fn report(&self, event: WorkEvent) {
-        let is_news = self.shared.work().apply(event, clock::now().at);
+        let now = clock::now().at;
+        self.shared.remember_tried_work(&self.observations(), now);
+        let is_news = self.shared.work().apply(event, now);
         if is_news {
             self.shared.notify_deadlines();
         }
