@@ -73,6 +73,8 @@ fn bad_options_are_usage_errors_with_what_is_allowed() {
         ("--health-http", "https://x", "http://HOST"),
         ("--health-probe", r#"{"grpc":{"port":1},"periodSeconds":1}"#, "and not periodSeconds"),
         ("--health-probe", r#"{"exec":{"command":["true"]}}"#, "only httpGet or grpc"),
+        ("--health-probe", "{}", "either httpGet or grpc"),
+        ("--health-probe", r#"{"httpGet":{"port":1,"pth":"/"}}"#, "httpGet.pth is an unknown field"),
         ("--health-probe", r#"{"grpc":{"port":1,"mode":"Later"}}"#, "grpc.mode has an unknown value"),
         ("--health-interval", "0", "more than 0"),
         ("--on-exit", "again", "release, restart"),

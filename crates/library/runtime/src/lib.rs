@@ -206,13 +206,13 @@ impl ElectionTask {
         }
     }
 
-    /// The handle for whoever runs the work.
+    /// The handle for the code that runs the work.
     #[must_use]
     pub fn work_handle(&self) -> WorkHandle {
         self.driver_handle.for_work()
     }
 
-    /// The handle for whoever steers the election.
+    /// The handle for steering.
     #[must_use]
     pub fn steering_handle(&self) -> SteeringHandle {
         self.driver_handle.for_steering()

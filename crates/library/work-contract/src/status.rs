@@ -30,7 +30,7 @@ pub enum WorkEvent {
     Crashed(Term, u8),
     /// The work has failed, and is not tried again here before then.
     RetryAt(Moment),
-    /// The command of this term has ended with 0, and runs again.
+    /// The command of this term has ended with 0. It runs again after a pause, if the term lasts.
     Restarting(Term, Option<CutOff>),
     /// How the command of this term has ended. Reported before the lease is released.
     Result(Term, RunResult),

@@ -44,13 +44,13 @@ impl DriverHandle {
         self.0.clone()
     }
 
-    /// The handle for whoever runs the work.
+    /// The handle for the code that runs the work.
     #[must_use]
     pub fn for_work(&self) -> WorkHandle {
         WorkHandle(self.0.clone())
     }
 
-    /// The handle for whoever steers the election.
+    /// The handle for steering.
     #[must_use]
     pub fn for_steering(&self) -> SteeringHandle {
         SteeringHandle(self.0.clone())

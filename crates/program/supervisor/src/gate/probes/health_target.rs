@@ -22,7 +22,7 @@ pub struct HealthTarget {
 
 /// The text is not an `http://` address to check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("must be http://HOST[:PORT][/PATH]: the work is on this host, where TLS adds nothing")]
+#[error(r#"must be http://HOST[:PORT][/PATH]: for HTTPS, give --health-probe '{{"httpGet":{{"scheme":"HTTPS","port":8443}}}}'"#)]
 pub struct BadTarget;
 
 impl FromStr for HealthTarget {
@@ -75,15 +75,32 @@ pub struct HealthRequest(pub(super) Action);
 pub enum BadRequest {
     /// It is not a probe.
     #[error(transparent)]
-    Manifest(#[from] ManifestError),
+    Manifest(ManifestError),
+    /// It is not JSON, or has no single request.
+    #[error(r#"{0}. Write it as JSON, with a number for the port, such as {{"httpGet":{{"port":8080}}}}"#)]
+    Form(String),
+    /// Its request has a field that this version does not know.
+    #[error("{0} is an unknown field")]
+    UnknownField(String),
     /// It has a field that would have no effect.
     #[error(
         "must have only httpGet or grpc, and not {0}: the other --health-* flags set times, commands and ports"
     )]
     Field(String),
     /// A field has a value that names no known protocol.
-    #[error("{0} has an unknown value")]
+    #[error("{0} has an unknown value: write it as in a pod's manifest, such as HTTPS for a scheme")]
     Value(&'static str),
+}
+
+impl From<ManifestError> for BadRequest {
+    /// Leaves out the advice about actions that a health check does not take.
+    fn from(error: ManifestError) -> Self {
+        match error {
+            ManifestError::Json(error) => Self::Form(error.to_string()),
+            ManifestError::Actions(_) => Self::Form("must have either httpGet or grpc".to_owned()),
+            other => Self::Manifest(other),
+        }
+    }
 }
 
 impl FromStr for HealthRequest {
@@ -92,7 +109,11 @@ impl FromStr for HealthRequest {
     fn from_str(text: &str) -> Result<Self, BadRequest> {
         let json = serde_json::from_str(text).map_err(ManifestError::from)?;
         if let Some(field) = unknown::fields(&json, &["httpGet", "grpc"]).pop() {
-            return Err(BadRequest::Field(field));
+            return Err(if field.contains('.') {
+                BadRequest::UnknownField(field)
+            } else {
+                BadRequest::Field(field)
+            });
         }
         let ContainerProbe { action, .. } = text.parse()?;
         unknown::value(&action).map_or(Ok(Self(action)), |field| Err(BadRequest::Value(field)))
