@@ -112,8 +112,7 @@ impl Alarm {
         Poll::Pending
     }
 
-    /// Forgets the instant. A paced alarm that is overdue loses its place.
-    pub fn disarm(&mut self) {
+    fn disarm(&mut self) {
         if let Some(Armed { timer_key, .. }) = self.armed.take() {
             self.timer_queue.remove(timer_key);
         }

@@ -268,7 +268,7 @@ impl Candidate {
     }
 
     /// Replaces the round of polls that is due at `now` by what other elections have `known` of each voter, if all polls
-    /// [can be shared](Self::shares_poll). It saves a step for each. [`Event::Wake`] has to follow.
+    /// [can be shared](Self::shares_poll). It saves a step for each. An event has to follow.
     pub fn share_round(&mut self, now: Moment, known: impl Fn(VoterIndex) -> Option<KnownVoter>) {
         if !self.engine.is_round_due(&self.voters, now) {
             return;

@@ -5,6 +5,7 @@ use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::task::Waker;
+use std::time::Duration;
 
 use tokio::runtime::{self, Handle};
 use tokio::task::AbortHandle;
@@ -135,6 +136,12 @@ impl TimerState {
         Ok(())
     }
 
+    /// For how long the first alarm has been due.
+    fn lateness(&self) -> Duration {
+        let first = lock(&self.waiting).by_time.keys().next().map_or(u64::MAX, |&(boot_ns, _)| boot_ns);
+        Duration::from_nanos(clock::now().at.boot_ns().saturating_sub(first))
+    }
+
     /// Removes and returns the first alarms that are due. If more are, the timer expires again at once.
     fn due(&self, limit: usize) -> BTreeMap<TimerKey, Waker> {
         let mut waiting = lock(&self.waiting);
@@ -158,7 +165,7 @@ async fn wake_when_due(shared: Arc<TimerState>, ringing: Ringing) {
     while shared.timer.expired().await.is_ok() {
         if ringing == Ringing::InBatches {
             wait_until_finished(&shared, limit).await;
-            limit = batch_size.advance();
+            limit = batch_size.advance(shared.lateness());
         }
         shared.due(limit).into_values().for_each(Waker::wake);
         if ringing == Ringing::InBatches {

@@ -17,7 +17,7 @@ pub(super) enum Rung {
     Due,
     /// It is due, and others wait until it has finished.
     InTurn(Unfinished),
-    /// A deadline of the claim has come before its turn.
+    /// A deadline of the claim has come before its turn. It keeps its place: a lost lease costs the time of many renewals.
     Deadline,
 }
 
@@ -38,11 +38,39 @@ impl Alarms {
         tokio::select! {
             biased;
             rung = paced.wait(next.until, next.from) => rung.map(|()| Rung::InTurn(paced.unfinished())),
-            rung = self.punctual.wait(deadline, next.from) => {
-                // Its work has to stop anyway, so those go first that can still be renewed in time.
-                paced.disarm();
-                rung.map(|()| Rung::Deadline)
-            }
+            rung = self.punctual.wait(deadline, next.from) => rung.map(|()| Rung::Deadline),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use std::time::Duration;
+
+    use quorate_host::clock;
+    use tokio::task::JoinSet;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_leader_that_passes_a_deadline_keeps_its_place() {
+        const LATE: u64 = 500;
+        let from = clock::now().at;
+        let never = from.plus(Duration::from_hours(1));
+        let mut leaders = JoinSet::new();
+        for number in 0..1000 {
+            let until = from.plus(Duration::from_secs(1) + Duration::from_nanos(number));
+            let paced_until = Some(if number == LATE { until } else { never });
+            let mut next = NextWait { from, until, paced_until, is_urgent: false };
+            leaders.spawn(async move {
+                let mut alarms = Alarms::new().unwrap();
+                while matches!(alarms.wait(&next).await.unwrap(), Rung::Deadline) {
+                    next = NextWait { from: clock::now().at, paced_until: Some(never), ..next };
+                }
+                number
+            });
+        }
+        assert_ne!(leaders.join_all().await.last(), Some(&LATE));
     }
 }

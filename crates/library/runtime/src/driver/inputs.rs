@@ -86,6 +86,10 @@ impl<W: Work> Driver<W> {
         if let (Some(holder), VoterResponse::Granted { .. }) = (sent.over, response) {
             self.predecessor.taken_over(holder, sent.voter, *received);
         }
+        if only_renews {
+            // In a process that is short of time, a round of polls has become due since the request.
+            self.core.share_round(now.at, |voter| self.in_flight.known(voter));
+        }
         // With a new reading of the clocks: the program's subscriber may have blocked on a log line above.
         self.turn(event);
         if only_renews && self.leadership.is_leading() {
