@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_proto::{
-    GrantTerm, Instance, LeaseKey, ListVersion, MAX_TTL, MIN_TTL, Memory, NameClaim, Observation, Operation,
-    RecordLocation, RecordVersion, Refusal, ServerUse, ShownList, TERM_LIMIT, TRUST_REMEDY, VoterRequest,
-    VoterResponse, trust_of_format,
+    GrantTerm, HostReading, Instance, LeaseKey, ListVersion, MAX_TTL, MIN_TTL, Memory, NameClaim,
+    Observation, Operation, RecordLocation, RecordVersion, Refusal, ServerUse, ShownList, TERM_LIMIT,
+    TRUST_REMEDY, VoterRequest, VoterResponse, trust_of_format,
 };
 
 use super::error::{VoterError, VoterErrorKind};
@@ -20,12 +20,19 @@ pub(super) struct Arguments<F> {
     scratch: String,
     /// The instance of the last high-water mark.
     last_instance: Option<Instance>,
+    /// When the last request was made, and that as text. Requests of one millisecond have the same.
+    last_sent: (Option<HostReading>, String),
 }
 
 impl<F: FnMut(&str)> Arguments<F> {
     /// `push` gets the arguments in order.
     pub(super) fn new(push: F) -> Self {
-        Self { push, scratch: String::with_capacity(160), last_instance: None }
+        Self {
+            push,
+            scratch: String::with_capacity(160),
+            last_instance: None,
+            last_sent: (None, String::new()),
+        }
     }
 
     /// Adds the arguments of one request.
@@ -37,7 +44,7 @@ impl<F: FnMut(&str)> Arguments<F> {
         self.instance(seen_instance);
         self.last_instance = seen_instance;
         self.optional(request.high_water.map(|mark| mark.version));
-        self.optional(request.sent);
+        self.sent(request.sent);
         match request.operation {
             Operation::Observe { proposal, options } => {
                 match proposal {
@@ -100,6 +107,13 @@ impl<F: FnMut(&str)> Arguments<F> {
         } else {
             self.optional(instance);
         }
+    }
+
+    fn sent(&mut self, sent: Option<HostReading>) {
+        if sent != self.last_sent.0 {
+            self.last_sent = (sent, sent.as_ref().map(HostReading::to_string).unwrap_or_default());
+        }
+        (self.push)(&self.last_sent.1);
     }
 
     fn text(&mut self, text: &str) {

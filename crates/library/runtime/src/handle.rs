@@ -325,11 +325,11 @@ impl ElectionHandle {
         (current, receiver)
     }
 
-    /// When to call [`WorkHandle::report_jeopardy`]: at `soft`, unless the jeopardy has been reported.
+    /// When to call [`WorkHandle::report_jeopardy`]: at `soft`, unless that is after `limit` or has been reported.
     #[must_use]
-    pub fn next_jeopardy(&self) -> Option<Moment> {
-        let is_reported = self.observations().is_jeopardy_reported;
-        self.shared.claim.load().as_ref().filter(|_| !is_reported).map(|claim| claim.soft)
+    pub fn next_jeopardy(&self, limit: Moment) -> Option<Moment> {
+        let soft = self.shared.claim.load().as_ref()?.soft;
+        (!limit.is_before(soft) && !self.observations().is_jeopardy_reported).then_some(soft)
     }
 
     /// Notifies when `soft` or `hard` may have moved, or the state of the work has changed.

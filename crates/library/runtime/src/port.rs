@@ -58,9 +58,9 @@ impl ScopedVoter {
         request: VoterRequest,
         who: Arc<str>,
         timeout: Duration,
-    ) -> BoxFuture<Reply> {
+    ) -> impl Future<Output = Reply> + Send + use<> {
         let Self { voter, scope } = self.clone();
-        Box::pin(async move { voter.send_request(&scope, &request, &who, timeout).await })
+        async move { voter.send_request(&scope, &request, &who, timeout).await }
     }
 
     pub(crate) fn warnings(&self) -> Warnings {

@@ -46,7 +46,8 @@ impl WakeFilter {
         let new =
             || Arc::new(SourceWaker { may_be_ready: AtomicBool::new(true), task: context.waker().clone() });
         let waker = self.0.get_or_insert_with(new);
-        if !waker.may_be_ready.swap(false, Ordering::AcqRel) {
+        // The processor goes on while a load waits for memory, but not during a swap.
+        if !waker.may_be_ready.load(Ordering::Acquire) || !waker.may_be_ready.swap(false, Ordering::AcqRel) {
             return Poll::Pending;
         }
         let polled = poll_source(&mut Context::from_waker(&Waker::from(Arc::clone(waker))));

@@ -336,7 +336,8 @@ impl Directory {
     pub fn is_away(&self, now: Moment) -> bool {
         self.away_for(now).is_some()
             || self.shared.is_unhealthy.load(Ordering::Relaxed)
-            || self.shared.entries.borrow().values().any(|entry| entry.handle.work().is_stuck())
+            || WorkHandle::has_any_been_stuck()
+                && self.shared.entries.borrow().values().any(|entry| entry.handle.work().is_stuck())
     }
 }
 

@@ -10,6 +10,8 @@ use crate::time::Moment;
 /// The most requests from the oldest that waits for a response to the newest; beyond that the oldest is dropped. At the
 /// defaults a candidate sends each of at most 18 voters about 25 requests per ttl, and drops them after two.
 const MAX_PENDING: usize = 1024;
+/// A request to each of three voters. Room for four would take more than 1 kB, which allocators are much slower to give.
+const USUAL_ACTIONS: usize = 3;
 
 /// What was requested, as far as the response has to be matched with it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,6 +46,9 @@ pub(super) struct Outbox {
 
 impl Outbox {
     pub(super) fn push(&mut self, action: Action) {
+        if self.actions.is_empty() {
+            self.actions.reserve_exact(USUAL_ACTIONS);
+        }
         self.actions.push_back(action);
     }
 

@@ -80,7 +80,8 @@ pub(crate) async fn run<W: Work>(mut running: Box<Running<W>>) -> Result<(), Ele
     handle_resignations(driver, inbox.take_resignations());
     let cancelled = pin!(shutdown.cancelled());
     let mut cancelled = filtered(cancelled);
-    while let Some(next) = driver.prepare_wait() {
+    let mut before_confirm = None;
+    while let Some(next) = driver.next_wait(before_confirm.take()) {
         let NextWait { from, until, is_urgent, .. } = next;
         let is_held_back = driver.admitted.is_held_back();
         let is_ending = driver.shutdown.is_some();
@@ -118,6 +119,7 @@ pub(crate) async fn run<W: Work>(mut running: Box<Running<W>>) -> Result<(), Ele
         if matches!(woken, WakeReason::Alarm) {
             driver.reporter.count(MetricEvent::LoopDelay(now.at.observer_elapsed(until.latest(from))));
         }
+        before_confirm = woken.is_confirm().then_some(next);
         driver.handle_or_keep(now, woken);
     }
     if let Some(releasing) = driver.releasing.take() {

@@ -30,6 +30,12 @@ pub(super) enum WakeReason {
     Permitted,
 }
 
+impl WakeReason {
+    pub(super) fn is_confirm(&self) -> bool {
+        matches!(self, Self::Responded(completed) if matches!(completed.reply.response, VoterResponse::Confirmed { .. }))
+    }
+}
+
 impl<W: Work> Driver<W> {
     /// `now` was read after the task woke, and after the last turn.
     pub(super) fn handle_wake(&mut self, now: Now, woken: WakeReason) {

@@ -119,7 +119,7 @@ impl<W: Work> Driver<W> {
     }
 
     /// Finishes what the last turn has begun, and reports its result. Returns `None` when the task is over.
-    pub(super) fn prepare_wait(&mut self) -> Option<NextWait> {
+    fn prepare_wait(&mut self) -> Option<NextWait> {
         if !self.admitted.is_held_back() {
             self.settle_release();
             self.keep_place_in_queue();
@@ -130,10 +130,29 @@ impl<W: Work> Driver<W> {
         if self.is_over(now) {
             return None;
         }
-        self.admitted.unfinished.take_if(|_| !self.core.list().for_leases().blocks(self.in_flight.asked()));
+        self.finish_paced_turn();
         let until = self.next_wake(now);
         let paced_until = self.paced_until(now).filter(|&deadline| until.is_before(deadline));
         Some(NextWait { from: now, until, paced_until, is_urgent: self.is_racing(now) })
+    }
+
+    /// The same, unless a confirm has ended the last wait: those of a sleeper change nothing about it, until the last one.
+    pub(super) fn next_wait(&mut self, before_confirm: Option<NextWait>) -> Option<NextWait> {
+        let Some(before) = before_confirm else { return self.prepare_wait() };
+        let is_unchanged = self.rest.is_asleep()
+            && self.leadership.is_steady()
+            && !self.admitted.has_permit()
+            && self.in_flight.open(OperationKind::Confirm) > 0
+            && self.core.next_renewal() == Some(before.until);
+        if !is_unchanged {
+            return self.prepare_wait();
+        }
+        self.finish_paced_turn();
+        Some(before)
+    }
+
+    fn finish_paced_turn(&mut self) {
+        self.admitted.unfinished.take_if(|_| !self.core.list().for_leases().blocks(self.in_flight.asked()));
     }
 
     fn paced_until(&self, now: Moment) -> Option<Moment> {

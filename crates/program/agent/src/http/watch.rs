@@ -129,13 +129,14 @@ pub(super) fn notices(directory: Directory) -> io::Result<impl Future<Output = i
         loop {
             let next_scan = clock::now().at.plus(interval);
             let if_soon = |entry: &Arc<ElectionEntry>| {
-                let soft = entry.handle.next_jeopardy().filter(|soft| !next_scan.is_before(*soft))?;
+                let soft = entry.handle.next_jeopardy(next_scan)?;
                 Some((soft, entry.work.clone()))
             };
             let mut soon: Vec<_> = directory.all().iter().filter_map(if_soon).collect();
             soon.sort_by_key(|(soft, _)| soft.boot_ns());
             for (soft, handle) in soon {
-                while clock::now().at.is_before(soft) {
+                // Most have been renewed while this has waited for an earlier one.
+                while handle.next_jeopardy(next_scan).is_some() && clock::now().at.is_before(soft) {
                     alarm.wait(soft, clock::now().at).await?;
                 }
                 handle.report_jeopardy(clock::now());
