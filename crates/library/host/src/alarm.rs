@@ -8,6 +8,7 @@
 mod batch_size;
 #[cfg(target_os = "linux")]
 mod kernel_timer;
+mod pending;
 mod polling_timer;
 mod timer;
 mod timer_queue;
@@ -15,13 +16,15 @@ mod timer_queue;
 use std::future::poll_fn;
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::task::{Poll, Waker};
 use std::time::Duration;
 
 use quorate_proto::Moment;
 
+use self::pending::TimerKey;
 use self::timer::Timer;
-use self::timer_queue::{Ringing, TimerKey, TimerQueue};
+use self::timer_queue::{LAST_SHEDDING_NS, Ringing, TimerQueue};
 
 /// The shortest wait. It leaves the processor to other tasks even if the core always wants to wake now, and 50 µs are
 /// well below the round trip to any voter.
@@ -38,10 +41,32 @@ pub struct Unfinished {
     _counted: Arc<()>,
 }
 
+/// When it is too late for a [paced](Alarm::paced) alarm. Then it is set aside, and rings only when there is time to spare.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Cutoff {
+    /// In nanoseconds of the boot clock.
+    pub boot_ns: u64,
+    /// How long the runtime may try to catch up first, as after a stall.
+    pub patience: Duration,
+}
+
+/// How late the paced alarms of the current runtime are, if it is short of processor time. A stall alone does not count.
+#[must_use]
+pub fn backlog() -> Option<Duration> {
+    TimerQueue::existing(Ringing::InBatches)?.backlog()
+}
+
+/// Whether this process has rung alarms after `since`, while it kept others [aside](Cutoff).
+#[must_use]
+pub fn has_shed_load_since(since: Moment) -> bool {
+    LAST_SHEDDING_NS.with(|last| last.load(Ordering::Relaxed)) > since.boot_ns()
+}
+
 struct Armed {
     /// The requested instant.
     instant: Moment,
     timer_key: TimerKey,
+    cutoff: Option<Cutoff>,
     /// What the queue wakes.
     waker: Waker,
 }
@@ -87,32 +112,59 @@ impl Alarm {
     /// # Errors
     ///
     /// The kernel refuses the timer.
-    pub async fn wait(&mut self, instant: Moment, now: Moment) -> io::Result<()> {
+    pub fn wait(&mut self, instant: Moment, now: Moment) -> impl Future<Output = io::Result<()>> {
+        self.wait_with_cutoff(instant, now, None)
+    }
+
+    /// The same for a paced alarm that can be too late.
+    ///
+    /// # Errors
+    ///
+    /// As [`wait`](Self::wait).
+    pub async fn wait_with_cutoff(
+        &mut self,
+        instant: Moment,
+        now: Moment,
+        cutoff: Option<Cutoff>,
+    ) -> io::Result<()> {
         // A paced alarm that is overdue keeps its place.
         let is_overdue = |armed: &Armed| armed.instant.latest(instant).is_at_or_before(now);
         if self.armed.as_ref().is_some_and(|armed| armed.instant != instant && !is_overdue(armed)) {
             self.disarm();
         }
-        poll_fn(|context| self.poll_fired(instant, now, context.waker())).await?;
+        poll_fn(|context| self.poll_fired(instant, now, cutoff, context.waker())).await?;
         self.armed = None;
         Ok(())
     }
 
     /// Locks the queue only to add the alarm: thousands of elections come here at the same instant.
-    fn poll_fired(&mut self, instant: Moment, now: Moment, waker: &Waker) -> Poll<io::Result<()>> {
+    fn poll_fired(
+        &mut self,
+        instant: Moment,
+        now: Moment,
+        cutoff: Option<Cutoff>,
+        waker: &Waker,
+    ) -> Poll<io::Result<()>> {
         let boot_ns = match &self.armed {
             Some(armed) if self.timer_queue.has_fired(armed.timer_key) => return Poll::Ready(Ok(())),
-            Some(armed) if armed.waker.will_wake(waker) => return Poll::Pending,
+            Some(armed) if armed.waker.will_wake(waker) && armed.cutoff == cutoff => return Poll::Pending,
             Some(armed) => armed.timer_key.0,
             None => now.plus(pause(instant, now)).boot_ns(),
         };
         self.disarm();
-        let timer_key = self.timer_queue.add(boot_ns, waker.clone())?;
-        self.armed = Some(Armed { instant, timer_key, waker: waker.clone() });
+        let timer_key = self.timer_queue.add(boot_ns, waker.clone(), cutoff)?;
+        self.armed = Some(Armed { instant, timer_key, cutoff, waker: waker.clone() });
         Poll::Pending
     }
 
-    fn disarm(&mut self) {
+    /// Whether it has missed its [`Cutoff`], and has not rung yet.
+    #[must_use]
+    pub fn is_set_aside(&self) -> bool {
+        self.armed.as_ref().is_some_and(|armed| self.timer_queue.is_set_aside(armed.timer_key))
+    }
+
+    /// Leaves the queue, so that the task is not woken in vain.
+    pub fn disarm(&mut self) {
         if let Some(Armed { timer_key, .. }) = self.armed.take() {
             self.timer_queue.remove(timer_key);
         }

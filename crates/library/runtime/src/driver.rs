@@ -26,6 +26,7 @@ mod quorum_log;
 mod release;
 mod reporter;
 mod schedule;
+mod shedding;
 mod shutdown;
 mod wait_report;
 

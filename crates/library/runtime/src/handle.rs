@@ -12,10 +12,11 @@ mod state;
 mod steering;
 mod work;
 
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
+use quorate_host::process_local::ProcessLocal;
 use quorate_proto::{Moment, Now, Term, VoterList, whole_ms};
 use quorate_work_contract::{Claim, WorkState, WorkStatus};
 use tokio::sync::{broadcast, watch};
@@ -35,6 +36,8 @@ use super::waiting::Wait;
 /// a quarter of a minute of the fastest changes that the election's pauses allow at the shortest ttl. Each watched
 /// election needs this memory, and there may be thousands.
 const MAX_EVENT_LAG: usize = 16;
+
+static HAS_ANY_BEEN_WATCHED: ProcessLocal<AtomicBool> = ProcessLocal::new(AtomicBool::new(false));
 
 /// Reads the state of an election. Clones share it.
 #[derive(Clone)]
@@ -100,13 +103,14 @@ impl ElectionHandle {
         self.shared.claim.load().as_ref().map(|claim| claim.until)
     }
 
-    /// Whether the election's task ran within the last ttl, and does not lead past `hard`.
+    /// Whether the election's task ran within the last ttl, and does not lead past `hard`. A process that sheds load leaves
+    /// tasks waiting on purpose, and a restart would cost it the leases that it keeps.
     #[must_use]
     pub fn is_alive(&self, now: Moment) -> bool {
         let stepped = self.shared.stepped_boot_ns.load(Ordering::Relaxed);
         let idle = Duration::from_nanos(now.boot_ns().saturating_sub(stepped));
         let is_late = self.shared.claim.load().as_ref().is_some_and(|claim| claim.is_past_hard(now));
-        idle < self.shared.candidate_info.ttl && !is_late
+        idle < self.shared.candidate_info.ttl && !is_late || self.shared.is_shedding_load(now)
     }
 
     /// Why this candidate is inert, if it is.
@@ -306,7 +310,12 @@ impl ElectionHandle {
     #[must_use]
     pub fn watch(&self, now: Moment) -> (ElectionEvent, broadcast::Receiver<ElectionEvent>) {
         let observations = self.observations();
+        HAS_ANY_BEEN_WATCHED.with(|has| has.store(true, Ordering::Relaxed));
+        let is_first = !self.is_watched();
         let receiver = self.shared.events.get_or_init(|| broadcast::Sender::new(MAX_EVENT_LAG)).subscribe();
+        if let Some(inbox) = self.shared.inbox.get().filter(|_| is_first && self.holds(now)) {
+            inbox.wake();
+        }
         let claim = self.claim().filter(|claim| claim.holds(now));
         let kind = match &claim {
             Some(claim) if claim.leads_before_soft(now) => ElectionEventKind::Elected,
@@ -323,6 +332,16 @@ impl ElectionHandle {
             leader,
         };
         (current, receiver)
+    }
+
+    /// Whether any election of this process has ever had a [watcher](Self::watch).
+    #[must_use]
+    pub fn has_any_been_watched() -> bool {
+        HAS_ANY_BEEN_WATCHED.with(|has| has.load(Ordering::Relaxed))
+    }
+
+    pub(crate) fn is_watched(&self) -> bool {
+        self.shared.events.get().is_some_and(|events| events.receiver_count() > 0)
     }
 
     /// When to call [`WorkHandle::report_jeopardy`]: at `soft`, unless that is after `limit` or has been reported.

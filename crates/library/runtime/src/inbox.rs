@@ -68,6 +68,10 @@ impl Inbox {
         self.post(|state| change(&mut state.desired));
     }
 
+    pub(crate) fn wake(&self) {
+        self.post(|_| ());
+    }
+
     /// Changes the deferral, which the task applies before its next event.
     pub(crate) fn defer_quietly(&self, by: Duration) {
         let mut state = self.state();

@@ -188,7 +188,8 @@ impl ElectionTask {
         // Two quorum rounds: the one under way, and the requested one.
         let timeout = settings.timing.voter_timeout * 2 + Duration::from_millis(100);
         let verifier = Verifier::new(control.inbox(), timeout);
-        let driver_handle = DriverHandle::new(settings.candidate_info.clone(), clock::now());
+        let driver_handle =
+            DriverHandle::new(settings.candidate_info.clone(), clock::now()).with_inbox(control.inbox());
         Self {
             handle: driver_handle.for_reading(),
             driver_handle,

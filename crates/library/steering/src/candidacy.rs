@@ -28,7 +28,7 @@ use crate::placement::rule::Contenders;
 use crate::placement::{DecisionInputs, PendingActions, SteeringEntries};
 use crate::rollout::work_steering::{Notes, WorkSteering};
 use crate::rollout::{Move, RevisionNote, Rollout};
-use crate::scheduler::pacing::{DEBOUNCE, NextRead, TICK};
+use crate::scheduler::pacing::{self, DEBOUNCE, NextRead, TICK};
 use crate::{
     Change, NOTE_TTL_INTERVALS, SteeringSettings, SwitchoverQueue, all_have_read_after, first_read_limit,
     interval,
@@ -55,6 +55,8 @@ pub(crate) struct Steering {
     view: VoterView,
     clusters: ClusterWatch,
     pending_actions: PendingActions,
+    /// When it has last decided, unless there were operator requests then.
+    routine_decision: Option<Moment>,
     /// The status of this candidate has changed since its last note.
     is_note_outdated: bool,
     /// Who got a hint with the present read.
@@ -100,6 +102,7 @@ impl Steering {
             view: VoterView::default(),
             clusters: ClusterWatch::default(),
             pending_actions: PendingActions::default(),
+            routine_decision: None,
             is_note_outdated: false,
             called: None,
             unlisted: CancellationToken::new(),
@@ -233,6 +236,12 @@ impl Steering {
 
     /// Tells each election when to ask for the lease, and whether to hand over.
     pub(crate) fn decide(&mut self, requests: &KnownRequests, now: Moment, log: &mut ChangeLog) {
+        let is_recent = |last| now.observer_elapsed(last) < pacing::decision_gap();
+        if self.is_set() && requests.is_empty() && self.routine_decision.is_some_and(is_recent) {
+            self.pending_actions.may_change = true;
+            return;
+        }
+        self.routine_decision = requests.is_empty().then_some(now);
         let ttl = self.directory.candidate_info().ttl;
         let is_informed = self.view.is_informed(now);
         let me = &self.local.candidate;

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use nix::time::ClockId;
 
+use super::pending::BEHIND_AFTER;
+
 /// What two such batches have to do takes about 10 ms.
 const USUAL: usize = 50;
 /// A throttled process is stopped again and again, and each stop wakes all requests under way for their timeouts.
 const WHILE_BEHIND: usize = 25;
-/// A process whose first alarm is this late is short of processor time.
-const BEHIND_AFTER: Duration = Duration::from_millis(250);
 /// Several times what a renewal takes. If the thread has spent more since the last batch, that went to other tasks, such as a
 /// program's own. Then a small batch would only leave more to those.
 const MAX_TIME_PER_ALARM: Duration = Duration::from_micros(500);

@@ -1,8 +1,7 @@
 //! The one timer that all alarms of a runtime share.
 
-use std::collections::BTreeMap;
 use std::io;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::task::Waker;
 use std::time::Duration;
@@ -10,13 +9,12 @@ use std::time::Duration;
 use tokio::runtime::{self, Handle};
 use tokio::task::AbortHandle;
 
+use super::Cutoff;
 use super::batch_size::BatchSize;
+use super::pending::{PendingAlarms, TimerKey};
 use super::timer::Timer;
 use crate::process_local::ProcessLocal;
 use crate::{clock, task};
-
-/// When an alarm rings, in nanoseconds of the boot clock, and its unique number.
-pub(super) type TimerKey = (u64, u64);
 
 /// How often other tasks may run before the next batch rings anyway. By then the last one waits for the network, and not for
 /// the processor.
@@ -31,6 +29,10 @@ pub(super) enum Ringing {
 
 type ByRuntime = Vec<((runtime::Id, Ringing), Weak<TimerQueue>)>;
 
+/// When a batch has last rung while alarms were set aside; 0 if none has.
+pub(super) static LAST_SHEDDING_NS: ProcessLocal<AtomicU64> = ProcessLocal::new(AtomicU64::new(0));
+static ALL: ProcessLocal<Mutex<ByRuntime>> = ProcessLocal::new(Mutex::new(Vec::new()));
+
 /// All alarms of a runtime that ring in one way. Dropped with the last of them.
 pub(super) struct TimerQueue {
     shared: Arc<TimerState>,
@@ -41,16 +43,17 @@ pub(super) struct TimerQueue {
 struct TimerState {
     timer: Timer,
     waiting: Mutex<PendingTimers>,
-    /// All alarms up to this time of the boot clock are due.
+    /// All alarms up to this time of the boot clock have rung, or are set aside.
     fired_until: AtomicU64,
+    /// Written before `fired_until`.
+    has_set_aside: AtomicBool,
     /// Each clone is a task that has not finished what it was woken for.
     unfinished: Arc<()>,
 }
 
 #[derive(Default)]
 struct PendingTimers {
-    last_number: u64,
-    by_time: BTreeMap<TimerKey, Waker>,
+    alarms: PendingAlarms,
     /// When the timer expires, if it is armed.
     armed: Option<u64>,
 }
@@ -63,8 +66,16 @@ impl TimerQueue {
     ///
     /// The kernel has no descriptor or no memory left.
     pub(super) fn present(ringing: Ringing, new_timer: fn() -> io::Result<Timer>) -> io::Result<Arc<Self>> {
-        static ALL: ProcessLocal<Mutex<ByRuntime>> = ProcessLocal::new(Mutex::new(Vec::new()));
         ALL.with(|all| Self::find_or_start(&mut lock(all), ringing, new_timer))
+    }
+
+    /// The queue of the current runtime, if it has one.
+    pub(super) fn existing(ringing: Ringing) -> Option<Arc<Self>> {
+        ALL.with(|all| Self::find(&lock(all), (Handle::try_current().ok()?.id(), ringing)))
+    }
+
+    fn find(all: &ByRuntime, wanted: (runtime::Id, Ringing)) -> Option<Arc<Self>> {
+        all.iter().find(|(id, _)| *id == wanted)?.1.upgrade()
     }
 
     fn find_or_start(
@@ -74,8 +85,7 @@ impl TimerQueue {
     ) -> io::Result<Arc<Self>> {
         let wanted = (Handle::current().id(), ringing);
         all.retain(|(_, timer_queue)| timer_queue.strong_count() > 0);
-        let own = all.iter().find(|(id, _)| *id == wanted);
-        if let Some(timer_queue) = own.and_then(|(_, timer_queue)| timer_queue.upgrade()) {
+        if let Some(timer_queue) = Self::find(all, wanted) {
             return Ok(timer_queue);
         }
         let timer = new_timer()?;
@@ -83,6 +93,7 @@ impl TimerQueue {
             timer,
             waiting: Mutex::default(),
             fired_until: AtomicU64::new(0),
+            has_set_aside: AtomicBool::new(false),
             unfinished: Arc::default(),
         });
         let wake_task = task::spawn(wake_when_due(Arc::clone(&shared), ringing)).abort_handle();
@@ -96,25 +107,34 @@ impl TimerQueue {
     /// # Errors
     ///
     /// The kernel refuses the timer.
-    pub(super) fn add(&self, boot_ns: u64, waker: Waker) -> io::Result<TimerKey> {
+    pub(super) fn add(&self, boot_ns: u64, waker: Waker, cutoff: Option<Cutoff>) -> io::Result<TimerKey> {
         let mut waiting = lock(&self.shared.waiting);
-        waiting.last_number += 1;
-        let timer_key = (boot_ns, waiting.last_number);
-        waiting.by_time.insert(timer_key, waker);
+        let timer_key = waiting.alarms.add(boot_ns, waker, cutoff);
         self.shared.arm(&mut waiting)?;
         Ok(timer_key)
     }
 
     pub(super) fn remove(&self, timer_key: TimerKey) {
-        lock(&self.shared.waiting).by_time.remove(&timer_key);
+        lock(&self.shared.waiting).alarms.remove(timer_key);
     }
 
     pub(super) fn unfinished(&self) -> Arc<()> {
         Arc::clone(&self.shared.unfinished)
     }
 
-    pub(super) fn has_fired(&self, (boot_ns, _): TimerKey) -> bool {
-        boot_ns <= self.shared.fired_until.load(Ordering::Acquire)
+    pub(super) fn backlog(&self) -> Option<Duration> {
+        let alarms = &lock(&self.shared.waiting).alarms;
+        let now = clock::now().at.boot_ns();
+        Some(alarms.behind_for(now)?.min(alarms.lateness(now)))
+    }
+
+    pub(super) fn has_fired(&self, timer_key: TimerKey) -> bool {
+        timer_key.0 <= self.shared.fired_until.load(Ordering::Acquire) && !self.is_set_aside(timer_key)
+    }
+
+    pub(super) fn is_set_aside(&self, timer_key: TimerKey) -> bool {
+        self.shared.has_set_aside.load(Ordering::Acquire)
+            && lock(&self.shared.waiting).alarms.is_set_aside(timer_key)
     }
 }
 
@@ -127,7 +147,7 @@ impl Drop for TimerQueue {
 impl TimerState {
     /// Sets the timer for the first alarm, unless it expires before that anyway.
     fn arm(&self, waiting: &mut PendingTimers) -> io::Result<()> {
-        let Some(&(first, _)) = waiting.by_time.keys().next() else { return Ok(()) };
+        let Some(first) = waiting.alarms.first() else { return Ok(()) };
         if waiting.armed.is_some_and(|armed| armed <= first) {
             return Ok(());
         }
@@ -136,25 +156,25 @@ impl TimerState {
         Ok(())
     }
 
-    /// For how long the first alarm has been due.
     fn lateness(&self) -> Duration {
-        let first = lock(&self.waiting).by_time.keys().next().map_or(u64::MAX, |&(boot_ns, _)| boot_ns);
-        Duration::from_nanos(clock::now().at.boot_ns().saturating_sub(first))
+        lock(&self.waiting).alarms.lateness(clock::now().at.boot_ns())
     }
 
     /// Removes and returns the first alarms that are due. If more are, the timer expires again at once.
-    fn due(&self, limit: usize) -> BTreeMap<TimerKey, Waker> {
+    fn due(&self, limit: usize) -> Vec<Waker> {
         let mut waiting = lock(&self.waiting);
         let now = clock::now().at.boot_ns();
-        let last_of_batch = waiting.by_time.range(..=(now, u64::MAX)).nth(limit - 1);
-        let until = last_of_batch.map_or(now, |(&(boot_ns, _), _)| boot_ns);
-        self.fired_until.fetch_max(until, Ordering::Release);
-        let later = waiting.by_time.split_off(&(until.saturating_add(1), 0));
-        let due = std::mem::replace(&mut waiting.by_time, later);
+        let batch = waiting.alarms.next_batch(now, limit);
+        let has_set_aside = waiting.alarms.has_set_aside();
+        if has_set_aside {
+            LAST_SHEDDING_NS.with(|last| last.store(now, Ordering::Relaxed));
+        }
+        self.has_set_aside.store(has_set_aside, Ordering::Release);
+        self.fired_until.fetch_max(batch.until, Ordering::Release);
         waiting.armed = None;
         // If the kernel refuses, the next call of `add` returns the error.
         let _ = self.arm(&mut waiting);
-        due
+        batch.wakers
     }
 }
 
@@ -167,7 +187,7 @@ async fn wake_when_due(shared: Arc<TimerState>, ringing: Ringing) {
             wait_until_finished(&shared, limit).await;
             limit = batch_size.advance(shared.lateness());
         }
-        shared.due(limit).into_values().for_each(Waker::wake);
+        shared.due(limit).into_iter().for_each(Waker::wake);
         if ringing == Ringing::InBatches {
             // They count as unfinished only once they have run.
             tokio::task::yield_now().await;

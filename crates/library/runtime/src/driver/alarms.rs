@@ -2,6 +2,7 @@
 
 use std::io;
 
+use futures_util::future::OptionFuture;
 use quorate_host::alarm::{Alarm, Unfinished};
 
 use super::schedule::NextWait;
@@ -26,19 +27,25 @@ impl Alarms {
         Ok(Self { punctual: Alarm::new()?, paced: None })
     }
 
+    pub(super) fn is_set_aside(&self) -> bool {
+        self.paced.as_ref().is_some_and(|paced| paced.is_set_aside())
+    }
+
     /// Dropping the future loses nothing.
     pub(super) async fn wait(&mut self, next: &NextWait) -> io::Result<Rung> {
-        if next.paced_until.is_some() && self.paced.is_none() {
+        if next.cutoff.is_some() && self.paced.is_none() {
             // Without a further descriptor it does without.
             self.paced = Alarm::paced().ok().map(Box::new);
         }
-        let Some((paced, deadline)) = self.paced.as_mut().zip(next.paced_until) else {
+        let Some(paced) = self.paced.as_mut().filter(|_| next.cutoff.is_some()) else {
+            self.paced.iter_mut().for_each(|paced| paced.disarm());
             return self.punctual.wait(next.until, next.from).await.map(|()| Rung::Due);
         };
+        let deadline = OptionFuture::from(next.watched_deadline.map(|at| self.punctual.wait(at, next.from)));
         tokio::select! {
             biased;
-            rung = paced.wait(next.until, next.from) => rung.map(|()| Rung::InTurn(paced.unfinished())),
-            rung = self.punctual.wait(deadline, next.from) => rung.map(|()| Rung::Deadline),
+            rung = paced.wait_with_cutoff(next.until, next.from, next.cutoff) => rung.map(|()| Rung::InTurn(paced.unfinished())),
+            Some(rung) = deadline => rung.map(|()| Rung::Deadline),
         }
     }
 }
@@ -48,6 +55,7 @@ mod tests {
     #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
     use std::time::Duration;
 
+    use quorate_host::alarm::Cutoff;
     use quorate_host::clock;
     use tokio::task::JoinSet;
 
@@ -58,15 +66,16 @@ mod tests {
         const LATE: u64 = 500;
         let from = clock::now().at;
         let never = from.plus(Duration::from_hours(1));
+        let cutoff = Some(Cutoff { boot_ns: never.boot_ns(), patience: Duration::ZERO });
         let mut leaders = JoinSet::new();
         for number in 0..1000 {
             let until = from.plus(Duration::from_secs(1) + Duration::from_nanos(number));
-            let paced_until = Some(if number == LATE { until } else { never });
-            let mut next = NextWait { from, until, paced_until, is_urgent: false };
+            let watched_deadline = Some(if number == LATE { until } else { never });
+            let mut next = NextWait { from, until, cutoff, watched_deadline, is_urgent: false };
             leaders.spawn(async move {
                 let mut alarms = Alarms::new().unwrap();
                 while matches!(alarms.wait(&next).await.unwrap(), Rung::Deadline) {
-                    next = NextWait { from: clock::now().at, paced_until: Some(never), ..next };
+                    next = NextWait { from: clock::now().at, watched_deadline: Some(never), ..next };
                 }
                 number
             });

@@ -2,7 +2,7 @@
 //!
 //! Each turn of the loop ends in a wait for an event, or for at least 50 µs; only in the first 2 ms of an attempt to be
 //! elected it does not sleep. The loop turns at least once in a quarter of the ttl, so that others can see that it is
-//! alive; in a process that is short of time, at least at each deadline of a claim.
+//! alive, unless it waits for its turn in a process that is short of time.
 
 use std::future::poll_fn;
 use std::pin::pin;
@@ -19,7 +19,7 @@ use tokio_util::sync::CancellationToken;
 use super::alarms::{Alarms, Rung};
 use super::inputs::WakeReason;
 use super::schedule::NextWait;
-use super::{Driver, TaskInputs};
+use super::{Driver, TaskInputs, shedding};
 use crate::inbox::InboxReader;
 use crate::metrics_sink::MetricEvent;
 use crate::port::Work;
@@ -93,11 +93,12 @@ pub(crate) async fn run<W: Work>(mut running: Box<Running<W>>) -> Result<(), Ele
             reason = poll_fn(|context| driver.leadership.poll_work_stopped(context)) => WakeReason::WorkStopped(reason),
             () = &mut cancelled, if !is_ending => WakeReason::Shutdown,
             () = driver.admitted.permitted() => WakeReason::Permitted,
-            () = driver.rest.alerted() => continue,
+            () = driver.rest.alerted() => if alarms.is_set_aside() { WakeReason::Alarm } else { continue },
             rung = alarms.wait(&next), if awake.is_none() => match rung.map_err(ElectionError::Timer)? {
                 Rung::Due => WakeReason::Alarm,
-                Rung::InTurn(unfinished) => { driver.begin_paced_turn(unfinished, until); WakeReason::Alarm }
-                Rung::Deadline => { driver.pass_deadline(); continue }
+                Rung::InTurn(unfinished) => { driver.begin_paced_turn(unfinished, &next); WakeReason::Alarm }
+                Rung::Deadline if alarms.is_set_aside() => WakeReason::Alarm,
+                Rung::Deadline => { shedding::pass_deadline(&driver.reporter); continue }
             },
             event = driver.queueing.next(), if !is_held_back => WakeReason::Turn(event),
             notification = notifications.next(), if !is_held_back => WakeReason::Notified(notification),
@@ -105,6 +106,9 @@ pub(crate) async fn run<W: Work>(mut running: Box<Running<W>>) -> Result<(), Ele
             () = task::yield_to_others(), if awake.is_some() => if from.is_before(until) { continue } else { WakeReason::Alarm },
         };
         drop(awake);
+        if alarms.is_set_aside() && !woken.is_confirm() && driver.can_stand_aside(&next) {
+            Box::pin(stand_aside(driver, alarms, next)).await?;
+        }
         // A desired state has a deferral of its own, and may be older than the quiet one.
         if !matches!(woken, WakeReason::Desired(_))
             && let Some(by) = inbox.take_quiet_defer()
@@ -126,6 +130,24 @@ pub(crate) async fn run<W: Work>(mut running: Box<Running<W>>) -> Result<(), Ele
         Box::pin(releasing.outlast_outage(&driver.core)).await;
     }
     Ok(())
+}
+
+/// Waits for the turn of a leader that is set aside. To hand over at once would take the time of renewals that can still succeed.
+async fn stand_aside<W: Work>(
+    driver: &mut Driver<W>,
+    alarms: &mut Alarms,
+    mut wait: NextWait,
+) -> Result<(), ElectionError> {
+    driver.rest.record_resignation();
+    loop {
+        wait.from = shedding::pass_deadline(&driver.reporter);
+        shedding::withdraw_if_lapsed(&driver.reporter);
+        wait.watched_deadline = shedding::watched_deadline(wait.from, &driver.reporter);
+        if let Rung::InTurn(unfinished) = alarms.wait(&wait).await.map_err(ElectionError::Timer)? {
+            driver.begin_paced_turn(unfinished, &wait);
+            return Ok(());
+        }
+    }
 }
 
 /// Handles a request of the owner together with the resignations that wait.

@@ -8,6 +8,7 @@ use quorate_host::clock;
 use quorate_proto::{Moment, VoterResponse};
 
 use super::inputs::WakeReason;
+use super::shedding::Shedding;
 use crate::admission::{Admission, Permit, QueuedPermit, Sample};
 use crate::control::DesiredState;
 use crate::in_flight::CompletedRequest;
@@ -22,6 +23,7 @@ pub(crate) struct Admitted {
     held_back: Option<Box<HeldBack>>,
     /// What a leader has in place of a permit, from its paced alarm until a quorum has responded.
     pub(super) unfinished: Option<Unfinished>,
+    pub(super) shedding: Shedding,
 }
 
 /// A candidate that waits for a permit, and the events that its core has not seen yet.

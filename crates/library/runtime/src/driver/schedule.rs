@@ -5,15 +5,15 @@
 
 use std::time::Duration;
 
-use quorate_host::alarm::Unfinished;
+use quorate_host::alarm::{self, Cutoff, Unfinished};
 use quorate_host::clock;
-use quorate_proto::{Moment, Now, Timing};
+use quorate_proto::{Event, Moment, Now, Timing};
 
-use super::Driver;
 use super::inputs::WakeReason;
 use super::lock_queue::Interest;
 use super::reporter::Obstacles;
 use super::wait_report::cannot_succeed;
+use super::{Driver, shedding};
 use crate::REQUESTS_OF_ONE_TRY;
 use crate::control::DesiredState;
 use crate::metrics_sink::OperationKind;
@@ -35,8 +35,10 @@ const MAX_SLEEP: Duration = Duration::from_secs(10);
 pub(super) struct NextWait {
     pub(super) from: Moment,
     pub(super) until: Moment,
-    /// If it may wake later than `until`, behind other leaders: the next deadline of its claim.
-    pub(super) paced_until: Option<Moment>,
+    /// Set if it may wake later than `until`, behind other leaders.
+    pub(super) cutoff: Option<Cutoff>,
+    /// When it has to report to watchers meanwhile.
+    pub(super) watched_deadline: Option<Moment>,
     /// A response is expected so soon that sleeping would delay it.
     pub(super) is_urgent: bool,
 }
@@ -53,13 +55,20 @@ impl<W: Work> Driver<W> {
     }
 
     /// Handles an event, or keeps it until there is a permit.
-    pub(super) fn handle_or_keep(&mut self, now: Now, woken: WakeReason) {
+    pub(super) fn handle_or_keep(&mut self, mut now: Now, woken: WakeReason) {
         if let WakeReason::Responded(completed) = &woken {
             self.admitted.record_sample(completed, self.core.settings().timing.voter_timeout);
         }
         if self.can_wait(&woken, now.at) && !self.take_permit(now.at) {
             self.admitted.keep(woken);
             return self.reporter.handle.stepped(now.at);
+        }
+        if !self.leadership.is_leading()
+            && !self.core.is_electing()
+            && let Some(cooldown) = self.admitted.shedding.cooldown(self.timing().renew_interval)
+        {
+            self.turn(Event::Resign { cooldown });
+            now = clock::now();
         }
         let Some(held_back) = self.admitted.stop_waiting() else { return self.handle_wake(now, woken) };
         if matches!(woken, WakeReason::Permitted) {
@@ -81,7 +90,8 @@ impl<W: Work> Driver<W> {
 
     fn can_wait(&self, woken: &WakeReason, now: Moment) -> bool {
         match woken {
-            WakeReason::Alarm => self.polls_can_wait_until(now).is_some(),
+            // The lookout checks the clocks for all.
+            WakeReason::Alarm => !self.rest.is_lookout() && self.polls_can_wait_until(now).is_some(),
             WakeReason::Responded(_) | WakeReason::Notified(_) | WakeReason::Turn(_) => {
                 self.is_plain_standby(now)
             }
@@ -133,7 +143,9 @@ impl<W: Work> Driver<W> {
         self.finish_paced_turn();
         let until = self.next_wake(now);
         let paced_until = self.paced_until(now).filter(|&deadline| until.is_before(deadline));
-        Some(NextWait { from: now, until, paced_until, is_urgent: self.is_racing(now) })
+        let cutoff = paced_until.map(|deadline| shedding::cutoff(until, deadline, self.timing()));
+        let watched_deadline = cutoff.and_then(|_| shedding::watched_deadline(now, &self.reporter));
+        Some(NextWait { from: now, until, cutoff, watched_deadline, is_urgent: self.is_racing(now) })
     }
 
     /// The same, unless a confirm has ended the last wait: those of a sleeper change nothing about it, until the last one.
@@ -170,18 +182,23 @@ impl<W: Work> Driver<W> {
     }
 
     /// While leaders are late, they need the time that standbys and new locks would take.
-    pub(super) fn begin_paced_turn(&mut self, unfinished: Unfinished, due: Moment) {
+    pub(super) fn begin_paced_turn(&mut self, unfinished: Unfinished, wait: &NextWait) {
         self.admitted.unfinished = Some(unfinished);
-        if clock::now().at.observer_elapsed(due) > self.timing().renew_interval / 2 {
+        let now = clock::now().at;
+        if let Some(cutoff) = wait.cutoff {
+            self.admitted.shedding.record_turn(now, cutoff, &self.reporter);
+        }
+        if now.observer_elapsed(wait.until) > self.timing().renew_interval / 2 {
             self.admitted.make_way_for_renewals();
         }
     }
 
-    /// Reports a deadline of the claim without a step of the core, which would renew out of turn.
-    pub(super) fn pass_deadline(&self) {
-        let now = clock::now();
-        self.reporter.handle.stepped(now.at);
-        self.reporter.handle.report_jeopardy(now);
+    /// Whether it can leave all events for later: others wait neither for its requests nor for its permit.
+    pub(super) fn can_stand_aside(&self, wait: &NextWait) -> bool {
+        wait.cutoff.is_some_and(|cutoff| cutoff.boot_ns <= clock::now().at.boot_ns())
+            && self.in_flight.asked().is_empty()
+            && !self.admitted.has_permit()
+            && !self.admitted.is_held_back()
     }
 
     /// Reports the release of the last leadership to the owner once it has ended at every voter.
@@ -298,6 +315,10 @@ impl<W: Work> Driver<W> {
         let Timing { observe_interval, renew_interval, .. } = *self.timing();
         let may_sleep = self.leadership.is_steady() && renew_interval <= MAX_SLEEP;
         let settled_until = may_sleep.then(|| self.core.settled_until()).flatten();
+        // A throttled process reads responses late, so voters seem silent. To wake all sleepers would cost it its leases.
+        if self.rest.is_lookout() && may_sleep && settled_until.is_none() && alarm::backlog().is_some() {
+            return self.core.poll_timeout();
+        }
         if self.rest.update(settled_until.is_some(), observe_interval) {
             settled_until
         } else {

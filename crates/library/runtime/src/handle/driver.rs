@@ -12,6 +12,7 @@ use quorate_work_contract::{Claim, JobEnd};
 use super::{ElectionHandle, EndedTerm, SharedState, SteeringHandle, WorkHandle};
 use crate::candidate_info::CandidateInfo;
 use crate::events::{ElectionEventKind, Leader};
+use crate::inbox::Inbox;
 use crate::metrics_sink::{ElectionReason, end_word};
 use crate::observed::{CandidateActivity, ObservedLeader, VoterState};
 use crate::status::InertReason;
@@ -36,6 +37,12 @@ impl DriverHandle {
     #[must_use]
     pub fn new(info: CandidateInfo, now: Now) -> Self {
         Self(ElectionHandle { shared: Arc::new(SharedState::new(info, now)) })
+    }
+
+    /// Lets the first watcher wake the task, which keeps no alarm for events that nobody gets.
+    pub(crate) fn with_inbox(self, inbox: Inbox) -> Self {
+        self.shared.inbox.get_or_init(|| inbox);
+        self
     }
 
     /// A handle that only reads.

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
+use quorate_host::alarm;
 use quorate_proto::{EndReason, Moment, Now, Term, whole_ms};
 use quorate_work_contract::{Claim, WorkEvent, WorkStatus};
 use tokio::sync::{broadcast, watch};
@@ -12,6 +13,7 @@ use tokio::sync::{broadcast, watch};
 use super::{ElectionHandle, EventSink, SteeringHandle};
 use crate::candidate_info::CandidateInfo;
 use crate::events::{ElectionEvent, ElectionEventKind, Leader};
+use crate::inbox::Inbox;
 use crate::metrics_sink::end_word;
 use crate::observed::{CandidateActivity, Observations};
 
@@ -32,6 +34,8 @@ pub(super) struct SharedState {
     work: Mutex<WorkStatus>,
     /// Made for the first watcher: its queue is larger than all else that is kept for an election.
     pub(super) events: OnceLock<broadcast::Sender<ElectionEvent>>,
+    /// Wakes the election's task.
+    pub(super) inbox: OnceLock<Inbox>,
     /// Gets every event, for the candidacy of this election.
     pub(super) steering: OnceLock<Box<dyn EventSink>>,
     /// Notified whenever `soft` or `hard` has moved; made for the first subscriber.
@@ -49,6 +53,7 @@ impl SharedState {
             draining: AtomicBool::new(false),
             work: Mutex::default(),
             events: OnceLock::new(),
+            inbox: OnceLock::new(),
             steering: OnceLock::new(),
             moved: OnceLock::new(),
         }
@@ -105,13 +110,18 @@ impl SharedState {
         if let Some(claim) = claim.filter(|_| !observations.is_jeopardy_reported) {
             observations.is_jeopardy_reported = true;
             self.publish(&mut observations, now, ElectionEventKind::Jeopardy, Some(claim.term), None);
-            if self.work().is_stuck() {
+            if self.is_shedding_load(now.at) || self.work().is_stuck() {
                 // It does not try to renew, and has logged that.
                 return;
             }
             tracing::warn!(election = %self.candidate_info.election, term = claim.term,
                 validity_ms = whole_ms(claim.remaining(now.at)), "in jeopardy: no renewal has been acknowledged for too long");
         }
+    }
+
+    /// Whether this process lets leases lapse to keep others.
+    pub(super) fn is_shedding_load(&self, now: Moment) -> bool {
+        alarm::has_shed_load_since(now.minus(self.candidate_info.ttl / 2))
     }
 
     pub(super) fn notify_deadlines(&self) {

@@ -7,7 +7,7 @@ use std::iter::from_fn;
 use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt};
-use quorate_host::clock;
+use quorate_host::{alarm, clock};
 use quorate_proto::Moment;
 use quorate_redis::MAX_NOTES;
 use quorate_runtime::{ElectionEvent, SteeringHandle};
@@ -117,11 +117,25 @@ impl Buckets {
                 self.take_queued(queue);
             }
             () = tokio::time::sleep(left.unwrap_or_default()), if left.is_some() => {
-                let now = clock::now().at;
-                self.write(note_store, MAX_CONCURRENT_BUCKETS, note_store.timeout(), |bucket| bucket.is_due(now)).await;
+                self.write_due(note_store).await;
             }
             else => {}
         }
+    }
+
+    /// While renewals are late, writes only the bucket that has waited longest, and then leaves the time to them.
+    async fn write_due(&mut self, note_store: &NoteStore) {
+        let now = clock::now().at;
+        let Some(backlog) = alarm::backlog() else {
+            return self
+                .write(note_store, MAX_CONCURRENT_BUCKETS, note_store.timeout(), |bucket| bucket.is_due(now))
+                .await;
+        };
+        let due = self.all.iter_mut().filter(|(_, recorder)| recorder.is_due(now));
+        if let Some((bucket, recorder)) = due.min_by_key(|(_, recorder)| recorder.due.map(Moment::boot_ns)) {
+            recorder.write(note_store, *bucket, note_store.timeout()).await;
+        }
+        tokio::time::sleep(backlog).await;
     }
 
     async fn flush(&mut self, note_store: &NoteStore) {

@@ -3,6 +3,8 @@
 
 use std::time::Duration;
 
+use quorate_host::alarm;
+
 /// An operator request is written to all voters at once. A notified candidate waits this long for the other voters.
 /// Events and new elections come in bursts, too.
 pub(crate) const DEBOUNCE: Duration = Duration::from_millis(10);
@@ -48,6 +50,11 @@ impl NextRead {
 /// The shortest time between two checks of a candidacy with so many elections.
 pub(crate) fn check_gap(elections: usize) -> Duration {
     times(CHECK_GAP_PER_ELECTION, elections)
+}
+
+/// The shortest time between two decisions about a set that no operator waits for. Late renewals need the time more.
+pub(crate) fn decision_gap() -> Duration {
+    alarm::backlog().unwrap_or_default() * 3
 }
 
 /// The shortest time between two reads for each of so many candidacies.

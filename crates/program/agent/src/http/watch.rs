@@ -15,7 +15,7 @@ use axum::response::{IntoResponse, Response};
 use futures_util::stream::{self, BoxStream, StreamExt};
 use quorate_host::clock;
 use quorate_http::server::Connection;
-use quorate_runtime::{Alarm, ElectionEvent};
+use quorate_runtime::{Alarm, ElectionEvent, ElectionHandle};
 use quorate_steering::{Directory, ElectionEntry};
 use serde::Serialize;
 use tokio::sync::{OwnedSemaphorePermit, broadcast, mpsc};
@@ -128,6 +128,10 @@ pub(super) fn notices(directory: Directory) -> io::Result<impl Future<Output = i
     Ok(async move {
         loop {
             let next_scan = clock::now().at.plus(interval);
+            if directory.is_set() && !ElectionHandle::has_any_been_watched() {
+                alarm.wait(next_scan, clock::now().at).await?;
+                continue;
+            }
             let if_soon = |entry: &Arc<ElectionEntry>| {
                 let soft = entry.handle.next_jeopardy(next_scan)?;
                 Some((soft, entry.work.clone()))

@@ -1,0 +1,72 @@
+//! Load shedding: a process that cannot renew all its leases in time lets some lapse, so that it keeps the others (ADR 0017).
+//!
+//! A leader whose turn would come too late is set aside by its alarm. To the protocol it is a process that runs late: its
+//! work stops by the deadlines of its claim, as if the task hung.
+
+use std::time::Duration;
+
+use quorate_host::alarm::{self, Cutoff};
+use quorate_host::clock;
+use quorate_proto::{Cooldown, EndReason, Moment, Timing};
+
+use super::reporter::Reporter;
+
+/// The part of the time from an alarm to the next deadline that is left for the responses. A throttled process is stopped in between.
+const RESPONSE_PART: u32 = 5;
+
+/// Whether a candidate was set aside, and the process has not caught up since.
+#[derive(Default)]
+pub(super) struct Shedding {
+    was_shed: bool,
+}
+
+/// For an alarm that is `due` before this `deadline` of the claim.
+pub(super) fn cutoff(due: Moment, deadline: Moment, timing: &Timing) -> Cutoff {
+    let at = deadline.minus(deadline.observer_elapsed(due) / RESPONSE_PART);
+    Cutoff { boot_ns: at.boot_ns(), patience: timing.renew_interval }
+}
+
+/// When watchers have to get the next event about the claim, if there are any. All others read the clock.
+pub(super) fn watched_deadline(now: Moment, reporter: &Reporter) -> Option<Moment> {
+    let claim = reporter.handle.is_watched().then(|| reporter.handle.claim())??;
+    Some(if claim.leads_before_soft(now) { claim.soft } else { claim.until })
+}
+
+/// Reports a deadline of the claim without a step of the core, which would renew out of turn. Returns the time.
+pub(super) fn pass_deadline(reporter: &Reporter) -> Moment {
+    let now = clock::now();
+    reporter.handle.stepped(now.at);
+    reporter.handle.report_jeopardy(now);
+    now.at
+}
+
+/// Tells watchers of the end. The core ends the leadership for the same reason, before whichever event it gets next.
+pub(super) fn withdraw_if_lapsed(reporter: &Reporter) {
+    let now = clock::now();
+    if reporter.handle.is_watched() && !reporter.handle.holds(now.at) {
+        reporter.handle.withdraw(now, EndReason::Lapsed);
+    }
+}
+
+impl Shedding {
+    /// Records the turn of an alarm with this cutoff.
+    pub(super) fn record_turn(&mut self, now: Moment, cutoff: Cutoff, reporter: &Reporter) {
+        self.was_shed =
+            cutoff.boot_ns <= now.boot_ns() && alarm::has_shed_load_since(now.minus(cutoff.patience));
+        if self.was_shed && reporter.voters.is_new(("load", "shedding"), now) {
+            reporter.log_to_caller(|| {
+                tracing::warn!(
+                    "short of processor time: letting some leases lapse to keep the others; give this process more CPU, or use \
+                     a longer ttl"
+                );
+            });
+        }
+    }
+
+    /// For a standby: how long not to win its lease again, because that would push out another one.
+    pub(super) fn cooldown(&mut self, renew_interval: Duration) -> Option<Cooldown> {
+        let backlog = self.was_shed.then(alarm::backlog).flatten();
+        self.was_shed = backlog.is_some();
+        (backlog? > renew_interval / 2).then_some(Cooldown::For(renew_interval))
+    }
+}
