@@ -249,7 +249,8 @@ impl InFlightPermit {
         let sent = clock::now().at;
         // The server responds in order: while it answers earlier commands, this one has not had its turn.
         let wait_in_queue = || self.queue.lock().rest_since_answer(limit);
-        let responses = timeout::within(sent, limit, pin!(connection.request(asked)), wait_in_queue).await;
+        let responses =
+            timeout::within(sent, sent, limit, pin!(connection.request(asked)), wait_in_queue).await;
         let received = clock::now().at;
         if responses.is_err() {
             self.queue.lock().timed_out = Some(received);

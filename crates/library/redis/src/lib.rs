@@ -296,7 +296,7 @@ impl Voter {
     pub fn warnings(&self, scope: &Scope) -> Warnings {
         let shared = self.shared();
         let notifications =
-            lock(&shared.failed_subscriptions).get(&scope.keys.notification).cloned().map(Box::new);
+            lock(&shared.failed_subscriptions).get(scope.keys.notification()).cloned().map(Box::new);
         Warnings {
             subscription: notifications,
             password: lock(&shared.unreadable).clone().map(Box::new),

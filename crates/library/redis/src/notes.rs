@@ -12,7 +12,7 @@ use quorate_proto::Instance;
 use super::Voter;
 use super::error::{VoterError, VoterErrorKind};
 use super::hint::Hint;
-use super::scope::{Keys, Scope};
+use super::scope::{Keys, Scope, Texts};
 
 /// The longest text of a note, in bytes.
 pub const MAX_NOTE_BYTES: usize = 1000;
@@ -132,17 +132,15 @@ impl Scope {
     #[must_use]
     pub fn for_prefix(&self) -> Self {
         let key = |what| self.key("", what);
-        let Keys { lists, memory, group, .. } = &*self.keys;
-        let keys = Keys {
-            election: "".into(),
-            lists: Arc::clone(lists),
-            memory: memory.clone(),
-            group: group.clone(),
-            record: key(crate::format_1::KEY_SUFFIX),
-            lease: key("lease"),
-            notification: key("hint"),
+        let texts = Texts {
+            election: "",
+            memory: self.keys.memory(),
+            group: self.keys.group(),
+            record: &key(crate::format_1::KEY_SUFFIX),
+            lease: &key("lease"),
+            notification: &key("hint"),
         };
-        Self { keys: Arc::new(keys), voter: Arc::clone(&self.voter) }
+        Self { keys: Arc::new(Keys::new(Arc::clone(self.lists()), texts)), voter: Arc::clone(&self.voter) }
     }
 }
 

@@ -181,9 +181,9 @@ impl VoterConnection {
             .arg("EVALSHA")
             .arg(&self.text_of(&OPERATIONS).hash)
             .arg(1 + 2 * asked.len())
-            .arg(&*self.key(&first.keys.memory, layout));
+            .arg(&*self.key(first.keys.memory(), layout));
         for ScopedRequest { scope, .. } in asked {
-            command.arg(&*self.key(&scope.keys.record, layout)).arg(&*self.key(&scope.keys.lease, layout));
+            command.arg(&*self.key(scope.keys.record(), layout)).arg(&*self.key(scope.keys.lease(), layout));
         }
         let lists = first.keys.lists.text();
         command.arg(list.text(lists)).arg(&*first.voter).arg(&*self.naming.argument(self.trust)).arg(lists);

@@ -83,15 +83,19 @@ impl Call<'_> {
         let Self { began, timeout, .. } = *self;
         let open = voter.shared().healthy_connection();
         let open = open.filter(|connection| connection.is_prepared_for(&self.request.operation));
+        let was_open = open.is_some();
         let (connection, sent) = match open {
             Some(connection) => (Arc::clone(&self.connection.insert((connection, began)).0), None),
-            None => match timeout::within(began, timeout, Box::pin(self.prepare(voter)).as_mut(), || None)
-                .await?
-            {
-                Ok(prepared) => prepared,
-                Err(error) => return Ok(Err(error)),
-            },
+            None => {
+                match timeout::within(began, began, timeout, Box::pin(self.prepare(voter)).as_mut(), || None)
+                    .await?
+                {
+                    Ok(prepared) => prepared,
+                    Err(error) => return Ok(Err(error)),
+                }
+            }
         };
+        let now = if was_open { began } else { clock::now().at };
         let pending = sent.unwrap_or_else(|| connection.send_request(self.scoped_request(who), timeout));
         let is_queued = matches!(pending, PendingReply::Waiting(_));
         let wait_in_queue = is_queued.then(|| connection.wait_in_queue(began, timeout));
@@ -99,10 +103,10 @@ impl Call<'_> {
         let shared = voter.shared();
         // A release promises nothing.
         if shared.kind.members().is_none() || matches!(self.request.operation, Operation::Release { .. }) {
-            return timeout::within(began, timeout, pin!(pending), wait_in_queue).await;
+            return timeout::within(began, now, timeout, pin!(pending), wait_in_queue).await;
         }
         let mut witnessed = Box::pin(try_join(pending, shared.witnessed(&connection, timeout)));
-        let outcome = timeout::within(began, timeout, witnessed.as_mut(), wait_in_queue).await?;
+        let outcome = timeout::within(began, now, timeout, witnessed.as_mut(), wait_in_queue).await?;
         Ok(outcome.map(|(response, ())| response))
     }
 

@@ -1,9 +1,12 @@
 //! The keys and names of an election at its voters.
 
+mod keys;
+
 use std::sync::Arc;
 
 use quorate_proto::group_of;
 
+pub(super) use self::keys::{Keys, Texts};
 use super::{VoterLists, format_1, naming};
 
 /// The key prefix unless one is configured.
@@ -14,19 +17,6 @@ pub const DEFAULT_KEY_PREFIX: &str = "quorate";
 pub struct Scope {
     pub(super) keys: Arc<Keys>,
     pub(super) voter: Arc<str>,
-}
-
-/// What is the same at all voters of an election.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct Keys {
-    pub(super) election: Arc<str>,
-    pub(super) lists: Arc<VoterLists>,
-    pub(super) memory: String,
-    /// The field of the memory for removed records of this election's group.
-    pub(super) group: String,
-    pub(super) record: String,
-    pub(super) lease: String,
-    pub(super) notification: String,
 }
 
 impl Scope {
@@ -49,22 +39,27 @@ impl Scope {
         // The braces are a hash tag: all keys of an election belong together.
         let tag = naming::in_key(election);
         let key = |what| format!("{key_prefix}:{{{tag}}}:{what}");
-        let keys = Keys {
-            election: election.into(),
-            lists,
-            memory: format!("{key_prefix}:memory"),
-            group: format!(":rest:{:03x}", group_of(election)),
-            record: key(format_1::KEY_SUFFIX),
-            lease: key("lease"),
-            notification: key("hint"),
+        let texts = Texts {
+            election,
+            memory: &format!("{key_prefix}:memory"),
+            group: &format!(":rest:{:03x}", group_of(election)),
+            record: &key(format_1::KEY_SUFFIX),
+            lease: &key("lease"),
+            notification: &key("hint"),
         };
-        Self { keys: Arc::new(keys), voter: voter.into() }
+        Self::with_keys(Arc::new(Keys::new(lists, texts)), voter)
+    }
+
+    /// All elections share the voter's name with the lists.
+    fn with_keys(keys: Arc<Keys>, voter: &str) -> Self {
+        let listed = keys.lists.names().iter().find(|name| ***name == *voter);
+        Self { voter: listed.map_or_else(|| voter.into(), Arc::clone), keys }
     }
 
     /// The same election at another of its voters.
     #[must_use]
     pub fn at(&self, voter: &str) -> Self {
-        Self { keys: Arc::clone(&self.keys), voter: voter.into() }
+        Self::with_keys(Arc::clone(&self.keys), voter)
     }
 
     /// Another election at the same voter.
@@ -78,13 +73,13 @@ impl Scope {
     pub(super) fn can_batch_with(&self, other: &Self) -> bool {
         let ours = &self.keys;
         let theirs = &other.keys;
-        (&ours.memory, &ours.lists, &self.voter) == (&theirs.memory, &theirs.lists, &other.voter)
+        (ours.memory(), &ours.lists, &self.voter) == (theirs.memory(), &theirs.lists, &other.voter)
     }
 
     /// The election's name.
     #[must_use]
     pub fn election(&self) -> &str {
-        &self.keys.election
+        self.keys.election()
     }
 
     /// The configured voters.
@@ -96,25 +91,25 @@ impl Scope {
     /// The key of the memory, which all elections of the key prefix share.
     #[must_use]
     pub fn memory_key(&self) -> &str {
-        &self.keys.memory
+        self.keys.memory()
     }
 
     /// The key of the election's old record.
     #[must_use]
     pub fn record_key(&self) -> &str {
-        &self.keys.record
+        self.keys.record()
     }
 
     /// The lease key, which any Redlock client respects.
     #[must_use]
     pub fn lease_key(&self) -> &str {
-        &self.keys.lease
+        self.keys.lease()
     }
 
     /// The key prefix with the colon after it.
     #[must_use]
     pub fn prefix(&self) -> &str {
-        self.keys.memory.strip_suffix("memory").unwrap_or_default()
+        self.keys.memory().strip_suffix("memory").unwrap_or_default()
     }
 
     /// A key of an election, as [`Self::new`] makes it.
@@ -124,12 +119,12 @@ impl Scope {
 
     /// The prefix of all keys that belong to this election alone.
     pub(super) fn keys_begin(&self) -> &str {
-        self.keys.lease.trim_end_matches(":lease")
+        self.keys.lease().trim_end_matches(":lease")
     }
 
     /// The channel of the election's release notifications.
     #[must_use]
     pub fn notification_channel(&self) -> &str {
-        &self.keys.notification
+        self.keys.notification()
     }
 }

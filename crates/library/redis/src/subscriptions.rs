@@ -39,7 +39,7 @@ impl Notification {
     /// A notification without details: something may have been released.
     #[must_use]
     pub fn unknown(scope: &Scope) -> Self {
-        let election = Arc::clone(&scope.keys.election);
+        let election = Arc::from(scope.election());
         let voter = Arc::clone(&scope.voter);
         Self { election, voter, released: None, topic: None }
     }
@@ -70,12 +70,12 @@ impl Voter {
         let notification = Notification::unknown(scope);
         {
             let mut listeners = lock(&self.root.listeners);
-            let of_this_scope = listeners.entry(scope.keys.notification.clone()).or_default();
+            let of_this_scope = listeners.entry(scope.keys.notification().to_owned()).or_default();
             of_this_scope.reserve_exact(1);
             of_this_scope.retain(|(_, listener)| !listener.is_closed());
             of_this_scope.push((notification, listener));
         }
-        let mut task = self.shared().record_changed(&scope.keys.notification)?;
+        let mut task = self.shared().record_changed(scope.keys.notification())?;
         Some(async move { while task.changed().await.is_ok() {} })
     }
 
@@ -83,15 +83,15 @@ impl Voter {
     pub fn stop_listening(&self, scope: &Scope, listener: &mpsc::Sender<Box<Notification>>) {
         {
             let mut listeners = lock(&self.root.listeners);
-            let Some(of_this_scope) = listeners.get_mut(&scope.keys.notification) else { return };
+            let Some(of_this_scope) = listeners.get_mut(scope.keys.notification()) else { return };
             of_this_scope.retain(|(_, other)| !other.same_channel(listener) && !other.is_closed());
             if !of_this_scope.is_empty() {
                 return;
             }
-            listeners.remove(&scope.keys.notification);
-            lock(&self.shared().failed_subscriptions).remove(&scope.keys.notification);
+            listeners.remove(scope.keys.notification());
+            lock(&self.shared().failed_subscriptions).remove(scope.keys.notification());
         }
-        self.shared().record_changed(&scope.keys.notification);
+        self.shared().record_changed(scope.keys.notification());
     }
 }
 

@@ -28,16 +28,16 @@ pub(super) enum TimedOut {
     InQueue,
 }
 
-/// Waits for a request that `began` then. While the request is not the voter's to answer yet, `wait_in_queue` says for
-/// how long at least.
+/// Waits for a request that `began` then; `since` is the present time. While the request is not the voter's to answer yet,
+/// `wait_in_queue` says for how long at least.
 pub(super) async fn within<F: Future>(
     began: Moment,
+    mut since: Moment,
     timeout: Duration,
     mut request: Pin<&mut F>,
     wait_in_queue: impl Fn() -> Option<Duration>,
 ) -> Result<F::Output, TimedOut> {
     let margin = timeout / LATE_OF_TIMEOUT;
-    let mut since = clock::now().at;
     let mut wait = timeout.saturating_sub(since.leader_elapsed(began));
     let mut was_queue_long = false;
     loop {
@@ -101,7 +101,8 @@ mod tests {
             None
         };
         let response = pin!(poll_fn(|_| if fired.get() >= needed { Poll::Ready(()) } else { Poll::Pending }));
-        runtime.block_on(within(clock::now().at, timeout, response, on_timer))
+        let now = clock::now().at;
+        runtime.block_on(within(now, now, timeout, response, on_timer))
     }
 
     #[test]

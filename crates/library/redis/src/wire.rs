@@ -38,8 +38,8 @@ impl<F: FnMut(&str)> Arguments<F> {
     /// Adds the arguments of one request.
     pub(super) fn add(&mut self, scope: &Scope, request: &VoterRequest, who: &str) {
         self.text(name(request.operation));
-        self.text(&scope.keys.election);
-        self.text(&scope.keys.group);
+        self.text(scope.keys.election());
+        self.text(scope.keys.group());
         let seen_instance = request.high_water.map(|mark| mark.instance);
         self.instance(seen_instance);
         self.last_instance = seen_instance;
@@ -82,7 +82,7 @@ impl<F: FnMut(&str)> Arguments<F> {
             }
             Operation::Release { ballot } => {
                 self.show(ballot);
-                self.text(&scope.keys.notification);
+                self.text(scope.keys.notification());
             }
             Operation::Join { instance, floor, add, waited, ttl, unused_for } => {
                 self.show(instance);

@@ -71,7 +71,6 @@ pub use status::{ForeignKey, InertReason, Pause, Phase, Role, Snapshot, Tenure, 
 pub use verify::{Verification, Verifier};
 pub use voter_change::{VoterChangeStage, VoterChangeStatus, voter_change};
 pub use waiting::{Wait, seconds};
-pub use wake_filter::filtered;
 
 pub use quorate_host::alarm::Alarm;
 use quorate_host::{clock, random};

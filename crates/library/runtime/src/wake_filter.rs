@@ -3,19 +3,24 @@
 //! A task polls all its sources at each wakeup. For one that is seldom ready, such as a cancellation token, that takes
 //! locks in vain, and reads memory that thousands of other elections have pushed out of the processor's cache.
 
-use std::future::poll_fn;
-use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll, Wake, Waker};
+
+use futures_util::task::AtomicWaker;
 
 /// For one source, which must keep the waker of its last poll: a pinned future, or a receiver.
 #[derive(Default)]
-pub(crate) struct WakeFilter(Option<Arc<SourceWaker>>);
+pub(crate) struct WakeFilter {
+    waker: Arc<SourceWaker>,
+    /// The number of wakeups before the last poll, if that was in vain.
+    pending_at: Option<u64>,
+}
 
+#[derive(Default)]
 struct SourceWaker {
-    may_be_ready: AtomicBool,
-    task: Waker,
+    wakeups: AtomicU64,
+    task: AtomicWaker,
 }
 
 impl Wake for SourceWaker {
@@ -24,36 +29,30 @@ impl Wake for SourceWaker {
     }
 
     fn wake_by_ref(self: &Arc<Self>) {
-        self.may_be_ready.store(true, Ordering::Release);
-        self.task.wake_by_ref();
+        self.wakeups.fetch_add(1, Ordering::Release);
+        self.task.wake();
     }
 }
 
-/// Polls `future` only after it has woken the task.
-pub fn filtered<F: Future>(mut future: Pin<&mut F>) -> impl Future<Output = F::Output> + Unpin {
-    let mut filter = WakeFilter::default();
-    poll_fn(move |context| filter.poll(context, |context| future.as_mut().poll(context)))
-}
-
 impl WakeFilter {
-    /// Calls `poll_source`, unless its last result was `Pending` and it has not woken this task since.
+    /// For another source of the same task. They share their memory, so each is also polled after a wakeup by the other.
+    pub(crate) fn sibling(&self) -> Self {
+        Self { waker: Arc::clone(&self.waker), pending_at: None }
+    }
+
+    /// Calls `poll_source`, unless its last result was `Pending` and it has not woken the task since.
     pub(crate) fn poll<T>(
         &mut self,
         context: &Context<'_>,
         poll_source: impl FnOnce(&mut Context<'_>) -> Poll<T>,
     ) -> Poll<T> {
-        self.0.take_if(|waker| !waker.task.will_wake(context.waker()));
-        let new =
-            || Arc::new(SourceWaker { may_be_ready: AtomicBool::new(true), task: context.waker().clone() });
-        let waker = self.0.get_or_insert_with(new);
-        // The processor goes on while a load waits for memory, but not during a swap.
-        if !waker.may_be_ready.load(Ordering::Acquire) || !waker.may_be_ready.swap(false, Ordering::AcqRel) {
+        self.waker.task.register(context.waker());
+        let wakeups = self.waker.wakeups.load(Ordering::Acquire);
+        if self.pending_at == Some(wakeups) {
             return Poll::Pending;
         }
-        let polled = poll_source(&mut Context::from_waker(&Waker::from(Arc::clone(waker))));
-        if polled.is_ready() {
-            waker.may_be_ready.store(true, Ordering::Release);
-        }
+        let polled = poll_source(&mut Context::from_waker(&Waker::from(Arc::clone(&self.waker))));
+        self.pending_at = polled.is_pending().then_some(wakeups);
         polled
     }
 }
@@ -91,10 +90,10 @@ mod tests {
             (polled, polls)
         };
         assert_eq!([poll(0), poll(0), poll(0)], [(Poll::Pending, 1); 3]);
-        assert_eq!(poll(1), (Poll::Pending, 2));
+        assert_eq!(poll(1), (Poll::Pending, 1));
         assert_eq!(['a', 'b'].map(|event| sender.send(event)), [Ok(()); 2]);
         assert_eq!(tasks.each_ref().map(|task| task.0.load(Ordering::Relaxed)), [0, 1]);
-        assert_eq!([poll(1), poll(1)], [(Poll::Ready(Some('a')), 3), (Poll::Ready(Some('b')), 4)]);
-        assert_eq!([poll(1), poll(1)], [(Poll::Pending, 5); 2]);
+        assert_eq!([poll(1), poll(1)], [(Poll::Ready(Some('a')), 2), (Poll::Ready(Some('b')), 3)]);
+        assert_eq!([poll(1), poll(1)], [(Poll::Pending, 4); 2]);
     }
 }

@@ -137,7 +137,8 @@ impl<W: Work> Driver<W> {
             }
             _ => delay.map_or(Handling::Plain, Handling::Delayed),
         };
-        self.in_flight.send(sent, *request, self.attempts.holder_info(), handling);
+        let who = matches!(request.operation, Operation::Grant { .. }).then(|| self.attempts.holder_info());
+        self.in_flight.send(sent, *request, who.unwrap_or_default(), handling);
     }
 
     fn verified(&mut self, now: Moment, request: u64, term: Option<Term>) {

@@ -24,7 +24,7 @@ use crate::inbox::InboxReader;
 use crate::metrics_sink::MetricEvent;
 use crate::port::Work;
 use crate::resigner::Resignation;
-use crate::wake_filter::{WakeFilter, filtered};
+use crate::wake_filter::WakeFilter;
 use crate::{Dependencies, ElectionError, ElectionSettings};
 
 /// The election's task, and its sources of events.
@@ -63,11 +63,13 @@ impl<W: Work> Running<W> {
         dependencies: Dependencies<W>,
     ) -> Result<Box<Self>, ElectionError> {
         let Dependencies { voters, notifications, work, metrics_sink, shutdown } = dependencies;
+        let driver = Driver::new(core, settings, inputs, voters, work, metrics_sink)?;
+        let filter = driver.rest.filter.sibling();
         Ok(Box::new(Self {
-            driver: Driver::new(core, settings, inputs, voters, work, metrics_sink)?,
+            driver,
             alarms: Alarms::new().map_err(ElectionError::Timer)?,
             inbox,
-            notifications: Notifications { queue: notifications, filter: WakeFilter::default() },
+            notifications: Notifications { queue: notifications, filter },
             shutdown,
         }))
     }
@@ -78,8 +80,9 @@ pub(crate) async fn run<W: Work>(mut running: Box<Running<W>>) -> Result<(), Ele
     // Before the first turn, so that a candidate that should only watch never campaigns.
     driver.begin(inbox.take_desired());
     handle_resignations(driver, inbox.take_resignations());
-    let cancelled = pin!(shutdown.cancelled());
-    let mut cancelled = filtered(cancelled);
+    let mut cancelled = pin!(shutdown.cancelled());
+    let mut filter = notifications.filter.sibling();
+    let mut cancelled = poll_fn(|context| filter.poll(context, |context| cancelled.as_mut().poll(context)));
     let mut before_confirm = None;
     while let Some(next) = driver.next_wait(before_confirm.take()) {
         let NextWait { from, until, is_urgent, .. } = next;

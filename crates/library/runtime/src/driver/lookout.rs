@@ -31,6 +31,8 @@ struct Lookout {
 pub(super) struct Rest {
     lookouts: Lookouts,
     state: State,
+    /// All filters of the task are its siblings.
+    pub(super) filter: WakeFilter,
 }
 
 enum State {
@@ -60,7 +62,7 @@ impl Lookouts {
 
 impl Rest {
     pub(super) fn new(lookouts: Lookouts) -> Self {
-        Self { lookouts, state: State::Unsettled }
+        Self { lookouts, state: State::Unsettled, filter: WakeFilter::default() }
     }
 
     pub(super) fn is_lookout(&self) -> bool {
@@ -96,7 +98,7 @@ impl Rest {
             }
         } else if matches!(self.state, State::Ready) {
             self.state =
-                State::Asleep(Box::pin(self.lookouts.duty(interval).acquire_owned()), WakeFilter::default());
+                State::Asleep(Box::pin(self.lookouts.duty(interval).acquire_owned()), self.filter.sibling());
         }
         self.is_asleep()
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use quorate_redis::Notification;
 use quorate_runtime::{
-    Dependencies, ElectionError, ElectionTask, MetricsSink, ReleaseListener, SteeringHandle, Work, filtered,
+    Dependencies, ElectionError, ElectionTask, MetricsSink, ReleaseListener, SteeringHandle, Work,
 };
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
@@ -112,11 +112,10 @@ async fn watched(
     shutdown: &CancellationToken,
 ) -> Result<(), ElectionError> {
     let mut running = pin!(running);
-    let broken = pin!(candidacy.broken());
     tokio::select! {
         biased;
         ended = &mut running => ended,
-        () = filtered(broken) => {
+        () = candidacy.broken() => {
             shutdown.cancel();
             running.await.and(Err(ElectionError::Steering))
         }

@@ -1,0 +1,62 @@
+//! The keys and names of an election that are the same at all its voters.
+
+use std::sync::Arc;
+
+use crate::VoterLists;
+
+/// Each request reads all texts. With thousands of elections, each allocation would be one more wait for memory.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Keys {
+    pub(crate) lists: Arc<VoterLists>,
+    texts: String,
+    /// Where each text begins, and where the last one ends.
+    bounds: [usize; 7],
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct Texts<'a> {
+    pub(crate) election: &'a str,
+    pub(crate) memory: &'a str,
+    /// The field of the memory for removed records of this election's group.
+    pub(crate) group: &'a str,
+    pub(crate) record: &'a str,
+    pub(crate) lease: &'a str,
+    pub(crate) notification: &'a str,
+}
+
+impl Keys {
+    pub(crate) fn new(lists: Arc<VoterLists>, texts: Texts<'_>) -> Self {
+        let Texts { election, memory, group, record, lease, notification } = texts;
+        let texts = [election, memory, group, record, lease, notification];
+        let bounds = std::array::from_fn(|before| texts[..before].iter().map(|text| text.len()).sum());
+        Self { lists, texts: texts.concat(), bounds }
+    }
+
+    pub(crate) fn election(&self) -> &str {
+        self.text(0)
+    }
+
+    pub(crate) fn memory(&self) -> &str {
+        self.text(1)
+    }
+
+    pub(crate) fn group(&self) -> &str {
+        self.text(2)
+    }
+
+    pub(crate) fn record(&self) -> &str {
+        self.text(3)
+    }
+
+    pub(crate) fn lease(&self) -> &str {
+        self.text(4)
+    }
+
+    pub(crate) fn notification(&self) -> &str {
+        self.text(5)
+    }
+
+    fn text(&self, index: usize) -> &str {
+        &self.texts[self.bounds[index]..self.bounds[index + 1]]
+    }
+}
