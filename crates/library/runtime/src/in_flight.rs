@@ -3,10 +3,7 @@
 //! All of them are polled together, so that no voter delays another, and dropped with their owner. They are not tasks:
 //! to start and to join one took longer than to write the request. So a panic in one would end the election.
 
-mod recycled;
-
 use std::future::poll_fn;
-use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
@@ -19,10 +16,9 @@ use quorate_proto::{
 use quorate_redis::{Reply, VoterErrorKind, Warnings};
 use tokio::sync::oneshot;
 
-use self::recycled::Recycled;
 use super::metrics_sink::OperationKind;
 use super::pauses::{CopyPlan, Pauses};
-use super::port::ScopedVoter;
+use super::port::{BoxFuture, ScopedVoter};
 use super::randomness::SystemRandomness;
 
 /// How many requests may be on their way to one voter. Within one voter timeout a candidate sends one or two polls, a
@@ -74,7 +70,7 @@ pub(super) struct InFlight {
     slow: VoterSet,
     pauses: Box<dyn Pauses>,
     randomness: SystemRandomness,
-    open: Vec<(SentRequest, Recycled)>,
+    open: Vec<(SentRequest, BoxFuture<Reply>)>,
     /// How many of them, from the oldest on, have been sent.
     sent_count: usize,
 }
@@ -114,24 +110,17 @@ impl InFlight {
         let timeout =
             if waits_longer { self.timeout.max(self.ttl / SLOW_RENEWAL_OF_TTL) } else { self.timeout };
         let Some(place) = self.voters.get(sent.voter).filter(|_| in_flight < IN_FLIGHT_PER_VOTER) else {
-            return self.open.push((sent, Recycled::new(async { Reply::unsent() })));
+            return self.open.push((sent, Box::pin(async { Reply::unsent() })));
         };
         let asking = place.send_request(request, who, timeout);
-        let asking = match handling {
-            Handling::Delayed(by) => Recycled::new(async move {
+        let asking: BoxFuture<Reply> = match handling {
+            Handling::Delayed(by) => Box::pin(async move {
                 tokio::time::sleep(by).await;
                 asking.await
             }),
-            Handling::Confirmation => Recycled::new(self.pauses.guard(
-                sent.voter,
-                place.scope.election(),
-                timeout,
-                Box::pin(asking),
-            )),
-            Handling::Floor(plan) => {
-                Recycled::new(self.pauses.copy_before(plan, &self.voters, timeout, Box::pin(asking)))
-            }
-            Handling::Plain | Handling::Renewal => Recycled::new(asking),
+            Handling::Confirmation => self.pauses.guard(sent.voter, place.scope.election(), timeout, asking),
+            Handling::Floor(plan) => self.pauses.copy_before(plan, &self.voters, timeout, asking),
+            Handling::Plain | Handling::Renewal => asking,
         };
         self.open.push((sent, asking));
     }
@@ -155,9 +144,8 @@ impl InFlight {
     }
 
     fn poll_one(&mut self, place: usize, context: &mut Context<'_>) -> Option<Box<CompletedRequest>> {
-        let Poll::Ready(reply) = Pin::new(&mut self.open[place].1).poll(context) else { return None };
-        let (sent, ended) = self.open.remove(place);
-        ended.recycle();
+        let Poll::Ready(reply) = self.open[place].1.as_mut().poll(context) else { return None };
+        let (sent, _) = self.open.remove(place);
         if self.open.is_empty() {
             // Frees memory: of thousands of elections hardly one has open requests at a time.
             self.open = Vec::new();

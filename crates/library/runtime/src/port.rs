@@ -58,9 +58,9 @@ impl ScopedVoter {
         request: VoterRequest,
         who: Arc<str>,
         timeout: Duration,
-    ) -> impl Future<Output = Reply> + Send + use<> {
+    ) -> BoxFuture<Reply> {
         let Self { voter, scope } = self.clone();
-        async move { voter.send_request(&scope, &request, &who, timeout).await }
+        Box::pin(async move { voter.send_request(&scope, &request, &who, timeout).await })
     }
 
     pub(crate) fn warnings(&self) -> Warnings {
