@@ -236,12 +236,13 @@ impl Steering {
 
     /// Tells each election when to ask for the lease, and whether to hand over.
     pub(crate) fn decide(&mut self, requests: &KnownRequests, now: Moment, log: &mut ChangeLog) {
+        let is_routine = self.is_set() && !self.entries.have_requests(requests, now);
         let is_recent = |last| now.observer_elapsed(last) < pacing::decision_gap();
-        if self.is_set() && requests.is_empty() && self.routine_decision.is_some_and(is_recent) {
+        if is_routine && self.routine_decision.is_some_and(is_recent) {
             self.pending_actions.may_change = true;
             return;
         }
-        self.routine_decision = requests.is_empty().then_some(now);
+        self.routine_decision = is_routine.then_some(now);
         let ttl = self.directory.candidate_info().ttl;
         let is_informed = self.view.is_informed(now);
         let me = &self.local.candidate;

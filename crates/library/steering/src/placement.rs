@@ -101,6 +101,11 @@ impl SteeringEntries {
         }
     }
 
+    /// Whether any request is about one of the elections.
+    pub(crate) fn have_requests(&self, requests: &KnownRequests, now: Moment) -> bool {
+        requests.pause_of_all(now).is_some() || self.all.keys().any(|id| requests.names(&id.election))
+    }
+
     /// Whether one of these requests is about one of the elections.
     pub(crate) fn are_concerned_by(&self, new: &Topics) -> bool {
         new.is_for_all() || self.all.keys().any(|id| new.names(&id.election))

@@ -10,7 +10,7 @@ use super::schedule::NextWait;
 pub(super) struct Alarms {
     punctual: Alarm,
     /// Made when it is first needed. A short lock needs none.
-    paced: Option<Box<Alarm>>,
+    paced: Option<Alarm>,
 }
 
 /// Why [`Alarms::wait`] has returned.
@@ -28,20 +28,20 @@ impl Alarms {
     }
 
     pub(super) fn is_set_aside(&self) -> bool {
-        self.paced.as_ref().is_some_and(|paced| paced.is_set_aside())
+        self.paced.as_ref().is_some_and(Alarm::is_set_aside)
     }
 
     /// Dropping the future loses nothing.
     pub(super) async fn wait(&mut self, next: &NextWait) -> io::Result<Rung> {
         if next.cutoff.is_some() && self.paced.is_none() {
             // Without a further descriptor it does without.
-            self.paced = Alarm::paced().ok().map(Box::new);
+            self.paced = Alarm::paced().ok();
         }
         let Some(paced) = self.paced.as_mut().filter(|_| next.cutoff.is_some()) else {
-            self.paced.iter_mut().for_each(|paced| paced.disarm());
+            self.paced.iter_mut().for_each(Alarm::disarm);
             return self.punctual.wait(next.until, next.from).await.map(|()| Rung::Due);
         };
-        let deadline = OptionFuture::from(next.watched_deadline.map(|at| self.punctual.wait(at, next.from)));
+        let deadline = OptionFuture::from(next.deadline.map(|at| self.punctual.wait(at, next.from)));
         tokio::select! {
             biased;
             rung = paced.wait_with_cutoff(next.until, next.from, next.cutoff) => rung.map(|()| Rung::InTurn(paced.unfinished())),
@@ -70,12 +70,12 @@ mod tests {
         let mut leaders = JoinSet::new();
         for number in 0..1000 {
             let until = from.plus(Duration::from_secs(1) + Duration::from_nanos(number));
-            let watched_deadline = Some(if number == LATE { until } else { never });
-            let mut next = NextWait { from, until, cutoff, watched_deadline, is_urgent: false };
+            let deadline = Some(if number == LATE { until } else { never });
+            let mut next = NextWait { from, until, cutoff, deadline, is_urgent: false };
             leaders.spawn(async move {
                 let mut alarms = Alarms::new().unwrap();
                 while matches!(alarms.wait(&next).await.unwrap(), Rung::Deadline) {
-                    next = NextWait { from: clock::now().at, watched_deadline: Some(never), ..next };
+                    next = NextWait { from: clock::now().at, deadline: Some(never), ..next };
                 }
                 number
             });

@@ -89,7 +89,7 @@ pub(crate) async fn run<W: Work>(mut running: Box<Running<W>>) -> Result<(), Ele
         let is_held_back = driver.admitted.is_held_back();
         let is_ending = driver.shutdown.is_some();
         let awake = is_urgent.then(SpinPermit::new).flatten();
-        let woken = tokio::select! {
+        let mut woken = tokio::select! {
             biased;
             completed = driver.in_flight.next() => WakeReason::Responded(completed),
             desired = inbox.changed() => WakeReason::Desired(desired),
@@ -110,7 +110,10 @@ pub(crate) async fn run<W: Work>(mut running: Box<Running<W>>) -> Result<(), Ele
         };
         drop(awake);
         if alarms.is_set_aside() && !woken.is_confirm() && driver.can_stand_aside(&next) {
-            Box::pin(stand_aside(driver, alarms, next)).await?;
+            Box::pin(stand_aside(driver, alarms, inbox, shutdown, next)).await?;
+            if matches!(woken, WakeReason::Desired(_)) {
+                woken = WakeReason::Alarm;
+            }
         }
         // A desired state has a deferral of its own, and may be older than the quiet one.
         if !matches!(woken, WakeReason::Desired(_))
@@ -135,22 +138,42 @@ pub(crate) async fn run<W: Work>(mut running: Box<Running<W>>) -> Result<(), Ele
     Ok(())
 }
 
-/// Waits for the turn of a leader that is set aside. To hand over at once would take the time of renewals that can still succeed.
+/// Keeps a leader that is set aside from acting on what has woken it. To hand over at once would take the time of renewals that
+/// can still succeed. Afterwards what the owner wants comes first, so that nobody leads in a pause.
 async fn stand_aside<W: Work>(
     driver: &mut Driver<W>,
     alarms: &mut Alarms,
+    inbox: &InboxReader,
+    shutdown: &CancellationToken,
     mut wait: NextWait,
 ) -> Result<(), ElectionError> {
-    driver.rest.record_resignation();
+    let limit = shedding::limit(driver.timing());
+    driver.admitted.shedding.record(&driver.reporter);
     loop {
         wait.from = shedding::pass_deadline(&driver.reporter);
-        shedding::withdraw_if_lapsed(&driver.reporter);
-        wait.watched_deadline = shedding::watched_deadline(wait.from, &driver.reporter);
-        if let Rung::InTurn(unfinished) = alarms.wait(&wait).await.map_err(ElectionError::Timer)? {
-            driver.begin_paced_turn(unfinished, &wait);
-            return Ok(());
+        if !driver.reporter.handle.holds(wait.from) {
+            driver.rest.record_resignation();
+            shedding::report_lapse(&driver.reporter);
+        } else if driver.rest.has_to_poll() {
+            break;
+        }
+        wait.deadline = shedding::watched_deadline(wait.from, &driver.reporter).or(Some(limit));
+        tokio::select! {
+            biased;
+            // Each lock ends this way when its work has had to stop.
+            () = shutdown.cancelled(), if !driver.reporter.is_library_lock() => break,
+            rung = alarms.wait(&wait) => {
+                if !matches!(rung.map_err(ElectionError::Timer)?, Rung::Deadline) || wait.deadline == Some(limit) {
+                    break;
+                }
+            }
+            () = driver.rest.alerted() => {}
+            // It may have got its first watcher.
+            _ = inbox.changed() => {}
         }
     }
+    handle_owner(driver, WakeReason::Desired(inbox.take_desired()), inbox.take_resignations());
+    Ok(())
 }
 
 /// Handles a request of the owner together with the resignations that wait.

@@ -2,7 +2,8 @@
 //!
 //! Promise: a sleeper learns of a failed voter or a wrong clock as soon as with polls of its own. These concern the lookout
 //! as well, which wakes all when it is not settled any more. One that resigns only wakes its successor. To the protocol, a
-//! sleeper is a process that runs late. In a process that is short of time, it has to wait for its turn (ADR 0017).
+//! sleeper is a process that runs late. In a process that is short of time, the lookout wakes all only when it
+//! loses its leadership, as for a wrong clock (ADR 0017).
 
 use std::future::poll_fn;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -67,6 +68,11 @@ impl Rest {
 
     pub(super) fn is_lookout(&self) -> bool {
         matches!(self.state, State::Lookout(_))
+    }
+
+    /// Whether the lookout has alerted it, or left it the duty.
+    pub(super) fn has_to_poll(&self) -> bool {
+        matches!(self.state, State::Alert | State::Lookout(_))
     }
 
     pub(super) fn is_asleep(&self) -> bool {

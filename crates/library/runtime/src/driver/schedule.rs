@@ -37,8 +37,8 @@ pub(super) struct NextWait {
     pub(super) until: Moment,
     /// Set if it may wake later than `until`, behind other leaders.
     pub(super) cutoff: Option<Cutoff>,
-    /// When it has to report to watchers meanwhile.
-    pub(super) watched_deadline: Option<Moment>,
+    /// When it has to wake meanwhile, without losing its place.
+    pub(super) deadline: Option<Moment>,
     /// A response is expected so soon that sleeping would delay it.
     pub(super) is_urgent: bool,
 }
@@ -142,13 +142,17 @@ impl<W: Work> Driver<W> {
         }
         self.finish_paced_turn();
         let until = self.next_wake(now);
-        let paced_until = self.paced_until(now).filter(|&deadline| until.is_before(deadline));
-        let cutoff = paced_until.map(|deadline| shedding::cutoff(until, deadline, self.timing()));
-        let watched_deadline = cutoff.and_then(|_| shedding::watched_deadline(now, &self.reporter));
-        Some(NextWait { from: now, until, cutoff, watched_deadline, is_urgent: self.is_racing(now) })
+        Some(self.wait_until(until, now))
     }
 
-    /// The same, unless a confirm has ended the last wait: those of a sleeper change nothing about it, until the last one.
+    fn wait_until(&self, until: Moment, now: Moment) -> NextWait {
+        let paced_until = self.paced_until(now).filter(|&deadline| until.is_before(deadline));
+        let cutoff = paced_until.map(|deadline| shedding::cutoff(until, deadline, self.timing()));
+        let deadline = cutoff.and_then(|_| shedding::watched_deadline(now, &self.reporter));
+        NextWait { from: now, until, cutoff, deadline, is_urgent: self.is_racing(now) }
+    }
+
+    /// As [`Self::prepare_wait`]. But until its last confirm has come, a sleeper only goes on waiting for its next renewal.
     pub(super) fn next_wait(&mut self, before_confirm: Option<NextWait>) -> Option<NextWait> {
         let Some(before) = before_confirm else { return self.prepare_wait() };
         let is_unchanged = self.rest.is_asleep()
@@ -160,7 +164,7 @@ impl<W: Work> Driver<W> {
             return self.prepare_wait();
         }
         self.finish_paced_turn();
-        Some(before)
+        Some(self.wait_until(before.until, self.last_turn))
     }
 
     fn finish_paced_turn(&mut self) {

@@ -6,13 +6,16 @@
 use std::time::Duration;
 
 use quorate_host::alarm::{self, Cutoff};
-use quorate_host::clock;
+use quorate_host::{clock, random};
 use quorate_proto::{Cooldown, EndReason, Moment, Timing};
 
 use super::reporter::Reporter;
+use crate::metrics_sink::MetricEvent;
 
 /// The part of the time from an alarm to the next deadline that is left for the responses. A throttled process is stopped in between.
 const RESPONSE_PART: u32 = 5;
+/// For how many ttls an owner may have to wait for the release of a lease that was shed.
+const MAX_TTLS_ASIDE: u32 = 6;
 
 /// Whether a candidate was set aside, and the process has not caught up since.
 #[derive(Default)]
@@ -41,19 +44,32 @@ pub(super) fn pass_deadline(reporter: &Reporter) -> Moment {
 }
 
 /// Tells watchers of the end. The core ends the leadership for the same reason, before whichever event it gets next.
-pub(super) fn withdraw_if_lapsed(reporter: &Reporter) {
-    let now = clock::now();
-    if reporter.handle.is_watched() && !reporter.handle.holds(now.at) {
-        reporter.handle.withdraw(now, EndReason::Lapsed);
+pub(super) fn report_lapse(reporter: &Reporter) {
+    if reporter.handle.is_watched() && reporter.handle.withdraw(clock::now(), EndReason::Lapsed).is_some() {
+        reporter.count(MetricEvent::Overrun);
     }
+}
+
+/// Until when a leader stands aside at most. Hundreds begin together, and must not end together.
+pub(super) fn limit(timing: &Timing) -> Moment {
+    let spread = timing.ttl * (MAX_TTLS_ASIDE - 1);
+    let drawn = Duration::from_nanos_u128(u128::from(random::u64_or_weaker()) % spread.as_nanos());
+    clock::now().at.plus(timing.ttl + drawn)
 }
 
 impl Shedding {
     /// Records the turn of an alarm with this cutoff.
     pub(super) fn record_turn(&mut self, now: Moment, cutoff: Cutoff, reporter: &Reporter) {
-        self.was_shed =
-            cutoff.boot_ns <= now.boot_ns() && alarm::has_shed_load_since(now.minus(cutoff.patience));
-        if self.was_shed && reporter.voters.is_new(("load", "shedding"), now) {
+        self.was_shed = false;
+        if cutoff.boot_ns <= now.boot_ns() && alarm::has_shed_load_since(now.minus(cutoff.patience)) {
+            self.record(reporter);
+        }
+    }
+
+    /// Records that it was set aside.
+    pub(super) fn record(&mut self, reporter: &Reporter) {
+        self.was_shed = true;
+        if reporter.voters.is_new(("load", "shedding"), clock::now().at) {
             reporter.log_to_caller(|| {
                 tracing::warn!(
                     "short of processor time: letting some leases lapse to keep the others; give this process more CPU, or use \

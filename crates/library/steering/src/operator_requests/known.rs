@@ -51,10 +51,6 @@ impl KnownRequests {
         &self.all
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
-        self.pause_of_all.is_none() && self.named.is_empty()
-    }
-
     /// The pause of all elections of the key prefix, and when it ends.
     pub(crate) fn pause_of_all(&self, now: Moment) -> Option<&(Pause, Moment)> {
         self.pause_of_all.as_ref().filter(|(_, ends)| now.is_before(*ends))
