@@ -1,7 +1,7 @@
 //! At which instants an election polls and renews.
 //!
 //! Elections with the same offset share their commands. So those of a process have the same one, in groups: if thousands
-//! asked at one instant, all their requests would be in memory at once, and each would wait behind the others.
+//! asked at one instant, each would wait behind all the others.
 
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -11,8 +11,8 @@ use quorate_host::process_local::ProcessLocal;
 use quorate_host::random;
 use quorate_proto::MAX_TTL;
 
-/// Their requests fill two commands.
-const GROUP_SIZE: u32 = 200;
+/// Each instant begins with cold caches, so there are few. Permits and paced alarms limit the requests under way.
+const GROUP_SIZE: u32 = 1000;
 /// Steps of this part of an interval spread any number of groups evenly.
 const GOLDEN_RATIO: f64 = 0.618_033_988_749_895;
 
@@ -61,6 +61,6 @@ mod tests {
             *sizes.entry(offset.phase(Duration::from_millis(500)).as_millis()).or_default() += 1;
         }
         // Elections of other tests may start and end meanwhile.
-        assert!(sizes.len() <= 52 && sizes.values().all(|&size| size < 2 * GROUP_SIZE), "{sizes:?}");
+        assert!(sizes.len() <= 12 && sizes.values().all(|&size| size < 2 * GROUP_SIZE), "{sizes:?}");
     }
 }

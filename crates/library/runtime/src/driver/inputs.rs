@@ -78,12 +78,15 @@ impl<W: Work> Driver<W> {
         {
             return self.turn(event);
         }
-        let who = completed.reply.details.as_ref().map(|details| details.who.as_str());
-        let is_same_holder = who == self.reporter.voters.who(sent.voter);
-        let only_renews = self.rest.is_asleep()
+        if self.rest.is_asleep()
             && matches!(response, VoterResponse::Confirmed { .. })
             && !self.reporter.voters.has_error(sent.voter)
-            && self.quorum_log.has_logged_quorum();
+            && self.quorum_log.has_logged_quorum()
+        {
+            return self.on_routine_confirm(now, completed, event);
+        }
+        let who = completed.reply.details.as_ref().map(|details| details.who.as_str());
+        let is_same_holder = who == self.reporter.voters.who(sent.voter);
         let renewed = self.reporter.record_response(now, completed, self.in_flight.warnings(sent.voter));
         self.attempts.record_response(completed);
         if let Some(releasing) = &mut self.releasing {
@@ -92,15 +95,8 @@ impl<W: Work> Driver<W> {
         if let (Some(holder), VoterResponse::Granted { .. }) = (sent.over, response) {
             self.predecessor.taken_over(holder, sent.voter, *received);
         }
-        if only_renews {
-            // In a process that is short of time, a round of polls has become due since the request.
-            self.core.share_round(now.at, |voter| self.in_flight.known(voter));
-        }
         // With a new reading of the clocks: the program's subscriber may have blocked on a log line above.
         self.turn(event);
-        if only_renews && self.leadership.is_leading() {
-            return self.reporter.handle.set_held_until(sent.voter, self.core.held_until(sent.voter));
-        }
         // Before the holder shows: a job on another thread gives up at that, and says when to try again.
         if !(is_same_holder && self.waits.is_for_holder()) {
             self.waits.publish(now.at, &self.core, &self.reporter);
@@ -116,6 +112,22 @@ impl<W: Work> Driver<W> {
                 &self.core,
                 &self.reporter,
             );
+        }
+    }
+
+    /// The confirm of a sleeper, which is the only response that most of thousands of leaders get.
+    fn on_routine_confirm(&mut self, now: Now, completed: &CompletedRequest, event: Event) {
+        let voter = completed.sent.voter;
+        // The program's subscriber may have blocked on the line about this response.
+        let now = if self.reporter.is_debug_enabled() { clock::now() } else { now };
+        // In a process that is short of time, a round of polls has become due since the request.
+        self.core.share_round(now.at, |voter| self.in_flight.known(voter));
+        self.turn_at(now, event);
+        self.reporter.record_response(now, completed, self.in_flight.warnings(voter));
+        if self.leadership.is_leading() {
+            self.reporter.handle.set_held_until(voter, self.core.held_until(voter));
+        } else {
+            self.publish_voter(now, completed);
         }
     }
 
