@@ -47,7 +47,7 @@ pub struct Cutoff {
     /// In nanoseconds of the boot clock.
     pub boot_ns: u64,
     /// How long the runtime may try to catch up first, as after a stall.
-    pub patience: Duration,
+    pub grace_period: Duration,
 }
 
 /// How late the paced alarms of the current runtime are, if it is short of processor time. A stall alone does not count.
@@ -137,7 +137,7 @@ impl Alarm {
         Ok(())
     }
 
-    /// Locks the queue only to add the alarm: thousands of elections come here at the same instant.
+    /// Locks the queue only to add the alarm, and once it is due.
     fn poll_fired(
         &mut self,
         instant: Moment,

@@ -65,6 +65,8 @@ struct State {
     late_until: Duration,
     tasks: usize,
     turns: u64,
+    /// The processor time of each poll.
+    turn: Duration,
 }
 
 struct Task {
@@ -96,6 +98,7 @@ impl Process {
             late_until: Duration::ZERO,
             tasks: 0,
             turns: 0,
+            turn: host.turn,
         });
         let [shutdown, ended] = Default::default();
         Self { number, host, world, shutdown, ended, locals: Locals::default(), state }
@@ -119,6 +122,11 @@ impl Process {
         self.state.lock().unwrap().turns
     }
 
+    /// Makes each further poll take so long, as in a process that is short of processor time.
+    pub fn set_turn(&self, turn: Duration) {
+        self.state.lock().unwrap().turn = turn;
+    }
+
     /// Lets time pass within the present poll, as a call that blocks does.
     pub fn block_for(&self, lasts: Duration) {
         self.state.lock().unwrap().read_at += lasts;
@@ -138,7 +146,7 @@ impl Process {
     fn reserve_turn(&self) -> Duration {
         let mut state = self.state.lock().unwrap();
         let turn = state.busy_until.max(state.stalled_until).max(time::now());
-        state.busy_until = turn + self.host.turn;
+        state.busy_until = turn + state.turn;
         if state.rng.u32(..LATE_TURNS) != 0 {
             return turn;
         }
@@ -189,7 +197,7 @@ impl simulated::Process for Process {
 
     fn run_queue_length(&self) -> usize {
         let state = self.state.lock().unwrap();
-        (state.busy_until.saturating_sub(state.read_at).as_nanos() / self.host.turn.as_nanos())
+        (state.busy_until.saturating_sub(state.read_at).as_nanos() / state.turn.as_nanos())
             .try_into()
             .unwrap()
     }

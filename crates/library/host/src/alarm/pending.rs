@@ -28,13 +28,6 @@ pub(super) struct PendingAlarms {
     behind_since: Option<u64>,
 }
 
-/// The alarms that ring together.
-pub(super) struct Batch {
-    pub(super) wakers: Vec<Waker>,
-    /// All up to this time have rung, or are set aside.
-    pub(super) until: u64,
-}
-
 impl PendingAlarms {
     pub(super) fn add(&mut self, boot_ns: u64, waker: Waker, cutoff: Option<Cutoff>) -> TimerKey {
         self.last_number += 1;
@@ -51,6 +44,10 @@ impl PendingAlarms {
     /// When the next batch is due.
     pub(super) fn first(&self) -> Option<u64> {
         self.set_aside.keys().chain(self.by_time.keys()).next().map(|&(boot_ns, _)| boot_ns)
+    }
+
+    pub(super) fn contains(&self, key: TimerKey) -> bool {
+        self.by_time.contains_key(&key) || self.is_set_aside(key)
     }
 
     pub(super) fn has_set_aside(&self) -> bool {
@@ -73,28 +70,68 @@ impl PendingAlarms {
         self.behind_since.map(|since| Duration::from_nanos(now.saturating_sub(since)))
     }
 
-    /// Removes about `size` of the alarms that are due. Those of one instant stay together.
-    pub(super) fn next_batch(&mut self, now: u64, size: usize) -> Batch {
+    /// Removes about `size` of the alarms that are due.
+    pub(super) fn next_batch(&mut self, now: u64, size: usize) -> Vec<Waker> {
         let behind_for = self.behind_for(now);
-        let is_missed = |cutoff: Cutoff| cutoff.boot_ns <= now && behind_for > Some(cutoff.patience);
-        let mut batch = Batch { wakers: Vec::new(), until: now };
-        while let Some(first) = self.by_time.first_entry().filter(|first| first.key().0 <= batch.until) {
+        let is_missed = |cutoff: Cutoff| cutoff.boot_ns <= now && behind_for > Some(cutoff.grace_period);
+        let mut batch = Vec::new();
+        while batch.len() < size
+            && let Some(first) = self.by_time.first_entry().filter(|first| first.key().0 <= now)
+        {
             let (key, (waker, cutoff)) = first.remove_entry();
             if cutoff.is_some_and(is_missed) {
                 self.set_aside.insert(key, waker);
-                continue;
-            }
-            batch.wakers.push(waker);
-            if batch.wakers.len() == size {
-                batch.until = key.0;
+            } else {
+                batch.push(waker);
             }
         }
-        self.rung += batch.wakers.len();
-        let room = size.saturating_sub(batch.wakers.len()).max(self.rung / RUNG_PER_SET_ASIDE);
+        self.rung += batch.len();
+        let room = size.saturating_sub(batch.len()).max(self.rung / RUNG_PER_SET_ASIDE);
         self.rung %= RUNG_PER_SET_ASIDE;
-        batch.wakers.extend((0..room).map_while(|_| self.set_aside.pop_first()).map(|(_, waker)| waker));
+        batch.extend((0..room).map_while(|_| self.set_aside.pop_first()).map(|(_, waker)| waker));
         let is_behind = self.lateness(now) > BEHIND_AFTER || self.has_set_aside();
         self.behind_since = self.behind_since.or(Some(now)).filter(|_| is_behind);
         batch
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SECOND: u64 = 1_000_000_000;
+
+    /// A thousand that are due at one instant. The first 400 have until the fourth second.
+    fn overloaded() -> PendingAlarms {
+        let mut alarms = PendingAlarms::default();
+        for number in 0..1000 {
+            let boot_ns = if number < 400 { 4 * SECOND } else { 60 * SECOND };
+            alarms.add(
+                0,
+                Waker::noop().clone(),
+                Some(Cutoff { boot_ns, grace_period: Duration::from_secs(2) }),
+            );
+        }
+        alarms
+    }
+
+    #[test]
+    fn after_a_stall_all_keep_their_order() {
+        let mut alarms = overloaded();
+        let sizes = [5, 6].map(|second| alarms.next_batch(second * SECOND, 50).len());
+        assert_eq!((sizes, alarms.has_set_aside()), ([50, 50], false));
+    }
+
+    #[test]
+    fn those_that_are_too_late_get_a_few_turns_and_all_spare_time() {
+        let mut alarms = overloaded();
+        alarms.next_batch(SECOND, 50);
+        assert_eq!(alarms.next_batch(4 * SECOND, 50).len(), 51);
+        assert_eq!(alarms.set_aside.len(), 349);
+        let mut rung = 0;
+        while alarms.first().is_some() {
+            rung += alarms.next_batch(4 * SECOND, 50).len();
+        }
+        assert_eq!((rung, alarms.behind_for(4 * SECOND)), (349 + 550, None));
     }
 }

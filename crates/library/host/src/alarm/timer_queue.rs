@@ -43,9 +43,8 @@ pub(super) struct TimerQueue {
 struct TimerState {
     timer: Timer,
     waiting: Mutex<PendingTimers>,
-    /// All alarms up to this time of the boot clock have rung, or are set aside.
+    /// No alarm after this time of the boot clock has rung.
     fired_until: AtomicU64,
-    /// Written before `fired_until`.
     has_set_aside: AtomicBool,
     /// Each clone is a task that has not finished what it was woken for.
     unfinished: Arc<()>,
@@ -129,7 +128,8 @@ impl TimerQueue {
     }
 
     pub(super) fn has_fired(&self, timer_key: TimerKey) -> bool {
-        timer_key.0 <= self.shared.fired_until.load(Ordering::Acquire) && !self.is_set_aside(timer_key)
+        timer_key.0 <= self.shared.fired_until.load(Ordering::Acquire)
+            && !lock(&self.shared.waiting).alarms.contains(timer_key)
     }
 
     pub(super) fn is_set_aside(&self, timer_key: TimerKey) -> bool {
@@ -170,11 +170,11 @@ impl TimerState {
             LAST_SHEDDING_NS.with(|last| last.store(now, Ordering::Relaxed));
         }
         self.has_set_aside.store(has_set_aside, Ordering::Release);
-        self.fired_until.fetch_max(batch.until, Ordering::Release);
+        self.fired_until.fetch_max(now, Ordering::Release);
         waiting.armed = None;
         // If the kernel refuses, the next call of `add` returns the error.
         let _ = self.arm(&mut waiting);
-        batch.wakers
+        batch
     }
 }
 

@@ -66,7 +66,7 @@ mod tests {
         const LATE: u64 = 500;
         let from = clock::now().at;
         let never = from.plus(Duration::from_hours(1));
-        let cutoff = Some(Cutoff { boot_ns: never.boot_ns(), patience: Duration::ZERO });
+        let cutoff = Some(Cutoff { boot_ns: never.boot_ns(), grace_period: Duration::ZERO });
         let mut leaders = JoinSet::new();
         for number in 0..1000 {
             let until = from.plus(Duration::from_secs(1) + Duration::from_nanos(number));

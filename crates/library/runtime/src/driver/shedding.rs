@@ -26,7 +26,7 @@ pub(super) struct Shedding {
 /// For an alarm that is `due` before this `deadline` of the claim.
 pub(super) fn cutoff(due: Moment, deadline: Moment, timing: &Timing) -> Cutoff {
     let at = deadline.minus(deadline.observer_elapsed(due) / RESPONSE_PART);
-    Cutoff { boot_ns: at.boot_ns(), patience: timing.renew_interval }
+    Cutoff { boot_ns: at.boot_ns(), grace_period: timing.renew_interval }
 }
 
 /// When watchers have to get the next event about the claim, if there are any. All others read the clock.
@@ -61,7 +61,7 @@ impl Shedding {
     /// Records the turn of an alarm with this cutoff.
     pub(super) fn record_turn(&mut self, now: Moment, cutoff: Cutoff, reporter: &Reporter) {
         self.was_shed = false;
-        if cutoff.boot_ns <= now.boot_ns() && alarm::has_shed_load_since(now.minus(cutoff.patience)) {
+        if cutoff.boot_ns <= now.boot_ns() && alarm::has_shed_load_since(now.minus(cutoff.grace_period)) {
             self.record(reporter);
         }
     }

@@ -24,6 +24,7 @@ mod renewals;
 mod restarts;
 mod rollouts;
 mod sets;
+mod shedding;
 mod short_tries;
 mod turns;
 

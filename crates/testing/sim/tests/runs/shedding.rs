@@ -1,0 +1,128 @@
+//! A process that cannot renew all its leases in time keeps most of them.
+
+use futures_util::future::join_all;
+use quorate_host::{clock, task};
+use quorate_proto::Term;
+use quorate_runtime::{CandidateControl, ElectionEventKind, ElectionHandle, NoWork};
+use quorate_sim::workloads::agent;
+use quorate_steering::{Directory, ElectionSet, Mode, Preference};
+
+use super::*;
+
+const LEASES: usize = 1000;
+const QUICK_TURN: Duration = Duration::from_micros(20);
+/// Enough for about two thirds of the leases.
+const SLOW_TURN: Duration = Duration::from_micros(1500);
+
+struct Lease {
+    handle: ElectionHandle,
+    control: CandidateControl,
+    term: Term,
+}
+
+impl Lease {
+    fn may_work(&self) -> bool {
+        self.handle
+            .claim()
+            .is_some_and(|claim| claim.term == self.term && claim.leads_before_soft(clock::now().at))
+    }
+
+    fn holds(&self) -> bool {
+        self.handle.term(clock::now().at) == Some(self.term)
+    }
+}
+
+/// Wins all elections of a set, and returns when the process has become so slow that the first work has to stop.
+async fn overloaded(process: &Process) -> (ElectionSet, Vec<Lease>) {
+    process.set_turn(QUICK_TURN);
+    let (node, _, settings) = agent::node(process);
+    let names = (0..LEASES).map(|number| format!("shard-{number}")).collect();
+    let directory = Directory::new(settings.candidate_info.clone(), Mode::Set { weight: None }, Arc::new(()));
+    let mut set = node.join_set(names, settings, Preference::default(), directory).unwrap();
+    let mut leases = Vec::new();
+    for _ in 0..LEASES {
+        let (joined, removed) = set.next().await;
+        leases.push(Lease {
+            handle: joined.task.handle.clone(),
+            control: joined.task.control.clone(),
+            term: 0,
+        });
+        task::spawn(joined.run(NoWork, removed));
+    }
+    sleep(TTL).await;
+    for lease in &mut leases {
+        lease.term = lease.handle.term(clock::now().at).unwrap();
+    }
+    process.set_turn(SLOW_TURN);
+    while leases.iter().all(Lease::may_work) {
+        sleep(100 * MS).await;
+    }
+    sleep(SECOND).await;
+    (set, leases)
+}
+
+/// A few of those in jeopardy that have the most others before them.
+fn last_shed(leases: &[Lease]) -> Vec<&Lease> {
+    let mut shed: Vec<_> = leases.iter().filter(|lease| lease.holds() && !lease.may_work()).collect();
+    shed.sort_by_key(|lease| lease.handle.until().unwrap().boot_ns());
+    shed.split_off(shed.len() - 5)
+}
+
+#[test]
+fn most_work_goes_on_and_the_rest_begins_again_only_when_there_is_time() {
+    run_program_on_old_voters(async |process| {
+        let (_set, leases) = overloaded(&process).await;
+        let mut kept: Vec<_> = leases.iter().collect();
+        for _ in 0..100 {
+            sleep(250 * MS).await;
+            kept.retain(|lease| lease.may_work());
+            assert!(leases.iter().all(|lease| lease.handle.is_alive(clock::now().at)));
+        }
+        assert!((LEASES / 2..LEASES * 9 / 10).contains(&kept.len()), "{}", kept.len());
+        let won_again = leases.iter().filter(|lease| lease.handle.term(clock::now().at) > Some(lease.term));
+        assert_eq!(won_again.count(), 0);
+
+        process.set_turn(QUICK_TURN);
+        sleep(TTL / 2).await;
+        assert!(leases.iter().all(|lease| lease.handle.holds(clock::now().at)));
+    });
+}
+
+#[test]
+fn a_late_watcher_learns_of_the_loss_in_time_and_the_owner_gets_its_release() {
+    run_program_on_old_voters(async |process| {
+        let (_set, leases) = overloaded(&process).await;
+        let give_up = async |lease: &Lease| {
+            lease.control.end(lease.term);
+            sleep(SECOND).await;
+            assert!(lease.holds(), "the release waits for the renewals of others");
+            let until = lease.handle.until().unwrap();
+            let (_, mut events) = lease.handle.watch(clock::now().at);
+            while events.recv().await.unwrap().kind != ElectionEventKind::Lost {}
+            assert!(clock::now().at.is_before(until.plus(SECOND)));
+            lease.control.progress().wait_for(|progress| progress.settled == lease.term).await.unwrap();
+        };
+        timeout(6 * TTL + SECOND, join_all(last_shed(&leases).into_iter().map(give_up))).await.unwrap();
+    });
+}
+
+#[test]
+fn those_that_are_set_aside_also_step_down_if_their_clock_has_stood() {
+    run_program_on_old_voters(async |process| {
+        let (_set, leases) = overloaded(&process).await;
+        let watch = |lease: &Lease| lease.handle.watch(clock::now().at).1;
+        let watched: Vec<_> = last_shed(&leases).into_iter().map(watch).collect();
+        // An alert wakes all, for which the slow process would need as long as the leases last.
+        process.set_turn(SLOW_TURN / 3);
+        for voter in 0..3 {
+            Fault::VoterClockStep(voter, 5_000_000).inject(&process.world, TTL);
+        }
+        for mut events in watched {
+            let mut event = events.recv().await.unwrap();
+            while event.kind != ElectionEventKind::Lost {
+                event = events.recv().await.unwrap();
+            }
+            assert_eq!(event.reason, Some("clock_stood"));
+        }
+    });
+}
