@@ -158,7 +158,7 @@ impl Admission {
 
     /// Records that a renewal has begun late, which makes permits fewer.
     pub(crate) fn make_way_for_renewals(&self) {
-        self.state().window.shrink();
+        self.state().window.make_way();
     }
 
     /// A permit, if one is free and nobody waits.

@@ -122,12 +122,19 @@ impl SteeringEntries {
         let has_preferred = contenders.has_preferred() || self.unlisted_preferred.is_suspected();
         let may_change = !is_informed || pause_of_all.is_some() || has_preferred || inputs.keeps_trial;
         let handovers_under_way = self.iter().filter(|entry| entry.is_handing_over(now)).count();
+        let spares_overloaded = !me.is_overloaded
+            && me.unable.is_none()
+            && !inputs.holds_back
+            && roster
+                .present(now)
+                .any(|one| one.is_overloaded && one.id != me.id && one.priority == me.priority);
         let mut decision = Decision {
             inputs,
             contenders,
             propagation: None,
             responsive: None,
             failback_requested: &mut self.failback_requested,
+            spares_overloaded,
             handovers_under_way,
             pending_actions: PendingActions { may_change, ..PendingActions::default() },
             log,

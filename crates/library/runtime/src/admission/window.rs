@@ -41,7 +41,7 @@ impl Default for Window {
 }
 
 impl Window {
-    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it is from 4 to 2048")]
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it is from 1 to 2048")]
     pub(super) fn size(&self) -> usize {
         self.size as usize
     }
@@ -66,7 +66,7 @@ impl Window {
         };
         let shortest = self.shortest_after(sample.voter, took);
         if took > (shortest + sample.timeout.saturating_sub(shortest) / 4).min(sample.timeout) {
-            self.shrink();
+            self.shrink_to(MIN);
         } else if self.size < USUAL {
             // Slowly, because it was too large not long ago.
             self.size = (self.size + 0.125).min(USUAL);
@@ -77,9 +77,9 @@ impl Window {
         }
     }
 
-    /// A step towards the fewest permits.
-    pub(super) fn shrink(&mut self) {
-        self.shrink_to(MIN);
+    /// A step towards a single permit. With four, polls would take a third of the time that late renewals need.
+    pub(super) fn make_way(&mut self) {
+        self.shrink_to(1.0);
     }
 
     /// Halves the window in the course of a round.

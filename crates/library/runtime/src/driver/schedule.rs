@@ -63,9 +63,9 @@ impl<W: Work> Driver<W> {
             self.admitted.keep(woken);
             return self.reporter.handle.stepped(now.at);
         }
-        if !self.leadership.is_leading()
+        if let Some(cooldown) = self.admitted.shedding.cooldown(self.timing().renew_interval)
+            && !self.reporter.handle.holds(now.at)
             && !self.core.is_electing()
-            && let Some(cooldown) = self.admitted.shedding.cooldown(self.timing().renew_interval)
         {
             self.turn(Event::Resign { cooldown });
             now = clock::now();

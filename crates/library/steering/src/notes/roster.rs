@@ -22,6 +22,7 @@ pub(crate) const NOTES_VERSION: u8 = 1;
 /// The status that a candidate shares with the others.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
+#[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
 pub struct CandidateStatus {
     /// A number of this process, so that names need not be unique.
     #[serde(skip)]
@@ -47,6 +48,9 @@ pub struct CandidateStatus {
     /// Only a handover that is under way makes it unable. Up to version 0.2.0 only the message says so.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_handing_over: bool,
+    /// Its renewals are late, so it could not keep further elections of its set.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_overloaded: bool,
     /// It has been able to lead for so long that it takes over from a leader with a lower priority.
     #[serde(default)]
     pub wants_back: bool,

@@ -69,6 +69,8 @@ pub(super) struct Decision<'a> {
     /// `None` while no leader has asked.
     pub(super) responsive: Option<Responsive>,
     pub(super) failback_requested: &'a mut Option<Roster>,
+    /// This candidate can keep its elections, and another of its priority cannot.
+    pub(super) spares_overloaded: bool,
     pub(super) handovers_under_way: usize,
     pub(super) pending_actions: PendingActions,
     pub(super) log: &'a mut ChangeLog,
@@ -185,6 +187,9 @@ impl Decision<'_> {
         }
         if reason == HandoverReason::Balance {
             entry.propagation = None;
+            if self.spares_overloaded {
+                return Some(HandoverDelay::Overloaded);
+            }
             return (self.handovers_under_way >= MAX_HANDOVERS).then_some(HandoverDelay::TooMany);
         }
         // Who has noticed a switchover need not know of a pause that followed it.

@@ -72,6 +72,8 @@ words! {
         Failback = "the preferred candidate has yet to write a new note",
         /// The successors would get to it late.
         TooMany = "too many other elections are being handed over",
+        /// It might be the successor, and would leave the election without a leader.
+        Overloaded = "another process is short of processor time",
         /// The work need not stop.
         ShortPause = "less of the pause is left than the others needed to notice it",
     }

@@ -32,12 +32,12 @@ impl Lease {
     }
 }
 
-/// Wins all elections of a set, and returns when the process has become so slow that the first work has to stop.
-async fn overloaded(process: &Process) -> (ElectionSet, Vec<Lease>) {
+async fn join(process: &Process) -> (ElectionSet, Vec<Lease>) {
     process.set_turn(QUICK_TURN);
     let (node, _, settings) = agent::node(process);
     let names = (0..LEASES).map(|number| format!("shard-{number}")).collect();
-    let directory = Directory::new(settings.candidate_info.clone(), Mode::Set { weight: None }, Arc::new(()));
+    let directory =
+        Directory::new(settings.candidate_info.clone(), Mode::Set { weight: Some(1) }, Arc::new(()));
     let mut set = node.join_set(names, settings, Preference::default(), directory).unwrap();
     let mut leases = Vec::new();
     for _ in 0..LEASES {
@@ -49,6 +49,12 @@ async fn overloaded(process: &Process) -> (ElectionSet, Vec<Lease>) {
         });
         task::spawn(joined.run(NoWork, removed));
     }
+    (set, leases)
+}
+
+/// Wins all elections of a set, and returns when the process has become so slow that the first work has to stop.
+async fn overloaded(process: &Process) -> (ElectionSet, Vec<Lease>) {
+    let (set, mut leases) = join(process).await;
     sleep(TTL).await;
     for lease in &mut leases {
         lease.term = lease.handle.term(clock::now().at).unwrap();
@@ -124,5 +130,25 @@ fn those_that_are_set_aside_also_step_down_if_their_clock_has_stood() {
             }
             assert_eq!(event.reason, Some("clock_stood"));
         }
+    });
+}
+
+#[test]
+fn a_member_that_has_taken_over_hands_nothing_back() {
+    run_program_on_old_voters(async |process| {
+        let _slow = overloaded(&process).await;
+        process.set_turn(SLOW_TURN * 2);
+        result_of(&process.world, 1, async |healthy| {
+            let (_set, mut leases) = join(&healthy).await;
+            for _ in 0..35 {
+                sleep(SECOND).await;
+                assert!(leases.iter().all(|lease| lease.term == 0 || lease.may_work()));
+                for lease in &mut leases {
+                    lease.term = lease.handle.term(clock::now().at).unwrap_or(0);
+                }
+            }
+            assert!(leases.iter().filter(|lease| lease.may_work()).count() > LEASES / 2);
+        })
+        .await;
     });
 }
