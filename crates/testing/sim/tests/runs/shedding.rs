@@ -12,7 +12,7 @@ use super::*;
 const LEASES: usize = 1000;
 const QUICK_TURN: Duration = Duration::from_micros(20);
 /// Enough for about two thirds of the leases.
-const SLOW_TURN: Duration = Duration::from_micros(1500);
+const SLOW_TURN: Duration = Duration::from_micros(1800);
 
 struct Lease {
     handle: ElectionHandle,
