@@ -64,9 +64,10 @@ impl<W: Work> Driver<W> {
             return self.reporter.handle.stepped(now.at);
         }
         if let Some(cooldown) = self.admitted.shedding.cooldown(self.timing().renew_interval)
-            && !self.reporter.handle.holds(now.at)
+            && self.reporter.handle.claim().is_none_or(|claim| claim.is_past_hard(now.at))
             && !self.core.is_electing()
         {
+            self.leadership.record_ran_out();
             self.turn(Event::Resign { cooldown });
             now = clock::now();
         }

@@ -79,7 +79,7 @@ impl Shedding {
         }
     }
 
-    /// For a standby: how long not to win its lease again, because that would push out another one.
+    /// How long not to win a lost lease again, because that would push out another one.
     pub(super) fn cooldown(&mut self, renew_interval: Duration) -> Option<Cooldown> {
         let backlog = self.was_shed.then(alarm::backlog).flatten();
         self.was_shed = backlog.is_some();
