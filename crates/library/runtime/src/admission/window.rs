@@ -57,6 +57,10 @@ impl Window {
             self.size = self.size.min(USUAL);
             self.shortest.clear();
         }
+        if self.size < MIN {
+            // Only late renewals keep it there, and no silent voter.
+            self.size = (self.size + 0.125).min(MIN);
+        }
         if period != self.period {
             return;
         }
@@ -148,5 +152,14 @@ mod tests {
         let sample = Sample { voter: 0, took: None, timeout: TIMEOUT };
         (0..5000).for_each(|_| window.adapt(Moment::default(), 0, sample, true));
         assert_eq!(window.size(), 64);
+    }
+
+    #[test]
+    fn silent_voters_do_not_keep_it_at_a_single_permit() {
+        let mut window = Window { size: 1.0, ..Window::default() };
+        for _ in 0..100 {
+            window.adapt(Moment::default(), 0, Sample { voter: 0, took: None, timeout: PERIOD }, true);
+        }
+        assert_eq!(window.size(), 4);
     }
 }

@@ -162,11 +162,11 @@ async fn stand_aside<W: Work>(
             biased;
             // Each lock ends this way when its work has had to stop.
             () = shutdown.cancelled(), if !driver.reporter.is_library_lock() => break,
-            rung = alarms.wait(&wait) => {
-                if !matches!(rung.map_err(ElectionError::Timer)?, Rung::Deadline) || wait.deadline == Some(limit) {
-                    break;
-                }
-            }
+            rung = alarms.wait(&wait) => match rung.map_err(ElectionError::Timer)? {
+                Rung::InTurn(unfinished) => { driver.admitted.unfinished = Some(unfinished); break }
+                Rung::Deadline if wait.deadline != Some(limit) => {}
+                Rung::Deadline | Rung::Due => break,
+            },
             () = driver.rest.alerted() => {}
             // It may have got its first watcher.
             _ = inbox.changed() => {}
