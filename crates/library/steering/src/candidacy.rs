@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt, OptionFuture};
-use quorate_host::clock;
+use quorate_host::{alarm, clock};
 use quorate_proto::Moment;
 use quorate_redis::{Audience, Note};
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -339,8 +339,7 @@ impl Steering {
         }
         self.is_note_outdated = false;
         self.view.begin_read(now, first_read_limit(&self.note_store));
-        self.local.candidate.is_overloaded =
-            self.is_set() && pacing::is_overloaded(self.directory.candidate_info().ttl);
+        self.local.candidate.is_overloaded = self.is_set() && alarm::backlog().is_some();
         let note = self.local.note(self.record_lifetime());
         self.called = std::mem::take(&mut self.pending_actions.calls).then(|| self.audience());
         let switchover = requests.all().stored_apart(self.note_store.topic(), now);

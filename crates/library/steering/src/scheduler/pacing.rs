@@ -57,11 +57,6 @@ pub(crate) fn decision_gap() -> Duration {
     alarm::backlog().unwrap_or_default() * 3
 }
 
-/// Whether renewals are late by half of their default interval.
-pub(crate) fn is_overloaded(ttl: Duration) -> bool {
-    alarm::backlog().is_some_and(|late| late > ttl / 10)
-}
-
 /// The shortest time between two reads for each of so many candidacies.
 pub(crate) fn read_gap(candidacies: usize) -> Duration {
     times(READ_GAP_PER_CANDIDACY, candidacies)
