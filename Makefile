@@ -33,8 +33,8 @@ DESTDIR ?=
 TESTS ?=
 # Not empty: the tests of upgrades also run the releases before the last one. Each takes minutes to compile, once.
 OLDER ?=
-LAST_RELEASE = fff6d756
-OLDER_RELEASES = 1723ee8 8712a15 a473ba2
+LAST_RELEASE = 00119d87
+OLDER_RELEASES = 1723ee8 8712a15 a473ba2 fff6d756
 # A test that runs one has its commit in its name.
 SKIP_OLDER = $(if $(OLDER),,$(foreach commit,$(OLDER_RELEASES),$(if $(findstring $(commit),$(TESTS)),,--skip $(commit))))
 # The profile of what `install`, `static` and `image` build. `dev` is not optimised, and is ready in seconds after the demo.
@@ -211,7 +211,7 @@ test-go: ## the Go modules: gofmt, go vet, and tests with the race detector, rea
 	@scripts/tools.sh rust redis apiserver
 	@$(MAKE) --no-print-directory released
 	cargo build --locked
-	scripts/bounded.sh $(TEST_LIMIT) scripts/go.sh test '$(TESTS)' '$(if $(OLDER),,a473ba2|./a473ba2)'
+	scripts/bounded.sh $(TEST_LIMIT) scripts/go.sh test '$(TESTS)' '$(if $(OLDER),,a473ba2|./a473ba2|./fff6d756)'
 
 .PHONY: test-gates
 test-gates: ## the injector, a controller of kube-rs, and what the leader shows in Kubernetes, on an API server started for it (TESTS=part_of_a_name)
@@ -290,7 +290,7 @@ cluster-up: PROFILE = dev
 cluster-up: ## a real Kubernetes with two nodes on this machine, for `make test-cluster` (CLUSTER=name)
 	@scripts/tools.sh root rust static notices servers cluster registry
 	@$(MAKE) --no-print-directory static PROFILE='$(PROFILE)'
-	scripts/cluster/images.sh $(LAST_RELEASE) $(if $(OLDER),8712a15)
+	scripts/cluster/images.sh $(LAST_RELEASE) $(if $(OLDER),8712a15 fff6d756)
 	@$(CLUSTER_SH) up
 
 .PHONY: test-cluster

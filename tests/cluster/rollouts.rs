@@ -94,15 +94,20 @@ fn released_chart(commit: &str) -> Option<TempDir> {
 
 #[test]
 fn an_upgrade_from_the_released_chart_and_its_rollback_only_hand_over() {
-    upgrade_and_roll_back("fff6d756");
+    upgrade_and_roll_back("00119d87", |_chart| ());
+}
+
+#[test]
+fn an_upgrade_from_the_chart_of_fff6d756_and_its_rollback_only_hand_over() {
+    upgrade_and_roll_back("fff6d756", outlast_dns_cache);
 }
 
 #[test]
 fn an_upgrade_from_the_chart_of_8712a15_and_its_rollback_only_hand_over() {
-    upgrade_and_roll_back("8712a15");
+    upgrade_and_roll_back("8712a15", outlast_dns_cache);
 }
 
-/// A released chart calls a voter Ready while the DNS has its former address. docs/upgrading.md has this remedy for going back.
+/// A chart before 0.3.0 calls a voter Ready while the DNS has its former address. docs/upgrading.md has this remedy for going back.
 fn outlast_dns_cache(chart: &Path) {
     let file = chart.join("templates/voters/statefulset.yaml");
     let probe = "            exec: {command: [sh, /etc/quorate-voter/may-vote.sh]}\n";
@@ -112,9 +117,9 @@ fn outlast_dns_cache(chart: &Path) {
         .unwrap();
 }
 
-fn upgrade_and_roll_back(commit: &str) {
+fn upgrade_and_roll_back(commit: &str, prepare_chart: fn(&Path)) {
     let Some(released) = released_chart(commit) else { return };
-    outlast_dns_cache(&released.path().join("charts/quorate"));
+    prepare_chart(&released.path().join("charts/quorate"));
     let space = Space::new("upgrade");
     let release = Release::of(&space, HELMS[1]);
     release.become_version(&released.path().join("charts/quorate"), commit);

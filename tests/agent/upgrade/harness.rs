@@ -28,12 +28,14 @@ pub enum Program {
     Format2,
     /// Commit a473ba2.
     Version01,
+    /// Commit fff6d756.
+    Version02,
     /// The last release.
     Last,
     Present,
 }
 
-/// Makes one test with the last release and one with each of the older ones that are named.
+/// Makes one test with the last release, one with 0.2.0, and one with each older release that is named.
 macro_rules! with_releases {
     ($body:ident $(, $name:ident: $older:ident)*) => {
         mod $body {
@@ -43,6 +45,12 @@ macro_rules! with_releases {
             #[ignore = "needs a released program"]
             fn last_release() {
                 super::$body(Program::Last);
+            }
+
+            #[test]
+            #[ignore = "needs a released program"]
+            fn of_fff6d756() {
+                super::$body(Program::Version02);
             }
             $(
                 #[test]
@@ -57,7 +65,7 @@ macro_rules! with_releases {
 pub(super) use with_releases;
 
 /// In the order of [`Program`].
-const COMMITS: [&str; 4] = ["1723ee8", "8712a15", "a473ba2", "fff6d756"];
+const COMMITS: [&str; 5] = ["1723ee8", "8712a15", "a473ba2", "fff6d756", "00119d87"];
 
 /// Built once for each machine. `None` if the repository's history is missing, as in an unpacked archive.
 pub fn released(commit: &str) -> Option<PathBuf> {

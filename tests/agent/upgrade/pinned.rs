@@ -1,4 +1,4 @@
-//! The program of version 0.2.0 runs the manifests that `inject` and the chart write for its image.
+//! A released program runs the manifests that `inject` and the chart write for its image.
 
 use std::ffi::OsStr;
 use std::path::Path;
@@ -8,10 +8,13 @@ use quorate_testkit::candidate::{Launch, Voters};
 use quorate_testkit::process::said;
 use serde_json::{Value, json};
 
-use super::harness::{LONG_TTL, released};
+use super::harness::{LONG_TTL, Program, with_releases};
 use super::work::workloads;
 
-const COMMIT: &str = "fff6d756";
+/// The tag of the program's image.
+fn tag(program: &Path) -> String {
+    said(Command::new(program).arg("version")).split(' ').nth(1).unwrap().to_owned()
+}
 
 /// What a program prints if a file with this text follows its arguments.
 fn with_file(program: impl AsRef<OsStr>, arguments: &[&str], text: &str) -> String {
@@ -34,7 +37,8 @@ fn proxy() -> Value {
 }
 
 /// Starts the program with the options of a Deployment, as the kubelet would expand them.
-fn starts_the_work(program: &Path, deployment: &str) {
+fn starts_the_work(release: Program, deployment: &str) {
+    let program = release.path();
     let state = tempfile::tempdir().unwrap();
     let known = [
         ("$(POD_IP)", "127.0.0.1"),
@@ -51,66 +55,66 @@ fn starts_the_work(program: &Path, deployment: &str) {
     let agent =
         Launch::exec("pinned", voters.urls(), LONG_TTL, &options, &["sleep", "600"]).by(program).start();
     agent.logged("command started");
-    assert!(options.contains(&r#"--other-container-probe={"tcpSocket":{"port":81}}"#), "{options:?}");
+    let only_opens_port = options.contains(&r#"--other-container-probe={"tcpSocket":{"port":81}}"#);
+    assert_eq!(only_opens_port, release == Program::Version02, "{options:?}");
 }
 
-#[test]
-#[ignore = "needs a released program"]
-fn it_runs_what_inject_writes_for_a_later_kubernetes() {
-    let Some(program) = released(COMMIT) else { return };
+fn it_runs_what_inject_writes_for_a_later_kubernetes(release: Program) {
+    let Some(program) = release.built() else { return };
     let mut work = handlers();
     work["name"] = "work".into();
     work["livenessProbe"] = json!({"httpGet": {"port": 80, "protocol": "HTTP2", "later": 1}});
     let spec = json!({"template": {"spec": {"containers": [work, proxy()]}}});
     let object =
         json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "a"}, "spec": spec});
-    for pin in ["--image=quorate:0.2.0", "--wrapping=0.2"] {
-        let flags = ["inject", "--release=leader", "--container=work", pin];
-        starts_the_work(&program, &with_file(quorate_testkit::program(), &flags, &object.to_string()));
+    let tag = tag(program);
+    let (wrapping, _patch) = tag.rsplit_once('.').unwrap();
+    for pin in [format!("--image=quorate:{tag}"), format!("--wrapping={wrapping}")] {
+        let flags = ["inject", "--release=leader", "--container=work", &pin];
+        starts_the_work(release, &with_file(quorate_testkit::program(), &flags, &object.to_string()));
     }
 }
+with_releases!(it_runs_what_inject_writes_for_a_later_kubernetes);
 
-#[test]
-#[ignore = "needs a released program"]
-fn it_runs_what_the_chart_writes_for_a_later_kubernetes() {
+fn it_runs_what_the_chart_writes_for_a_later_kubernetes(release: Program) {
     const HELM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/.tools/chart/bin/helm-4");
     const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/charts/quorate");
-    let Some(program) = released(COMMIT) else { return };
-    let values =
-        json!({"mode": "exec", "image": {"tag": "0.2.0"}, "work": handlers(), "extraContainers": [proxy()]});
+    let Some(program) = release.built() else { return };
+    let values = json!({"mode": "exec", "image": {"tag": tag(program)}, "work": handlers(), "extraContainers": [proxy()]});
     let more = "--set=bundledVoters.enabled=true,work.image.repository=work,work.image.tag=v1";
     let flags = ["template", CHART, "--show-only=templates/deployment.yaml", more, "--values"];
-    starts_the_work(&program, &with_file(HELM, &flags, &values.to_string()));
+    starts_the_work(release, &with_file(HELM, &flags, &values.to_string()));
 }
+with_releases!(it_runs_what_the_chart_writes_for_a_later_kubernetes);
 
-#[test]
-#[ignore = "needs a released program"]
-fn its_manifests_stay_as_they_are_so_that_no_pod_is_replaced() {
-    let Some(program) = released(COMMIT) else { return };
+fn its_manifests_stay_as_they_are_so_that_no_pod_is_replaced(release: Program) {
+    let Some(program) = release.built() else { return };
+    let image = format!("--image=quorate:{}", tag(program));
     for mode in ["--mode=exec", "--mode=sidecar", "--agent", "--readiness=leader"] {
-        let flags = ["inject", "--release=leader", "--image=quorate:0.2.0", mode];
-        let written = with_file(&program, &flags, &workloads());
+        let flags = ["inject", "--release=leader", &image, mode];
+        let written = with_file(program, &flags, &workloads());
         for input in [&workloads(), &written] {
             assert_eq!(with_file(quorate_testkit::program(), &flags, input), written, "{mode}");
         }
     }
 }
+with_releases!(its_manifests_stay_as_they_are_so_that_no_pod_is_replaced);
 
-#[test]
-#[ignore = "needs a released program"]
-fn each_flag_of_exec_that_it_lacks_is_refused() {
-    let Some(program) = released(COMMIT) else { return };
+fn each_flag_of_exec_that_it_lacks_is_refused(release: Program) {
+    let Some(program) = release.built() else { return };
     let flags = |program: &Path| -> Vec<String> {
         let help = said(Command::new(program).args(["exec", "--help"]));
         let words = help.lines().filter_map(|line| line.strip_prefix("      --")?.split(' ').next());
         words.map(|name| format!("--{name}")).collect()
     };
-    let known = flags(&program);
+    let image = format!("--image=quorate:{}", tag(program));
+    let known = flags(program);
     assert!(known.iter().any(|flag| flag == "--trial-timeout"), "{known:?}");
     for flag in flags(&quorate_testkit::program()).iter().filter(|flag| !known.contains(flag)) {
         let mut inject = Command::new(quorate_testkit::program());
-        inject.args(["inject", "--release=leader", "--image=quorate:0.2.0", "--options", flag]);
+        inject.args(["inject", "--release=leader", &image, "--options", flag]);
         let refusal = String::from_utf8(inject.output().unwrap().stderr).unwrap();
         assert!(refusal.contains("needs Quorate"), "refuse {flag} in inject and in the chart: {refusal}");
     }
 }
+with_releases!(each_flag_of_exec_that_it_lacks_is_refused);

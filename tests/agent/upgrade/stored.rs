@@ -3,7 +3,7 @@
 use quorate_local_redis::RestartData;
 use quorate_testkit::candidate::{boot, eventually, field, record, since};
 
-use crate::upgrade::harness::Program::{Format1, Format2, Last, Present};
+use crate::upgrade::harness::Program::{Format1, Format2, Last, Present, Version02};
 use crate::upgrade::harness::{LONG_TTL, MEMORY, Program, RECORD, Rollout, TTL};
 
 /// A term of the year 2100: no clock leads to a larger one.
@@ -48,7 +48,7 @@ fn opens_after_a_clean_end(programs: &[Program]) {
     is_converted(&rollout);
     rollout.end_all();
     // The way back. A program of format 1 has none.
-    rollout.lead(if programs == [Last] { Last } else { Format2 });
+    rollout.lead(if programs[0] == Format1 { Format2 } else { programs[0] });
     rollout.end_all();
 }
 
@@ -98,6 +98,18 @@ fn what_8712a15_released_in_format_1_opens() {
 #[ignore = "needs a released program"]
 fn what_8712a15_held_in_format_1_when_it_was_killed_opens() {
     opens_after_a_crash(&[Format1, Format2]);
+}
+
+#[test]
+#[ignore = "needs a released program"]
+fn what_fff6d756_released_opens() {
+    opens_after_a_clean_end(&[Version02]);
+}
+
+#[test]
+#[ignore = "needs a released program"]
+fn what_fff6d756_held_when_it_was_killed_opens() {
+    opens_after_a_crash(&[Version02]);
 }
 
 #[test]

@@ -1,10 +1,9 @@
-//! Trials next to version 0.2.0, which gives three and knows neither causes nor start times.
+//! Trials next to a release. Version 0.2.0 gives three, and knows neither causes nor start times.
 
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 
-use super::harness::{LONG_TTL, released};
+use super::harness::{LONG_TTL, Program, with_releases};
 
-const COMMIT: &str = "fff6d756";
 const QUICK: &str = "--min-ready=200ms";
 const PROBE: &str =
     r#"--readiness-probe={"exec": {"command": ["true"]}, "periodSeconds": 1, "timeoutSeconds": 20}"#;
@@ -35,20 +34,19 @@ fn proven(launch: Launch) -> Agent {
     agent
 }
 
-#[test]
-#[ignore = "needs a released program"]
-fn trials_work_in_both_directions_and_each_version_reads_the_notes_and_files_of_the_other() {
-    let Some(program) = released(COMMIT) else { return };
+fn trials_work_in_both_directions_and_each_version_reads_the_notes_and_files_of_the_other(release: Program) {
+    let Some(program) = release.built() else { return };
     let voters = Voters::experienced(3, LONG_TTL);
     let volumes = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let crashing = |voters: &Voters, number: usize| {
         let volume = format!("--state-dir={}", volumes[number].path().display());
         pod(voters, &format!("broken{number}"), &[&volume, "--min-ready=1h"], &["false"])
     };
-    let old = proven(good(&voters, "old").by(&program));
+    let old = proven(good(&voters, "old").by(program));
     let broken = answering(crashing(&voters, 0), "did not stay ready in 1 try (exit code 1)");
-    // That of a third trial: four times two minutes and the probe's timeout.
-    assert_eq!(broken.logged("asking the leader to hand over")[0]["timeout_s"], 4 * 140);
+    // Two minutes and the probe's timeout. Without the leader's start time it is four times as long, as in a third trial.
+    let timeout_s = if release == Program::Version02 { 4 * 140 } else { 140 };
+    assert_eq!(broken.logged("asking the leader to hand over")[0]["timeout_s"], timeout_s);
     eventually("the released one leads again, and reads the verdict", || {
         old.leads() && old.status()["candidates"][0]["revision"]["standing"] == "failed"
     });
@@ -57,14 +55,16 @@ fn trials_work_in_both_directions_and_each_version_reads_the_notes_and_files_of_
     let new = proven(good(&voters, "new"));
     old.end();
     let term = new.term();
-    let broken = answering(crashing(&voters, 1).by(&program), "is not proven after");
+    let verdict = if release == Program::Version02 { "is not proven after" } else { "did not stay ready" };
+    let broken = answering(crashing(&voters, 1).by(program), verdict);
     eventually("the present one leads again", || new.term() > term);
     broken.end();
-    proven(good(&voters, "back").by(&program));
+    proven(good(&voters, "back").by(program));
 
     // Here only the files know of the trials, and the priority prevents further ones.
     let elsewhere = Voters::experienced(3, LONG_TTL);
     let _leader = proven(good(&elsewhere, "leader").environment("QUORATE_PRIORITY", "1"));
-    answering(crashing(&elsewhere, 0).by(&program), "has failed");
+    answering(crashing(&elsewhere, 0).by(program), "has failed");
     answering(crashing(&elsewhere, 1), "has failed");
 }
+with_releases!(trials_work_in_both_directions_and_each_version_reads_the_notes_and_files_of_the_other);
