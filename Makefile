@@ -326,7 +326,7 @@ lint: ## formatting, clippy, both feature sets, documentation, scripts, words, a
 	cargo fmt --all --check
 	cargo clippy $(EVERYTHING) --bins --benches --test '*' -- -D warnings
 	RUSTDOCFLAGS='-D warnings' cargo doc $(EVERYTHING) --no-deps --quiet
-	cargo clippy --locked --lib --no-default-features -- -D warnings
+	cargo clippy --locked --package quorate --lib --no-default-features -- -D warnings
 	shellcheck scripts/*.sh scripts/cluster/*.sh bench/*.sh proof/spin/*.sh charts/quorate/files/*.sh deploy/debian/* .ci/run
 	luacheck --quiet crates/library/redis/lua
 	.tools/actionlint/bin/actionlint
@@ -375,8 +375,8 @@ static: ## a binary that needs no C library, for any image: target/static/quorat
 	@scripts/tools.sh rust static
 	mkdir -p target
 	cc -c -O2 -o target/built-in-names.o scripts/built-in-names.c
-	$(AS_SHIPPED) cargo rustc --locked --profile '$(PROFILE)' --bin quorate -- -C target-feature=+crt-static -C strip=symbols \
-	    -C link-arg=$(CURDIR)/target/built-in-names.o $(FOLD_FUNCTIONS)
+	$(AS_SHIPPED) cargo rustc --locked --profile '$(PROFILE)' --package quorate --bin quorate -- -C target-feature=+crt-static \
+	    -C strip=symbols -C link-arg=$(CURDIR)/target/built-in-names.o $(FOLD_FUNCTIONS)
 	install -D $(BUILT)/quorate target/static/quorate
 	target/static/quorate version
 	@printf 'target/static/quorate\n'
@@ -451,7 +451,7 @@ pages: ## write the tables of docs/configuration.md and docs/metrics.md from the
 .PHONY: doc
 doc: ## the library's documentation, in target/doc
 	@scripts/tools.sh rust
-	cargo doc --locked --no-deps
+	cargo doc --locked --package quorate --no-deps
 	@printf 'target/doc/quorate/index.html\n'
 
 .PHONY: install

@@ -34,7 +34,7 @@ if ! sha256sum --check --status "$cache/checksum" 2>/dev/null; then
     # Compiled as this checkout compiles its dependencies, of which most are the same.
     scripts/dependencies.sh get "$built/debug"
     CARGO_TARGET_DIR=$built CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false cargo build --locked --quiet \
-        --no-default-features --features cli --manifest-path "$source/Cargo.toml" >&2
+        --package quorate --no-default-features --features cli --manifest-path "$source/Cargo.toml" >&2
     install --strip -m 755 "$built/debug/quorate" "$program.new"
     mv "$program.new" "$program"
     sha256sum "$program" >"$cache/checksum"

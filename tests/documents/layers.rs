@@ -10,7 +10,7 @@ use crate::package;
 /// The packages that are built into this one, with all its features, directly or not.
 fn dependencies(name: &str) -> BTreeSet<String> {
     let output = Command::new(env!("CARGO"))
-        .args(["tree", "--locked", "--offline", "--all-features", "--edges=normal,build", "--prefix=none"])
+        .args(["tree", "--locked", "--all-features", "--edges=normal,build", "--prefix=none"])
         .args(["--package", name])
         .current_dir(package())
         .output()

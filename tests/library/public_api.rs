@@ -94,7 +94,6 @@ fn built_with(arguments: &[&str]) -> String {
         .args([
             "tree",
             "--locked",
-            "--offline",
             "--edges",
             "normal",
             "--prefix",
@@ -124,7 +123,7 @@ fn nothing_that_is_shipped_or_measured_has_planted_bugs_or_test_code() {
 
 #[test]
 fn without_default_features_nothing_of_the_binary_comes_along() {
-    let tree = built_with(&["--no-default-features"]);
+    let tree = built_with(&["--package=quorate", "--no-default-features"]);
     let crates: BTreeSet<_> = tree.lines().filter_map(|line| line.split(' ').next()).collect();
     assert!(crates.contains("redis") && crates.contains("tokio"), "{tree}");
     for foreign in

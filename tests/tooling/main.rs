@@ -1,6 +1,7 @@
 //! The scripts that a contributor relies on: what CI may skip, and what is said about a missing tool.
 #![expect(clippy::unwrap_used, reason = "a test ends where a value is not what it must be")]
 
+mod builds;
 mod ci;
 mod failures;
 mod struct_sizes;

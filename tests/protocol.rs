@@ -1,0 +1,17 @@
+//! Lets `cargo test` cover the core and a short simulation. Their tests need the core with planted bugs, which no other crate may
+//! be compiled with, so a second cargo runs them (ADR 0010).
+
+use std::process::Command;
+
+#[test]
+fn the_core_keeps_its_rules_in_directed_tests_and_in_a_short_simulation() {
+    let status = Command::new(env!("CARGO"))
+        .args(["test", "--locked", "--no-fail-fast"])
+        .args(["--package=quorate-proto", "--package=quorate-proof"])
+        // These tests only compute, and others may run next to them.
+        .args(["--", "--test-threads=2"])
+        .current_dir(env!("CARGO_MANIFEST_DIR"))
+        .status()
+        .unwrap();
+    assert!(status.success(), "the failure is above; `make test TESTS=its_name` runs one test again");
+}

@@ -1,0 +1,44 @@
+//! What `cargo test` covers, and what it reuses of the demo's build.
+
+use std::collections::BTreeSet;
+use std::process::Command;
+
+use quorate_testkit::process::said;
+
+/// The lines of `cargo tree`: each package with its features.
+fn packages(options: &[&str]) -> BTreeSet<String> {
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.args(["tree", "--locked", "--prefix=none", "--format={p} {f}"]).args(options);
+    // The flags of .cargo/config.toml count.
+    let tree = said(cargo.env_remove("RUSTFLAGS").current_dir(env!("CARGO_MANIFEST_DIR")));
+    let lines = tree.lines().filter(|line| !line.is_empty());
+    lines.map(|line| line.trim_end_matches("(*)").trim_end().to_owned()).collect()
+}
+
+fn names(packages: &BTreeSet<String>) -> BTreeSet<&str> {
+    packages.iter().filter_map(|line| line.split(' ').next()).collect()
+}
+
+#[test]
+fn the_tests_change_the_features_of_few_packages_that_the_demo_has_compiled() {
+    let changed = &packages(&["--edges=no-dev"]) - &packages(&[]);
+    // These two get planted bugs, which the demo's program must not have.
+    assert_eq!(
+        Vec::from_iter(names(&changed)),
+        ["quorate-agent", "quorate-supervisor"],
+        "turn on the tests' features of any other package in crates/program/demo/Cargo.toml"
+    );
+}
+
+#[test]
+fn plain_cargo_test_covers_every_crate_of_the_product() {
+    let mut product = packages(&["--edges=no-dev"]);
+    product.retain(|line| line.starts_with("quorate"));
+    let default_members = packages(&["--depth=0"]);
+    // tests/protocol.rs covers the core.
+    assert_eq!(
+        Vec::from_iter(&names(&product) - &names(&default_members)),
+        ["quorate-proto"],
+        "add any other crate to `default-members` in Cargo.toml"
+    );
+}
