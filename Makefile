@@ -10,8 +10,6 @@ TEST_LIMIT ?= 30m
 RUNS ?= 1
 # So many tests run at a time on a cluster, where a test has some ten pods.
 CLUSTER_THREADS ?= 3
-# How much of docs/two-clusters.md `make test-cluster` follows: `short` or `whole`.
-DRILL ?= short
 # The Kubernetes of the tests, if not the usual one: a version that conda-forge has, or `source` to build 1.36.
 KUBERNETES ?=
 # How many seeds `make simulate` takes of each size, and the one it replays: 177, or 5:177 for five voters.
@@ -29,14 +27,14 @@ CHAOS_SEED ?= 1
 # Where `make install` puts things, and before which root (for packages).
 PREFIX ?= /usr/local
 DESTDIR ?=
-# Part of a test's name; empty runs all.
+# Part of a test's name; empty runs all. `make test` also takes a folder, such as tests/exec.
 TESTS ?=
-# Not empty: the tests of upgrades also run the releases before the last one. Each takes minutes to compile, once.
-OLDER ?=
+# Not empty: a target also runs what only the full run has, such as older releases, other Pythons and all tests on a cluster.
+FULL ?=
 LAST_RELEASE = 00119d87
 OLDER_RELEASES = 1723ee8 8712a15 a473ba2 fff6d756
 # A test that runs one has its commit in its name.
-SKIP_OLDER = $(if $(OLDER),,$(foreach commit,$(OLDER_RELEASES),$(if $(findstring $(commit),$(TESTS)),,--skip $(commit))))
+SKIP_OLDER = $(if $(FULL),,$(foreach commit,$(OLDER_RELEASES),$(if $(findstring $(commit),$(TESTS)),,--skip $(commit))))
 # The profile of what `install`, `static` and `image` build. `dev` is not optimised, and is ready in seconds after the demo.
 PROFILE ?= quick
 BUILT = target/$(patsubst dev,debug,$(PROFILE))
@@ -54,45 +52,67 @@ help: ## say what there is (this)
 	@printf 'One test: make test TESTS=part_of_its_name\n'
 	@printf 'All that a change has to pass: .ci/run\n'
 
+.PHONY: build
+build: ## the program, not optimised: target/debug/quorate
+	@scripts/tools.sh rust
+	scripts/budget.sh calibrate cargo build --locked
+
 .PHONY: demo
 demo: ## elections, crashes and recoveries on five Redis servers of its own, measured
 	@scripts/tools.sh rust server
-	cargo build --locked
+	@$(MAKE) --no-print-directory build
 	PATH="$$PATH:$(CURDIR)/.tools/valkey-8.1" ./target/debug/quorate demo --script
 
 .PHONY: demo-live
 demo-live: ## the same live, and you break it: keys kill, stop and restart leaders and servers
 	@scripts/tools.sh rust server
-	cargo build --locked
+	@$(MAKE) --no-print-directory build
 	PATH="$$PATH:$(CURDIR)/.tools/valkey-8.1" ./target/debug/quorate demo
 
-# All tests are compiled as `cargo test --workspace` compiles them, so that nothing is compiled twice.
-CARGO_TEST = cargo test --locked --workspace
-RUN_TESTS = scripts/bounded.sh $(TEST_LIMIT) scripts/test.sh
+# The stages of `.ci/run`, and those that `.ci/run --all` adds (tests/README.md). Those that only compute come last, because they
+# run alongside the others.
+LANDING_STAGES = build lint deny test test-slow test-upgrades test-gates test-chart test-go test-python test-cluster test-sim
+FULL_STAGES = test-servers check-macos test-more test-release test-testbed test-proof spin
+
+CARGO_TEST = cargo test --locked
+# With `--package`, cargo would choose other features for the dependencies, and compile them again. This second package has nothing
+# to test, and brings the features of the program.
+ONE_CRATE = --package bench-quorate --features quorate/default
+SIM_TESTS = --package quorate-sim $(ONE_CRATE) --tests
+BOUNDED = scripts/bounded.sh $(TEST_LIMIT)
+# Its first argument names the tiers.
+RUN_TESTS = $(BOUNDED) scripts/test.sh
 BUSY = scripts/busy.sh '$(RUNS)'
 
-.PHONY: test
 # A test that needs another server fails here, even on a machine that has it.
-test: export QUORATE_TEST_REDIS_62 = redis-6.2-is-only-for-ignored-tests
-test: export QUORATE_TEST_VALKEY_81 = valkey-8.1-is-only-for-ignored-tests
-test: ## core, voters, agent, exec, inject and library on this machine's redis-server, and a short simulation
+test test-slow: export QUORATE_TEST_REDIS_62 = redis-6.2-is-only-for-the-full-run
+test test-slow: export QUORATE_TEST_VALKEY_81 = valkey-8.1-is-only-for-the-full-run
+
+.PHONY: test
+test: ## unit tests, the protocol's rules, a short simulation, and the commands on this machine's redis-server
 	@scripts/tools.sh basics rust
 	@scripts/tools.sh nextest || echo 'going on without cargo-nextest, which is slower'
-	$(CARGO_TEST) --no-run
+	@mkdir -p target && rm -f target/not-tested && touch target/not-tested
+ifeq ($(TESTS),)
+	scripts/budget.sh run 1.2 $(BOUNDED) sh -c 'cargo build --locked --profile test --tests --examples && scripts/test.sh 1 --tests --'
 	@scripts/dependencies.sh put
-	@rm -f target/not-tested && touch target/not-tested
-	$(RUN_TESTS) --tests -- $(TESTS)
-	@scripts/left-out.sh
-
-# What `make test-all` and .ci/run run after `make test`. In CI the first ones mostly wait, while what later ones need is compiled.
-# The last two run alongside the other suites.
-SUITES = test-servers test-gates test-chart test-go check-macos test-more test-python test-release test-cluster test-testbed test-proof spin
-
-.PHONY: test-all
-test-all: ## all tests, which takes over an hour on two cores and needs root
-	@scripts/tools.sh root
-	for target in tools test $(SUITES); do $(MAKE) --no-print-directory $$target PROFILE=dev OLDER=yes DRILL=whole; done
+	@printf 'The first tier has passed. The skipped tests are in the other two: see tests/README.md.\n'
+else
+	$(BOUNDED) scripts/test-named.sh $(TESTS)
+endif
 	@[ ! -s target/not-tested ] || { printf '\nSome tests could not try these cases here:\n'; sort --unique target/not-tested; }
+
+.PHONY: test-slow
+test-slow: ## the slower tests on this machine's redis-server, and the examples of the API
+	@scripts/tools.sh basics rust nextest
+	$(CARGO_TEST) --no-run
+	$(RUN_TESTS) 2 --tests -- $(TESTS)
+	$(CARGO_TEST) --doc --quiet -- $(TESTS)
+
+.PHONY: test-sim
+test-sim: ## the real runtime and scripts under virtual time (FULL=yes: also the long runs)
+	@scripts/tools.sh rust
+	$(BOUNDED) $(CARGO_TEST) $(SIM_TESTS) --no-fail-fast -- --test-threads=$$(nproc) $(if $(FULL),--include-ignored) $(TESTS)
 
 MORE_TOOLS = rust namespaces nextest servers scripting neighbours resources registry chart network browser nodejs jdk
 # Else the tests of upgrades would compile them next to the others.
@@ -100,46 +120,52 @@ BUILD_RELEASED = $(if $(TESTS),:,$(MAKE) --no-print-directory released)
 
 # Exit code 3 means that the repository's history is missing.
 .PHONY: released
-released: ## compile the last release for the tests of upgrades (OLDER=yes: all releases)
-	@for commit in $(LAST_RELEASE) $(if $(OLDER),$(OLDER_RELEASES)); do \
+released: ## compile the last release for the tests of upgrades (FULL=yes: all releases)
+	@for commit in $(LAST_RELEASE) $(if $(FULL),$(OLDER_RELEASES)); do \
 	    scripts/released.sh $$commit >/dev/null || [ $$? -eq 3 ] || exit; \
 	done
 
+.PHONY: test-upgrades
+test-upgrades: ## this version next to the last release (FULL=yes: all releases)
+	@scripts/tools.sh rust nextest servers helm
+	@$(BUILD_RELEASED)
+	$(RUN_TESTS) 3 --test agent -- $(SKIP_OLDER) $(or $(TESTS),upgrade::)
+
 .PHONY: test-more
-test-more: ## the examples of the API, and the Rust tests that take long or need more than one redis-server
+test-more: ## the Rust tests that take long, or need other servers, a browser or other languages
 	@scripts/tools.sh $(MORE_TOOLS)
 	$(CARGO_TEST) --no-run
+	@# For the simulated server.
+	$(CARGO_TEST) $(SIM_TESTS) --no-run
 	@scripts/dependencies.sh put
-	@$(BUILD_RELEASED)
-	$(CARGO_TEST) --doc --quiet -- $(TESTS)
-	CHAOS_SEED='$(CHAOS_SEED)' $(RUN_TESTS) --tests -- --ignored $(SKIP_OLDER) $(TESTS)
+	CHAOS_SEED='$(CHAOS_SEED)' $(RUN_TESTS) 3 --tests -- --skip upgrade:: $(TESTS)
 
 .PHONY: test-chart
 test-chart: ## the charts with Helm 3 and 4, and their alerts with Prometheus
 	@scripts/tools.sh rust servers chart
 	$(CARGO_TEST) --test chart --no-run
-	scripts/bounded.sh $(TEST_LIMIT) $(CARGO_TEST) --test chart -- --test-threads=4 $(TESTS)
+	$(BOUNDED) $(CARGO_TEST) --test chart -- --test-threads=4 $(TESTS)
 
 .PHONY: test-proof
 test-proof: ## thousands of simulations, exhaustive searches, and a planted bug for each safety rule
 	@scripts/tools.sh rust
-	scripts/bounded.sh $(TEST_LIMIT) cargo test --locked --profile proof --package quorate-proof --lib --test '*' -- \
+	$(BOUNDED) cargo test --locked --profile proof --package quorate-proof --lib --test '*' -- \
 	    --test-threads=2 $(TESTS)
 
 .PHONY: test-busy
-test-busy: ## the tests of `make test` and `make test-more` next to four busy processes (RUNS=10, TESTS=part_of_a_name)
+test-busy: ## the Rust tests of all tiers on local servers, next to four busy processes (RUNS=10, TESTS=part_of_a_name)
 	@scripts/tools.sh $(MORE_TOOLS)
 	$(CARGO_TEST) --no-run
+	$(CARGO_TEST) $(SIM_TESTS) --no-run
 	@$(BUILD_RELEASED)
-	$(BUSY) $(RUN_TESTS) --tests -- --include-ignored $(SKIP_OLDER) $(TESTS)
+	$(BUSY) $(RUN_TESTS) 123 --tests -- $(SKIP_OLDER) $(TESTS)
 
 # The tests name three servers: these take their places.
-SERVER_TESTS = $(RUN_TESTS) --test voter -- --include-ignored
+SERVER_TESTS = $(RUN_TESTS) 123 --test voter --
 
 .PHONY: test-servers
 test-servers: ## what a voter does, on Redis 7.2, 7.4 and 8.8 and on Valkey 9.1, if there is a micromamba to install them
 	@scripts/tools.sh rust servers newer
-	$(CARGO_TEST) --test voter --no-run
 	shopt -s nullglob; \
 	for server in $(CURDIR)/.tools/redis-server-*/bin/redis-server; do \
 	    QUORATE_TEST_REDIS_70=$$server $(SERVER_TESTS) --skip redis_6_2 --skip valkey_8_1 --skip simulated; \
@@ -156,12 +182,8 @@ PYTHON = $(call python_with,python-tests,python-tests/python)
 # The oldest Python that the package is for, if there is one.
 OLDEST = $(call python_with,python-39/packages,python-39/bin/python)
 NEWEST = $(call python_with,python-newest/packages,python-newest/bin/python)
-# The package reads bytecode, which changes with each version of Python. The newest runs these tests of that, or all with OLDER=yes.
-BYTECODE_TESTS = test_asyncio.py or test_deadlocks.py or test_shared.py
 PYTEST = -m pytest --config-file python/pyproject.toml python/tests $(if $(TESTS),-k '$(TESTS)')
 NOT_FROM_SOURCE = --deselect 'tests/test_install.py::test_it_is_installed_from[its source]'
-# Not empty: `make test-python` neither installs the package from its source nor tries the oldest and the newest Python.
-QUICK ?=
 # A command that runs the tests.
 AROUND =
 TYPED_SCRIPTS = scripts/check-words.py scripts/notices.py bench/scale
@@ -179,8 +201,8 @@ wheel: ## the Python package, for CPython 3.9 and later, not free-threaded: targ
 .PHONY: test-python
 test-python: PROFILE = dev
 test-python: WHEELS = target/python
-test-python: ## the Python package: types, style, tests with real servers and packages (TESTS=part_of_a_name)
-	@scripts/tools.sh rust redis neighbours python oldest newest maturin
+test-python: ## the Python package: types, style, tests with real servers and packages (FULL=yes: on three Pythons)
+	@scripts/tools.sh rust redis neighbours python maturin $(if $(FULL),oldest newest)
 	@$(MAKE) --no-print-directory wheel PROFILE='$(PROFILE)' WHEELS='$(WHEELS)'
 	cargo build --locked
 	@scripts/dependencies.sh put
@@ -190,14 +212,12 @@ test-python: ## the Python package: types, style, tests with real servers and pa
 	    ../.tools/python-tests/python -m mypy --python-version 3.9 package
 	.tools/python-tests/bin/ruff check --config python/pyproject.toml --line-length 135 $(TYPED_SCRIPTS)
 	PYTHONPATH=.tools/python-tests .tools/python-tests/python -m mypy --strict --cache-dir target/mypy $(TYPED_SCRIPTS)
-	$(AROUND) scripts/bounded.sh $(TEST_LIMIT) env $(PYTHON) $(PYTEST) $(if $(QUICK),$(NOT_FROM_SOURCE))
+	$(AROUND) $(BOUNDED) env $(PYTHON) $(PYTEST) $(if $(FULL),,$(NOT_FROM_SOURCE))
 	@# The source makes the same wheel there.
-	[ -n '$(QUICK)' ] || [ ! -e .tools/python-39 ] || scripts/bounded.sh $(TEST_LIMIT) env $(OLDEST) $(PYTEST) $(NOT_FROM_SOURCE)
-	[ -n '$(QUICK)' ] || [ ! -e .tools/python-newest ] || scripts/bounded.sh $(TEST_LIMIT) env $(NEWEST) $(PYTEST) $(NOT_FROM_SOURCE) \
-	    $(if $(OLDER)$(TESTS),,-k '$(BYTECODE_TESTS)')
+	[ -z '$(FULL)' ] || [ ! -e .tools/python-39 ] || $(BOUNDED) env $(OLDEST) $(PYTEST) $(NOT_FROM_SOURCE)
+	[ -z '$(FULL)' ] || [ ! -e .tools/python-newest ] || $(BOUNDED) env $(NEWEST) $(PYTEST) $(NOT_FROM_SOURCE)
 
 .PHONY: test-python-busy
-test-python-busy: QUICK = yes
 test-python-busy: AROUND = $(BUSY)
 test-python-busy: test-python ## the Python tests next to four busy processes (RUNS=10, TESTS=part_of_a_name)
 
@@ -211,16 +231,16 @@ test-go: ## the Go modules: gofmt, go vet, and tests with the race detector, rea
 	@scripts/tools.sh rust redis apiserver
 	@$(MAKE) --no-print-directory released
 	cargo build --locked
-	scripts/bounded.sh $(TEST_LIMIT) scripts/go.sh test '$(TESTS)' '$(if $(OLDER),,a473ba2|./a473ba2|./fff6d756)'
+	$(BOUNDED) scripts/go.sh test '$(TESTS)' '$(if $(FULL),,a473ba2|./a473ba2|./fff6d756)'
 
 .PHONY: test-gates
 test-gates: ## the injector, a controller of kube-rs, and what the leader shows in Kubernetes, on an API server started for it (TESTS=part_of_a_name)
 	@scripts/tools.sh root rust redis cluster chart registry
 	$(CARGO_TEST) --test kubernetes --no-run
-	cargo build --locked --workspace --profile test --example controller
+	cargo build --locked --profile test --example controller
 	export CLUSTER=gates; trap 'scripts/cluster.sh down' EXIT; \
 	    trap 'scripts/cluster.sh logs "$${QUORATE_TEST_LOGS:-target/test-logs}"' ERR; scripts/cluster.sh up --control-plane; \
-	    KUBECONFIG=$$(scripts/cluster.sh kubeconfig) scripts/bounded.sh $(TEST_LIMIT) \
+	    KUBECONFIG=$$(scripts/cluster.sh kubeconfig) $(BOUNDED) \
 	    $(CARGO_TEST) --test kubernetes -- --nocapture --test-threads=$(CLUSTER_THREADS) $(TESTS)
 
 PROOF := cargo run --locked --profile proof --quiet --package quorate-proof --
@@ -279,10 +299,12 @@ chaos: ## real candidates and servers, killed, stopped, cut off and slowed at ra
 CLUSTER ?= quorate
 # Never a cluster that the environment happens to name: nodes are drained.
 TEST_CLUSTER = NEXTEST_CONFIG=tests/cluster/nextest.toml NEXTEST_TEST_THREADS=$(CLUSTER_THREADS) \
-    RUST_TEST_THREADS=$(CLUSTER_THREADS) RUST_TEST_NOCAPTURE=1 $(RUN_TESTS) --test cluster -- $(SELECTED)
+    RUST_TEST_THREADS=$(CLUSTER_THREADS) RUST_TEST_NOCAPTURE=1 $(RUN_TESTS) 1 --test cluster -- $(SELECTED)
 # These run no Quorate.
 TESTBED_TESTS = lifecycle:: compared::kubernetes_alone
-OTHER_DRILL = the_$(if $(filter short,$(DRILL)),whole,short)_drill
+# Those of a landing: the README's path, the guide's path to an alert, an upgrade, a killed elector, and a node that is cut off.
+LANDING_CLUSTER_TESTS = first_steps::by_the_readme injected::by_the_page rollouts::an_upgrade_from_the_released_chart \
+    work::exec_whose_elector_is_killed faults::the_leader_of_a_node_that_is_cut_off
 CLUSTER_SH = CLUSTER='$(CLUSTER)' scripts/cluster.sh
 
 .PHONY: cluster-up
@@ -290,15 +312,15 @@ cluster-up: PROFILE = dev
 cluster-up: ## a real Kubernetes with two nodes on this machine, for `make test-cluster` (CLUSTER=name)
 	@scripts/tools.sh root rust static notices servers cluster registry
 	@$(MAKE) --no-print-directory static PROFILE='$(PROFILE)'
-	scripts/cluster/images.sh $(LAST_RELEASE) $(if $(OLDER),8712a15 fff6d756)
+	scripts/cluster/images.sh $(LAST_RELEASE) $(if $(FULL),8712a15 fff6d756)
 	@$(CLUSTER_SH) up
 
 .PHONY: test-cluster
 .PHONY: test-testbed
-test-cluster test-testbed: TEST_LIMIT = $(if $(filter short,$(DRILL)),45m,55m)
-test-cluster: SELECTED = $(SKIP_OLDER) $(or $(TESTS),$(addprefix --skip ,$(TESTBED_TESTS) $(OTHER_DRILL)))
+test-cluster test-testbed: TEST_LIMIT = 75m
+test-cluster: SELECTED = $(SKIP_OLDER) $(or $(TESTS),$(if $(FULL),$(addprefix --skip ,$(TESTBED_TESTS)),$(LANDING_CLUSTER_TESTS)))
 test-testbed: SELECTED = $(or $(TESTS),$(TESTBED_TESTS))
-test-cluster: ## the chart and real pods on that cluster, or on one of yours (KUBECONFIG=file, TESTS=part_of_a_name)
+test-cluster: ## the chart and real pods on that cluster, or on one of yours (KUBECONFIG=file; FULL=yes: all tests)
 test-testbed: ## what those tests rely on: the scripts of that cluster, and how Kubernetes behaves without Quorate
 test-cluster test-testbed:
 ifeq ($(origin KUBECONFIG),command line)
@@ -471,7 +493,7 @@ fmt: ## format the code
 	cargo fmt --all
 
 .PHONY: tools
-tools: ## install what `make test-all` needs, and only what is missing
+tools: ## install what `.ci/run --all` needs, and only what is missing
 	@scripts/tools.sh rust static notices nextest chart servers scripting neighbours resources network browser newer spin \
 	    maturin python oldest newest images systemd nodes golang dpkg sbom nodejs jdk
 	@printf 'all there\n'

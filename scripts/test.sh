@@ -1,27 +1,47 @@
 #!/usr/bin/env bash
-# Runs Rust tests of the workspace: by cargo-nextest if it is there, which runs all test programs side by side, or else by cargo.
+# Runs Rust tests: by cargo-nextest if it is there, which runs all test programs side by side, or else by cargo.
 #
-# usage: [NEXTEST_CONFIG=FILE] scripts/test.sh [OPTION OF CARGO…] -- [--ignored] [--include-ignored] [--skip NAME] [NAME…]
+# usage: [NEXTEST_CONFIG=FILE] scripts/test.sh TIERS [OPTION OF CARGO…] -- [--skip NAME] [NAME…]
+#   TIERS   one or more digits. 1: tests without `#[ignore]`. 2: tests with `#[ignore = "tier 2: …"]`. 3: other ignored tests.
+# Exits with 4 if no test is selected.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-die() {
-    printf 'test: %s\n' "$*" >&2
-    exit 1
+tiers=$1
+shift
+targets=(--locked)
+while [ "$1" != -- ]; do
+    targets+=("$1")
+    shift
+done
+shift
+
+list() { cargo test --quiet "${targets[@]}" -- --list "$@" | sed -n 's/: test$//p' | sort --unique; }
+
+# A test program prints the reason of an ignored test only when it is asked to run that test.
+second_tier() { # names of ignored tests, one in each line
+    xargs --no-run-if-empty cargo --quiet test "${targets[@]}" -- --format=pretty --color=never --exact <<<"$1" |
+        sed -En 's/^test ([^ ]+) .* ignored, tier 2: .*/\1/p' | sort --unique
 }
 
-PATH=$PATH:$PWD/.tools/nextest/bin
-if type -P cargo-nextest >/dev/null; then
-    runner=(cargo nextest run --config-file "${NEXTEST_CONFIG:-.config/nextest.toml}")
-else
-    runner=(cargo test)
-    # Unlike nextest, cargo succeeds if it has run no test.
-    listed=$(cargo test --quiet --locked --workspace "$@" --list)
-    [[ $listed == *': test'* ]] || die 'no test of this target has that in its name; "make" lists the other targets'
-    if [[ " $* " != *' --ignored '* && " $* " != *' --include-ignored '* ]]; then
-        ignored=$(cargo test --quiet --locked --workspace "$@" --list --ignored)
-        [ "$listed" != "$ignored" ] || die 'all tests with that in their names are left to "make test-more"'
-    fi
+without() { comm -23 <(echo "$1") <(echo "$2"); }
+
+# The listings would compile in silence.
+cargo test "${targets[@]}" --no-run
+all=$(list "$@")
+ignored=$(list --ignored "$@")
+declare -A tier
+tier[1]=$(without "$all" "$ignored")
+tier[2]=$(second_tier "$ignored")
+tier[3]=$(without "$ignored" "${tier[2]}")
+mapfile -t names < <(for number in 1 2 3; do [[ $tiers != *$number* ]] || echo "${tier[$number]}"; done | grep .)
+if [ ${#names[@]} -eq 0 ]; then
+    printf 'test: no test matches here; %d in other tiers do (tests/README.md has their targets)\n' "$(wc --words <<<"$all")" >&2
+    exit 4
 fi
+
+PATH=$PATH:$PWD/.tools/nextest/bin
+runner=(cargo test)
+! type -P cargo-nextest >/dev/null || runner=(cargo nextest run --config-file "${NEXTEST_CONFIG:-.config/nextest.toml}")
 # A shell's background job ignores SIGINT and SIGQUIT, and so would all processes of the tests.
-exec env --default-signal "${runner[@]}" --locked --workspace --no-fail-fast "$@"
+exec env --default-signal "${runner[@]}" "${targets[@]}" --no-fail-fast -- --include-ignored --exact "${names[@]}"

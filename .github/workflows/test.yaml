@@ -1,17 +1,23 @@
-# Runs the targets of .ci/run, each on a machine of its own. It is checked by actionlint (`make lint`) and has not run on GitHub yet.
+# Runs the stages of .ci/run, each on a machine of its own: those of a landing for each change, and the full run each night or on
+# request. It is checked by actionlint (`make lint`) and has not run on GitHub yet.
 name: test
 on:
   pull_request:
   push:
     branches: [main]
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
 permissions:
   contents: read
 concurrency:
-  group: test-${{ github.ref }}
+  group: test-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
+env:
+  FULL: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'yes' || '' }}
 
 jobs:
-  # As a contributor runs it: an ordinary user, with nothing prepared.
+  # As a contributor runs it: an ordinary user, with nothing but Redis.
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
@@ -19,10 +25,13 @@ jobs:
       targets: ${{ steps.targets.outputs.list }}
     steps:
       - uses: actions/checkout@v4
-      - run: make test
-      # `test` again, because root can try more cases.
+      - run: scripts/tools.sh rust redis
+      - run: env --default-signal cargo test --locked
+      # They include `test`, because root can try more cases.
       - id: targets
-        run: echo "list=$(sed -n 's/^SUITES = /lint deny test /p' Makefile | jq -Rc 'split(" ")')" >>"$GITHUB_OUTPUT"
+        run: |
+          stages=$(sed -En "s/^(LANDING${FULL:+|FULL})_STAGES = //p" Makefile | xargs)
+          echo "list=$(jq -Rc 'split(" ")' <<<"$stages")" >>"$GITHUB_OUTPUT"
 
   suite:
     needs: test
@@ -31,7 +40,7 @@ jobs:
       matrix:
         target: ${{ fromJSON(needs.test.outputs.targets) }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 120
     env:
       TARGET: ${{ matrix.target }}
     steps:
@@ -41,8 +50,9 @@ jobs:
           fetch-depth: 0
       - uses: mamba-org/setup-micromamba@v2
       - run: |
+          if [ -n "$FULL" ]; then profile=release; else profile=dev; fi
           seed=$((16#$(git rev-parse 'HEAD^{tree}' | cut -c 1-7)))
-          sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" make "$TARGET" PROFILE=dev OLDER=yes DRILL=whole CHAOS_SEED="$seed"
+          sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" make "$TARGET" PROFILE="$profile" FULL="$FULL" CHAOS_SEED="$seed"
       - if: failure()
         run: sudo chmod --recursive a+rX target/test-logs || true
       - if: failure()

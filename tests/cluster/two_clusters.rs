@@ -1,4 +1,4 @@
-//! docs/two-clusters.md on two real clusters. `make test-cluster` runs the short drill, and with `DRILL=whole` the other one.
+//! docs/two-clusters.md on two real clusters. `make test-cluster TESTS=drill` runs both drills.
 
 mod journal;
 mod network;

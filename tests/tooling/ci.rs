@@ -1,4 +1,4 @@
-//! `.ci/run`, with stages that only note their names: the real ones take an hour, and one of them runs this test.
+//! `.ci/run`, with stages that only note their names: the real ones take half an hour, and one of them runs this test.
 
 use std::fs;
 
@@ -6,17 +6,19 @@ use crate::Checkout;
 
 const MAKEFILE: &str = "\
 TESTS ?=
-SUITES = spin test-go
-lint deny test $(SUITES):
-\t@printf '$@$(TESTS) ' >>../ran; [ ! -e ../$@.sh ] || sh ../$@.sh
+FULL ?=
+LANDING_STAGES = lint deny test test-chart test-go
+FULL_STAGES = test-more
+$(LANDING_STAGES) $(FULL_STAGES):
+\t@printf '$@$(TESTS)$(FULL:yes=+) ' >>../ran; [ ! -e ../$@.sh ] || sh ../$@.sh
 ";
-const ALL: &str = "lint deny test spin test-go";
+const ALL: &str = "lint deny test test-chart test-go";
 
 fn repository() -> Checkout {
-    let checkout = Checkout::with(&[".ci/run", ".gitignore"]);
+    let checkout = Checkout::with(&[".ci/run", ".gitignore", "scripts/budget.sh"]);
     fs::write(checkout.path("Makefile"), MAKEFILE).unwrap();
     checkout.run(
-        "mkdir scripts go; for name in tools cluster bounded; do ln -s /bin/true scripts/$name.sh; done
+        "mkdir go; for name in tools cluster bounded; do ln -s /bin/true scripts/$name.sh; done
          git init; git add --all; git -c user.name=test -c user.email=test@example.invalid commit -m start",
     );
     checkout
@@ -32,25 +34,28 @@ fn expect(checkout: &Checkout, line: &str, passes: bool, stages: &str) -> String
 }
 
 #[test]
+#[ignore = "tier 2: slow"]
 fn a_stage_is_skipped_only_with_the_inputs_that_it_has_passed() {
     let checkout = repository();
     expect(&checkout, ".ci/run", true, ALL);
     let summary = expect(&checkout, ".ci/run", true, "lint test");
-    assert!(summary.contains("skipped spin: passed on this machine"), "{summary}");
-    expect(&checkout, "touch go/new.go; .ci/run", true, "lint deny test test-go");
+    assert!(summary.contains("skipped test-chart: passed on this machine"), "{summary}");
+    expect(&checkout, "echo line >>CHANGELOG.md; .ci/run", true, "lint test");
     expect(&checkout, "touch unknown; .ci/run", true, ALL);
     expect(&checkout, "HOME=$HOME/other .ci/run", true, ALL);
 }
 
 #[test]
+#[ignore = "tier 2: slow"]
 fn a_change_is_seen_next_to_a_nested_repository_or_the_lock_of_a_killed_run() {
     let checkout = repository();
     expect(&checkout, ".ci/run", true, ALL);
-    expect(&checkout, "git init scratch; touch go/one.go; .ci/run", true, "lint deny test test-go");
-    expect(&checkout, "touch target/ci/index.lock go/two.go; .ci/run", true, "lint deny test test-go");
+    expect(&checkout, "git init scratch; touch go/one.go; .ci/run", true, ALL);
+    expect(&checkout, "touch target/ci/index.lock go/two.go; .ci/run", true, ALL);
 }
 
 #[test]
+#[ignore = "tier 2: needs make"]
 fn nothing_runs_if_the_files_cannot_be_listed() {
     let checkout = repository();
     expect(&checkout, ".ci/run", true, ALL);
@@ -58,6 +63,7 @@ fn nothing_runs_if_the_files_cannot_be_listed() {
 }
 
 #[test]
+#[ignore = "tier 2: needs make"]
 fn a_run_writes_nothing_into_the_repository() {
     let checkout = repository();
     let before = checkout.run("find .git -type f");
@@ -66,6 +72,7 @@ fn a_run_writes_nothing_into_the_repository() {
 }
 
 #[test]
+#[ignore = "tier 2: slow"]
 fn a_failed_run_resumes_at_its_failure() {
     let checkout = repository();
     expect(&checkout, "echo 'exit 1' >../test-go.sh; .ci/run", false, ALL);
@@ -73,6 +80,7 @@ fn a_failed_run_resumes_at_its_failure() {
 }
 
 #[test]
+#[ignore = "tier 2: slow"]
 fn a_stage_that_leaves_a_case_out_or_changes_a_file_has_not_passed() {
     let checkout = repository();
     expect(&checkout, "echo 'echo a case >target/not-tested' >../test-go.sh; .ci/run", false, ALL);
@@ -81,9 +89,10 @@ fn a_stage_that_leaves_a_case_out_or_changes_a_file_has_not_passed() {
 }
 
 #[test]
+#[ignore = "tier 2: slow"]
 fn a_proof_that_runs_alongside_other_stages_runs_once_and_can_fail() {
     let checkout = repository();
-    let makefile = MAKEFILE.replace("spin test-go", "test-servers test-proof spin");
+    let makefile = MAKEFILE.replace("test-go", "test-proof spin");
     fs::write(checkout.path("Makefile"), makefile).unwrap();
     checkout.run("rm scripts/bounded.sh; echo 'echo two lead; exit 1' >../spin.sh");
     let bounded = concat!(env!("CARGO_MANIFEST_DIR"), "/scripts/bounded.sh");
@@ -95,19 +104,35 @@ fn a_proof_that_runs_alongside_other_stages_runs_once_and_can_fail() {
 }
 
 #[test]
-fn variables_do_not_narrow_a_run() {
-    expect(&repository(), "TESTS=none MAKEFLAGS=-n .ci/run", true, ALL);
+#[ignore = "tier 2: slow"]
+fn the_full_run_resumes_stage_by_stage_and_takes_no_pass_from_a_landing() {
+    let checkout = repository();
+    expect(&checkout, ".ci/run", true, ALL);
+    expect(&checkout, ".ci/run --all deny test-go", true, "deny+ test-go+");
+    let failing = "echo 'exit 1' >../test-more.sh; .ci/run --all";
+    expect(&checkout, failing, false, "lint+ test+ test-chart+ test-more+");
+    expect(&checkout, "rm ../test-more.sh; .ci/run --all", true, "lint+ test+ test-more+");
+    expect(&checkout, "touch ../ran; .ci/run misspelt", false, "");
 }
 
 #[test]
+#[ignore = "tier 2: needs make"]
+fn variables_do_not_narrow_a_run() {
+    expect(&repository(), "TESTS=none FULL=yes MAKEFLAGS=-n .ci/run", true, ALL);
+}
+
+#[test]
+#[ignore = "tier 2: slow"]
 fn the_summary_has_the_processor_time_of_each_stage() {
     let busy = "echo '(ulimit -t 2; while :; do :; done) || :' >../test-go.sh; .ci/run";
     let summary = expect(&repository(), busy, true, ALL);
     let row = summary.lines().find(|line| line.ends_with("passed  test-go")).unwrap();
     assert!(row.split_whitespace().nth(2).unwrap().parse::<u32>().unwrap() >= 1, "{summary}");
+    assert!(summary.contains("budget in cold builds of the demo: 6"), "{summary}");
 }
 
 #[test]
+#[ignore = "tier 2: needs make"]
 fn the_output_of_a_failed_stage_outlasts_the_checkout() {
     let checkout = repository();
     let summary = expect(&checkout, "echo 'echo two lead >&2; exit 1' >../test-go.sh; .ci/run", false, ALL);
@@ -117,6 +142,7 @@ fn the_output_of_a_failed_stage_outlasts_the_checkout() {
 }
 
 #[test]
+#[ignore = "tier 2: needs make"]
 fn a_process_that_a_failed_stage_leaves_behind_does_not_hold_the_run() {
     let checkout = repository();
     checkout.run("echo 'sleep 60 & echo $! >../pid; exit 1' >../test-go.sh");

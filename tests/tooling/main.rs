@@ -5,6 +5,7 @@ mod builds;
 mod ci;
 mod failures;
 mod struct_sizes;
+mod tiers;
 mod tools;
 mod words;
 

@@ -32,6 +32,7 @@ fn large_structs(items: &[Item]) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "tier 2: slow"]
 fn no_struct_of_the_core_or_the_runtime_has_more_than_twenty_fields() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut large = Vec::new();

@@ -13,6 +13,7 @@ fn findings(file: &str, text: &str) -> Option<String> {
 }
 
 #[test]
+#[ignore = "tier 2: needs python3"]
 fn a_listed_word_is_refused_with_its_line_and_its_replacement() {
     for (file, text, expected) in [
         ("a.rs", "\nfn wait(patience_ms: u64) {}", "a.rs:2: \"patience\": write timeout"),
@@ -27,6 +28,7 @@ fn a_listed_word_is_refused_with_its_line_and_its_replacement() {
 }
 
 #[test]
+#[ignore = "tier 2: needs python3"]
 fn released_names_and_ordinary_words_pass() {
     let text =
         "// There\n// is none, at most one seatbelt.\nconst AT_MOST: u8 = 1;\nlet text = pause.sentence();";
@@ -35,6 +37,7 @@ fn released_names_and_ordinary_words_pass() {
 }
 
 #[test]
+#[ignore = "tier 2: needs python3"]
 fn a_let_of_a_tuple_is_refused_unless_it_is_a_swap() {
     let found = findings("a.rs", "\nlet (a, mut b) =\n    (f(1, \")\"), a);").unwrap_or_default();
     assert!(found.contains("a.rs:2: let (a, b) = (x, y): write one `let` for each"), "{found}");

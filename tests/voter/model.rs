@@ -515,7 +515,7 @@ fn the_model_answers_as_the_script_does_on_valkey_8_1() {
 }
 
 #[test]
-#[ignore = "needs a program of crates/testing/sim, which only `cargo test --workspace` builds"]
+#[ignore = "needs the simulated server"]
 fn the_model_answers_as_the_script_does_on_the_simulated_server() {
     the_model_answers_as_the_script_does(Version::Simulated, TrustServers::None);
 }

@@ -73,7 +73,10 @@ pub enum RestartData {
 #[derive(Debug, thiserror::Error)]
 pub enum LocalError {
     /// The program does not exist or cannot be run.
-    #[error("cannot run {}; `make test` installs redis-server, and `make tools` the other servers", binary.display())]
+    #[error(
+        "cannot run {}; install Redis, on Debian with `apt-get install redis-server`. `make tools` installs the tests' other servers",
+        binary.display()
+    )]
     Binary {
         /// The program.
         binary: PathBuf,

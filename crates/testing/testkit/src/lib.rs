@@ -184,7 +184,7 @@ macro_rules! on_real_and_simulated {
         $crate::on_every_server! {
             $($test)*,
             #[tokio::test]
-            #[ignore = "needs a program of crates/testing/sim, which only `cargo test --workspace` builds"]
+            #[ignore = "needs the simulated server"]
             async fn simulated() {
                 body($crate::Version::Simulated).await;
             }
