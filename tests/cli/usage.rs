@@ -74,6 +74,7 @@ fn help_of_every_command_shows_examples_and_ends_well() {
 }
 
 #[test]
+#[ignore = "tier 2: slow"]
 fn the_short_help_fits_two_screens_and_the_command_help_shows_all() {
     for command in COMMANDS {
         let short = quorate(&[command, "-h"]);
@@ -105,6 +106,7 @@ fn what_people_type_is_accepted() {
 }
 
 #[test]
+#[ignore = "tier 2: slow"]
 fn help_leaves_out_flags_without_effect_and_they_are_accepted() {
     let of_candidates = ["--status-file", "--listen", "--log-level", "--watchdog"];
     for command in
@@ -126,6 +128,7 @@ fn help_leaves_out_flags_without_effect_and_they_are_accepted() {
 }
 
 #[test]
+#[ignore = "tier 2: slow"]
 fn the_manual_has_a_page_for_every_command_with_every_flag_and_example_of_its_help() {
     let directory = tempfile::tempdir().unwrap();
     let place = directory.path().join("share/man1");

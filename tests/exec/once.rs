@@ -110,6 +110,7 @@ fn pod(stage: &Stage, name: &str, job_uid: &str, line: &str) -> Agent {
 }
 
 #[test]
+#[ignore = "tier 2: slow"]
 fn a_failed_job_retries_at_once_and_its_success_keeps_the_other_cluster_out() {
     let stage = Stage::new(ENDLESS);
     // So many crashes would delay a service.
@@ -125,6 +126,7 @@ fn a_failed_job_retries_at_once_and_its_success_keeps_the_other_cluster_out() {
 }
 
 #[test]
+#[ignore = "tier 2: slow"]
 fn a_retry_waits_for_the_lease_of_a_pod_that_has_crashed_or_is_still_stopping() {
     for has_crashed in [false, true] {
         let stage = Stage::new(STEADY);

@@ -1,7 +1,7 @@
 //! The public API of the library, pinned: what programs rely on changes only on purpose.
 //!
 //! `tests/library/public_api.txt` is the API as Rust without bodies. After an intended change, renew it with
-//! `QUORATE_RENEW=1 cargo test --test library public_api`, so that the difference is reviewed with the change. `syn` reads it
+//! `QUORATE_RENEW=1 make test TESTS=public_api`, so that the difference is reviewed with the change. `syn` reads it
 //! from the source, because `cargo public-api` needs a nightly toolchain. It follows the `pub use` at the crate's root,
 //! not macros, of which there are none.
 
@@ -32,7 +32,7 @@ fn the_public_surface_is_the_one_that_was_agreed_on() {
     assert!(
         seen == pinned,
         "the public surface changed at line {} of {PINNED}: {:?} instead of {:?}. If that is meant, say so in \
-         CHANGELOG.md and renew it: QUORATE_RENEW=1 cargo test --test library public_api",
+         CHANGELOG.md and renew it: QUORATE_RENEW=1 make test TESTS=public_api",
         line + 1,
         shown(&seen),
         shown(&pinned),
@@ -40,6 +40,7 @@ fn the_public_surface_is_the_one_that_was_agreed_on() {
 }
 
 #[test]
+#[ignore = "tier 2: slow"]
 fn whatever_the_surface_names_can_be_named_by_a_program() {
     let exported = exported();
     let own: BTreeSet<_> = exported.values().flatten().cloned().collect();
@@ -91,16 +92,7 @@ fn the_library_has_no_public_module() {
 /// The packages that a build with these arguments of cargo has, each with its features.
 fn built_with(arguments: &[&str]) -> String {
     let output = Command::new(env!("CARGO"))
-        .args([
-            "tree",
-            "--locked",
-            "--edges",
-            "normal",
-            "--prefix",
-            "none",
-            "--format",
-            "{p} {f}",
-        ])
+        .args(["tree", "--locked", "--edges", "normal", "--prefix", "none", "--format", "{p} {f}"])
         .args(arguments)
         .current_dir(package())
         .output()

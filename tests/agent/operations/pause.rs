@@ -15,6 +15,7 @@ use super::{
 };
 
 #[test]
+#[ignore = "tier 2: slow"]
 fn in_a_pause_the_work_stops_in_all_clusters_and_everybody_sees_why_until_it_ends_by_itself() {
     const TTL: Duration = Duration::from_secs(5);
     const REQUEST_TTL: Duration = Duration::from_secs(15);
@@ -91,6 +92,7 @@ fn quorate_job(voters: &Voters) -> (Option<i32>, String) {
 }
 
 #[test]
+#[ignore = "tier 2: slow"]
 fn a_pause_outlasts_restarts_of_all_candidates_and_of_one_voter_after_the_other() {
     let mut voters = Voters::experienced(3, TTL);
     let first = candidate("first", &voters, TTL);
@@ -124,6 +126,7 @@ fn a_pause_outlasts_restarts_of_all_candidates_and_of_one_voter_after_the_other(
 
 /// Or the work would begin at one of them for a moment.
 #[test]
+#[ignore = "tier 2: slow"]
 fn a_leader_lets_go_only_when_all_standbys_know_of_the_pause() {
     const TTL: Duration = Duration::from_secs(10);
     let voters = Voters::experienced(3, TTL);
@@ -144,6 +147,7 @@ fn a_leader_lets_go_only_when_all_standbys_know_of_the_pause() {
 
 /// It waits for what a candidate that has crashed, or hears nothing, would need.
 #[test]
+#[ignore = "tier 2: slow"]
 fn a_leader_shows_a_pause_while_it_waits_and_does_not_stop_for_the_rest_of_a_short_one() {
     const TTL: Duration = Duration::from_secs(6);
     let voters = Voters::experienced(3, TTL);
@@ -242,6 +246,7 @@ fn what_cannot_be_done_changes_nothing_and_is_reported() {
 }
 
 #[test]
+#[ignore = "tier 2: slow"]
 fn a_pause_of_all_elections_ends_with_resume_of_all() {
     let voters = Voters::experienced(3, LONG_TTL);
     let agents = ["orders", "reports"]
