@@ -69,7 +69,6 @@ fn from_three_voters_to_five() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
 fn from_five_voters_to_three() {
     let said = the_leader_keeps_its_term("abcde", "cde", None);
     says(&said, &["1. turn off a and b", "2. see that no old configuration can reach c, d and e"]);

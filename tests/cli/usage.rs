@@ -128,7 +128,6 @@ fn help_leaves_out_flags_without_effect_and_they_are_accepted() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
 fn the_manual_has_a_page_for_every_command_with_every_flag_and_example_of_its_help() {
     let directory = tempfile::tempdir().unwrap();
     let place = directory.path().join("share/man1");

@@ -44,7 +44,6 @@ fn work_that_was_stopped_by_a_signal_is_dead_as_well() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
 fn work_that_handles_the_signal_is_asked_once_at_soft_and_not_killed() {
     for shelter in shelters() {
         let stage = Stage::for_stopping();
