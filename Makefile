@@ -69,8 +69,7 @@ demo-live: ## the same live, and you break it: keys kill, stop and restart leade
 	@$(MAKE) --no-print-directory build
 	PATH="$$PATH:$(CURDIR)/.tools/valkey-8.1" ./target/debug/quorate demo
 
-# The stages of `.ci/run`, and those that `.ci/run --all` adds (tests/README.md). Those that only compute come last, because they
-# run alongside the others.
+# The stages of `.ci/run`, and those that `.ci/run --all` adds (tests/README.md).
 LANDING_STAGES = build lint deny test test-slow test-upgrades test-gates test-chart test-go test-python test-cluster test-sim
 FULL_STAGES = test-servers check-macos test-more test-release test-testbed test-proof spin
 
@@ -111,8 +110,8 @@ test-slow: ## the slower tests on this machine's redis-server, and the examples 
 
 .PHONY: test-sim
 test-sim: ## the real runtime and scripts under virtual time (FULL=yes: also the long runs)
-	@scripts/tools.sh rust
-	$(BOUNDED) $(CARGO_TEST) $(SIM_TESTS) --no-fail-fast -- --test-threads=$$(nproc) $(if $(FULL),--include-ignored) $(TESTS)
+	@scripts/tools.sh rust nextest
+	NEXTEST_TEST_THREADS=num-cpus $(RUN_TESTS) $(if $(FULL),123,12) $(SIM_TESTS) -- $(TESTS)
 
 MORE_TOOLS = rust namespaces nextest servers scripting neighbours resources registry chart network browser nodejs jdk
 # Else the tests of upgrades would compile them next to the others.
@@ -153,7 +152,7 @@ test-proof: ## thousands of simulations, exhaustive searches, and a planted bug 
 	    --test-threads=2 $(TESTS)
 
 .PHONY: test-busy
-test-busy: ## the Rust tests of all tiers on local servers, next to four busy processes (RUNS=10, TESTS=part_of_a_name)
+test-busy: ## the Rust tests of `test`, `test-slow`, `test-upgrades` and `test-more` next to four busy processes (RUNS=10, TESTS=part_of_a_name)
 	@scripts/tools.sh $(MORE_TOOLS)
 	$(CARGO_TEST) --no-run
 	$(CARGO_TEST) $(SIM_TESTS) --no-run

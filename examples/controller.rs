@@ -3,7 +3,7 @@
 //!
 //! ```sh
 //! export QUORATE_VOTERS=a=redis://localhost:6379,b=redis://localhost:6380,c=redis://localhost:6381
-//! cargo run --no-default-features --features config --example controller
+//! cargo run --package quorate --no-default-features --features config --example controller
 //! kubectl create configmap greeting --from-literal text=hello
 //! kubectl label configmap greeting quorate.dev/fenced=true
 //! ```

@@ -2,7 +2,7 @@
 //!
 //! ```sh
 //! export QUORATE_VOTERS=a=redis://localhost:6379,b=redis://localhost:6380,c=redis://localhost:6381
-//! cargo run --no-default-features --features config --example lead -- orders-writer
+//! cargo run --package quorate --no-default-features --features config --example lead -- orders-writer
 //! ```
 //!
 //! Start it several times. Ctrl-C and SIGTERM hand over: the work stops, then the lease is released.

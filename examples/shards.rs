@@ -1,7 +1,7 @@
 //! A worker for shards: run it on several machines, and each serves its share.
 //!
 //! ```sh
-//! cargo run --no-default-features --example shards -- orders a=redis://localhost:7001 b=redis://localhost:7002 c=redis://localhost:7003
+//! cargo run --package quorate --no-default-features --example shards -- orders a=redis://localhost:7001 b=redis://localhost:7002 c=redis://localhost:7003
 //! ```
 
 use std::time::Duration;

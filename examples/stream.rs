@@ -2,7 +2,7 @@
 //! programs are killed, added and stopped.
 //!
 //! ```sh
-//! cargo run --no-default-features --example stream -- orders redis://localhost:6379 a=redis://localhost:7001 b=redis://localhost:7002 c=redis://localhost:7003
+//! cargo run --package quorate --no-default-features --example stream -- orders redis://localhost:6379 a=redis://localhost:7001 b=redis://localhost:7002 c=redis://localhost:7003
 //! redis-cli XADD orders-7 '*' text 'two apples'
 //! redis-cli LRANGE orders-7:done 0 -1
 //! ```

@@ -28,7 +28,7 @@ report() {
         awk -v budget="$1" -v used="$2" \
             '{ printf "CPU time: %d s, or %.1f cold builds of the demo (%d s each); budget: %s\n", used, used / $1, $1, budget }' "$RECORD"
     else
-        printf 'CPU time: %d s; budget in cold builds of the demo: %s (this machine has not measured one)\n' "$2" "$1"
+        printf 'CPU time: %d s; budget in cold builds of the demo: %s (this machine has not measured one: see tests/README.md)\n' "$2" "$1"
     fi
 }
 

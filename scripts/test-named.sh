@@ -26,9 +26,10 @@ programs_with() { # name
     local found part narrowed
     found=$(programs)
     for part in ${1//::/ }; do
+        # A macro of the test kit adds this part.
+        [ "$part" != redis_7_0 ] || continue
         narrowed=$(containing "(\bmod|(\]|async)\s+fn) \w*\Q$part\E" <<<"$found")
-        [ -n "$narrowed" ] || narrowed=$(containing "\Q$part\E" <<<"$found")
-        [[ -z $narrowed && $part == redis_7_0 ]] || found=$narrowed
+        found=${narrowed:-$(containing "\Q$part\E" <<<"$found")}
         [ -n "$found" ] || return 0
     done
     echo "$found"

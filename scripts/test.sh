@@ -3,7 +3,7 @@
 #
 # usage: [NEXTEST_CONFIG=FILE] scripts/test.sh TIERS [OPTION OF CARGO…] -- [--skip NAME] [NAME…]
 #   TIERS   one or more digits. 1: tests without `#[ignore]`. 2: tests with `#[ignore = "tier 2: …"]`. 3: other ignored tests.
-# Exits with 4 if no test is selected.
+# Exits with 4 if no test is selected, or none for one of the names.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -39,6 +39,16 @@ if [ ${#names[@]} -eq 0 ]; then
     printf 'test: no test matches here; %d in other tiers do (tests/README.md has their targets)\n' "$(wc --words <<<"$all")" >&2
     exit 4
 fi
+# A test that was renamed must not drop out of a list in silence.
+while [ $# -gt 0 ]; do
+    if [ "$1" = --skip ]; then
+        shift
+    elif [[ $1 != -* && ${names[*]} != *"$1"* ]]; then
+        printf 'test: no test of this target has "%s" in its name\n' "$1" >&2
+        exit 4
+    fi
+    shift
+done
 
 PATH=$PATH:$PWD/.tools/nextest/bin
 runner=(cargo test)

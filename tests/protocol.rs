@@ -9,7 +9,7 @@ fn the_core_keeps_its_rules_in_directed_tests_and_in_a_short_simulation() {
         .args(["test", "--locked", "--no-fail-fast"])
         .args(["--package=quorate-proto", "--package=quorate-proof"])
         // These tests only compute, and others may run next to them.
-        .args(["--", "--test-threads=2"])
+        .args(["--", "--test-threads=2", "--include-ignored"])
         .current_dir(env!("CARGO_MANIFEST_DIR"))
         .status()
         .unwrap();

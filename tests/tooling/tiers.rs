@@ -42,6 +42,7 @@ fn each_test_is_in_exactly_one_tier() {
         assert_eq!(passed(&checkout, &format!("scripts/test.sh {tier} --test good --")).unwrap(), names);
     }
     assert_eq!(passed(&checkout, "scripts/test.sh 1 --test good -- page"), None);
+    assert_eq!(passed(&checkout, "scripts/test.sh 1 --test good -- first renamed"), None);
 }
 
 #[test]
