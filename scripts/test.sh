@@ -2,7 +2,7 @@
 # Runs Rust tests: by cargo-nextest if it is there, which runs all test programs side by side, or else by cargo.
 #
 # usage: [NEXTEST_CONFIG=FILE] scripts/test.sh TIERS [OPTION OF CARGO…] -- [--skip NAME] [NAME…]
-#   TIERS   one or more digits. 1: tests without `#[ignore]`. 2: tests with `#[ignore = "tier 2: …"]`. 3: other ignored tests.
+#   TIERS   one or more digits. 1: tests that are not ignored. 2: tests with `#[ignore = "tier 2: …"]`. 3: other ignored tests.
 # Exits with 4 if no test is selected, or none for one of the names.
 set -euo pipefail
 cd "$(dirname "$0")/.."
