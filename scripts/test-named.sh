@@ -1,11 +1,14 @@
 #!/usr/bin/env bash
 # Runs some tests of the first two tiers, and compiles only the test programs whose sources have them: `make test TESTS=…`.
 #
-# usage: scripts/test-named.sh NAME|FOLDER…     a part of a test's name, or a folder such as tests/exec or crates/library/runtime
+# usage: scripts/test-named.sh NAME|FOLDER…     a part of a test's name, or the folder of a crate or of a test program
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 read -ra ONE_CRATE <<<"$(sed -n 's/^ONE_CRATE = //p' Makefile)"
+
+# The start of a test: its attribute or the macro around it, then other attributes and comments.
+TEST_FUNCTION='(#\[(tokio::)?test.*|! \{)\s+((#\[|///).*\s+)*(async )?fn'
 
 # The folder of each test program, except for those that need Helm, a Kubernetes or an optimised build.
 programs() {
@@ -28,7 +31,7 @@ programs_with() { # name
     for part in ${1//::/ }; do
         # A macro of the test kit adds this part.
         [ "$part" != redis_7_0 ] || continue
-        narrowed=$(containing "(\bmod|(\]|async)\s+fn) \w*\Q$part\E" <<<"$found")
+        narrowed=$(containing "(\bmod|$TEST_FUNCTION) \w*\Q$part\E" <<<"$found")
         found=${narrowed:-$(containing "\Q$part\E" <<<"$found")}
         [ -n "$found" ] || return 0
     done
@@ -70,8 +73,8 @@ for wanted in "$@"; do
         esac
     done
     if ! $has_run; then
-        printf 'test: "make test" has no test for "%s". Give a part of a name, or a folder such as tests/exec.\n' "$wanted" >&2
-        printf 'Tests that need more than Redis have targets of their own, which "make" lists.\n' >&2
+        printf 'test: no test has run for "%s". Give a part of a name, or the folder of a crate or of a test program.\n' "$wanted" >&2
+        printf 'Tests of tier 3, the charts and Kubernetes have other targets, such as "make test-more TESTS=NAME": see tests/README.md.\n' >&2
         exit 1
     fi
 done

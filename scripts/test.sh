@@ -36,7 +36,7 @@ tier[2]=$(second_tier "$ignored")
 tier[3]=$(without "$ignored" "${tier[2]}")
 mapfile -t names < <(for number in 1 2 3; do [[ $tiers != *$number* ]] || echo "${tier[$number]}"; done | grep .)
 if [ ${#names[@]} -eq 0 ]; then
-    printf 'test: no test matches here; %d in other tiers do (tests/README.md has their targets)\n' "$(wc --words <<<"$all")" >&2
+    printf 'test: nothing to run here%s\n' "${all:+; the tests that match are in another tier (tests/README.md)}" >&2
     exit 4
 fi
 # A test that was renamed must not drop out of a list in silence.

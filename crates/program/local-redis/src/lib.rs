@@ -74,7 +74,7 @@ pub enum RestartData {
 pub enum LocalError {
     /// The program does not exist or cannot be run.
     #[error(
-        "cannot run {}; install Redis, on Debian with `apt-get install redis-server`. `make tools` installs the tests' other servers",
+        "cannot run {}; install Redis, on Debian with `apt-get install redis-server` (for a server in .tools, run `make tools`)",
         binary.display()
     )]
     Binary {
