@@ -32,6 +32,8 @@ with zipfile.ZipFile(sys.argv[2], "w") as archive:
     printf '%s\n' "$version" >"$served/list"
 }
 
+# A change of go.mod makes Go read the go.mod of every module in the graph, and a build has not fetched them all.
+go -C go/examples mod graph >/dev/null
 serve go
 serve go/operator
 mkdir "$scratch/project"
