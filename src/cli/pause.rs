@@ -65,8 +65,8 @@ Examples:
 
 The leader stops its work as for `quorate resign`, and nobody campaigns until the time is up, or until `quorate resume`. \
 Candidates that are started meanwhile wait, too. `quorate status`, /status and the log say who paused the \
-election, why and until when; the metric quorate_paused is 1, and the alert for no leader is silent. Another pause replaces the \
-first one.
+election, why and until when; the metric quorate_paused is 1, and the alert for no leader is silent. A pause never shortens one \
+with another author or reason. `quorate resume` ends both.
 
 It waits for every slot of `exec --limit`. With --all it waits for every election of the key prefix that somebody leads. Locks go on: one that is held for longer counts as an \
 election that is still led. If the voters' user may not list the elections (HSCAN), it cannot wait, and ends with 75.
@@ -180,6 +180,14 @@ fn print_event(event: PauseEvent<'_>, arguments: &CommonArguments, config: &Conf
                 arguments.subject(config),
                 pause.sentence()
             ))?;
+        }
+        PauseEvent::Found { pause, is_kept } => {
+            let effect =
+                if is_kept { "that pause lasts longer, and stays" } else { "the new end replaces that one" };
+            output::print_error(&format!(
+                "already {}; {effect}. `quorate resume` ends both pauses",
+                pause.sentence()
+            ));
         }
         PauseEvent::NobodyLeads => output::print_error(
             "nobody leads this election now; `quorate history --all` shows the names of others",

@@ -198,10 +198,22 @@ fn resume_names_a_voter_that_has_missed_it() {
 }
 
 #[test]
+fn a_second_pause_names_the_first_and_does_not_shorten_it() {
+    let voters = Voters::experienced(3, TTL);
+    let first = quorate("pause", &voters, &["--for=2h", "--reason=migration"]);
+    let second = quorate("pause", &voters, &["--for=12s", "--reason=backup"]);
+    assert!(
+        second.code == Some(0) && second.err.contains("migration; that pause lasts longer"),
+        "{second:?}"
+    );
+    assert_eq!(first.out.lines().next(), second.out.lines().next());
+}
+
+#[test]
 fn what_too_few_voters_take_is_reported() {
     let voters = Voters::experienced(3, TTL);
     let refused = quorate_without((2, "set"), "pause", &voters, &["--for=1h"]);
-    assert!(refused.code == Some(69) && refused.err.contains("it was taken back"), "{refused:?}");
+    assert!(refused.code == Some(69) && refused.err.contains("it may still take effect"), "{refused:?}");
     assert_eq!(quorate("pause", &voters, &["--for=1h"]).code, Some(0));
     let refused = quorate_without((2, "set"), "resume", &voters, &[]);
     assert!(refused.code == Some(69) && refused.err.contains("may not hear of it; try again"), "{refused:?}");

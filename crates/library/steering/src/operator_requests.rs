@@ -20,7 +20,7 @@ use quorate_runtime::{Pause, printable};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 
-pub use self::kinds::{Switchover, SwitchoverCause};
+pub use self::kinds::{PauseRequest, Switchover, SwitchoverCause};
 
 /// How long an ended request is remembered: a voter that was away, or whose clock is behind, may still show it.
 pub(crate) const TOMBSTONE_TTL: Duration = Duration::from_hours(2);
@@ -33,6 +33,9 @@ const SWITCHOVER_TOMBSTONE_TTL: Duration = Duration::from_mins(1);
 pub const MAX_PAUSES: usize = MAX_NOTES * 9 / 10;
 /// The same for a switchover. The rest is for the pause of all, and for requests that are written at the same moment.
 const MAX_REQUESTS: usize = MAX_NOTES * 19 / 20;
+
+/// Voters whose clocks agree show the end of a pause at most so far apart, because responses take time.
+const PAUSE_END_TOLERANCE: Duration = Duration::from_secs(1);
 
 /// What a note says.
 #[derive(Serialize, Deserialize)]
@@ -67,6 +70,7 @@ impl Storage {
 struct Written {
     number: u64,
     text: String,
+    first_read: Moment,
     /// When the note expires.
     ends: Moment,
     /// When the request ends; `None` if the note withdraws one.
@@ -75,6 +79,22 @@ struct Written {
 }
 
 impl Written {
+    /// Adopts the later expiry that another voter shows for a pause: the first voter's clock may have stepped forward.
+    /// A clock that has stepped back cannot extend the pause beyond its whole duration. Returns whether the end has moved.
+    fn extend_pause(&mut self, expires: Moment) -> bool {
+        let later_by = expires.observer_elapsed(self.ends);
+        if later_by < PAUSE_END_TOLERANCE {
+            return false;
+        }
+        let document = serde_json::from_str::<RequestDocument<PauseRequest>>(&self.text).ok();
+        let duration = document.and_then(|document| document.wish?.duration());
+        let Some((duration, request_ends)) = duration.zip(self.request_ends) else { return false };
+        let later_by = later_by.min(self.first_read.plus(duration).observer_elapsed(request_ends));
+        self.ends = self.ends.plus(later_by);
+        self.request_ends = Some(request_ends.plus(later_by));
+        !later_by.is_zero()
+    }
+
     fn note(&self, name: &str, now: Moment) -> Note {
         Note { name: name.to_owned(), text: self.text.clone(), left: self.ends.observer_elapsed(now) }
     }
@@ -99,12 +119,16 @@ fn switchover_of(election: &str) -> String {
 
 impl OperatorRequests {
     /// Adds the notes of a voter. Returns the election of each one that is new; `None` for a pause of all.
-    pub(crate) fn learn<'a>(&mut self, now: Moment, notes: &'a [Note]) -> Vec<Option<&'a str>> {
+    pub fn learn<'a>(&mut self, now: Moment, notes: &'a [Note]) -> Vec<Option<&'a str>> {
         self.0.retain(|_, known| now.observer_elapsed(known.ends) < TOMBSTONE_TTL);
         let mut elections = Vec::new();
         for Note { name, text, left } in notes {
-            let known = self.0.get(name);
-            if known.is_some_and(|known| known.text == *text) {
+            let election = name.split_once(' ').map(|(_, election)| election);
+            let ends = now.plus(*left);
+            if let Some(known) = self.0.get_mut(name).filter(|known| known.text == *text) {
+                if known.extend_pause(ends) {
+                    elections.push(election);
+                }
                 continue;
             }
             let Ok(RequestDocument::<IgnoredAny> { number, wish, outlives_ms, .. }) =
@@ -112,14 +136,20 @@ impl OperatorRequests {
             else {
                 continue;
             };
-            if known.is_none_or(|known| (number, text) > (known.number, &known.text)) {
-                let ends = now.plus(*left);
+            if self.0.get(name).is_none_or(|known| (number, text) > (known.number, &known.text)) {
                 let request_ends = wish.map(|_| ends.minus(Duration::from_millis(outlives_ms)));
                 self.0.insert(
                     name.clone(),
-                    Written { number, text: text.clone(), ends, request_ends, storage: Storage::of(text) },
+                    Written {
+                        number,
+                        text: text.clone(),
+                        first_read: now,
+                        ends,
+                        request_ends,
+                        storage: Storage::of(text),
+                    },
                 );
-                elections.push(name.split_once(' ').map(|(_, election)| election));
+                elections.push(election);
             }
         }
         elections
@@ -272,8 +302,16 @@ impl OperatorRequests {
     }
 
     fn shown_pause(&self, election: Option<&str>, now: Moment) -> Option<(Pause, Moment)> {
-        self.present::<Pause>(&pause_of(election), now)
-            .map(|(pause, ends)| (kinds::printable_pause(pause), ends))
+        self.pause_request(election, now).map(|request| (request.pause, request.ends))
+    }
+
+    /// The request that a further pause of this election, or of all, has to [merge](PauseRequest::merge) with.
+    #[must_use]
+    pub fn pause_request(&self, election: Option<&str>, now: Moment) -> Option<PauseRequest> {
+        let (mut request, ends) = self.present::<PauseRequest>(&pause_of(election), now)?;
+        request.pause = kinds::printable_pause(request.pause);
+        request.ends = ends;
+        Some(request)
     }
 
     /// The requested switchover of this election.
@@ -290,8 +328,14 @@ impl OperatorRequests {
 
     /// The note that pauses an election, or all of them.
     #[must_use]
-    pub fn to_pause(&self, now: Now, election: Option<&str>, pause: &Pause, lasts: Duration) -> Note {
-        self.note(now, pause_of(election), Some(pause), lasts, Storage::Shared)
+    pub fn to_pause(&self, now: Now, election: Option<&str>, request: &PauseRequest) -> Note {
+        self.note(
+            now,
+            pause_of(election),
+            Some(request),
+            request.ends.observer_elapsed(now.at),
+            Storage::Shared,
+        )
     }
 
     /// The note that ends such a pause.
@@ -333,7 +377,7 @@ impl OperatorRequests {
 
     /// The note that withdraws this one.
     #[must_use]
-    pub fn to_undo(wish: &Note) -> Note {
+    pub(crate) fn to_undo(wish: &Note) -> Note {
         let mut requests = Self::default();
         requests.learn(Moment::default(), std::slice::from_ref(wish));
         requests.to_end(Now::default(), wish.name.clone())

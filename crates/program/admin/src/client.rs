@@ -5,7 +5,7 @@ use std::{env, fmt};
 
 use nix::unistd::gethostname;
 use quorate_config::Config;
-use quorate_redis::{Listed, MAX_SLOTS, Note, VoterError, slot_name};
+use quorate_redis::{Listed, MAX_SLOTS, VoterError, slot_name};
 use quorate_runtime::{Leader, printable};
 use quorate_steering::{NoteStore, OperatorRequests};
 use rustix::process::geteuid;
@@ -44,11 +44,8 @@ pub enum QuorumError {
         .0.join("\n")
     )]
     OtherVoters(Vec<String>),
-    /// Too few voters have stored a note, so it was undone.
-    #[error("{}fewer than a quorum of voters have taken it: it was taken back", lines(.0))]
-    Undone(Vec<VoterFailure>),
     /// Too few voters have stored a note, and these keep it.
-    #[error("{}fewer than a quorum of voters have taken it: some candidates may not hear of it; try again", lines(.0))]
+    #[error("{}fewer than a quorum of voters have taken it: it may still take effect, but some candidates may not hear of it; try again", lines(.0))]
     PartlyWritten(Vec<VoterFailure>),
 }
 
@@ -131,23 +128,17 @@ impl AdminClient {
         QuorumError::Unreadable(failures(self.note_store.unreadable().await))
     }
 
-    /// Writes a note to at least a quorum of voters, and returns the others. Candidates copy it to those.
-    ///
-    /// # Errors
-    ///
-    /// If too few voters store the note. Then `undo` is written, because candidates spread what one voter has.
-    pub(crate) async fn write_to_quorum(
+    /// Checks that a quorum is left without the voters at which a write has `failed`, and returns these voters. Candidates
+    /// copy the note to them.
+    pub(crate) fn require_quorum(
         &self,
-        note: &Note,
-        undo: Option<&Note>,
+        failed: Vec<(String, VoterError)>,
     ) -> Result<Vec<VoterFailure>, QuorumError> {
-        let missing = self.note_store.publish(note).await;
-        if self.note_store.is_written(&missing) {
-            return Ok(failures(missing));
+        if self.note_store.is_written(&failed) {
+            Ok(failures(failed))
+        } else {
+            Err(QuorumError::PartlyWritten(failures(failed)))
         }
-        let Some(undo) = undo else { return Err(QuorumError::PartlyWritten(failures(missing))) };
-        self.note_store.publish(undo).await;
-        Err(QuorumError::Undone(failures(missing)))
     }
 }
 

@@ -12,8 +12,9 @@ use std::time::Duration;
 use quorate_config::Config;
 use quorate_host::clock;
 use quorate_proto::whole_ms;
+use quorate_redis::{Audience, Note};
 use quorate_runtime::{Leader, Pause};
-use quorate_steering::{MAX_PAUSES, OperatorRequests};
+use quorate_steering::{MAX_PAUSES, OperatorRequests, PauseRequest, Replaced};
 use serde::Serialize;
 
 use crate::client::{AdminClient, QuorumError, REPORT_WAIT_AFTER, VoterFailure, leader, may_be_led, myself};
@@ -46,6 +47,13 @@ pub enum PauseEvent<'a> {
     EmptyVoters,
     /// A voter has not stored the request. A quorum has, and candidates copy it from there.
     VoterMissed(&'a VoterFailure),
+    /// There is a pause already.
+    Found {
+        /// The earlier pause.
+        pause: &'a Pause,
+        /// The earlier pause ends later, and cannot be shortened.
+        is_kept: bool,
+    },
     /// The pause is in force, or would be.
     Paused {
         /// Who has asked for it, why, and until when.
@@ -152,7 +160,6 @@ pub async fn pause(
     mut progress: impl FnMut(PauseEvent<'_>) -> io::Result<()>,
 ) -> Result<PauseReport, PauseError> {
     let client = AdminClient::new(config).await;
-    // This poll looks up the voters' names and connects, so that the later ones have their whole timeout.
     let voters = client.verify_voters().await?.voter;
     if all && voters.iter().all(|voter| voter.state == Condition::Amnesia) {
         progress(PauseEvent::EmptyVoters)?;
@@ -170,14 +177,11 @@ pub async fn pause(
             progress(PauseEvent::UnknownName { likely: unknown.likely.as_deref() })?;
         }
     }
-    let pause = Pause::new(myself(), reason, now.wall_us, lasts);
+    let wanted = PauseRequest::new(Pause::new(myself(), reason, now.wall_us, lasts), now.at.plus(lasts));
     let leaders: Vec<Leader> = before.iter().filter_map(leader).collect();
-    let note = requests.to_pause(now, election, &pause, lasts);
-    if !is_dry_run {
-        for missed in client.write_to_quorum(&note, Some(&OperatorRequests::to_undo(&note))).await? {
-            progress(PauseEvent::VoterMissed(&missed))?;
-        }
-    }
+    let (PauseRequest { pause, ends, .. }, note) =
+        store(&client, requests, wanted, PauseOptions { all, is_dry_run }, &mut progress).await?;
+    let lasts = ends.observer_elapsed(now.at);
     progress(PauseEvent::Paused { pause: &pause, leaders: &leaders })?;
     let mut took = None;
     if !is_dry_run {
@@ -201,6 +205,52 @@ pub async fn pause(
         took_ms: took.map(whole_ms),
         suspends_trials: candidates.iter().any(|candidate| candidate.revision_status().is_some()),
     })
+}
+
+/// Merges the `wanted` pause with the one in force, and stores the result unless this is a dry run. Repeats that if
+/// another pause has arrived since `requests` were read. Returns the result and its note.
+async fn store(
+    client: &AdminClient,
+    mut requests: OperatorRequests,
+    mut wanted: PauseRequest,
+    PauseOptions { all, is_dry_run }: PauseOptions,
+    progress: &mut impl FnMut(PauseEvent<'_>) -> io::Result<()>,
+) -> Result<(PauseRequest, Note), PauseError> {
+    let election = (!all).then_some(client.election.as_str());
+    let mut found = Vec::from_iter(requests.pause_request(election, clock::now().at));
+    let mut named = vec![wanted.pause.clone()];
+    let first_read = requests.clone();
+    loop {
+        for other in found.drain(..) {
+            wanted = wanted.merge(other.clone());
+            if !named.contains(&other.pause) {
+                progress(PauseEvent::Found { pause: &other.pause, is_kept: wanted.pause == other.pause })?;
+                named.push(other.pause);
+            }
+        }
+        let note = requests.to_pause(clock::now(), election, &wanted);
+        if is_dry_run {
+            return Ok((wanted, note));
+        }
+        let Replaced { before, failed } = client.note_store.replace(&note, Audience::Prefix).await;
+        let now = clock::now().at;
+        for replaced in before.chunks(1) {
+            // A voter that has missed a `resume` still has an older pause, which must not come back.
+            let mut since_read = first_read.clone();
+            since_read.learn(now, replaced);
+            found.extend(
+                since_read.pause_request(election, now).filter(|other| !named.contains(&other.pause)),
+            );
+        }
+        if found.is_empty() {
+            for missed in client.require_quorum(failed)? {
+                progress(PauseEvent::VoterMissed(&missed))?;
+            }
+            return Ok((wanted, note));
+        }
+        // The next note needs a larger number than all of these.
+        requests.learn(now, &[before, vec![note]].concat());
+    }
 }
 
 /// Ends a pause. For one election with candidates it waits until somebody leads, for a limited time.
@@ -229,7 +279,8 @@ pub async fn resume(
     }
     let ends = pause.is_some() && !is_dry_run;
     if ends {
-        for missed in client.write_to_quorum(&requests.to_resume(clock::now(), election), None).await? {
+        let failed = client.note_store.publish(&requests.to_resume(clock::now(), election)).await;
+        for missed in client.require_quorum(failed)? {
             progress(PauseEvent::VoterMissed(&missed))?;
         }
     }

@@ -71,6 +71,15 @@ pub enum StoredPause {
     Ended,
 }
 
+/// The result of [`NoteStore::replace`].
+#[derive(Debug, Default)]
+pub struct Replaced {
+    /// The notes of the same name that the voters had.
+    pub before: Vec<Note>,
+    /// The voters that have not stored the note, and why.
+    pub failed: Vec<(String, VoterError)>,
+}
+
 /// One voter's notes, kind by kind.
 type Kinds = Result<Vec<Vec<Note>>, VoterError>;
 
@@ -314,25 +323,42 @@ impl NoteStore {
 
     /// The same with a hint for this audience.
     pub(crate) async fn publish_to(&self, note: &Note, audience: Audience) -> Vec<(String, VoterError)> {
+        self.replace(note, audience).await.failed
+    }
+
+    /// As [`Self::publish`]. Each voter also returns the request that it had, in the same atomic step. So of two writers
+    /// that reach a quorum, at least one sees the other's request.
+    pub async fn replace(&self, note: &Note, audience: Audience) -> Replaced {
         let write = async |place: &ScopedVoter| {
             let hint = place.scope.hint(election_of(note), audience);
             let key = match (Storage::of(&note.text), election_of(note)) {
                 (Storage::Apart, Some(election)) => switchover_key(place, election),
                 _ => self.key(place, NoteKind::Requests),
             };
-            place.voter.notes(&[key.with_hint(Some(hint))], slice::from_ref(note), self.timeout).await
+            let hinting = key.clone().with_hint(Some(hint));
+            place.voter.exchange_notes(&[(&key, &[]), (&hinting, slice::from_ref(note))], self.timeout).await
         };
         let requests = self.asked().map(|(_, place)| (place, write(place))).collect();
         let written = ask_all(requests, Result::is_ok).await.into_iter().map(Result::flatten);
         let names = self.places.iter().map(|place| place.voter.name().to_owned());
-        let failure = |written: Kinds| match written {
-            Ok(kinds) => OperatorRequests::is_overruled(note, &kinds.concat()).then(|| {
-                VoterError::new(VoterErrorKind::Other)
-                    .with_problem("somebody has made a new request meanwhile, which stays in force")
-            }),
-            Err(error) => Some(error),
-        };
-        names.zip(written).filter_map(|(name, written)| Some((name, failure(written)?))).collect()
+        let mut replaced = Replaced::default();
+        for (name, written) in names.zip(written) {
+            match written {
+                Ok(mut kinds) => {
+                    if OperatorRequests::is_overruled(note, &kinds.pop().unwrap_or_default()) {
+                        let problem = "somebody has made a new request meanwhile, which stays in force";
+                        replaced
+                            .failed
+                            .push((name, VoterError::new(VoterErrorKind::Other).with_problem(problem)));
+                    }
+                    replaced
+                        .before
+                        .extend(kinds.into_iter().flatten().filter(|other| other.name == note.name));
+                }
+                Err(error) => replaced.failed.push((name, error)),
+            }
+        }
+        replaced
     }
 
     /// Names this set in the list of sets, where commands look for the candidates of one of its elections.

@@ -1,8 +1,50 @@
 //! What can be requested: a pause, or a switchover.
 
-use quorate_proto::Term;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use quorate_proto::{Moment, Term};
 use quorate_runtime::{Pause, printable};
 use serde::{Deserialize, Serialize};
+
+/// A pause as voters store it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PauseRequest {
+    /// Of several pauses, the one that ends last.
+    #[serde(flatten)]
+    pub pause: Pause,
+    /// The request also stands for a pause with another author or reason, so nobody may shorten it.
+    #[serde(rename = "shared", default, skip_serializing_if = "std::ops::Not::not")]
+    is_shared: bool,
+    /// By the clock of this process. Voters store the time that is left.
+    #[serde(skip)]
+    pub ends: Moment,
+}
+
+impl PauseRequest {
+    /// A request for this pause alone.
+    #[must_use]
+    pub fn new(pause: Pause, ends: Moment) -> Self {
+        Self { pause, is_shared: false, ends }
+    }
+
+    /// The request to store in place of the one that was `found`.
+    #[must_use]
+    pub fn merge(self, found: Self) -> Self {
+        let is_correction = self.pause.by == found.pause.by && self.pause.reason == found.pause.reason;
+        if is_correction && !self.is_shared && !found.is_shared {
+            return self;
+        }
+        let longer = if self.ends.is_before(found.ends) { found } else { self };
+        Self { is_shared: true, ..longer }
+    }
+
+    /// From the beginning of the pause to its end, by its author's clock.
+    pub(super) fn duration(&self) -> Option<Duration> {
+        let until: Timestamp = self.pause.until.parse().ok()?;
+        until.duration_since(self.pause.since.parse().ok()?).try_into().ok()
+    }
+}
 
 /// Makes the texts printable, because anybody may have written them.
 pub(super) fn printable_pause(mut pause: Pause) -> Pause {

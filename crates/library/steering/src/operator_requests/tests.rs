@@ -24,7 +24,11 @@ fn pause(by: &str) -> Pause {
 fn the_newest_wish_counts_whichever_voter_has_it() {
     let mut requests = OperatorRequests::default();
     let now = at(0);
-    let paused = requests.to_pause(clocks(0), Some("orders"), &pause("ann"), HOUR);
+    let paused = requests.to_pause(
+        clocks(0),
+        Some("orders"),
+        &PauseRequest::new(pause("ann"), clocks(0).at.plus(HOUR)),
+    );
     requests.learn(now, std::slice::from_ref(&paused));
     assert_eq!(requests.pause("orders", now).unwrap().0.by, "ann");
     assert!(requests.pause("reports", now).is_none());
@@ -44,7 +48,8 @@ fn the_newest_wish_counts_whichever_voter_has_it() {
 #[test]
 fn a_voter_that_lost_its_data_is_given_a_pause_for_what_is_left_of_it() {
     let mut requests = OperatorRequests::default();
-    let paused = requests.to_pause(clocks(0), None, &pause("ann"), HOUR);
+    let paused =
+        requests.to_pause(clocks(0), None, &PauseRequest::new(pause("ann"), clocks(0).at.plus(HOUR)));
     requests.learn(at(0), std::slice::from_ref(&paused));
     assert!(requests.lacking(at(0), std::slice::from_ref(&paused)).is_empty());
     let lacking = requests.lacking(at(600), &[]);
@@ -55,7 +60,11 @@ fn a_voter_that_lost_its_data_is_given_a_pause_for_what_is_left_of_it() {
 #[test]
 fn a_pause_ends_by_itself_also_if_a_voter_still_shows_it() {
     let mut requests = OperatorRequests::default();
-    let paused = requests.to_pause(clocks(0), Some("orders"), &pause("ann"), HOUR);
+    let paused = requests.to_pause(
+        clocks(0),
+        Some("orders"),
+        &PauseRequest::new(pause("ann"), clocks(0).at.plus(HOUR)),
+    );
     requests.learn(at(0), std::slice::from_ref(&paused));
     // The voter's clock stands still.
     requests.learn(at(3601), std::slice::from_ref(&paused));
@@ -69,7 +78,11 @@ fn a_pause_counts_for_those_who_remember_one_that_has_ended() {
     let mut requests = OperatorRequests::default();
     // Of notes with the same number the one whose text comes later in the alphabet would count.
     for (begins, by) in [(0, "bob"), (3601, "ann")] {
-        let paused = OperatorRequests::default().to_pause(clocks(begins), Some("orders"), &pause(by), HOUR);
+        let paused = OperatorRequests::default().to_pause(
+            clocks(begins),
+            Some("orders"),
+            &PauseRequest::new(pause(by), clocks(begins).at.plus(HOUR)),
+        );
         requests.learn(at(begins), std::slice::from_ref(&paused));
         assert_eq!(requests.pause("orders", at(begins)).unwrap().0.by, by);
     }
@@ -77,10 +90,18 @@ fn a_pause_counts_for_those_who_remember_one_that_has_ended() {
 
 #[test]
 fn a_voter_that_was_away_while_a_shorter_pause_replaced_a_longer_one_does_not_bring_that_back() {
-    let long = OperatorRequests::default().to_pause(clocks(0), None, &pause("ann"), HOUR);
+    let long = OperatorRequests::default().to_pause(
+        clocks(0),
+        None,
+        &PauseRequest::new(pause("ann"), clocks(0).at.plus(HOUR)),
+    );
     let mut requests = OperatorRequests::default();
     requests.learn(at(0), std::slice::from_ref(&long));
-    let short = requests.to_pause(clocks(60), None, &pause("bob"), Duration::from_mins(1));
+    let short = requests.to_pause(
+        clocks(60),
+        None,
+        &PauseRequest::new(pause("bob"), clocks(60).at.plus(Duration::from_mins(1))),
+    );
     requests.learn(at(60), std::slice::from_ref(&short));
     assert_eq!(requests.pause("any", at(60)).unwrap(), (pause("bob"), at(120)));
     // For a candidate that has just started.
@@ -123,8 +144,12 @@ fn a_switchover_that_is_over_needs_no_room_and_does_not_come_back() {
 fn of_two_pauses_the_longer_one_counts() {
     let mut requests = OperatorRequests::default();
     let notes = [
-        requests.to_pause(clocks(0), Some("orders"), &pause("ann"), HOUR),
-        requests.to_pause(clocks(0), None, &pause("bob"), 2 * HOUR),
+        requests.to_pause(
+            clocks(0),
+            Some("orders"),
+            &PauseRequest::new(pause("ann"), clocks(0).at.plus(HOUR)),
+        ),
+        requests.to_pause(clocks(0), None, &PauseRequest::new(pause("bob"), clocks(0).at.plus(2 * HOUR))),
         Note { name: "pause x".to_owned(), text: "of another version".to_owned(), left: HOUR },
     ];
     requests.learn(at(0), &notes);
@@ -140,7 +165,11 @@ fn a_full_voter_is_given_pauses_and_corrections_but_no_ended_requests_that_it_ha
     let mut resumed = Vec::new();
     for second in 0..300 {
         let election = format!("tenant-{second}");
-        paused.push(requests.to_pause(clocks(second), Some(&election), &pause("ann"), HOUR));
+        paused.push(requests.to_pause(
+            clocks(second),
+            Some(&election),
+            &PauseRequest::new(pause("ann"), clocks(second).at.plus(HOUR)),
+        ));
         resumed.push(requests.to_resume(clocks(second + 1), Some(&election)));
     }
     requests.learn(at(0), &paused);
@@ -173,4 +202,16 @@ fn the_end_of_a_switchover_also_goes_to_where_an_overtaken_one_is_stored() {
         assert_eq!(requests.stored_apart("orders", now.at).as_slice(), end);
         assert_eq!(requests.lacking(now.at, &overtaken), end);
     }
+}
+
+#[test]
+fn a_voter_whose_clock_has_stepped_back_does_not_extend_a_pause_beyond_its_duration() {
+    let ends = clocks(0).at.plus(HOUR);
+    let request = PauseRequest::new(Pause::new("ann".to_owned(), None, 0, HOUR), ends);
+    let mut requests = OperatorRequests::default();
+    let note = requests.to_pause(clocks(0), None, &request);
+    for left in [HOUR / 2, 5 * HOUR] {
+        requests.learn(clocks(0).at, &[Note { left, ..note.clone() }]);
+    }
+    assert_eq!(requests.pause_request(None, clocks(0).at), Some(request));
 }

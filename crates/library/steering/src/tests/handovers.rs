@@ -98,7 +98,11 @@ fn work_that_does_not_stop_holds_up_the_other_elections_for_a_ttl() {
 fn a_pause_stops_all_elections_at_once() {
     let mut leader = Leader::new();
     let pause = Pause::new("ann".to_owned(), None, leader.elected.wall_us, TTL);
-    let request = OperatorRequests::default().to_pause(leader.elected, None, &pause, TTL);
+    let request = OperatorRequests::default().to_pause(
+        leader.elected,
+        None,
+        &crate::PauseRequest::new(pause, leader.elected.at.plus(TTL)),
+    );
     leader.requests.learn(leader.elected.at, [&[request][..]].into_iter());
     leader.decide(Duration::ZERO);
     assert_eq!(leader.decide(Duration::from_secs(1)), ELECTIONS);

@@ -17,7 +17,11 @@ use crate::placement::{DecisionInputs, SteeringEntries};
 
 fn pause(now: Now) -> Note {
     let pause = Pause::new("ann".to_owned(), None, now.wall_us, TTL);
-    OperatorRequests::default().to_pause(now, Some("orders"), &pause, TTL)
+    OperatorRequests::default().to_pause(
+        now,
+        Some("orders"),
+        &crate::PauseRequest::new(pause, now.at.plus(TTL)),
+    )
 }
 
 async fn publish_pause(node: &Node) {

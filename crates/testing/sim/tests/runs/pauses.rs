@@ -312,3 +312,67 @@ fn a_pause_of_all_ends_next_to_a_lock_that_is_taken_again_and_again() {
         assert!(took < TTL && world.history().tenures[0].span.end != NEVER, "{took:?}");
     });
 }
+
+#[test]
+fn only_its_author_can_shorten_a_pause_and_only_while_nobody_shares_it() {
+    for (pauses, leases) in [
+        (&[(HOUR, "migration"), (SECOND, "backup")][..], 1),
+        (&[(HOUR, "migration"), (2 * HOUR, "backup"), (SECOND, "backup")], 1),
+        (&[(2 * HOUR, "migration"), (HOUR, "backup"), (SECOND, "migration")], 1),
+        (&[(HOUR, "migration"), (SECOND, "migration")], 2),
+    ] {
+        run(async |world| {
+            leader_and_standbys(world, 0).await;
+            for &(lasts, reason) in pauses {
+                pause_for(world, lasts, reason).await.unwrap();
+            }
+            sleep(3 * SECOND).await;
+            assert_eq!(holders(world).len(), leases, "{pauses:?}");
+            command(world, operator::resume).await;
+            sleep(SECOND).await;
+            assert_eq!(holders(world), [0, 0], "`resume` ends all of {pauses:?}");
+        });
+    }
+}
+
+#[test]
+fn of_two_pauses_at_the_same_moment_the_longer_one_lasts() {
+    for [first, second] in [[HOUR, SECOND], [SECOND, HOUR]] {
+        run(async |world| {
+            leader_and_standbys(world, 0).await;
+            tokio::try_join!(pause_for(world, first, "migration"), pause_for(world, second, "backup"))
+                .unwrap();
+            sleep(3 * SECOND).await;
+            assert_eq!(holders(world), [0]);
+        });
+    }
+}
+
+#[test]
+fn a_pause_that_fails_leaves_the_earlier_one_in_force() {
+    run(async |world| {
+        leader_and_standbys(world, 0).await;
+        pause(world).await;
+        let cutting = async {
+            world.network.next_request(links(OPERATOR, None), "pause orders").await;
+            (1..3).for_each(|voter| break_links(world, links(OPERATOR, voter), LinkFault::Reset, NEVER));
+        };
+        let (outcome, ()) = tokio::join!(pause_for(world, 2 * HOUR, "backup"), cutting);
+        assert!(matches!(outcome, Err(PauseError::NoQuorum(_))), "{outcome:?}");
+        sleep(JOINED).await;
+        assert_eq!(holders(world), [0]);
+    });
+}
+
+#[test]
+fn the_clock_step_of_one_voter_does_not_shorten_a_pause() {
+    run(async |world| {
+        leader_and_standbys(world, 0).await.shutdown.cancel();
+        pause_for(world, 6 * TTL, "migration").await.unwrap();
+        Fault::VoterClockStep(0, 55_000_000).inject(world, NEVER);
+        (1..3).for_each(|voter| break_links(world, links(1, voter), LinkFault::Slow(5 * MS), NEVER));
+        candidate(world, 1);
+        sleep(JOINED).await;
+        assert_eq!(holders(world), [0]);
+    });
+}
