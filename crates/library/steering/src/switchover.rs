@@ -85,6 +85,19 @@ pub struct SwitchoverOutcome {
 }
 
 impl Succession<'_> {
+    /// How many terms a caller follows at most. Each may turn out to be a [failed attempt](Self::was_failed_attempt).
+    pub const MAX_TERMS: usize = 4;
+
+    /// Whether `next` has gone without ever leading, so that a later term decides. At the voters the grants of an attempt
+    /// look like a lease, but only a leader writes to the history.
+    #[must_use]
+    pub fn was_failed_attempt(&self) -> bool {
+        let term = self.next.term;
+        let is_gone =
+            self.work == WorkOutcome::Ended || self.present.is_none_or(|leader| leader.term != term);
+        is_gone && !self.history.iter().any(|one| one.election == self.election && one.term == term)
+    }
+
     /// The outcome of a switchover, from what was seen.
     #[must_use]
     pub fn outcome(&self, plan: &SwitchoverPlan) -> SwitchoverOutcome {

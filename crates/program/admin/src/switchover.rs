@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use quorate_config::Config;
 use quorate_host::clock;
+use quorate_proto::Term;
 use quorate_runtime::{Leader, Tenure};
 use quorate_steering::{
     AwaitedWork, CandidateStatus, OperatorRequests, Succession, SwitchoverError, SwitchoverOutcome,
@@ -117,12 +118,10 @@ pub async fn switch_over(
     let (outcome, leader) = if is_dry_run {
         (SwitchoverOutcome { is_done: true, message: plan.message(), nobody_led_ms: None }, None)
     } else {
-        let Some(next) = next_leader(&client, &plan, ttl, &mut progress).await else {
+        outcome(&client, &plan, ready_timeout, &mut progress).await.ok_or_else(|| {
             let from = plan.from.identity.as_deref().unwrap_or("unknown").to_owned();
-            return Err(SwitchoverFailure::NotTakenOver { from, to: to.to_owned() });
-        };
-        let work = work_outcome(&client, &plan.to, &next, true, ready_timeout, &mut progress).await;
-        outcome(&client, &plan, &next, work).await
+            SwitchoverFailure::NotTakenOver { from, to: to.to_owned() }
+        })?
     };
     Ok(SwitchoverReport {
         election: client.election,
@@ -135,7 +134,7 @@ pub async fn switch_over(
     })
 }
 
-/// The first poll has to connect within its timeout, so its silence does not show that nobody leads.
+/// One silent poll does not show that nobody leads.
 async fn present_leader(client: &AdminClient) -> Result<Option<Leader>, QuorumError> {
     let mut report = client.verify_voters().await?;
     if report.leader.is_none() && may_be_led(&report) {
@@ -166,20 +165,31 @@ async fn refuse_slot_holder(
     Err(SwitchoverFailure::Refused(SwitchoverError::Unable { identity: to.to_owned(), why }))
 }
 
-/// How the switchover to `next` has ended, and who leads now.
+/// How the switchover has ended, and who leads now. `None` if nobody has taken over.
 async fn outcome(
     client: &AdminClient,
     plan: &SwitchoverPlan,
-    next: &Leader,
-    work: WorkOutcome,
-) -> (SwitchoverOutcome, Option<Leader>) {
-    let history = settled_history(client, next, work).await;
-    // The work of the new leader may have failed at once. Voters that cannot be read prove nothing.
-    let report = client.poll().await;
-    let present = leader(&report).or_else(|| may_be_led(&report).then(|| next.clone()));
-    let election = &client.election;
-    let succession = Succession { election, next, present: present.as_ref(), history: &history, work };
-    (succession.outcome(plan), present)
+    ready_timeout: Duration,
+    progress: &mut impl FnMut(SwitchoverEvent<'_>),
+) -> Option<(SwitchoverOutcome, Option<Leader>)> {
+    let mut last_term = plan.from.term;
+    let mut outcome = None;
+    for _ in 0..Succession::MAX_TERMS {
+        let Some(next) = &next_leader(client, last_term, progress).await else { break };
+        let work = work_outcome(client, &plan.to, next, true, ready_timeout, progress).await;
+        let history = settled_history(client, next, work).await;
+        // The work of the new leader may have failed at once. Voters that cannot be read prove nothing.
+        let report = client.poll().await;
+        let present = leader(&report).or_else(|| may_be_led(&report).then(|| next.clone()));
+        let election = &client.election;
+        let succession = Succession { election, next, present: present.as_ref(), history: &history, work };
+        outcome = Some((succession.outcome(plan), present.clone()));
+        if !succession.was_failed_attempt() {
+            break;
+        }
+        last_term = next.term;
+    }
+    outcome
 }
 
 /// The chosen candidate leads already. A repeated switchover waits for its work as the first one did.
@@ -211,8 +221,7 @@ async fn confirm_leader(
 /// The next leader. `None` if nobody leads for too long, or the leader stays because the chosen candidate has gone.
 async fn next_leader(
     client: &AdminClient,
-    plan: &SwitchoverPlan,
-    ttl: Duration,
+    last_term: Term,
     progress: &mut impl FnMut(SwitchoverEvent<'_>),
 ) -> Option<Leader> {
     let begun = clock::now().at;
@@ -224,7 +233,7 @@ async fn next_leader(
         let (report, is_read) = tokio::join!(client.poll(), client.note_store.read(&mut requests));
         let now = clock::now().at;
         match leader(&report) {
-            Some(next) if next.term > plan.from.term => return Some(next),
+            Some(next) if next.term > last_term => return Some(next),
             // The next leader removes the request, too, but leads before it does so.
             Some(_) if is_over => return None,
             _ => is_over = is_read && requests.switchover(&client.election, now).is_none(),
@@ -233,7 +242,7 @@ async fn next_leader(
             led = now;
         }
         let waited = now.observer_elapsed(begun);
-        if now.observer_elapsed(led) >= ttl * TTLS_WITHOUT_LEADER || waited >= STOP_LIMIT {
+        if now.observer_elapsed(led) >= client.voters.ttl * TTLS_WITHOUT_LEADER || waited >= STOP_LIMIT {
             return None;
         }
         if waited >= REPORT_WAIT_AFTER && !std::mem::replace(&mut is_reported, true) {

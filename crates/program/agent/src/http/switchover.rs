@@ -11,8 +11,8 @@ use quorate_host::clock;
 use quorate_http::server::{Connection, Peer};
 use quorate_runtime::{Leader, Tenure};
 use quorate_steering::{
-    AwaitedWork, CandidateStatus, ElectionEntry, Succession, SwitchoverError, SwitchoverRequest, WorkOutcome,
-    gap_before, unready_leader,
+    AwaitedWork, CandidateStatus, ElectionEntry, Succession, SwitchoverError, SwitchoverPlan,
+    SwitchoverRequest, WorkOutcome, gap_before, unready_leader,
 };
 use url::form_urlencoded;
 
@@ -69,29 +69,40 @@ async fn switch(entry: &ElectionEntry, peer: Peer, query: &str) -> Response {
     if is_rehearsal {
         return text_response(StatusCode::OK, plan.message());
     }
+    outcome(entry, &plan).await
+}
+
+/// Waits for the next leader and its work.
+async fn outcome(entry: &ElectionEntry, plan: &SwitchoverPlan) -> Response {
     let handle = &entry.handle;
-    let next = || handle.leader(clock::now().at).filter(|leader| leader.term > plan.from.term);
-    let Some(next) = seen(HANDOVER_TIMEOUT, next).await else {
-        let message = "the leader still leads: its work has not stopped yet, /verify has promised more time, or the chosen candidate has dropped out";
-        return text_response(StatusCode::ACCEPTED, message);
-    };
-    let work = work_outcome(entry, &plan.to, &next, true).await;
-    if work == WorkOutcome::Ended {
-        let has_reason = |one: &Tenure| one.term == next.term && one.ended.is_some();
-        seen(GAP_TIMEOUT, || handle.snapshot(clock::now()).history.into_iter().find(has_reason)).await;
-    }
-    let gap = || {
+    let message = "the leader still leads: its work has not stopped yet, /verify has promised more time, or the chosen candidate has dropped out";
+    let mut response = text_response(StatusCode::ACCEPTED, message);
+    let mut last_term = plan.from.term;
+    for _ in 0..Succession::MAX_TERMS {
+        let next = || handle.leader(clock::now().at).filter(|leader| leader.term > last_term);
+        let Some(next) = seen(HANDOVER_TIMEOUT, next).await else { break };
+        let work = work_outcome(entry, &plan.to, &next, true).await;
+        if work == WorkOutcome::Ended {
+            let has_reason = |one: &Tenure| one.term == next.term && one.ended.is_some();
+            seen(GAP_TIMEOUT, || handle.snapshot(clock::now()).history.into_iter().find(has_reason)).await;
+        }
+        let gap = || {
+            let status = handle.snapshot(clock::now());
+            gap_before(&status.history, &status.election, next.term)
+        };
+        seen(GAP_TIMEOUT, gap).await;
         let status = handle.snapshot(clock::now());
-        gap_before(&status.history, &status.election, next.term)
-    };
-    seen(GAP_TIMEOUT, gap).await;
-    let present = handle.leader(clock::now().at);
-    let status = handle.snapshot(clock::now());
-    let election = status.election.as_str();
-    let history = &status.history[..];
-    let outcome =
-        Succession { election, next: &next, present: present.as_ref(), history, work }.outcome(&plan);
-    text_response(status_code(outcome.is_done, work), outcome.message)
+        let election = status.election.as_str();
+        let history = &status.history[..];
+        let succession = Succession { election, next: &next, present: status.leader.as_ref(), history, work };
+        let outcome = succession.outcome(plan);
+        response = text_response(status_code(outcome.is_done, work), outcome.message);
+        if !succession.was_failed_attempt() {
+            break;
+        }
+        last_term = next.term;
+    }
+    response
 }
 
 fn status_code(is_done: bool, work: WorkOutcome) -> StatusCode {

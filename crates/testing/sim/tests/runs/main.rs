@@ -26,6 +26,7 @@ mod rollouts;
 mod sets;
 mod shedding;
 mod short_tries;
+mod switchovers;
 mod turns;
 
 use std::sync::Arc;
