@@ -94,6 +94,12 @@ impl Client {
         self.candidate()?.shares_poll(self.configuration.voter(server)?)
     }
 
+    /// How long its driver waits for a response, if the client decides that.
+    #[must_use]
+    pub fn voter_timeout(&self) -> Option<Duration> {
+        self.candidate().map(Candidate::voter_timeout)
+    }
+
     /// Whether it knows that it cannot attempt yet.
     #[must_use]
     pub fn must_wait(&self, now: Moment) -> bool {

@@ -99,6 +99,7 @@ counters! {
     /// A leader adopted a voter without a floor.
     AdoptedJoining => "joining voters adopted",
     /// A response beyond the voter timeout made or extended a leadership.
+    ElectedBySlowVoters => "elections that took more than four usual timeouts",
     LateAnswerUsed => "late answers used",
     /// A response beyond the voter timeout was about a ballot that was dead by then.
     LateAnswerRefused => "late answers refused",

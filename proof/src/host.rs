@@ -287,6 +287,6 @@ impl Host {
     }
 }
 
-fn timeout_ns(ttl: Duration) -> u64 {
+pub(crate) fn timeout_ns(ttl: Duration) -> u64 {
     nanos(Timing::from_ttl(ttl).voter_timeout)
 }

@@ -163,6 +163,7 @@ struct RequestInTransit {
     voter: usize,
     id: RequestId,
     sent_ns: u64,
+    timeout_ns: u64,
     request: VoterRequest,
     /// The list of voters of the process that sent it.
     electorate: usize,

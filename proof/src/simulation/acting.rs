@@ -137,6 +137,10 @@ impl Simulation {
         if elected.attempt.granted.is_some_and(|(min, max)| min != max) {
             self.coverage.note(Reached::Raise);
         }
+        // An attempt has at most four steps, so only a timeout that has backed off allows this.
+        if self.now_ns - begun_ns > 4 * crate::host::timeout_ns(elected.ttl) {
+            self.coverage.note(Reached::ElectedBySlowVoters);
+        }
         self.coverage.note(Reached::Elected);
         if self.hosts[host].election > 0 {
             self.coverage.note(Reached::ElectedElsewhere);

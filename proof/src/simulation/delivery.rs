@@ -21,11 +21,21 @@ impl Simulation {
         let sender = &self.hosts[host];
         let life = sender.life;
         let sent_ns = self.now_ns;
+        let timeout_ns = sender.voter_timeout_ns;
         let electorate = sender.electorate;
         let sent = request.sent.filter(|_| !sender.sends_no_clocks);
         let request = VoterRequest { sent, ..*request };
-        let mut asked =
-            RequestInTransit { host, life, voter, id, sent_ns, request, electorate, naming: None };
+        let mut asked = RequestInTransit {
+            host,
+            life,
+            voter,
+            id,
+            sent_ns,
+            timeout_ns,
+            request,
+            electorate,
+            naming: None,
+        };
         let Some(leaves_ns) = self.query_witnesses(&mut asked) else { return self.time_out(&asked) };
         for _ in 0..self.copies() {
             match self.arrival(host, voter, THERE) {
@@ -154,7 +164,7 @@ impl Simulation {
         if !self.fault_rates.driver_times_out {
             return u64::MAX;
         }
-        asked.sent_ns + self.hosts[asked.host].voter_timeout_ns
+        asked.sent_ns + asked.timeout_ns
     }
 
     /// No response will arrive in time: a driver with a timeout reports that when it is over.

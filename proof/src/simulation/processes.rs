@@ -35,6 +35,9 @@ impl Simulation {
         let stage = client.stage();
         client.handle(self.hosts[host].now(self.now_ns), event);
         self.watch_change(host, &client, stage);
+        if let Some(timeout) = client.voter_timeout() {
+            self.hosts[host].voter_timeout_ns = quorate_proto::nanos(timeout);
+        }
         while let Some(action) = client.poll_action() {
             if matches!(action, Action::Elected { .. }) {
                 self.count_lists(host, stage);

@@ -142,7 +142,7 @@ pub const KEYS: &[Key] = &[
     key("timing.observeInterval", "L/20", "`10ms` to L/4", |c| Some(time(c.timing.core.observe_interval)),
         "Time between two polls of a voter"),
     key("timing.voterTimeout", "L/20, at least `50ms`", "`10ms` to L/4", |c| Some(time(c.timing.core.voter_timeout)),
-        "How long one request to a voter may take, connecting included"),
+        "How long one request to a voter may take. While no majority responds in that time, it backs off to L/4, unless it is below its default"),
     key("timing.stopGrace", "3L/10", "`0s` to L/2", |c| Some(time(c.timing.stop_grace)),
         "How long the work may take to stop when leadership is being lost"),
     key("timing.fenceMargin", "L/20", "`10ms` to L/4", |c| Some(time(c.timing.fence_margin)),

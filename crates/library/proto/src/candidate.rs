@@ -221,6 +221,13 @@ impl Candidate {
         self.voters.settings()
     }
 
+    /// How long to wait for the response to a request that is sent now. The timeout backs off to
+    /// [`Timing::slow_voter_timeout`](crate::Timing::slow_voter_timeout) while no quorum responds in time.
+    #[must_use]
+    pub fn voter_timeout(&self) -> Duration {
+        self.voters.timeout()
+    }
+
     /// What it assumes of the voters' servers.
     #[must_use]
     pub fn trust_servers(&self) -> TrustServers {

@@ -68,7 +68,7 @@ pub struct Timing {
     pub observe_interval: Duration,
     /// Between two observations by a standby: a multiple of `observe_interval`, larger with many elections.
     pub standby_interval: Duration,
-    /// How long one request to a voter may take, connecting included; L/20 unless configured.
+    /// How long one request to a voter may take while a quorum responds in that time; L/20 unless configured.
     pub voter_timeout: Duration,
     /// Shifts the instants of observations and renewals, which are multiples of `observe_interval`. The same for
     /// hundreds of elections of a process, so that one request can cover many of them; processes differ.
@@ -89,7 +89,17 @@ impl Timing {
         }
     }
 
-    /// The same, for a process that takes part in this many elections.
+    /// The voter timeout while a quorum needs slow voters: L/4, so that the three phases of an attempt fit into a lease.
+    /// A timeout below the default asks for quick failures, and stays as it is.
+    #[must_use]
+    pub fn slow_voter_timeout(&self) -> Duration {
+        if self.voter_timeout < Self::from_ttl(self.ttl).voter_timeout {
+            return self.voter_timeout;
+        }
+        self.voter_timeout.max(self.ttl / 4)
+    }
+
+    /// This timing for a process that takes part in this many elections.
     #[must_use]
     pub fn of_many(self, elections: usize) -> Self {
         let interval = self.observe_interval.as_nanos().max(1);

@@ -140,6 +140,11 @@ impl Members {
         join_all(self.configured.iter().map(|member| member.root.route.look_up(member.address()))).await;
     }
 
+    /// When each member last responded to a step of connecting.
+    pub(super) fn last_steps(&self) -> impl Iterator<Item = quorate_proto::Moment> {
+        self.configured.iter().map(|member| member.root.route.last_step())
+    }
+
     /// Where the primary is.
     pub(super) async fn find(self: &Arc<Self>, timeout: Duration) -> Verdict {
         if self.group.has_witnesses() { self.query(timeout).await } else { self.query_any(timeout).await }

@@ -103,6 +103,7 @@ impl ConnectedVoter {
                 self.is_cluster.store(false, Ordering::Relaxed);
             }
         })?;
+        self.route.record_step();
         let primary = named.witness_report.primary.clone();
         let epoch = if members.group.has_witnesses() { primary.epoch } else { 0 };
         let run_id = Arc::new(Mutex::new(named.run_id.clone()));
@@ -129,7 +130,9 @@ impl ConnectedVoter {
         command_timeout: Duration,
     ) -> Result<Arc<VoterConnection>, VoterError> {
         let (mut connection, password) = self.log_in(address, command_timeout).await?;
+        self.route.record_step();
         let mode = connection.hello().await?;
+        self.route.record_step();
         if mode != self.kind.mode() {
             if matches!(self.kind, Kind::Standalone) && mode == "cluster" {
                 self.is_cluster.store(true, Ordering::Relaxed);
@@ -147,7 +150,9 @@ impl ConnectedVoter {
             .with_remedy(remedy));
         }
         if matches!(self.kind, Kind::Standalone | Kind::Named(_)) {
-            connection.get_ready(&self.settings.endpoint, naming).await?;
+            connection.select(&self.settings.endpoint).await?;
+            self.route.record_step();
+            connection.get_ready(naming).await?;
         }
         let connection = Arc::new(connection);
         self.keep_logged_in(&connection, password, command_timeout);

@@ -1,7 +1,7 @@
 //! Keeps users of one voter apart by their timeouts, so that the limits of one do not hit another.
 //!
-//! Timeouts of one lane are less than a factor of two apart. All requests of an election are in the same lane, except for
-//! renewals at a slow voter.
+//! Timeouts of one lane are less than a factor of two apart. All requests of an election are in the same lane, except at a slow
+//! voter.
 
 use std::time::Duration;
 

@@ -26,6 +26,7 @@ pub(super) struct Liveness {
 struct Times {
     /// The last one that was measured on purpose, or a shorter one since. A stall of the server must not count.
     round_trip: Option<Duration>,
+    last_round_trip: Duration,
     responded: Moment,
     /// When the first request was sent that has timed out since the last response.
     silent_since: Option<Moment>,
@@ -39,6 +40,7 @@ impl Liveness {
         let mut times = lock(&self.times);
         let took = now.leader_elapsed(sent);
         times.responded = now;
+        times.last_round_trip = took;
         times.round_trip = Some(times.round_trip.map_or(took, |before| before.min(took)));
         if times.silent_since.take().is_some() {
             self.silence_ended.notify_waiters();
@@ -74,6 +76,10 @@ impl Liveness {
     /// The shortest one that is known.
     pub(super) fn round_trip(&self) -> Duration {
         lock(&self.times).round_trip.unwrap_or_default()
+    }
+
+    pub(super) fn last_round_trip(&self) -> Duration {
+        lock(&self.times).last_round_trip
     }
 
     /// For how long the connection has been silent, if it may be dead.

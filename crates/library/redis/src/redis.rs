@@ -147,16 +147,20 @@ impl VoterConnection {
         Ok(fact("mode").to_owned())
     }
 
-    /// Selects the database, and loads the script of the operations.
-    pub(super) async fn get_ready(&mut self, endpoint: &Endpoint, naming: Naming) -> Result<(), VoterError> {
+    pub(super) async fn select(&self, endpoint: &Endpoint) -> Result<(), VoterError> {
+        if endpoint.database != 0 {
+            self.call(cmd("SELECT").arg(endpoint.database)).await?;
+        }
+        Ok(())
+    }
+
+    /// Loads the script of the operations.
+    pub(super) async fn get_ready(&mut self, naming: Naming) -> Result<(), VoterError> {
         // Without `INFO` the scripts cannot recognize a replica that takes writes.
         if self.is_replica && self.trust != TrustServers::None {
             return Err(VoterError::new(VoterErrorKind::Replica));
         }
         self.naming = naming;
-        if endpoint.database != 0 {
-            self.call(cmd("SELECT").arg(endpoint.database)).await?;
-        }
         // Together, so that connecting takes no extra round trip.
         let (loaded, memory, server) =
             future::join3(self.load(&OPERATIONS), self.info(&["memory"]), self.info(&["server"])).await;

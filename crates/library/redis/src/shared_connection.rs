@@ -8,8 +8,10 @@
 //! response on it, or a new connection.
 //!
 //! Each lane of timeouts has at most one attempt, and the first that succeeds ends all others. So a short timeout does not
-//! cut off the handshake of a long one, and a long one that hangs does not delay a short one.
+//! cut off the handshake of a long one, and a long one that hangs does not delay a short one. An attempt that times out
+//! starts one with [`CONNECT_TIMEOUT`], in case the voter is only slow.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -27,6 +29,14 @@ use super::{ConnectedVoter, Voter, lock};
 /// that is too slow for one request is finished for the next one, and an attempt that began during an outage soon makes
 /// room for a new one.
 const CONNECT_TIMEOUT_FACTOR: u32 = 2;
+/// For a slow voter. Connecting takes four round trips, and up to fourteen with TLS and Sentinels. Each may take a second.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
+/// A command gives up connecting after this long without a response: a round trip of a second, and a margin.
+const CONNECT_STEP_TIMEOUT: Duration = Duration::from_millis(1250);
+/// The first call of a script takes three round trips, because it loads the script. One more is margin.
+const ROUND_TRIPS_IN_TIMEOUT: u32 = 4;
+/// So the default timeout grows to 4 s, which allows for round trips of a second.
+const MAX_TIMEOUT_FACTOR: u32 = 8;
 /// The least time for a subscription to be confirmed, whichever user has opened the connection: that of the default ttl.
 const MIN_COMMAND_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -44,6 +54,11 @@ fn pause_after(error: &VoterError) -> Duration {
     } else {
         PAUSE_AFTER_SERVER_ERROR
     }
+}
+
+/// Slow Sentinels or nodes show as missing witnesses.
+fn is_timeout(error: &VoterError) -> bool {
+    matches!(error.kind, VoterErrorKind::Timeout | VoterErrorKind::Witnesses)
 }
 
 type Opened = Result<Arc<VoterConnection>, VoterError>;
@@ -79,6 +94,41 @@ impl ConnectionState {
 }
 
 impl Voter {
+    /// Connects for a caller that does not retry its requests. The wait goes on while the server responds to each step, for
+    /// which it has at least `timeout`. So a dead voter costs one step. [`Self::failure`] has the error.
+    pub async fn connect(&self, timeout: Duration) {
+        let began = clock::now().at;
+        let step_timeout = timeout.max(CONNECT_STEP_TIMEOUT);
+        let mut connecting = pin!(self.connection(timeout.max(CONNECT_TIMEOUT / CONNECT_TIMEOUT_FACTOR)));
+        let error = loop {
+            let deadline = self.shared().last_step().latest(began).plus(step_timeout);
+            let left = deadline.observer_elapsed(clock::now().at);
+            match tokio::time::timeout(left, &mut connecting).await {
+                Ok(Ok(_)) => return,
+                Ok(Err(error)) => break error.for_user(self.username()),
+                Err(_) if !left.is_zero() => {}
+                // The first request finds out which members of the group are silent.
+                Err(_) if self.shared().kind.members().is_some() => return,
+                Err(_) => break self.shared().route.refine_error(VoterError::new(VoterErrorKind::Timeout)),
+            }
+        };
+        lock(&self.shared().known).failed(&error, began);
+    }
+
+    /// Whether a connection is open, and is not suspected to be dead.
+    #[must_use]
+    pub fn is_connected(&self) -> bool {
+        self.shared().healthy_connection().is_some()
+    }
+
+    /// `timeout`, or more if the last response was slow. For requests on which no lease depends.
+    #[must_use]
+    pub fn adapted_timeout(&self, timeout: Duration) -> Duration {
+        let Some(connection) = self.shared().healthy_connection() else { return timeout };
+        let needed = connection.liveness.last_round_trip() * ROUND_TRIPS_IN_TIMEOUT;
+        needed.clamp(timeout, timeout.saturating_mul(MAX_TIMEOUT_FACTOR))
+    }
+
     /// The connection to the voter's server. The first one shows whether an ordinary URL leads to a cluster.
     pub(super) async fn connection(&self, timeout: Duration) -> Opened {
         let before = self.shared();
@@ -88,7 +138,7 @@ impl Voter {
         }
     }
 
-    /// Runs `act` on the connection, within a limit that includes connecting.
+    /// Runs `act` on the connection, within the [adapted](Self::adapted_timeout) timeout, connecting included.
     pub(super) async fn with_connection<T>(
         &self,
         timeout: Duration,
@@ -99,7 +149,7 @@ impl Voter {
             let (connection, _) = used.insert((self.connection(timeout).await?, clock::now().at));
             act(connection).await
         };
-        let acted = tokio::time::timeout(timeout, acting).await;
+        let acted = tokio::time::timeout(self.adapted_timeout(timeout), acting).await;
         let acted = acted.unwrap_or_else(|_| {
             Err(self.shared().route.refine_error(VoterError::new(VoterErrorKind::Timeout)))
         });
@@ -111,6 +161,12 @@ impl Voter {
 }
 
 impl ConnectedVoter {
+    /// When the server, or a member of its group, last responded to a step of connecting.
+    fn last_step(&self) -> Moment {
+        let of_members = self.kind.members().into_iter().flat_map(|members| members.last_steps());
+        of_members.fold(self.route.last_step(), Moment::latest)
+    }
+
     /// The open connection, or the result of an attempt to open one.
     pub(super) async fn connection(self: &Arc<Self>, timeout: Duration) -> Opened {
         let (suspect, attempt, mut openings) = {
@@ -194,7 +250,12 @@ impl ConnectedVoter {
     }
 
     /// Passes on the outcome of an attempt, unless another attempt has won, and subscribes on a new connection.
-    async fn end_attempt(&self, lane: Lane, outcome: Opened, outcome_sender: watch::Sender<Option<Opened>>) {
+    async fn end_attempt(
+        self: &Arc<Self>,
+        lane: Lane,
+        outcome: Opened,
+        outcome_sender: watch::Sender<Option<Opened>>,
+    ) {
         let (new, _replaced) = {
             let mut state = lock(&self.state);
             let now = clock::now().at;
@@ -208,6 +269,10 @@ impl ConnectedVoter {
             }
             own.attempted = now;
             outcome_sender.send_replace(Some(outcome.clone()));
+            let may_need_longer = own.limit < CONNECT_TIMEOUT && outcome.as_ref().is_err_and(is_timeout);
+            if may_need_longer && state.connected().is_none_or(|open| open.liveness.suspect_for().is_some()) {
+                self.attempt(&mut state, CONNECT_TIMEOUT / CONNECT_TIMEOUT_FACTOR);
+            }
             let Ok(new) = outcome else { return };
             state.lanes.iter_mut().for_each(|other| other.attempt = None);
             state.opened.send_replace(now);

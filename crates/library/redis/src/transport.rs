@@ -9,7 +9,8 @@ use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 
-use quorate_host::{net, task};
+use quorate_host::{clock, net, task};
+use quorate_proto::Moment;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::UnixStream;
 use tokio::sync::Mutex;
@@ -113,9 +114,19 @@ pub(super) struct Route {
     is_tls: AtomicBool,
     /// A connection was opened completely at least once.
     is_known: AtomicBool,
+    /// When the server last responded to a step of connecting.
+    last_step: std::sync::Mutex<Moment>,
 }
 
 impl Route {
+    pub(super) fn record_step(&self) {
+        *crate::lock(&self.last_step) = clock::now().at;
+    }
+
+    pub(super) fn last_step(&self) -> Moment {
+        *crate::lock(&self.last_step)
+    }
+
     /// To be called when a connection is open: the server is what it should be.
     pub(super) fn mark_known(&self) {
         self.is_known.store(true, Ordering::Relaxed);
@@ -149,6 +160,7 @@ impl Route {
     async fn connect(&self, host: &str, port: u16) -> Result<Box<dyn net::Stream>, VoterError> {
         let socket = connect(self.resolver.resolve(host, port).await?).await?;
         self.is_connected.store(true, Ordering::Relaxed);
+        self.record_step();
         Ok(socket)
     }
 }
@@ -172,6 +184,7 @@ pub(super) async fn dial(address: &Address, route: &Route) -> Result<Stream, Vot
             Box::new(session.map_err(|error| tls::no_session(&error))?)
         }
     };
+    route.record_step();
     Ok(Bounded { stream, budget: MAX_RESPONSE_BYTES })
 }
 

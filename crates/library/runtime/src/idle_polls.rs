@@ -55,7 +55,7 @@ async fn poll(index: VoterIndex, voter: &ScopedVoter, timing: Timing) -> Complet
         releases: None,
         gives_floor: false,
     };
-    let reply =
-        voter.send_request(Operation::observe(None).into(), Arc::default(), timing.voter_timeout).await;
+    let timeout = voter.voter.adapted_timeout(timing.voter_timeout);
+    let reply = voter.send_request(Operation::observe(None).into(), Arc::default(), timeout).await;
     CompletedRequest { sent, reply }
 }

@@ -93,13 +93,14 @@ impl InFlight {
         })
     }
 
-    /// Adds a request. [`next`](Self::next) sends it, and returns its response.
+    /// Adds a request. [`next`](Self::next) sends it, and returns its response. `wanted_timeout` is the core's.
     pub(super) fn send(
         &mut self,
         sent: SentRequest,
         mut request: VoterRequest,
         who: Arc<str>,
         handling: Handling,
+        wanted_timeout: Duration,
     ) {
         self.randomness.complete(&mut request);
         let in_flight = self.open.iter().filter(|(open, _)| open.voter == sent.voter).count();
@@ -107,10 +108,16 @@ impl InFlight {
         let waits_longer = matches!(handling, Handling::Renewal)
             && self.slow.contains(sent.voter)
             && in_flight < IN_FLIGHT_PER_VOTER / 2;
-        let timeout =
-            if waits_longer { self.timeout.max(self.ttl / SLOW_RENEWAL_OF_TTL) } else { self.timeout };
         let Some(place) = self.voters.get(sent.voter).filter(|_| in_flight < IN_FLIGHT_PER_VOTER) else {
             return self.open.push((sent, Box::pin(async { Reply::unsent() })));
+        };
+        let timeout = if waits_longer {
+            self.timeout.max(self.ttl / SLOW_RENEWAL_OF_TTL)
+        } else if wanted_timeout > self.timeout && place.voter.is_connected() {
+            wanted_timeout
+        } else {
+            // Also during an outage: short attempts to connect find its end sooner.
+            self.timeout
         };
         let asking = place.send_request(request, who, timeout);
         let asking: BoxFuture<Reply> = match handling {

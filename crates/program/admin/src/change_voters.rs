@@ -84,7 +84,7 @@ impl<'a> Change<'a> {
         let Self { config, mut client } = self;
         let mut progress =
             Progress::new(operator, if mode == ChangeMode::DryRun { Duration::ZERO } else { timeout });
-        client.look_up().await;
+        client.connect().await;
         reach_all(&mut client, &mut progress).await?;
         if client.is_done() {
             return Ok(ChangeOutcome::DoneBefore);

@@ -73,6 +73,7 @@ pub(crate) struct AdminClient {
 impl AdminClient {
     pub(crate) async fn new(config: &Config) -> Self {
         let mut voters = VoterClients::new(config);
+        voters.connect().await;
         voters.timeout = voters.timeout.max(MIN_TIMEOUT);
         if config.voters.iter().any(|voter| voter.listed != Listed::Present) {
             // Only a poll shows which of the two lists decides.

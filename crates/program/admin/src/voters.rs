@@ -27,8 +27,15 @@ pub(crate) struct VoterClients {
     pub(crate) timeout: Duration,
     /// The ttl of a candidate with this configuration.
     pub(crate) ttl: Duration,
-    /// There was no request yet.
+    /// [`Self::connect`] has not been called yet.
     is_fresh: Cell<bool>,
+}
+
+/// How long it took to reach one voter, or to give up.
+#[derive(Clone, Copy)]
+pub(crate) struct ConnectTimes {
+    pub(crate) look_up: Duration,
+    pub(crate) handshake: Duration,
 }
 
 /// The response of one voter to a request.
@@ -96,13 +103,19 @@ impl VoterClients {
         self.all.retain(|one| names.contains(&one.voter.name()));
     }
 
-    /// Returns how long the look-up of each host name took, when all have ended or reached their limit. Candidates
-    /// tolerate a slow name service, because they repeat their requests; a command that asks once has to wait for it.
-    pub(crate) async fn look_up(&self) -> Vec<Duration> {
+    /// Looks up the host names and connects, so that requests have their whole timeout. Candidates tolerate a slow name
+    /// service or handshake, because they repeat their requests; a command that asks once has to wait.
+    pub(crate) async fn connect(&self) -> Vec<ConnectTimes> {
+        self.is_fresh.set(false);
         let begun = clock::now().at;
         join_all(self.all.iter().map(async |ScopedVoter { voter, .. }| {
             voter.look_up(LOOK_UP_LIMIT).await;
-            clock::now().at.leader_elapsed(begun)
+            let found = clock::now().at;
+            voter.connect(self.timeout).await;
+            ConnectTimes {
+                look_up: found.leader_elapsed(begun),
+                handshake: clock::now().at.leader_elapsed(found),
+            }
         }))
         .await
     }
@@ -130,14 +143,13 @@ impl VoterClients {
         surveys.await.into_iter().flatten().collect()
     }
 
-    /// Polls all voters about the election, within the timeout. The first time it looks up their host names before. It
-    /// proposes nothing, so a voter that lost its data stays as it is.
+    /// Polls all voters about the election, and connects first if need be. The poll proposes nothing, so a voter that lost
+    /// its data stays as it is.
     pub(crate) async fn poll(&self) -> Vec<PollResult> {
-        let is_fresh = self.is_fresh.replace(false);
-        if is_fresh {
-            self.look_up().await;
+        if self.is_fresh.get() {
+            self.connect().await;
         }
-        let polling = self.all.iter().map(|one| (one, self.poll_one(one, is_fresh))).collect();
+        let polling = self.all.iter().map(|one| (one, self.poll_one(one))).collect();
         let results = ask_all(polling, is_answer).await.into_iter().zip(&self.all);
         results.map(|(result, one)| result.unwrap_or_else(|failure| unanswered(one, failure))).collect()
     }
@@ -175,7 +187,7 @@ impl VoterClients {
         if let Some(silence) = silence {
             return vec![silence.clone(); elections.len()];
         }
-        let poll = async |election: &&str| self.poll_one(&one.for_election(election), false).await;
+        let poll = async |election: &&str| self.poll_one(&one.for_election(election)).await;
         let results = join_all(elections.iter().map(poll)).await;
         if results.iter().all(|result| result.response == VoterResponse::Silent) {
             *silence = results.last().cloned();
@@ -183,8 +195,11 @@ impl VoterClients {
         results
     }
 
-    async fn poll_one(&self, ScopedVoter { voter, scope }: &ScopedVoter, is_fresh: bool) -> PollResult {
-        let result = poll(voter, scope, self.timeout, is_fresh).await;
+    async fn poll_one(&self, ScopedVoter { voter, scope }: &ScopedVoter) -> PollResult {
+        let request = VoterRequest::from(Operation::observe(None));
+        let sent = clock::now();
+        let reply = voter.send_request(scope, &request, "", voter.adapted_timeout(self.timeout)).await;
+        let result = poll_result(voter, scope, sent, reply);
         PollResult { response: as_a_candidate_sees(result.response, self.ttl), ..result }
     }
 }
@@ -207,29 +222,6 @@ fn as_a_candidate_sees(response: VoterResponse, ttl: Duration) -> VoterResponse 
         RecordLocation::Memory => standing,
     };
     VoterResponse::Observed(Observation { standing, memory, ..observation })
-}
-
-/// The first request also opens the connection. If there is time left it is repeated, to measure a round trip alone.
-async fn poll(voter: &Voter, scope: &Scope, timeout: Duration, is_fresh: bool) -> PollResult {
-    let begun = clock::now();
-    let first = send_request(voter, scope, timeout).await;
-    let left = timeout.saturating_sub(first.received.leader_elapsed(begun.at));
-    if is_fresh
-        && matches!(first.response, VoterResponse::Observed(_) | VoterResponse::Amnesia)
-        && !left.is_zero()
-    {
-        let again = clock::now();
-        let second = send_request(voter, scope, left).await;
-        if second.response != VoterResponse::Silent {
-            return poll_result(voter, scope, again, second);
-        }
-    }
-    poll_result(voter, scope, begun, first)
-}
-
-async fn send_request(voter: &Voter, scope: &Scope, timeout: Duration) -> Reply {
-    let request = VoterRequest::from(Operation::observe(None));
-    voter.send_request(scope, &request, "", timeout).await
 }
 
 fn poll_result(voter: &Voter, scope: &Scope, sent: Now, reply: Reply) -> PollResult {

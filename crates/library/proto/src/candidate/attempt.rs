@@ -81,6 +81,8 @@ pub(super) struct Attempt {
     begun: Moment,
     phase: Phase,
     phase_begun: Moment,
+    /// Of each phase. Voters that fall silent during the attempt do not extend it.
+    timeout: Duration,
     /// Set once a granted term is too far ahead of the clock: until then the attempt neither verifies nor gives up.
     paused_until: Option<Moment>,
     grants: Grants,
@@ -118,6 +120,7 @@ impl Attempt {
             begun: now,
             phase: Phase::Granting,
             phase_begun: now,
+            timeout: cx.voters.timeout(),
             paused_until: None,
             grants,
             electors: VoterSet::EMPTY,
@@ -337,16 +340,16 @@ impl Attempt {
             let waits_until = self.grants.waits_until(voters, self.phase_begun);
             waits_until.into_iter().chain(self.paused_until).for_each(|end| wake.at(end));
         }
-        wake.at(self.deadline(voters));
+        wake.at(self.deadline());
     }
 
-    fn deadline(&self, voters: &Voters) -> Moment {
-        self.phase_begun.plus(voters.timing().voter_timeout)
+    fn deadline(&self) -> Moment {
+        self.phase_begun.plus(self.timeout)
     }
 
     /// Checked before each response: after a suspend these are handled first.
     fn has_timed_out(&self, cx: &Context<'_>) -> bool {
-        self.deadline(cx.voters).is_at_or_before(cx.now())
+        self.deadline().is_at_or_before(cx.now())
     }
 
     fn timed_out(&self) -> Progress {

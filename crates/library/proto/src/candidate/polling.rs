@@ -36,8 +36,11 @@ impl Poller {
         }
         let timing = *cx.timing();
         cx.outbox.forget_before(now.minus(2 * timing.ttl));
+        let timeout = cx.voters.timeout();
         for voter in cx.voters.indices() {
-            cx.voters[voter].begin_round(now.minus(timing.voter_timeout));
+            // A silent voter is polled at the usual rate, so that its return is seen as soon. Late responses still count.
+            let timeout = if cx.voters[voter].polls.is_reachable() { timeout } else { timing.voter_timeout };
+            cx.voters[voter].begin_round(now.minus(timeout));
             if cx.voters[voter].polls.is_idle() {
                 poll(cx, role, voter);
             }

@@ -129,6 +129,13 @@ impl Voters {
         self.list.for_leases().at_quorum_by_key(known, |&round_trip| round_trip).unwrap_or(ASSUMED_ROUND_TRIP)
     }
 
+    /// See [`super::Candidate::voter_timeout`].
+    pub(super) fn timeout(&self) -> Duration {
+        let usual = self.timing().voter_timeout;
+        let punctual = self.matching(|tracked| !tracked.polls.has_missed(usual));
+        if self.is_lease_quorum(punctual) { usual } else { self.timing().slow_voter_timeout() }
+    }
+
     /// The voters in the order of the configuration, slow ones last. Among candidates with the same order, the one that
     /// is first at the first voter is mostly first at the next ones, too, so that votes are seldom split.
     pub(super) fn quick_ones_first(&self, voters: VoterSet) -> impl Iterator<Item = VoterIndex> + use<> {

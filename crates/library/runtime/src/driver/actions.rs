@@ -138,7 +138,7 @@ impl<W: Work> Driver<W> {
             _ => delay.map_or(Handling::Plain, Handling::Delayed),
         };
         let who = matches!(request.operation, Operation::Grant { .. }).then(|| self.attempts.holder_info());
-        self.in_flight.send(sent, *request, who.unwrap_or_default(), handling);
+        self.in_flight.send(sent, *request, who.unwrap_or_default(), handling, self.core.voter_timeout());
     }
 
     fn verified(&mut self, now: Moment, request: u64, term: Option<Term>) {

@@ -90,8 +90,8 @@ impl ChangeClient {
         })
     }
 
-    pub(super) async fn look_up(&self) {
-        self.clients.look_up().await;
+    pub(super) async fn connect(&self) {
+        self.clients.connect().await;
     }
 
     /// Reads the voters, and writes nothing. Only before [`Self::begin`].
@@ -119,7 +119,7 @@ impl ChangeClient {
         let requests = self.change.requests(clock::now().at, &mut self.randomness);
         let replies = join_all(requests.iter().map(async |(index, request)| {
             let ScopedVoter { voter, scope } = &self.clients.all()[*index];
-            (*index, voter.send_request(scope, request, "", self.timeout).await)
+            (*index, voter.send_request(scope, request, "", voter.adapted_timeout(self.timeout)).await)
         }))
         .await;
         let responses: Vec<_> = replies.iter().map(|(voter, reply)| (*voter, reply.response)).collect();

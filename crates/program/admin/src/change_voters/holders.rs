@@ -130,7 +130,7 @@ async fn poll(client: &ChangeClient, voter: VoterIndex, names: &[&str]) -> Vec<R
     let request = VoterRequest { list: Some(client.list().version()), ..Operation::observe(None).into() };
     let send_request = async |name: &&str| {
         let ScopedVoter { voter, scope } = client.voters()[voter].for_election(name);
-        voter.send_request(&scope, &request, "", client.timeout).await
+        voter.send_request(&scope, &request, "", voter.adapted_timeout(client.timeout)).await
     };
     let mut replies = Vec::with_capacity(names.len());
     for batch in names.chunks(AT_ONCE) {

@@ -9,13 +9,14 @@ use quorate_redis::{
 use quorate_runtime::ScopedVoter;
 
 use crate::status::voter::PollResult;
-use crate::voters::VoterClients;
+use crate::voters::{ConnectTimes, VoterClients};
 
 /// How many round trips are measured at each voter; the median counts.
 const POLLS: usize = 5;
-/// Longer than the voter timeout, because a slow voter is a finding. An inspection takes about fifteen round trips, so
-/// this is enough for a third of a second each.
-const MIN_INSPECTION_TIMEOUT: Duration = Duration::from_secs(5);
+/// Longer than the voter timeout, because a slow voter is a finding.
+const MIN_INSPECTION_TIMEOUT: Duration = Duration::from_secs(3);
+/// An inspection takes about fifteen.
+const INSPECTION_ROUND_TRIPS: u32 = 20;
 /// The shortest timeout of polls that only measure, so that they may take longer than a candidate would wait.
 const MIN_POLL_TIMEOUT: Duration = Duration::from_millis(500);
 
@@ -37,8 +38,7 @@ pub(crate) struct Examined {
     pub(crate) poll: PollResult,
     /// The median of a few.
     pub(crate) round_trip: Option<Duration>,
-    /// How long the look-up of its host name took.
-    pub(crate) look_up: Duration,
+    pub(crate) connecting: ConnectTimes,
     /// The user that Quorate logs in as.
     pub(crate) username: String,
     /// The key prefix with its colon.
@@ -59,10 +59,11 @@ impl Examined {
 /// The result has the order of the configuration.
 pub(crate) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
     let voter_timeout = voters.timeout;
-    let timeout = MIN_INSPECTION_TIMEOUT.max(voter_timeout);
+    let connect_times = voters.connect().await;
+    let farthest =
+        voters.all().iter().filter_map(|one| one.voter.shortest_round_trip()).max().unwrap_or_default();
+    let timeout = MIN_INSPECTION_TIMEOUT.max(voter_timeout) + farthest * INSPECTION_ROUND_TRIPS;
     voters.timeout = timeout;
-    // First, so that it does not count as the voters' time.
-    let look_ups = voters.look_up().await;
     let inspecting = voters.send_request(async |voter, scope| Some(voter.inspect(scope, timeout).await));
     // At the same time, so that a voter that never responds costs one timeout.
     let (inspections, first) = futures_util::future::join(inspecting, voters.poll()).await;
@@ -76,7 +77,7 @@ pub(crate) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
         }
     });
     let (surveys, groups) = futures_util::future::join(surveying, voters.groups()).await;
-    let info: Vec<_> = voters.all().iter().zip(look_ups).map(info).collect();
+    let info: Vec<_> = voters.all().iter().zip(connect_times).map(info).collect();
     // A voter that has not responded in this time is not asked again.
     let answering = first.iter().filter(|poll| poll.round_trip.is_some());
     voters.retain(&answering.map(|poll| poll.name.as_str()).collect::<Vec<_>>());
@@ -93,7 +94,7 @@ pub(crate) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
             let inspection = inspection.result;
             let (survey, narrow_survey, servers) =
                 survey.result.unwrap_or_else(|error| (Err(error), None, BTreeMap::new()));
-            let About { host, username, prefix, look_up } = info;
+            let About { host, username, prefix, connecting } = info;
             let name = poll.name.clone();
             let group = groups.iter().find(|(voter, _)| *voter == name).map(|(_, group)| group.clone());
             let primary = group.as_ref().and_then(|group| group.verdict.as_ref().ok());
@@ -108,7 +109,7 @@ pub(crate) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
                 group,
                 poll,
                 round_trip,
-                look_up,
+                connecting,
                 username,
                 prefix,
             }
@@ -144,12 +145,12 @@ struct About {
     host: Option<String>,
     username: String,
     prefix: String,
-    look_up: Duration,
+    connecting: ConnectTimes,
 }
 
-fn info((ScopedVoter { voter, scope }, look_up): (&ScopedVoter, Duration)) -> About {
+fn info((ScopedVoter { voter, scope }, connecting): (&ScopedVoter, ConnectTimes)) -> About {
     let host = host_of(voter.address());
-    About { host, username: voter.username().to_owned(), prefix: scope.prefix().to_owned(), look_up }
+    About { host, username: voter.username().to_owned(), prefix: scope.prefix().to_owned(), connecting }
 }
 
 fn host_of(address: &Address) -> Option<String> {

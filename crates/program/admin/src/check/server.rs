@@ -22,8 +22,6 @@ const TESTED: [(&str, RangeInclusive<Series>); 2] = [("Redis", OLDEST..=(8, 8)),
 const CLOCK_TOLERANCE: Duration = Duration::from_secs(1);
 /// The use of memory or connections that is worth a warning, in per cent.
 const NEARLY_FULL: u64 = 90;
-/// Connecting may take as long as the timeout of the request that started it, and as long again.
-const TIMEOUTS_TO_CONNECT: u32 = 2;
 /// An election takes two round trips, or three after a race, and should rarely exceed the voter timeout.
 const ROUND_TRIPS_IN_A_TIMEOUT: u32 = 3;
 
@@ -190,7 +188,7 @@ fn speed(voter: &Examined, inspection: &Inspection, timing: &Timing, findings: &
     let limit = duration::format(timeout);
     let remedy = "raise timing.voterTimeout, with timing.ttl if need be, or bring the voter nearer";
     match voter.round_trip {
-        Some(took) if took > timeout => findings.failure(
+        Some(took) if took > timing.slow_voter_timeout() => findings.failure(
             Topic::RoundTrip,
             format!("a round trip takes {}, and timing.voterTimeout is {limit}", milliseconds(took)),
             "candidates treat it as unreachable",
@@ -199,36 +197,25 @@ fn speed(voter: &Examined, inspection: &Inspection, timing: &Timing, findings: &
         Some(took) if took * ROUND_TRIPS_IN_A_TIMEOUT > timeout => findings.warning(
             Topic::RoundTrip,
             format!("a round trip takes {}, and timing.voterTimeout is {limit}", milliseconds(took)),
-            "if it takes a little longer, candidates treat it as unreachable",
+            "while other voters are quick enough, candidates treat it as unreachable whenever it exceeds that timeout",
             remedy,
         ),
         _ => {}
     }
-    if voter.look_up > timeout {
+    if voter.connecting.look_up > timeout {
         findings.warning(
             Topic::Connection,
-            format!("the name service took {} to find the host", milliseconds(voter.look_up)),
+            format!("the name service took {} to find the host", milliseconds(voter.connecting.look_up)),
             "every new connection waits for it, and the voter does not vote meanwhile",
             "check the name service of this host, or give the voter's address in place of its name",
         );
     }
-    let took = inspection.connect;
-    if took > timeout * TIMEOUTS_TO_CONNECT {
-        findings.failure(
-            Topic::Connection,
-            format!(
-                "to connect takes {}, and twice timing.voterTimeout is {}",
-                milliseconds(took),
-                duration::format(timeout * TIMEOUTS_TO_CONNECT)
-            ),
-            "candidates give up before they are connected",
-            remedy,
-        );
-    } else if took > timeout {
+    let took = voter.connecting.handshake + inspection.connect;
+    if took > timeout {
         findings.warning(
             Topic::Connection,
             format!("to connect takes {}, and timing.voterTimeout is {limit}", milliseconds(took)),
-            "after each loss of the connection the first request fails",
+            "after each loss of the connection the first requests fail",
             remedy,
         );
     }

@@ -35,7 +35,7 @@ pub(super) struct ResetClient {
 impl ResetClient {
     pub(super) async fn new(config: &Config) -> Self {
         let mut voters = VoterClients::new(config);
-        voters.look_up().await;
+        voters.connect().await;
         voters.timeout = voters.timeout.max(MIN_TIMEOUT);
         let timeout = voters.timeout;
         let asking =

@@ -26,6 +26,7 @@ mod rollouts;
 mod sets;
 mod shedding;
 mod short_tries;
+mod slow_voters;
 mod switchovers;
 mod turns;
 

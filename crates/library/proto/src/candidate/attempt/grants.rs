@@ -119,7 +119,7 @@ impl Grants {
     pub(super) fn hedge_at(&self, voters: &Voters, begun: Moment) -> Moment {
         let round_trips = if self.is_contested() { CONTEST_ROUND_TRIPS } else { HEDGE_ROUND_TRIPS };
         let delay = voters.round_trip() * round_trips;
-        begun.plus(delay.min(voters.timing().voter_timeout / 2))
+        begun.plus(delay.min(voters.timeout() / 2))
     }
 
     /// Until when to wait for silent voters after a refusal; `None`: until the phase ends.

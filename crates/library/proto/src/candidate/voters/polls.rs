@@ -127,6 +127,11 @@ impl Polls {
         self.round_trips.and_then(|round_trips| round_trips.into_iter().min())
     }
 
+    /// Whether the last poll has failed, or one of the last round trips took at least `timeout`.
+    pub(super) fn has_missed(&self, timeout: Duration) -> bool {
+        self.contact == Contact::Failed || self.round_trips.iter().flatten().any(|&took| took >= timeout)
+    }
+
     /// Asks for a poll at `due` at the latest.
     pub fn schedule(&mut self, due: Moment) {
         self.reschedule(self.due.map_or(due, |earlier| earlier.earliest(due)));
