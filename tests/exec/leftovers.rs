@@ -5,7 +5,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate_testkit::candidate::{count, eventually, lines, logged_us, throughout};
+use quorate_testkit::candidate::{Agent, count, eventually, lines, logged_us, throughout};
 use quorate_testkit::process::said;
 
 use crate::STEADY;
@@ -141,4 +141,45 @@ fn the_orphans_of_a_server_with_roles_are_stopped_with_a_warning() {
     let stage = Stage::new(STEADY);
     let one = stage.exec("one", &["--promote=true", "--demote=true"], "sleep 600 &");
     assert_eq!(one.logged(WARNING)[0]["reason"], "server_ended");
+}
+
+/// A worker below a shell. At SIGTERM it runs `on_term`. Its task notes the signal, and ends when `go` exists.
+fn worker_below_a_shell(stage: &Stage, shelter: [&str; 2], on_term: &str) -> Agent {
+    let task = "trap 'echo signalled >result; exit' TERM; echo >begun; \
+        until test -e go; do sleep 0.05; done; echo finished >result";
+    fs::write(stage.path("task"), task).unwrap();
+    let worker = format!("trap 'echo >>asked; {on_term}' TERM; sh task & until wait; do :; done");
+    fs::write(stage.path("worker"), worker).unwrap();
+    let agent = stage.exec("one", &shelter, "sh worker; exit");
+    stage.settled("begun");
+    agent.signal(Signal::SIGTERM);
+    stage.settled("asked");
+    agent
+}
+
+#[test]
+#[ignore = "tier 2: slow"]
+fn a_worker_below_a_shell_is_asked_to_stop_once_and_may_let_its_task_finish() {
+    for shelter in shelters() {
+        let stage = Stage::new(STEADY);
+        let agent = worker_below_a_shell(&stage, shelter, "");
+        throughout(Duration::from_millis(500), || assert_eq!(stage.text("result"), ""));
+        fs::write(stage.path("go"), "").unwrap();
+        agent.ended();
+        assert_eq!([stage.text("result"), stage.text("asked")], ["finished\n", "\n"]);
+    }
+}
+
+#[test]
+#[ignore = "tier 2: slow"]
+fn a_task_gets_the_signal_when_it_is_orphaned_or_when_only_the_grace_is_left() {
+    for shelter in shelters() {
+        for (on_term, last_call) in [("exit", 0), ("", 1)] {
+            let mut stage = Stage::new(STEADY);
+            stage.grace = Duration::from_secs(2);
+            let (_, log) = worker_below_a_shell(&stage, shelter, on_term).ended();
+            assert_eq!(stage.text("result"), "signalled\n", "{log}");
+            assert_eq!(count(&log, "asking all remaining processes to stop"), last_call, "{log}");
+        }
+    }
 }

@@ -3,6 +3,7 @@
 
 mod backups;
 mod clusters;
+mod cpu_quota;
 mod decisions;
 mod demotions;
 mod ends;

@@ -13,6 +13,7 @@ compile_error!(
 
 pub mod alarm;
 pub mod clock;
+pub mod cpu;
 pub mod files;
 pub mod memory;
 pub mod net;

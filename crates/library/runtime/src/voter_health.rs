@@ -5,6 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate_host::cpu;
 use quorate_proto::{
     Instance, LeaseKey, Moment, Now, Observation, VoterIndex, VoterList, VoterResponse, VoterSet, VoterView,
     whole_ms,
@@ -328,6 +329,9 @@ impl VoterEntry {
             // These may concern the record or a key of this election alone.
             let is_own = matches!(error.kind, VoterErrorKind::Malformed | VoterErrorKind::Other);
             if is_own || source.is_first(&self.log, ("error", kind), at) {
+                let throttling = if error.kind == VoterErrorKind::Timeout { cpu::throttling() } else { None };
+                let error = throttling
+                    .map_or_else(|| error.to_string(), |cause| format!("no answer in time; {cause}"));
                 tracing::warn!(%election, voter = %self.name, kind, "voter error: {error}");
             }
         }

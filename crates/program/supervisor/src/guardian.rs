@@ -71,7 +71,7 @@ pub enum Scope {
 ///
 /// The system refuses a process or a descriptor.
 pub fn guard(stops: StopSignals<'_>, scope: Scope) -> io::Result<ProcessExit> {
-    set_process_name(c"quorate-guard");
+    set_process_name(processes::GUARDIAN_NAME);
     if pid_offset::is_new_pid_namespace() {
         pid_offset::randomize_next_pid();
     }

@@ -12,14 +12,17 @@ use std::io;
 use nix::errno::Errno;
 use nix::sys::prctl;
 use nix::sys::signal::Signal;
-use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
+use nix::sys::wait::{Id, WaitPidFlag, WaitStatus, waitid, waitpid};
 use nix::unistd::Pid;
 use rustix::process::{getpriority_process, setpriority_process};
 
 pub use self::tree::{
     Signalled, can_kill_descendants, descendants, own_in_proc, parent_in_proc, signal_descendants,
 };
+pub(crate) use self::tree::{are_all_related, renice_descendants, signal_some_descendants};
 
+/// What `ps` shows for a guardian.
+pub(crate) const GUARDIAN_NAME: &std::ffi::CStr = c"quorate-guard";
 /// A shell's exit code for a process that signal n ended is 128 + n.
 const SIGNALLED: i32 = 128;
 /// The nice value of a process that must be in time: before ordinary processes, behind those that keep the host alive.
@@ -122,6 +125,11 @@ pub fn reap_all() -> bool {
             Reaped::NoneLeft => return false,
         }
     }
+}
+
+/// Whether a child that is not reaped yet is in this process group. Then no stranger's group can have that number.
+pub(crate) fn has_child_in_group(group: Pid) -> bool {
+    waitid(Id::PGid(group), WaitPidFlag::WEXITED | WaitPidFlag::WNOHANG | WaitPidFlag::WNOWAIT).is_ok()
 }
 
 /// Runs the calling thread before most others, if the system allows it: if it acts late, two leaders may act at once.

@@ -248,7 +248,8 @@ impl<W: Work> Leadership<W> {
         if reason == EndReason::Resigned {
             tracing::info!(target: ACTIONS_TARGET, %election, term, "releasing");
         } else {
-            tracing::warn!(target: ACTIONS_TARGET, %election, term, reason = end_word(reason), "lost");
+            tracing::warn!(target: ACTIONS_TARGET, %election, term, reason = end_word(reason),
+                hint = quorate_host::cpu::throttling(), "lost");
         }
         reason
     }

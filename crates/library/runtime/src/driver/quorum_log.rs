@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use quorate_host::cpu;
 use quorate_proto::{Moment, Now, VoterSet};
 
 use super::reporter::Reporter;
@@ -38,7 +39,8 @@ impl QuorumLog {
             }
             false if reporter.voters.is_first(("quorum", "missing"), now.at) => {
                 let reason = reporter.handle.new_list_obstacle();
-                tracing::warn!(%election, quorum, voters, reason, "fewer than a quorum of voters answer");
+                tracing::warn!(%election, quorum, voters, reason, hint = cpu::throttling(),
+                    "fewer than a quorum of voters answer");
             }
             _ => {}
         }

@@ -115,7 +115,8 @@ impl SharedState {
                 return;
             }
             tracing::warn!(election = %self.candidate_info.election, term = claim.term,
-                validity_ms = whole_ms(claim.remaining(now.at)), "in jeopardy: no renewal has been acknowledged for too long");
+                validity_ms = whole_ms(claim.remaining(now.at)), hint = quorate_host::cpu::throttling(),
+                "in jeopardy: no renewal has been acknowledged for too long");
         }
     }
 

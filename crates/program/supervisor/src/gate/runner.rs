@@ -17,6 +17,7 @@ mod min_hold;
 mod outer_leases;
 mod plan;
 mod policy;
+mod priority;
 mod promotable;
 mod report;
 mod restart;
@@ -44,8 +45,9 @@ use super::signal_forwarding::{Forwards, stops_standby};
 use super::{
     COMMAND_QUEUE_CAPACITY, Election, Gate, GateCommand, GateKind, Leadership, LeaseName, thread, threaded,
 };
-use crate::guardian::{DeadlineSender, Isolation, namespace_command, work_command};
+use crate::guardian::{DeadlineSender, Isolation, Task, namespace_command, work_command};
 use crate::processes::ProcessExit;
+use priority::WorkPriority;
 use work::ProcessTree;
 
 pub use super::signal_forwarding::FORWARDED;
@@ -115,6 +117,7 @@ struct Runner {
     forwards: Forwards,
     children: Children,
     fence: Fence,
+    priority: WorkPriority,
     alarm: Alarm,
     /// When the pause after the last failure ends.
     failed_until: Moment,
@@ -138,6 +141,7 @@ impl Runner {
         Ok(Self {
             children: Children::new()?,
             fence: Fence::new(plan.watchdog, deadline_sender)?,
+            priority: WorkPriority::default(),
             alarm: Alarm::new()?,
             forwards: Forwards::new()?,
             failed_until: Moment::default(),
@@ -195,7 +199,7 @@ impl Runner {
 
     /// Starts the command for a term, or for none.
     fn start_command(&mut self, term: Option<Term>) -> io::Result<Child> {
-        let task = &self.plan.task;
+        let task = &Task { nice: self.priority.for_start(self.plan.task.nice), ..self.plan.task.clone() };
         match self.plan.isolation {
             Isolation::Group => self.children.starter().start(self.prepare(work_command(task), term)),
             Isolation::Namespace => {

@@ -51,6 +51,17 @@ pub enum Isolation {
     Namespace,
 }
 
+impl Isolation {
+    /// How many generations below the elector the command runs, and its orphans.
+    pub(crate) fn generation_of_command(self) -> usize {
+        match self {
+            Self::Group => 1,
+            // Below the keeper and PID 1.
+            Self::Namespace => 3,
+        }
+    }
+}
+
 impl ProcessRole {
     /// Finds the role in a command line whose first word is the program's name.
     #[must_use]

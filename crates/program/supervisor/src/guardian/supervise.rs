@@ -127,10 +127,10 @@ impl Supervisor {
 
     /// Kills every descendant that can be found, and waits for a moment. Ends `exec` if one may not be killed.
     fn sweep(&self) {
-        match processes::signal_descendants(Signal::SIGKILL) {
-            Ok(killed) if !killed.unkillable.is_empty() => self.last_resort.apply(&killed.unkillable),
-            Ok(_) => {}
-            Err(_) => kill_without_proc(),
+        kill_own_namespace();
+        let killed = processes::signal_descendants(Signal::SIGKILL).unwrap_or_default();
+        if !killed.unkillable.is_empty() {
+            self.last_resort.apply(&killed.unkillable);
         }
         let swept = self.sweeps.replace(self.sweeps.get().saturating_add(1));
         let pause_ms = if swept < SWEEPS { SWEEP_PAUSE_MS } else { LATER_PAUSE_MS };
@@ -158,8 +158,8 @@ impl Supervisor {
     }
 }
 
-/// Without `/proc`, PID 1 can still kill its whole namespace.
-fn kill_without_proc() {
+/// PID 1 kills all processes by one call, as its exit would. A search of `/proc` takes many turns under CPU throttling.
+fn kill_own_namespace() {
     if Pid::this() == Pid::from_raw(1) {
         // Fails if no process is left.
         let _ = kill(Pid::from_raw(-1), Signal::SIGKILL);

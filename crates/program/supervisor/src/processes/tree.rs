@@ -25,8 +25,17 @@ pub struct Signalled {
 ///
 /// If `/proc` cannot be read.
 pub fn signal_descendants(signal: impl Into<Option<Signal>>) -> io::Result<Signalled> {
+    signal_some_descendants(signal, |_, _| true)
+}
+
+/// The same for the descendants that `is_meant` selects by their number and generation. Children are generation 1.
+pub(crate) fn signal_some_descendants(
+    signal: impl Into<Option<Signal>>,
+    mut is_meant: impl FnMut(Pid, usize) -> bool,
+) -> io::Result<Signalled> {
     let signal = signal.into();
-    let found = find_descendants()?;
+    let mut found = find_descendants()?;
+    found.retain(|descendant| is_meant(descendant.pid, descendant.generation));
     let mut signalled = Signalled { found: found.len(), ..Signalled::default() };
     for descendant in found {
         // Other errors mean that it has ended, which `reap` reports.
@@ -54,8 +63,43 @@ pub fn descendants() -> io::Result<Vec<Pid>> {
     Ok(find_descendants()?.iter().map(|descendant| descendant.pid).collect())
 }
 
+/// Gives a nice value to all threads of the descendants from this generation on, as far as that is permitted.
+pub(crate) fn renice_descendants(first_generation: usize, nice: i32) {
+    let found = find_descendants().unwrap_or_default();
+    for descendant in found.iter().filter(|descendant| descendant.generation >= first_generation) {
+        let threads =
+            std::fs::read_dir(format!("/proc/{}/task", descendant.pid)).into_iter().flatten().flatten();
+        for thread in threads
+            .filter_map(|entry| rustix::process::Pid::from_raw(entry.file_name().to_str()?.parse().ok()?))
+        {
+            // The thread may have ended, or belong to another user.
+            let _ = rustix::process::setpriority_process(Some(thread), nice);
+        }
+    }
+}
+
+/// Whether each of these processes descends from the outermost guardian, or is an ancestor of this one, such as an init.
+/// False if `/proc` belongs to another PID namespace.
+pub(crate) fn are_all_related(processes: &[i32]) -> bool {
+    let lineage = |pid: i32| {
+        let row = |pid: i32| Row::of(&pid.to_string()).ok().flatten();
+        std::iter::successors(row(pid), move |child| row(child.parent))
+    };
+    let own = Pid::this().as_raw();
+    if own_in_proc().ok() != Some(own) {
+        return false;
+    }
+    let ancestors: Vec<Row> = lineage(own).collect();
+    let root = ancestors.iter().rfind(|row| row.is_guardian).map_or(own, |row| row.pid);
+    processes.iter().all(|&pid| {
+        let has_ended = || lineage(pid).next().is_none();
+        ancestors.iter().any(|row| row.pid == pid) || lineage(pid).any(|row| row.pid == root) || has_ended()
+    })
+}
+
 struct Descendant {
     pid: Pid,
+    generation: usize,
     has_exited: bool,
     /// It is in a PID namespace below that of this process, and is not its process 1.
     dies_with_namespace: bool,
@@ -69,9 +113,10 @@ fn find_descendants() -> io::Result<Vec<Descendant>> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => among_all(own.pid)?,
         found => found?,
     };
-    let describe = |pid: i32| {
+    let describe = |(pid, generation): (i32, usize)| {
         let row = Row::of(&pid.to_string()).ok()??;
         Some(Descendant {
+            generation,
             pid: Pid::from_raw(*row.numbers.get(depth - 1)?),
             has_exited: row.has_exited,
             dies_with_namespace: row.numbers.get(depth).is_some_and(|&number| number != 1),
@@ -80,13 +125,14 @@ fn find_descendants() -> io::Result<Vec<Descendant>> {
     Ok(found.into_iter().filter_map(describe).collect())
 }
 
-/// Follows the lists of children, so that the time does not depend on how many other processes there are.
-fn below(own: i32) -> io::Result<Vec<i32>> {
-    let mut found = children_of(own)?;
+/// Each descendant with its generation. Follows the lists of children, so that the time does not depend on how many
+/// other processes there are.
+fn below(own: i32) -> io::Result<Vec<(i32, usize)>> {
+    let mut found: Vec<_> = children_of(own)?.into_iter().map(|child| (child, 1)).collect();
     let mut next = 0;
-    while let Some(&pid) = found.get(next) {
+    while let Some(&(pid, generation)) = found.get(next) {
         // It may have ended meanwhile. Its children are then this process's, and the next search finds them.
-        found.extend(children_of(pid).unwrap_or_default());
+        found.extend(children_of(pid).unwrap_or_default().into_iter().map(|child| (child, generation + 1)));
         next += 1;
     }
     Ok(found)
@@ -101,7 +147,7 @@ fn children_of(pid: i32) -> io::Result<Vec<i32>> {
     Ok(children)
 }
 
-fn among_all(own: i32) -> io::Result<Vec<i32>> {
+fn among_all(own: i32) -> io::Result<Vec<(i32, usize)>> {
     let mut rows = Vec::new();
     for entry in std::fs::read_dir("/proc")? {
         let name = entry?.file_name();
@@ -111,10 +157,10 @@ fn among_all(own: i32) -> io::Result<Vec<i32>> {
         // A process that is gone or hidden is not a descendant.
         rows.extend(Row::of(name).ok().flatten());
     }
-    let mut found = vec![own];
+    let mut found = vec![(own, 0)];
     let mut next = 0;
-    while let Some(&parent) = found.get(next) {
-        found.extend(rows.iter().filter(|row| row.parent == parent).map(|row| row.pid));
+    while let Some(&(parent, generation)) = found.get(next) {
+        found.extend(rows.iter().filter(|row| row.parent == parent).map(|row| (row.pid, generation + 1)));
         next += 1;
     }
     Ok(found.split_off(1))
@@ -130,6 +176,7 @@ struct Row {
     numbers: Vec<i32>,
     /// All its threads have ended, and it only waits to be reaped.
     has_exited: bool,
+    is_guardian: bool,
 }
 
 impl Row {
@@ -143,6 +190,8 @@ impl Row {
         let of_process = |text: &str| number(text).filter(|&number| number > 0);
         Some(Self {
             pid: of_process(field("Pid")?)?,
+            is_guardian: field("Name")
+                .is_some_and(|name| name.trim().as_bytes() == super::GUARDIAN_NAME.to_bytes()),
             parent: number(field("PPid")?)?,
             numbers: field("NSpid")?.split_whitespace().map(of_process).collect::<Option<_>>()?,
             has_exited: field("State").is_some_and(|state| state.trim_start().starts_with(['Z', 'X']))

@@ -185,11 +185,9 @@ impl Runner {
             // A health check that hangs would count as a process that is left.
             node.unhealthy = Box::pin(std::future::pending());
         }
-        if !is_demoting {
-            work.signal_leftovers(stop_signal);
-        }
         let limits = [node.limit, node.acting.as_ref().and_then(PromotedTerm::limit)];
-        if limits.into_iter().flatten().any(|limit| !now.at.is_before(limit)) {
+        let kill_at = limits.into_iter().flatten().reduce(Moment::earliest);
+        if kill_at.is_some_and(|limit| !now.at.is_before(limit)) {
             let reason =
                 node.acting.as_ref().map_or(KillReason::StopTimeout, |acting| acting.kill_reason(now.at));
             self.kill(
@@ -198,8 +196,12 @@ impl Runner {
                 now.at,
                 node.acting.as_ref().map_or(EXIT_TIMEOUT, |acting| acting.lease.exit_timeout()),
             );
+        } else if !is_demoting && let Some(kill_at) = kill_at {
+            let hard = node.acting.as_ref().map_or(kill_at, |acting| acting.lease.claim.hard);
+            work.signal_leftovers(&self.plan, kill_at.earliest(hard), now.at);
         }
         if node.acting.is_some() {
+            self.priority.follow_quota(self.plan.isolation);
             work.rights.check(now.at);
             self.resign_if_stuck(work, now.at);
         }
@@ -263,7 +265,9 @@ impl PromotableProcess {
         let sweep = self.work.as_ref().filter(|work| work.was_killed()).map(|_| now.plus(SWEEP_PAUSE));
         let acting = self.acting.as_ref().map(|acting| acting.wake(roles));
         let cleanup = self.cleanup.as_ref().map(|cleanup| cleanup.limit);
-        let next = [start, self.limit, acting, cleanup].into_iter().flatten();
+        let search =
+            self.work.as_ref().and_then(|work| work.next_search).filter(|search| now.is_before(*search));
+        let next = [start, self.limit, acting, cleanup, search].into_iter().flatten();
         // The limits of a killed process have passed already.
         sweep.unwrap_or_else(|| next.fold(now.plus(IDLE), Moment::earliest))
     }

@@ -65,6 +65,7 @@ impl Runner {
                 // Work that must end is not checked any more. A check that hangs would count as a process that is left.
                 (unhealthy, failing) = (Box::pin(pending()), Box::pin(pending()));
             } else {
+                self.priority.follow_quota(self.plan.isolation);
                 leading.work.rights.check(now);
             }
             let wake = leading.wake(now, &self.plan.task);
@@ -142,14 +143,13 @@ impl Runner {
                 "the preStop hook is cut short: the time to stop or the lease is nearly over");
             self.send_stop_signal(leading);
         }
-        if leading.children_due.is_none() {
-            leading.work.signal_leftovers(self.plan.task.stop_signal);
-        }
         let claim = &leading.lease.claim;
         if leading.limit.is_some_and(|limit| !now.at.is_before(limit.instant(claim))) {
             let reason =
                 if claim.is_past_hard(now.at) { KillReason::HardDeadline } else { KillReason::StopTimeout };
             self.kill(&mut leading.work, reason, now.at, leading.lease.exit_timeout());
+        } else if let Some(limit) = leading.limit {
+            leading.work.signal_leftovers(&self.plan, limit.instant(claim), now.at);
         }
         let is_kept = self.plan.on_exit == OnExit::Hold
             || now.at.is_before(leading.work.begun.plus(self.plan.hold_at_least));
@@ -300,7 +300,7 @@ impl Leading {
             Some(limit) => limit.instant(&self.lease.claim),
             None => self.lease.claim.soft,
         };
-        [self.due, self.children_due, self.hook_deadline(task)]
+        [self.due, self.children_due, self.work.next_search, self.hook_deadline(task)]
             .into_iter()
             .flatten()
             .fold(wake, Moment::earliest)

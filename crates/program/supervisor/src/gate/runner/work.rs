@@ -1,5 +1,6 @@
 //! The processes of a command, until none is left: signals them, asks them to stop, kills them.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use nix::errno::Errno;
@@ -8,6 +9,7 @@ use nix::unistd::Pid;
 use quorate_proto::{EndReason, Moment, Term};
 use tokio::sync::oneshot;
 
+use super::CommandPlan;
 use super::rights::SignalRights;
 use crate::gate::SETTLE_TIME;
 use crate::gate::children::Child;
@@ -16,6 +18,8 @@ use crate::processes::{self, ProcessExit, Signalled};
 
 /// Between two searches for killed descendants that are alive. One that is forked during a search is found by the next.
 pub(super) const SWEEP_PAUSE: Duration = Duration::from_millis(5);
+/// The kernel does not report that a process has become an orphan.
+const ORPHAN_SEARCH_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Why work is killed.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -58,7 +62,11 @@ pub(super) struct ProcessTree {
     /// Why the leadership ended, if that is what has cut them off.
     pub(super) children_stop_reason: Option<EndReason>,
     ended_at: Moment,
-    signalled_leftovers: bool,
+    /// The leftovers that have got the stop signal.
+    signalled: BTreeSet<Pid>,
+    has_signalled_all: bool,
+    /// When to look for further orphans.
+    pub(super) next_search: Option<Moment>,
     killed: Option<Moment>,
     /// The first kill was refused for every process.
     has_escaped_kill: bool,
@@ -83,7 +91,9 @@ impl ProcessTree {
             are_children_cut_off: false,
             children_stop_reason: None,
             ended_at: now,
-            signalled_leftovers: false,
+            signalled: BTreeSet::new(),
+            has_signalled_all: false,
+            next_search: None,
             killed: None,
             has_escaped_kill: false,
             is_stuck: false,
@@ -169,30 +179,52 @@ impl ProcessTree {
         if self.end.is_none() { kill(self.pid, signal) } else { Ok(()) }
     }
 
-    /// Sends the processes that the command left behind the signal that the command would have got, once.
-    pub(super) fn signal_leftovers(&mut self, stop_signal: Signal) {
-        if self.end.is_none() || std::mem::replace(&mut self.signalled_leftovers, true) {
+    /// Sends each process that the command left behind the signal that the command would have got, once. A process with a
+    /// living parent gets it only a stop grace before `kill_at`, because a worker may let its running tasks finish.
+    pub(super) fn signal_leftovers(&mut self, plan: &CommandPlan, kill_at: Moment, now: Moment) {
+        if self.end.is_none() || self.has_signalled_all || self.was_killed() {
             return;
         }
-        let stop_signal = self.died_of_forwarded().unwrap_or(stop_signal);
-        for signal in [stop_signal, Signal::SIGCONT] {
-            // If /proc cannot be read, no process is asked here. They are killed later.
-            let asked = processes::signal_descendants(signal).unwrap_or_default();
-            self.rights.log_refused(asked.refused);
+        let last_call = kill_at.minus(plan.task.stop_grace);
+        // A search takes time, so the last one begins a little earlier.
+        self.has_signalled_all = !now.plus(ORPHAN_SEARCH_INTERVAL).is_before(last_call);
+        let stop_signal = self.died_of_forwarded().unwrap_or(plan.task.stop_signal);
+        let mut new = Vec::new();
+        let asked = processes::signal_some_descendants(stop_signal, |pid, generation| {
+            let is_due = self.has_signalled_all || generation <= plan.isolation.generation_of_command();
+            let is_new = is_due && self.signalled.insert(pid);
+            new.extend(is_new.then_some(pid));
+            is_new
+        });
+        // If /proc cannot be read, no process is asked here. They are killed later.
+        self.rights.log_refused(asked.unwrap_or_default().refused);
+        for &pid in &new {
+            // A stopped process does not handle signals.
+            let _ = kill(pid, Signal::SIGCONT);
         }
-        tracing::debug!(
-            election = self.election,
-            term = self.term,
-            signal = stop_signal.as_str(),
-            "the command has exited: sent the stop signal to the processes that it left behind"
-        );
+        if self.has_signalled_all && self.next_search.is_some() {
+            tracing::info!(
+                election = self.election,
+                term = self.term,
+                "asking all remaining processes to stop: they are killed after timing.stopGrace"
+            );
+        } else if !new.is_empty() {
+            tracing::debug!(
+                election = self.election,
+                term = self.term,
+                signal = stop_signal.as_str(),
+                "the command has exited: sent the stop signal to the processes that it left behind"
+            );
+        }
+        self.next_search = (!self.has_signalled_all).then(|| now.plus(ORPHAN_SEARCH_INTERVAL));
     }
 
     /// Kills the process group, and all descendants that left it. Logs processes that outlive that for longer than
     /// `timeout`: they are in an uninterruptible wait, or belong to another user.
     pub(super) fn kill(&mut self, reason: KillReason, now: Moment, timeout: Duration) -> Signalled {
-        if self.end.is_none() {
-            // Not reaped yet, so no other process has this number.
+        self.next_search = None;
+        if self.end.is_none() || processes::has_child_in_group(self.pid) {
+            // First, because it is one call: a search takes many turns under CPU throttling.
             let _ = killpg(self.pid, Signal::SIGKILL);
         }
         // If /proc cannot be read, only the group is killed.

@@ -1,0 +1,112 @@
+//! The CPU quota of this process's control group, as in a container or a systemd unit.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::Mutex;
+
+/// A sample covers at least so many periods in which the group has run: half a second, at the usual period.
+const MIN_PERIODS: u64 = 5;
+
+const THROTTLING: &str =
+    "CPU throttling is delaying this process, so the voters may be healthy: raise or remove its CPU limit";
+
+static LAST_SAMPLE: Mutex<Sample> =
+    Mutex::new(Sample { periods: 0, throttled: 0, was_mostly_throttled: false });
+
+/// A control group that has a CPU quota.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Quota(PathBuf);
+
+/// The counters of `cpu.stat`.
+struct Sample {
+    periods: u64,
+    throttled: u64,
+    /// In the periods since the sample before.
+    was_mostly_throttled: bool,
+}
+
+impl Quota {
+    /// The group of this process, if the quota is set on that group itself.
+    #[must_use]
+    pub fn of_this_process() -> Option<Self> {
+        #[cfg(feature = "simulation")]
+        if crate::simulated::current().is_some() {
+            return None;
+        }
+        Self::find(Path::new("/sys/fs/cgroup"), &fs::read_to_string("/proc/self/cgroup").ok()?)
+    }
+
+    /// `groups` has lines like `0::/pods/a` in version 2 of control groups, and `4:cpu,cpuacct:/pods/a` in version 1.
+    fn find(mounts: &Path, groups: &str) -> Option<Self> {
+        groups.lines().find_map(|line| {
+            let (controllers, group) = line.split_once(':')?.1.split_once(':')?;
+            let (mount, file) = match controllers {
+                "" => (mounts.to_owned(), "cpu.max"),
+                _ if controllers.split(',').any(|name| name == "cpu") => {
+                    (mounts.join("cpu"), "cpu.cfs_quota_us")
+                }
+                _ => return None,
+            };
+            // A container may see its own group at the mount point, under whichever name.
+            let named = mount.join(group.trim_start_matches('/'));
+            let folder = if named.exists() { named } else { mount };
+            // No quota is written `max` or `-1`.
+            let quota = fs::read_to_string(folder.join(file)).ok()?;
+            quota.starts_with(|first: char| first.is_ascii_digit()).then_some(Self(folder))
+        })
+    }
+
+    /// The processes that share the quota, as far as this PID namespace shows them.
+    #[must_use]
+    pub fn members(&self) -> Option<Vec<i32>> {
+        let list = fs::read_to_string(self.0.join("cgroup.procs")).ok()?;
+        Some(list.lines().filter_map(|pid| pid.parse().ok()).filter(|&pid| pid > 0).collect())
+    }
+
+    /// Whether the group has used up its quota in most periods since the last sample.
+    pub fn sample_throttling(&self) -> Option<bool> {
+        let stat = fs::read_to_string(self.0.join("cpu.stat")).ok()?;
+        let counter = |name| stat.lines().find_map(|line| line.strip_prefix(name)?.parse::<u64>().ok());
+        let periods = counter("nr_periods ")?;
+        let throttled = counter("nr_throttled ")?;
+        // The thread that kills the work must not wait for another.
+        let mut last = LAST_SAMPLE.try_lock().ok()?;
+        let new_periods = periods.saturating_sub(last.periods);
+        if new_periods >= MIN_PERIODS {
+            let was_mostly_throttled = 2 * throttled.saturating_sub(last.throttled) >= new_periods;
+            *last = Sample { periods, throttled, was_mostly_throttled };
+        }
+        Some(last.was_mostly_throttled)
+    }
+}
+
+/// Cause and remedy for the log, if this process is being throttled.
+#[must_use]
+pub fn throttling() -> Option<&'static str> {
+    Quota::of_this_process()?.sample_throttling()?.then_some(THROTTLING)
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
+
+    use super::*;
+
+    /// Files stand in for the kernel's, because a machine has only one version of the CPU controller.
+    #[test]
+    fn only_a_quota_on_the_group_itself_counts_in_both_versions() {
+        for (file, text, groups, is_found) in [
+            ("pods/a/cpu.max", "10000 100000\n", "0::/pods/a\n", true),
+            ("pods/a/cpu.max", "max 100000\n", "0::/pods/a\n", false),
+            ("pods/cpu.max", "10000 100000\n", "0::/pods/a\n", false),
+            ("cpu/cpu.cfs_quota_us", "10000\n", "5:cpuset:/\n4:cpu,cpuacct:/docker/b\n0::/\n", true),
+            ("cpu/cpu.cfs_quota_us", "-1\n", "4:cpu:/\n", false),
+        ] {
+            let mounts = tempfile::tempdir().unwrap();
+            let path = mounts.path().join(file);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, text).unwrap();
+            assert_eq!(Quota::find(mounts.path(), groups).is_some(), is_found, "{file}: {text}");
+        }
+    }
+}

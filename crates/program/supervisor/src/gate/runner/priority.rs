@@ -1,0 +1,47 @@
+//! Gives the work the lowest priority under a CPU quota, so that it cannot starve the threads that renew and kill.
+//!
+//! In a container, `exec` may not raise its own priority. Nice values count only within a control group, so the work loses
+//! nothing while it shares its group with `exec` alone. In any other case the work keeps its priority.
+
+use quorate_host::cpu::Quota;
+
+use crate::guardian::Isolation;
+use crate::processes;
+
+const LOWEST_PRIORITY_NICE: i32 = 19;
+
+/// The priority of one run of the command.
+#[derive(Default)]
+pub(super) struct WorkPriority {
+    is_lowered: bool,
+}
+
+impl WorkPriority {
+    /// The nice value of a command that starts now. `given` is the value that `exec` was started with.
+    pub(super) fn for_start(&mut self, given: i32) -> i32 {
+        self.is_lowered = false;
+        if self.becomes_lowered() { LOWEST_PRIORITY_NICE } else { given }
+    }
+
+    /// Follows a quota that is set while the command runs, as in the resize of a pod.
+    pub(super) fn follow_quota(&mut self, isolation: Isolation) {
+        if self.becomes_lowered() {
+            processes::renice_descendants(isolation.generation_of_command(), LOWEST_PRIORITY_NICE);
+        }
+    }
+
+    fn becomes_lowered(&mut self) -> bool {
+        let Some(quota) = Quota::of_this_process() else { return false };
+        // Later warnings are then about the last seconds, and not about the whole life of the container.
+        quota.sample_throttling();
+        if self.is_lowered || !quota.members().is_some_and(|members| processes::are_all_related(&members)) {
+            return false;
+        }
+        tracing::info!(
+            nice = LOWEST_PRIORITY_NICE,
+            "lowering the priority of the work: it shares a CPU limit with exec"
+        );
+        self.is_lowered = true;
+        true
+    }
+}

@@ -1,0 +1,103 @@
+//! Under a CPU quota, busy work must not starve the candidate.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use quorate_testkit::candidate::{Agent, count, eventually, lines};
+use quorate_testkit::not_tested;
+use quorate_testkit::process::{Process, said};
+
+use crate::STEADY;
+use crate::harness::{GROUP, Stage, shelters};
+
+const PRINT_NICE: &str = "nice >first; while sleep 0.1; do nice >>later; done";
+
+/// A control group with the CPU controller, which is removed with this.
+struct CpuGroup(PathBuf);
+
+impl CpuGroup {
+    fn new(name: &str) -> Option<Self> {
+        let of_v1 = Path::new("/sys/fs/cgroup/cpu");
+        let mount = if of_v1.exists() { of_v1 } else { Path::new("/sys/fs/cgroup") };
+        let group = Self(mount.join(format!("quorate-{name}-{}", std::process::id())));
+        if fs::create_dir(&group.0).is_err() || group.quota_file().is_none() {
+            not_tested("a CPU quota: run as root on a host with the CPU controller of cgroups");
+            return None;
+        }
+        Some(group)
+    }
+
+    fn quota_file(&self) -> Option<PathBuf> {
+        ["cpu.cfs_quota_us", "cpu.max"].map(|name| self.0.join(name)).into_iter().find(|file| file.exists())
+    }
+
+    fn limit(&self, percent: u32) {
+        fs::write(self.quota_file().unwrap(), (percent * 1000).to_string()).unwrap();
+    }
+
+    fn exec(&self, stage: &Stage, options: &[&str], line: &str) -> Agent {
+        let enter = format!(r#"echo $$ >{}/cgroup.procs && exec "$0" "$@""#, self.0.display());
+        stage.launch("one", options, line).under("sh", &["-c", &enter]).start()
+    }
+}
+
+impl Drop for CpuGroup {
+    fn drop(&mut self) {
+        eventually("the group is empty", || fs::remove_dir(&self.0).is_ok() || !self.0.exists());
+    }
+}
+
+#[test]
+#[ignore = "tier 2: needs root"]
+fn the_work_gets_the_lowest_priority_only_under_a_quota_that_no_stranger_shares() {
+    let usual = said(&mut Command::new("nice"));
+    for shelter in shelters() {
+        let Some(group) = CpuGroup::new("nice") else { return };
+        let first_nice = || {
+            let stage = Stage::new(STEADY);
+            let agent = group.exec(&stage, &shelter, PRINT_NICE);
+            stage.settled("later");
+            agent.end();
+            stage.text("first").trim().to_owned()
+        };
+        assert_eq!(first_nice(), usual.trim(), "without a quota");
+        group.limit(100);
+        assert_eq!(first_nice(), "19");
+        let stranger = Process(Command::new("sleep").arg("600").spawn().unwrap());
+        fs::write(group.0.join("cgroup.procs"), stranger.0.id().to_string()).unwrap();
+        assert_eq!(first_nice(), usual.trim(), "next to a stranger");
+    }
+}
+
+#[test]
+#[ignore = "tier 2: needs root"]
+fn a_quota_that_is_set_later_counts_too() {
+    for shelter in shelters() {
+        let Some(group) = CpuGroup::new("resize") else { return };
+        let stage = Stage::new(STEADY);
+        let agent = group.exec(&stage, &shelter, PRINT_NICE);
+        stage.settled("later");
+        group.limit(100);
+        eventually("the priority is lowered", || stage.text("later").ends_with("19\n"));
+        agent.end();
+    }
+}
+
+#[test]
+#[ignore = "tier 2: needs root"]
+fn a_throttled_candidate_names_its_cpu_limit_when_requests_time_out() {
+    let Some(group) = CpuGroup::new("log") else { return };
+    let stage = Stage::new(STEADY);
+    let agent = group.exec(&stage, &GROUP, "echo >begun; while :; do :; done");
+    stage.settled("begun");
+    group.limit(5);
+    stage.voters.stop(0..3);
+    eventually("the work is stopped", || count(&agent.log(), "stopping the work") > 0);
+    stage.voters.resume(0..3);
+    group.limit(100);
+    let (_, log) = agent.end();
+    for message in ["voter error", "fewer than a quorum"] {
+        assert!(lines(&log, message)[0].to_string().contains("CPU throttling"), "{log}");
+    }
+}
