@@ -15,7 +15,7 @@ use nix::sys::signal::Signal;
 use quorate_agent::exec::{self, ExecSettings};
 use quorate_config::{Config, Environment, Loaded, LogLevel, keys, once};
 use quorate_redis::MAX_SLOTS;
-use quorate_supervisor::gate::runner::{OnExit, OnLost};
+use quorate_supervisor::gate::runner::{Acquire, OnExit, OnLost};
 use quorate_supervisor::isolation::PidNamespace;
 
 use super::flags::{ConfigFlags, positive, time};
@@ -160,8 +160,9 @@ Examples:
   quorate exec --config quorate.yaml \\
     --health-http http://localhost:8080/healthz -- ./worker
 
---once sets these defaults, and each flag overrides its own: --acquire-timeout 0 --conflict-exit-code 0 --on-exit exit \
---hold-at-least 30s --pid-namespace never --listen 127.0.0.1:0 --log-level warn. A host that starts after both the job and \
+--once sets these defaults, and each flag overrides its own: --conflict-exit-code 0 --on-exit exit \
+--hold-at-least 30s --pid-namespace never --listen 127.0.0.1:0 --log-level warn. Without --acquire-timeout it does not wait \
+for another host, but up to 20s for unreachable voters. A host that starts after both the job and \
 the hold have ended runs the job again (docs/exec.md#cron-jobs).
 
 The command finds QUORATE_TERM, QUORATE_ELECTION, QUORATE_SLOT, QUORATE_IDENTITY, QUORATE_ADDRESS and, where there is one, \
@@ -206,6 +207,9 @@ impl ExecArguments {
             config.http.listen = (Ipv4Addr::LOCALHOST, 0).into();
             config.http.is_listen_given = true;
         }
+        if !is_given("timing.renewInterval") {
+            config.timing.core.renew_interval = once::renew_interval(&config.timing.core);
+        }
         if !is_given("log.level") {
             config.log.level = LogLevel::Warn;
         }
@@ -231,7 +235,13 @@ impl ExecArguments {
                 WhenLost::Exit => OnLost::Exit,
             }),
             state_dir: self.state_dir.clone(),
-            acquire_timeout: self.acquire_timeout.or(self.once.then_some(Duration::ZERO)),
+            acquire: match self.acquire_timeout {
+                Some(timeout) => Acquire::Within(timeout),
+                None if !self.once => Acquire::Forever,
+                None if self.limit == 1 => Acquire::Once,
+                // The history does not show whether a slot was left for this host.
+                None => Acquire::Within(Duration::ZERO),
+            },
             conflict_exit_code: self.conflict_exit_code.or(self.once.then_some(0)),
             hold_at_least: self.hold_at_least.unwrap_or(default_hold),
             hold_at_most: self.hold_at_most,

@@ -40,11 +40,10 @@ fn the_short_drill_moves_the_work_by_hand_and_when_its_cluster_is_cut_off() {
 fn the_whole_drill_never_has_two_at_work() {
     let Some(mut sites) = Sites::or_not_tested() else { return };
     let ledger = deploy(&sites);
-    schedule_one_report(&sites);
+    sites.follow("report.yaml");
     label_the_operator(&sites);
     switch_over_and_back(&sites, &ledger);
     release(&sites, &ledger);
-    assert_report_ran_once(&sites);
 
     install_candidates_with_a_service(&sites);
     await_endpoints(&sites, [1, 0]);
@@ -59,8 +58,10 @@ fn the_whole_drill_never_has_two_at_work() {
 
     ledger.stays("link cut", "east", || {
         sites.network.cut_link();
+        schedule_one_report(&sites);
         sleep(FAULT_DURATION);
         assert_one_voter_is_missing(&sites);
+        assert_report_ran_once(&sites);
         sites.network.repair();
         sites.follow("--voters-back");
     });
@@ -211,7 +212,6 @@ fn assert_operator_moves(from: &Space, to: &Space) {
 
 /// Both `CronJob`s become due at the same minute, at least 10 s from now.
 fn schedule_one_report(sites: &Sites) {
-    sites.follow("report.yaml");
     sites.run(
         r#"schedule=$(date --utc --date='70 seconds' '+%M %H * * *')
         for cluster in east west; do

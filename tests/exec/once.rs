@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use nix::sys::signal::Signal;
-use quorate_testkit::candidate::{Agent, Voters, count, eventually};
+use quorate_testkit::candidate::{Agent, Launch, Voters, count, eventually};
 use quorate_testkit::manual::blocks;
 use quorate_testkit::process::{Process, quorate, said};
 use serde_json::{Value, json};
@@ -169,4 +169,38 @@ fn the_check_of_the_manual_reports_a_job_that_has_not_completed_lately() {
     stage.exec("one", &options, SHORT_JOB).ended();
     eventually("the check passes", || !alerts(&check));
     assert!(alerts(&check.replace("now", "now + 26 * 3600")), "a night later");
+}
+
+#[test]
+#[ignore = "tier 2: slow"]
+fn a_site_that_sees_the_holder_at_one_voter_stands_back() {
+    let stage = Stage::new(STEADY);
+    let site = |name: &str, cut_off: usize| {
+        let mut urls = stage.voters.urls();
+        urls[cut_off].1 = format!("unix://{}", stage.file("nowhere"));
+        Launch::exec(name, urls, STEADY, &["--once", "--hold-at-least=1h"], &["true"]).start()
+    };
+    let east = site("east", 1);
+    eventually("it keeps the lease", || count(&east.log(), "keeping the lease") == 1);
+    let (code, log) = site("west", 0).ended();
+    assert_eq!((code, count(&log, "command started")), (Some(0), 0), "{log}");
+}
+
+#[test]
+#[ignore = "tier 2: slow"]
+fn a_job_waits_for_its_voters_and_then_runs_unless_another_host_has_done_so() {
+    let stage = Stage::new(STEADY);
+    // The first outage is longer than half a ttl.
+    for (host, outage) in [("first", STEADY * 3 / 5), ("second", STEADY / 5)] {
+        stage.voters.stop(0..3);
+        let job = stage.exec(host, &["--once", "--hold-at-least=1h"], SHORT_JOB);
+        std::thread::sleep(outage);
+        stage.voters.resume(0..3);
+        if host == "first" {
+            eventually("it keeps the lease", || count(&job.log(), "keeping the lease") == 1);
+            job.signal(Signal::SIGTERM);
+        }
+        let (code, log) = job.ended();
+        assert_eq!((code, stage.text("runs").as_str()), (Some(0), "ran\n"), "{log}");
+    }
 }

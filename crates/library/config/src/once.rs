@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use quorate_proto::Timing;
+
 /// Half the shortest period of cron, so it fits every schedule. The other half is left for a late start.
 pub const DEFAULT_HOLD: Duration = Duration::from_secs(30);
 
@@ -13,6 +15,12 @@ pub const JOB_SEPARATOR: &str = "@job-";
 #[must_use]
 pub fn default_hold(hold_at_most: Option<Duration>) -> Duration {
     hold_at_most.map_or(DEFAULT_HOLD, |limit| limit.min(DEFAULT_HOLD))
+}
+
+/// Nobody repeats a job that was cut off, so a job renews at every poll. That lets it outlast longer stalls of the voters.
+#[must_use]
+pub fn renew_interval(timing: &Timing) -> Duration {
+    timing.observe_interval.max(timing.ttl / 20).min(timing.renew_interval)
 }
 
 /// Whether two identities belong to attempts of one Job. A pod without a Job has no UID, and matches only itself.

@@ -28,7 +28,7 @@ pub use self::steering::{EndedTerm, EventSink, OtherClusters, SteeringHandle};
 pub use self::work::WorkHandle;
 use super::candidate_info::CandidateInfo;
 use super::events::{ElectionEvent, ElectionEventKind, Leader, rfc3339};
-use super::observed::Observations;
+use super::observed::{Observations, Rival};
 use super::status::{InertReason, Pause, Phase, Role, Snapshot};
 use super::waiting::Wait;
 
@@ -59,6 +59,12 @@ impl ElectionHandle {
         let idle_ns = now.boot_ns().saturating_sub(self.shared.stepped_boot_ns.load(Ordering::Relaxed));
         Duration::from_nanos(idle_ns) < self.candidate_info().ttl
             && self.observations().shows_renewals(self.list())
+    }
+
+    /// The holder of each responding voter at which another candidate has a lease that has not expired.
+    #[must_use]
+    pub fn rivals(&self) -> Vec<Rival> {
+        self.observations().rivals()
     }
 
     /// The candidates of other clusters, as the voters listed them last.

@@ -60,7 +60,7 @@ pub use metrics_sink::{
     AttemptResult, ENDS, ElectionReason, MetricEvent, MetricsSink, OperationKind, end_word, reset_word,
 };
 pub use node_resources::NodeResources;
-pub use observed::{ObservedLeader, VoterState};
+pub use observed::{ObservedLeader, Rival, VoterState};
 pub use pauses::{CopyPlan, Pauses};
 pub use port::{BoxFuture, NoWork, ScopedVoter, Work};
 pub use randomness::SystemRandomness;

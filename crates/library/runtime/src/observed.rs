@@ -10,7 +10,7 @@ use quorate_proto::{
 };
 use quorate_redis::VoterLists;
 
-use super::events::{ElectionEventKind, Leader, Transition, rfc3339};
+use super::events::{ElectionEventKind, HolderInfo, Leader, Transition, rfc3339};
 use super::handle::OperatorState;
 use super::status::{ForeignKey, InertReason, Phase, VoterStanding, VoterStatus};
 use super::waiting::Wait;
@@ -70,6 +70,15 @@ impl ObservedLeader {
     }
 }
 
+/// Another candidate that holds a voter. It may lead, or only be attempting.
+#[derive(Clone, Debug)]
+pub struct Rival {
+    /// Who it is, with its term at that voter.
+    pub holder: Leader,
+    /// It was seen to renew there, which only a leader does.
+    pub has_renewed: bool,
+}
+
 /// What an election knows about one voter.
 #[derive(Clone, Debug, Default)]
 pub struct VoterState {
@@ -77,6 +86,8 @@ pub struct VoterState {
     pub view: VoterView,
     /// Its record is of a ballot of this candidate.
     pub is_own: bool,
+    /// What the holder of its record has stored about itself.
+    pub who: Option<Arc<str>>,
     /// Its clock minus this host's, in seconds.
     pub clock_offset: Option<f64>,
     /// The server's version.
@@ -93,6 +104,7 @@ struct Voter {
     is_reachable: bool,
     is_duplicate: bool,
     shown: Option<LastObservation>,
+    who: Option<Arc<str>>,
     held_until: Option<Moment>,
     round_trip: Option<Duration>,
     clock_offset: Option<f64>,
@@ -109,6 +121,7 @@ struct LastObservation {
     holder: Option<Ballot>,
     is_own: bool,
     is_released: bool,
+    term: Term,
     version: u64,
     /// How many polls have shown a new version with this holder.
     changes: u8,
@@ -119,13 +132,14 @@ const MAX_CHANGES_BY_ATTEMPT: u8 = 2;
 
 impl Voter {
     fn new(state: VoterState, before: Option<LastObservation>) -> Self {
-        let VoterState { view, is_own, clock_offset, version, node, error } = state;
+        let VoterState { view, is_own, who, clock_offset, version, node, error } = state;
         let shown = view.observation.map(|observation| LastObservation {
             standing: observation.standing,
             key: observation.key,
             holder: observation.seen.holder,
             is_own,
             is_released: observation.seen.released,
+            term: observation.term,
             version: observation.seen.version,
             changes: before.filter(|before| before.holder == observation.seen.holder).map_or(0, |before| {
                 before.changes.saturating_add((before.version != observation.seen.version).into())
@@ -134,7 +148,18 @@ impl Voter {
         let is_reachable = view.reachable;
         let is_duplicate = view.same_server.is_some();
         let VoterView { held_until, round_trip, .. } = view;
-        Self { is_reachable, is_duplicate, shown, held_until, round_trip, clock_offset, version, node, error }
+        Self {
+            is_reachable,
+            is_duplicate,
+            shown,
+            who,
+            held_until,
+            round_trip,
+            clock_offset,
+            version,
+            node,
+            error,
+        }
     }
 }
 
@@ -311,6 +336,17 @@ impl Observations {
         let may_lead =
             |ballot| list.is_quorum(self.voters_that(|voter| !voter.is_reachable || voter.holds(ballot)));
         list.is_quorum(self.voters_answering()) && self.voters.iter().filter_map(holder).any(may_lead)
+    }
+
+    pub(super) fn rivals(&self) -> Vec<Rival> {
+        let rival = |voter: &Voter| {
+            let shown = voter.shown?;
+            (!shown.is_own && voter.holds(shown.holder?)).then(|| Rival {
+                holder: voter.who.as_deref().map(HolderInfo::parse).unwrap_or_default().leading(shown.term),
+                has_renewed: shown.changes > MAX_CHANGES_BY_ATTEMPT,
+            })
+        };
+        self.voters.iter().filter_map(rival).collect()
     }
 
     /// The voters that can vote, whatever leases they hold.

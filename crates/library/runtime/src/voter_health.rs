@@ -301,6 +301,7 @@ impl VoterHealth {
         VoterState {
             view: *view,
             is_own: false,
+            who: entry.who.clone(),
             clock_offset: entry.clock_offset,
             version: entry.version.clone(),
             node: entry.node.clone(),

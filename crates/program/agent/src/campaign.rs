@@ -233,6 +233,8 @@ impl Agent<'_> {
             handle: handle.clone(),
             resigner: joined.task.resigner.clone(),
             control: joined.task.control.clone(),
+            node: joined.node.clone(),
+            runtime: self.runtime.clone(),
             metrics_sink: Arc::clone(&joined.metrics_sink),
         })?;
         all.extend(self.file.gate(&handle.candidate_info().election));

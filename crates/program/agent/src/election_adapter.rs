@@ -14,19 +14,23 @@ use quorate_runtime::{
     CandidateControl, Claim, CooldownCause, ElectionHandle, MetricEvent, MetricsSink, Resigner, StopDecision,
     WorkEnd, WorkEvent, WorkHandle, WorkState,
 };
-use quorate_steering::Directory;
+use quorate_steering::{Directory, Node};
 use quorate_supervisor::gate::runner::{Acquire, CommandPlan, Obstacle, Report};
 use quorate_supervisor::gate::worker_health::WorkerElections;
 use quorate_supervisor::gate::{Election, Leadership, LeaseName};
+use tokio::runtime::Handle;
 use tokio::sync::watch;
 
-use crate::exec::acquire;
+use crate::exec::acquire::{self, Contender};
 
 /// An election of this process, as the supervisor's [`Election`].
 pub struct LocalElection {
     pub(crate) handle: WorkHandle,
     pub(crate) resigner: Resigner,
     pub(crate) control: CandidateControl,
+    pub(crate) node: Node,
+    /// Has the connections to the voters.
+    pub(crate) runtime: Handle,
     pub(crate) metrics_sink: Arc<dyn MetricsSink>,
 }
 
@@ -41,6 +45,15 @@ pub(crate) struct LocalLeadership {
 pub(crate) struct AllElections(pub(crate) Directory);
 
 impl LocalElection {
+    pub(crate) fn contender(&self) -> Contender {
+        Contender {
+            handle: ElectionHandle::clone(&self.handle),
+            control: self.control.clone(),
+            node: self.node.clone(),
+            runtime: self.runtime.clone(),
+        }
+    }
+
     /// Records that the election runs this command. To be called before the election begins.
     pub(crate) fn expect_command(&self, plan: &CommandPlan) {
         self.handle.report(WorkEvent::CommandExpected);
@@ -55,7 +68,7 @@ impl Election for LocalElection {
 
     /// Applies the report to the election, its readiness, its metrics and its history.
     fn report(&self, report: Report) {
-        let Self { handle, resigner, control, metrics_sink } = self;
+        let Self { handle, resigner, control, metrics_sink, node: _, runtime: _ } = self;
         match report {
             Report::Preparing(is_preparing) => {
                 handle.report(WorkEvent::Preparing(is_preparing));
@@ -103,7 +116,7 @@ impl Election for LocalElection {
         acquire: Acquire,
         hold_at_least: Duration,
     ) -> LocalBoxFuture<'static, Obstacle> {
-        Box::pin(acquire::given_up(acquire, hold_at_least, vec![ElectionHandle::clone(&self.handle)]))
+        Box::pin(acquire::given_up(acquire, hold_at_least, vec![self.contender()]))
     }
 }
 

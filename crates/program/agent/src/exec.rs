@@ -5,6 +5,7 @@
 pub(crate) mod acquire;
 mod child;
 mod extension;
+mod other_runs;
 mod outcome;
 mod settings;
 mod slots;
@@ -19,6 +20,7 @@ use quorate_supervisor::gate::runner::FORWARDED;
 use quorate_supervisor::guardian::StopSignals;
 use quorate_supervisor::{isolation, processes, protections};
 
+pub use self::acquire::{Contender, given_up};
 pub use self::child::ChildArguments;
 use self::extension::SingleCommand;
 use self::settings::watchdog;
@@ -55,11 +57,11 @@ pub fn run(loaded: Loaded, settings: &ExecSettings, supervision: Supervision) ->
         config.election_set = Some(slots::elections(&config.election, settings.limit));
     }
     let options = CampaignOptions {
-        policy: if settings.acquire_timeout.is_some() { LeasePolicy::Lock } else { LeasePolicy::Election },
+        policy: if settings.gives_up() { LeasePolicy::Lock } else { LeasePolicy::Election },
         work_policy: Some(settings.work_policy(&config)),
     };
     // Nobody checks the port of a job, and cron would mail the warning after each run.
-    let is_job = settings.acquire_timeout.is_some();
+    let is_job = settings.gives_up();
     let taken_port = if is_job { TakenPort::Replace } else { TakenPort::ReplaceAndWarn };
     let mut elections = None;
     let exit =

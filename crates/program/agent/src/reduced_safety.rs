@@ -30,7 +30,7 @@ pub(crate) fn log_for_exec(config: &Config, settings: &ExecSettings) {
         let risk = "if this process is suspended, the command runs on while another candidate leads";
         log(config.watchdog_name, kind.word(), risk);
     }
-    let is_job = settings.acquire_timeout.is_some();
+    let is_job = settings.gives_up();
     // A cron job needs the host's processes, and cron would mail the warning after each run.
     if settings.pid_namespace == PidNamespace::Never && !is_job {
         let risk = "if both processes of exec are killed, the children of the command run on";

@@ -7,8 +7,14 @@ use quorate_config::once;
 use quorate_host::clock;
 use quorate_proto::{Now, Term, whole_ms};
 use quorate_redis::object_name;
-use quorate_runtime::{ElectionHandle, InertReason, Phase, Snapshot, VoterStanding, VoterStatus, Wait};
+use quorate_runtime::{
+    CandidateControl, ElectionHandle, InertReason, Phase, Snapshot, VoterStanding, VoterStatus, Wait,
+};
+use quorate_steering::Node;
 use quorate_supervisor::gate::runner::{Acquire, Obstacle, OuterLeases};
+use tokio::runtime::Handle;
+
+use super::other_runs::OtherRuns;
 
 /// Between two checks whether an outer `exec` holds the lease.
 const NESTING_POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -26,20 +32,38 @@ const TTLS_TO_DECIDE: u32 = 5;
 /// minute, and a host may be some seconds late.
 const MAX_TERM_AGE_IN_RUN: Duration = Duration::from_secs(50);
 
-/// Returns when waiting is over, but never while this candidate leads. `hold` is `--hold-at-least`. `slots` has the
+/// How long `--once` waits for a quorum, unless that is more than two ttls: as long as for new voters, and well within the
+/// default hold.
+const MAX_OUTAGE: Duration = Duration::from_secs(20);
+
+/// An election that a command waits for.
+#[derive(Clone)]
+pub struct Contender {
+    /// Its state.
+    pub handle: ElectionHandle,
+    /// Suspends its campaign.
+    pub control: CandidateControl,
+    /// Its voters.
+    pub node: Node,
+    /// The runtime that has the connections to the voters.
+    pub runtime: Handle,
+}
+
+/// Returns when waiting is over, but never while this candidate leads. `hold` is `--hold-at-least`. `contenders` has the
 /// election, or each of those of which any one will do.
-pub(crate) async fn given_up(acquire: Acquire, hold: Duration, slots: Vec<ElectionHandle>) -> Obstacle {
+pub async fn given_up(acquire: Acquire, hold: Duration, contenders: Vec<Contender>) -> Obstacle {
     let begun = clock::now();
     let outer = OuterLeases::inherited();
-    let limit = match acquire {
-        Acquire::Within(limit) => limit,
-        Acquire::Forever => Duration::MAX,
-    };
+    let slots: Vec<_> = contenders.iter().map(|one| one.handle.clone()).collect();
+    let mut others: Vec<_> =
+        contenders.into_iter().map(|one| OtherRuns::new(one, acquire, begun, hold)).collect();
+    let limit = limit_of(acquire);
     let waited = || clock::now().at.observer_elapsed(begun.at);
     let is_over = async {
         loop {
             tokio::time::sleep(limit.saturating_sub(waited()).max(POLL_INTERVAL)).await;
-            if !slots.iter().all(|handle| is_decided(handle, limit, waited())) {
+            others.iter_mut().for_each(OtherRuns::update);
+            if !zip(&slots, &others).all(|(handle, others)| is_decided(handle, others, acquire, waited())) {
                 continue;
             }
             // A lock whose turn in the queue has come polls again, and knows no wait meanwhile.
@@ -60,8 +84,18 @@ pub(crate) async fn given_up(acquire: Acquire, hold: Duration, slots: Vec<Electi
         // With a limit the wait would have ended in the same way, only later.
         return if acquire == Acquire::Forever { Obstacle::Itself } else { Obstacle::Holder };
     }
-    let mut obstacles = zip(&slots, waits).map(|(handle, wait)| explain(handle, wait, begun.wall_us, hold));
+    let mut obstacles = zip(&slots, zip(waits, &others))
+        .map(|(handle, (wait, others))| explain(handle, others, wait, begun.wall_us, hold));
     obstacles.find(|obstacle| *obstacle != Obstacle::Holder).unwrap_or(Obstacle::Holder)
+}
+
+/// How long to wait for another holder.
+pub(super) fn limit_of(acquire: Acquire) -> Duration {
+    match acquire {
+        Acquire::Once => Duration::ZERO,
+        Acquire::Within(limit) => limit,
+        Acquire::Forever => Duration::MAX,
+    }
 }
 
 /// Returns when the voters show that the outer leases hold all slots. Costs nothing if they are of other names.
@@ -83,7 +117,8 @@ fn are_held_by(outer: &OuterLeases, slots: &[ElectionHandle]) -> bool {
 }
 
 /// Whether there is no reason to wait for this election any longer.
-fn is_decided(handle: &ElectionHandle, limit: Duration, waited: Duration) -> bool {
+fn is_decided(handle: &ElectionHandle, others: &OtherRuns, acquire: Acquire, waited: Duration) -> bool {
+    let limit = limit_of(acquire);
     let ttl = handle.candidate_info().ttl;
     let now = clock::now();
     if waited < limit || handle.holds(now.at) {
@@ -104,25 +139,36 @@ fn is_decided(handle: &ElectionHandle, limit: Duration, waited: Duration) -> boo
             .is_some_and(|leader| !is_earlier_attempt(handle, leader.identity.as_deref()))
             || snapshot.voter.iter().any(|voter| voter.foreign_key.is_some()));
     let has_waited = waited > limit + ttl * TTLS_TO_DECIDE && handle.inert_reason().is_none();
+    let waits_for_voters = acquire == Acquire::Once && waited < MAX_OUTAGE.min(2 * ttl);
     let is_decided = is_taken
+        || others.holder().is_some()
         || has_waited
         || is_heard && (snapshot.phase == Phase::Paused || !may_pass)
-        || has_waited_long && !handle.has_quorum();
+        || has_waited_long && !waits_for_voters && (!handle.has_quorum() || others.is_history_unreadable());
     is_standing && is_decided
 }
 
 /// Whether the leader is a pod of this candidate's own Job. Kubernetes has replaced that pod because it has crashed or
 /// is being stopped, so standing back would turn a failure into a success.
-fn is_earlier_attempt(handle: &ElectionHandle, leader: Option<&str>) -> bool {
+pub(super) fn is_earlier_attempt(handle: &ElectionHandle, leader: Option<&str>) -> bool {
     leader.is_some_and(|leader| once::is_same_job(&handle.candidate_info().identity, leader))
 }
 
 /// Logs why this candidate was not elected.
-fn explain(handle: &ElectionHandle, wait: Option<Wait>, begun_wall_us: u64, hold: Duration) -> Obstacle {
+fn explain(
+    handle: &ElectionHandle,
+    others: &OtherRuns,
+    wait: Option<Wait>,
+    begun_wall_us: u64,
+    hold: Duration,
+) -> Obstacle {
     let now = clock::now();
     let snapshot = handle.snapshot(now);
-    let obstacle = log_obstacle(handle, &snapshot, wait, now);
-    if let Some(leader) = snapshot.leader.as_ref().filter(|_| obstacle == Obstacle::Holder)
+    let is_explained = snapshot.leader.is_some() || snapshot.pause.is_some();
+    let of_others = if is_explained { None } else { others.log_obstacle() };
+    let obstacle = of_others.unwrap_or_else(|| log_obstacle(handle, &snapshot, wait, now));
+    if obstacle == Obstacle::Holder
+        && let Some(leader) = snapshot.leader.as_ref().or(others.holder())
         && let Some(age) = age_of_earlier_run(leader.term, begun_wall_us, hold)
     {
         tracing::warn!(election = %snapshot.election, leader = leader.identity.as_deref().unwrap_or("unknown"),
@@ -130,7 +176,7 @@ fn explain(handle: &ElectionHandle, wait: Option<Wait>, begun_wall_us: u64, hold
             "this run may be skipped on every host: the lease seems to be held for an earlier run; --hold-at-least and \
             the job itself must be shorter than the time between two runs");
     }
-    if handle.has_quorum() { obstacle } else { Obstacle::NoQuorum }
+    if handle.has_quorum() || of_others.is_some() { obstacle } else { Obstacle::NoQuorum }
 }
 
 /// How long before this process the leader was elected, if that is too long for the same run of a job.
@@ -221,8 +267,15 @@ mod tests {
         for voter in 0..3 {
             handle.set_voter(voter, held(LeaseKey::Holders { left: TTL }));
         }
+        let lists = std::sync::Arc::clone(&handle.candidate_info().voters);
+        let contender = Contender {
+            handle: handle.for_reading(),
+            control: CandidateControl::detached(),
+            node: Node::new(&[], lists, "quorate", quorate_runtime::admission::Admission::default()),
+            runtime: Handle::current(),
+        };
         let mut waiting =
-            Box::pin(given_up(Acquire::Within(Duration::ZERO), Duration::ZERO, vec![handle.for_reading()]));
+            Box::pin(given_up(Acquire::Within(Duration::ZERO), Duration::ZERO, vec![contender]));
         assert!(
             tokio::time::timeout(POLL_INTERVAL * 50, &mut waiting).await.is_err(),
             "it would not say why"

@@ -35,8 +35,8 @@ pub struct ExecSettings {
     pub on_lost: Option<OnLost>,
     /// A directory that outlives this process.
     pub state_dir: Option<PathBuf>,
-    /// How long to wait to be elected; `None`: without a limit.
-    pub acquire_timeout: Option<Duration>,
+    /// How long to wait to be elected.
+    pub acquire: Acquire,
     /// The exit code if another candidate leads after that time.
     pub conflict_exit_code: Option<u8>,
     /// How long to keep the lease at least, from the start of the command.
@@ -85,6 +85,11 @@ pub(super) fn watchdog(config: &Config) -> Watchdog {
 }
 
 impl ExecSettings {
+    /// Whether the wait to be elected has a limit.
+    pub(crate) fn gives_up(&self) -> bool {
+        self.acquire != Acquire::Forever
+    }
+
     /// For the supervisor. `address` is where the HTTP server listens.
     pub(super) fn command_plan(
         &self,
@@ -92,7 +97,7 @@ impl ExecSettings {
         isolation: Isolation,
         address: SocketAddr,
     ) -> CommandPlan {
-        let is_job = self.acquire_timeout.is_some() && self.on_exit == OnExit::Exit;
+        let is_job = self.gives_up() && self.on_exit == OnExit::Exit;
         let environment = vec![
             ("QUORATE_IDENTITY".to_owned(), Some(config.identity.clone().into())),
             ("QUORATE_ADDRESS".to_owned(), Some(reachable(address).to_string().into())),
@@ -118,7 +123,7 @@ impl ExecSettings {
                 None | Some(OnLost::Exit) if is_job => OnLost::ExitJob,
                 on_lost => on_lost.unwrap_or(OnLost::Restandby),
             },
-            acquire: self.acquire_timeout.map_or(Acquire::Forever, Acquire::Within),
+            acquire: self.acquire,
             roles: self.roles.clone(),
             isolation,
             is_process_one: guardian::is_process_one(),
@@ -138,7 +143,7 @@ impl ExecSettings {
     pub(super) fn work_policy(&self, config: &Config) -> WorkPolicy {
         let Self { rollout, lifecycle, .. } = self;
         // A command with roles runs in every pod, and a job is not a rollout.
-        let has_trials = self.roles.is_none() && self.acquire_timeout.is_none();
+        let has_trials = self.roles.is_none() && !self.gives_up();
         let name = rollout.revision.clone().filter(|name| has_trials && !name.is_empty());
         let revision = name.zip(rollout.workload.clone()).map(|(name, workload)| Revision {
             workload,

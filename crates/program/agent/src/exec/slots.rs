@@ -175,8 +175,8 @@ impl Election for Slots {
         acquire: Acquire,
         hold_at_least: Duration,
     ) -> LocalBoxFuture<'static, Obstacle> {
-        let handles = self.all.iter().map(|slot| ElectionHandle::clone(&slot.handle)).collect();
-        Box::pin(acquire::given_up(acquire, hold_at_least, handles))
+        let slots = self.all.iter().map(LocalElection::contender).collect();
+        Box::pin(acquire::given_up(acquire, hold_at_least, slots))
     }
 }
 

@@ -57,7 +57,7 @@ fn once_conflict(settings: &ExecSettings, config: &Config) -> Option<&'static st
 
 /// What has no meaning for a set.
 fn set_conflict(settings: &ExecSettings, config: &Config) -> Option<&'static str> {
-    (config.election_set.is_some() && settings.acquire_timeout.is_some()).then_some(
+    (config.election_set.is_some() && settings.gives_up()).then_some(
         "--acquire-timeout: it is for one election, and several are given. A process of a set leaves the elections \
          outside of its share to others, so not being elected is not a reason to give up. Start one exec for each job",
     )
@@ -75,10 +75,7 @@ fn roles_conflict(settings: &ExecSettings) -> Option<&'static str> {
             settings.on_exit == OnExit::Restart,
             "--on-exit restart: a command that can be promoted is started again anyway, as a standby. Remove the flag",
         ),
-        (
-            settings.acquire_timeout.is_some(),
-            "--acquire-timeout: a command that can be promoted runs on standbys, too",
-        ),
+        (settings.gives_up(), "--acquire-timeout: a command that can be promoted runs on standbys, too"),
         (
             !settings.hold_at_least.is_zero(),
             "--hold-at-least: it is for jobs, and not for a command that can be promoted",

@@ -48,6 +48,9 @@ pub enum Acquire {
     /// half a ttl. Voters that were just started, and the lease of a crashed leader, get more time: otherwise a nightly
     /// job would be skipped although nobody runs it.
     Within(Duration),
+    /// As `Within` no time, but waits out a longer outage of the voters. After an outage the command starts only if no
+    /// other host has run it meanwhile.
+    Once,
 }
 
 /// Variables by name; `None` removes the variable.
