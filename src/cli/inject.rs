@@ -55,14 +55,14 @@ pub(super) struct InjectArguments {
     /// What is trusted of your own voters; a release has the value trustServers [default: none]
     #[arg(long, conflicts_with_all = ["release", "remove"], value_name = "WHAT", value_parser = ["none", "data", "all"])]
     trust_servers: Option<String>,
-    /// Undo the injection
+    /// Undo the injection. A workload that was injected at 0 replicas gets 1, unless it is at 0 now
     #[arg(long, group = "source")]
     remove: bool,
     /// Keep the settings of the last injection, except those that are given now
     #[arg(long, conflicts_with = "remove")]
     reuse_values: bool,
-    /// Set the number of pods. With one, there is no standby to take over
-    #[arg(long, conflicts_with = "remove", value_name = "NUMBER", value_parser = clap::value_parser!(u16).range(1..))]
+    /// Set the number of pods. With one, there is no standby to take over. After --remove, all of them work
+    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u16).range(1..))]
     replicas: Option<u16>,
     /// Change only this workload. May be repeated [default: all]
     #[arg(long, value_name = "[KIND/]NAME")]
@@ -187,7 +187,7 @@ pub(super) fn execute(arguments: &InjectArguments) -> anyhow::Result<Exit> {
             source.set_images(images::read(needed, arguments)?);
             quorate_inject::inject(&input, &arguments.only, source)?
         }
-        None => quorate_inject::remove(&input, &arguments.only)?,
+        None => quorate_inject::remove(&input, &arguments.only, arguments.replicas)?,
     };
     for report in &changed.reports {
         output::print_error(&report.to_string());

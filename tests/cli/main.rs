@@ -9,6 +9,7 @@ mod demo;
 mod former_voters;
 mod inject;
 mod inject_once;
+mod inject_replicas;
 mod registries;
 mod reset;
 mod reuse;

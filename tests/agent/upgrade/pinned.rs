@@ -8,7 +8,7 @@ use quorate_testkit::candidate::{Launch, Voters};
 use quorate_testkit::process::said;
 use serde_json::{Value, json};
 
-use super::harness::{LONG_TTL, Program, with_releases};
+use super::harness::{LONG_TTL, Program, released, with_releases};
 use super::work::workloads;
 
 /// The tag of the program's image.
@@ -99,6 +99,27 @@ fn its_manifests_stay_as_they_are_so_that_no_pod_is_replaced(release: Program) {
     }
 }
 with_releases!(its_manifests_stay_as_they_are_so_that_no_pod_is_replaced);
+
+#[test]
+#[ignore = "needs a released program"]
+fn an_injection_at_zero_has_the_pods_of_version_0_3_and_both_versions_remove_it() {
+    let Some(old) = released("00119d87") else { return };
+    let new = quorate_testkit::program();
+    let run = |program: &Path, flags: &[&str], object: &Value| -> Value {
+        with_file(program, flags, &object.to_string()).parse().unwrap()
+    };
+    let template = json!({"spec": {"containers": [{"name": "work", "command": ["work"]}]}});
+    let spec = json!({"replicas": 0, "template": template});
+    let object =
+        json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "a"}, "spec": spec});
+    let flags = ["inject", "--release=leader", "--image=quorate:0.3.0", "--replicas=3"];
+    let of_old = run(&old, &flags, &object);
+    let of_new = run(&new, &flags, &object);
+    assert_eq!(of_new["spec"], of_old["spec"]);
+    assert_eq!(run(&old, &["inject", "--remove"], &of_new)["spec"]["template"], template);
+    let removed = run(&new, &["inject", "--remove", "--replicas=1"], &of_old);
+    assert_eq!(removed["spec"], json!({"replicas": 1, "template": template}));
+}
 
 fn each_flag_of_exec_that_it_lacks_is_refused(release: Program) {
     let Some(program) = release.built() else { return };

@@ -126,29 +126,26 @@ pub fn inject(manifests: &str, only: &[String], source: &dyn SettingsSource) -> 
     Ok(output)
 }
 
-/// Undoes [`inject`].
+/// Undoes [`inject`]. Each workload that was injected gets `replicas` pods, or else its former number.
 ///
 /// # Errors
 ///
 /// The input is not a list of manifests, or what was injected has been changed beyond recognition.
-pub fn remove(manifests: &str, only: &[String]) -> Result<Output, Error> {
-    change(manifests, only, only.is_empty(), &Neighbours::of(manifests)?, |workload, object, report| {
+pub fn remove(manifests: &str, only: &[String], replicas: Option<u16>) -> Result<Output, Error> {
+    let neighbours = Neighbours::of(manifests)?;
+    change(manifests, only, only.is_empty(), &neighbours, |workload, object, report| {
         let before = object.clone();
-        match Record::undo(workload, object)? {
-            Some(record) if record.is_agent() => {
-                report.change("removed the agent and its socket");
-                report.warn("the application gets no more leases");
-            }
-            Some(record) => {
-                report.change(format!("removed the candidate; container {} is as before", record.container));
-                replicas::finish_removal(&before, object, &record, report);
-                report.warn(if workload.is_for_injector(object) {
-                    "all pods will work at once again, unless the injector serves their label quorate.dev/inject"
-                } else {
-                    "all pods will work at once again: if only one may, scale the workload to 0 first, and to 1 afterwards"
-                });
-            }
-            None => report.change("left alone: nothing was injected"),
+        let Some(record) = Record::undo(workload, object)? else {
+            report.change("left alone: nothing was injected");
+            return Ok(());
+        };
+        replicas::finish_removal(workload, &before, object, replicas, report);
+        if record.is_agent() {
+            report.change("removed the agent and its socket");
+            report.warn("the application gets no more leases");
+        } else {
+            report.change(format!("removed the candidate; container {} is as before", record.container));
+            replicas::warn_of_parallel_work(workload, &before, object, &neighbours, report);
         }
         Ok(())
     })

@@ -1,12 +1,18 @@
-//! `--replicas`. The number stays as it is in later injections, and only a removal restores the former one.
+//! The number of pods. It stays as it is in later injections, and only a removal restores the former one.
+//!
+//! A workload that was scaled to 0 for its injection has lost its former number. A removal gives it one replica, because
+//! every pod works then.
 
 use serde_json::Value;
 
+use crate::neighbours::{self, Neighbours};
 use crate::record::Record;
 use crate::workload::Workload;
 use crate::{Report, Settings, fields};
 
 const KEY: &str = "replicas";
+/// An annotation of the workload itself. In the [`Record`] it would change the pod templates for released images.
+const FROM_ZERO: &str = "quorate.dev/injected-from-zero";
 
 /// `before` is the workload as it came in. The undoing of the `former` injection has restored an older number in `object`.
 pub(crate) fn set(
@@ -19,30 +25,119 @@ pub(crate) fn set(
     report: &mut Report,
 ) -> Result<(), String> {
     let present = &before["spec"][KEY];
-    let wanted = settings.replicas.map(Value::from).filter(|_| workload.has_replicas());
-    if settings.replicas.is_some() && wanted.is_none() {
-        report.note(format!("--replicas does not apply to a {}", workload.kind));
-    }
+    let wanted = applicable(workload, settings.replicas, report);
     let mut original = former.and_then(|former| former.former_spec.get(KEY));
     if let Some(wanted) = wanted.as_ref().filter(|wanted| *wanted != present) {
         report.change(format!("{KEY}: {wanted}"));
-        // A workload that was scaled down for the injection is not meant to stay down after a removal.
         original = original.or((*present != 0).then_some(present));
     }
     if wanted.is_some() || original.is_some() {
         fields::replace(fields::mapping(object, &["spec"])?, KEY, wanted.unwrap_or_else(|| present.clone()));
     }
     record.former_spec.extend(original.map(|original| (KEY.to_owned(), original.clone())));
+
+    if *present == 0 && original.is_none() && !record.is_agent() {
+        fields::mapping(object, &["metadata", "annotations"])?.insert(FROM_ZERO.into(), "true".into());
+        if former.is_none() && count(object) > 1 {
+            report.note(format!(
+                "`kubectl rollout undo` would remove the candidate, and all {} pods would work at once: go back with \
+                 inject --remove",
+                count(object)
+            ));
+        }
+    } else if former.is_none() {
+        // A rollback, or a removal by version 0.3.0, may have left the annotation behind.
+        remove_annotation(object);
+    }
     Ok(())
 }
 
-/// After a removal has restored the former number. It must not start a workload that has been scaled down.
-pub(crate) fn finish_removal(before: &Value, object: &mut Value, record: &Record, report: &mut Report) {
-    match record.former_spec.get(KEY) {
-        Some(_) if before["spec"][KEY] == 0 => object["spec"][KEY] = 0.into(),
-        Some(former) => {
-            report.change(format!("{KEY}: {}, as before --replicas", former.as_u64().unwrap_or(1)));
+/// Whether the workload was scaled to 0 when it was injected, so that all its pods have a candidate.
+pub(crate) fn is_from_zero(object: &Value) -> bool {
+    object["metadata"]["annotations"][FROM_ZERO] == "true"
+}
+
+/// Sets the number in `object`, whose injection has been undone. Only `wanted` starts a workload that is scaled to 0.
+pub(crate) fn finish_removal(
+    workload: &Workload,
+    before: &Value,
+    object: &mut Value,
+    wanted: Option<u16>,
+    report: &mut Report,
+) {
+    remove_annotation(object);
+    if let Some(wanted) = applicable(workload, wanted, report) {
+        report.change(format!("{KEY}: {wanted}"));
+        object["spec"][KEY] = wanted;
+    } else if count(before) == 0 {
+        object["spec"][KEY] = 0.into();
+    } else if is_from_zero(before) {
+        report.change(format!("{KEY}: 1, because it was injected at 0; --replicas sets another number"));
+        object["spec"][KEY] = 1.into();
+    } else if count(object) != count(before) {
+        report.change(format!("{KEY}: {}, as before --replicas", count(object)));
+    }
+}
+
+/// Names each way in which two pods may work at once, now that `object` has no candidate.
+pub(crate) fn warn_of_parallel_work(
+    workload: &Workload,
+    before: &Value,
+    object: &Value,
+    neighbours: &Neighbours,
+    report: &mut Report,
+) {
+    if workload.is_for_injector(object) {
+        report.warn(
+            "all pods will work at once again, unless the injector serves their label quorate.dev/inject",
+        );
+        return;
+    }
+    if !workload.has_replicas() {
+        report.warn("all pods will work at once again");
+        return;
+    }
+    let remedy = format!(
+        "if only one may work, first run `kubectl scale {} --replicas 0`, wait until the pods are gone, and give \
+         --replicas 1",
+        workload.for_kubectl()
+    );
+    match count(object) {
+        0 => report.note("it stays at 0 replicas, and each pod that you start will work"),
+        1 if is_stopped(before) || object["spec"]["strategy"]["type"] == "Recreate" => {}
+        1 => {
+            report.warn(format!("during this rollout the new pod may work next to the old leader: {remedy}"))
         }
-        None => {}
+        pods => report.warn(format!("all {pods} pods will work at once: {remedy}")),
+    }
+    if let Some(autoscaler) = neighbours.autoscaler(workload).filter(|one| one["spec"]["maxReplicas"] != 1) {
+        report.warn(format!(
+            "{} may start more pods, and all of them would work: delete it first if only one may",
+            neighbours::title(autoscaler)
+        ));
+    }
+}
+
+/// Whether the workload is scaled to 0, and its status shows no pods.
+pub(crate) fn is_stopped(object: &Value) -> bool {
+    count(object) == 0 && object["status"][KEY].as_u64().unwrap_or(0) == 0
+}
+
+fn count(object: &Value) -> u64 {
+    object["spec"][KEY].as_u64().unwrap_or(1)
+}
+
+/// The value of `--replicas`, if this kind of workload has replicas.
+fn applicable(workload: &Workload, wanted: Option<u16>, report: &mut Report) -> Option<Value> {
+    if wanted.is_some() && !workload.has_replicas() {
+        report.note(format!("--replicas does not apply to a {}", workload.kind));
+        return None;
+    }
+    wanted.map(Value::from)
+}
+
+fn remove_annotation(object: &mut Value) {
+    if let Some(Value::Object(metadata)) = object.get_mut("metadata") {
+        fields::remove_named(metadata, "annotations", &[FROM_ZERO]);
     }
 }

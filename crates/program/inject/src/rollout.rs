@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::record::{self, Record};
 use crate::workload::{Kind, Workload};
-use crate::{Mode, Readiness, Report, Settings, fields, live};
+use crate::{Mode, Readiness, Report, Settings, fields, live, replicas};
 
 /// Up to so many replicas, 99 % rounds down to all but one.
 const MAX_REPLICAS_FOR_ALL_BUT_ONE: u64 = 100;
@@ -152,13 +152,12 @@ pub(crate) fn check_old_pods(
     let spec = &before["spec"];
     let named = workload.for_kubectl();
     let replicas = spec["replicas"].as_u64().unwrap_or(1);
-    let is_stopped = replicas == 0 && before["status"]["replicas"].as_u64().unwrap_or(0) == 0;
     let wanted = settings.replicas.filter(|_| workload.has_replicas()).map(u64::from);
     // A Deployment scales its old pods first, whatever its strategy.
     let adds_old_pods = wanted.is_some_and(|wanted| wanted > replicas);
     let remedy = match workload.kind {
         Kind::Job | Kind::Pod => return Ok(()),
-        _ if is_stopped => {
+        _ if replicas::is_stopped(before) => {
             report.note("it is scaled to 0. Pods that are still ending do not show here, so wait for those if you have not");
             return Ok(());
         }

@@ -11,7 +11,7 @@ use crate::fields::{self, items};
 use crate::neighbours::{self, Neighbours};
 use crate::record::Record;
 use crate::workload::Workload;
-use crate::{Readiness, Report, Settings};
+use crate::{Readiness, Report, Settings, replicas};
 
 /// Who has added the candidate.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -103,6 +103,13 @@ impl Standbys<'_> {
             (Some(autoscaler), _) => (
                 &autoscaler["spec"]["minReplicas"],
                 format!("let {} keep at least 2 replicas", neighbours::title(autoscaler)),
+            ),
+            (None, Tool::Filter { .. }) if replicas::is_from_zero(self.object) => (
+                &self.object["spec"]["replicas"],
+                format!(
+                    "once its pod works, run `kubectl scale {} --replicas 2`",
+                    self.workload.for_kubectl()
+                ),
             ),
             (None, Tool::Filter { is_live: true }) => (
                 &self.object["spec"]["replicas"],

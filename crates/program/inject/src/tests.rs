@@ -97,7 +97,7 @@ fn injected(object: &Value, settings: &Settings) -> (Value, String) {
 }
 
 fn removed(object: &Value) -> Value {
-    serde_json::from_str(&remove(&object.to_string(), &[]).unwrap().manifests).unwrap()
+    serde_json::from_str(&remove(&object.to_string(), &[], None).unwrap().manifests).unwrap()
 }
 
 fn refusal(object: &Value, settings: &Settings) -> String {

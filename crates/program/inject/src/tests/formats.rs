@@ -34,7 +34,7 @@ fn lines_that_need_no_change_keep_their_bytes() {
         assert_eq!(lost, ["labels: {app: billing}", "path: /healthz", "port: web", "periodSeconds: 2"]);
         assert_eq!(changed.contains("\r\n"), !changed.replace("\r\n", "").contains('\n'));
         assert_eq!(once(&changed), changed);
-        assert_eq!(remove(&changed, &[]).unwrap().manifests, text);
+        assert_eq!(remove(&changed, &[], None).unwrap().manifests, text);
     }
 }
 
@@ -103,7 +103,7 @@ fn json_stays_json_with_its_order_and_indentation() {
     let text = format!("{{\"kind\" : \"Service\"}}\n{}\n", pretty.replace("  ", "\t"));
     let changed = inject(&text, &[], &sidecar()).unwrap().manifests;
     assert!(changed.contains("\n\t\t\t\t\"initContainers\": [\n"), "{changed}");
-    assert_eq!(remove(&changed, &[]).unwrap().manifests, text);
+    assert_eq!(remove(&changed, &[], None).unwrap().manifests, text);
 }
 
 #[test]

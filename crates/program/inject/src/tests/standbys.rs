@@ -132,7 +132,7 @@ fn replicas_survive_later_runs_and_a_removal_neither_doubles_nor_stops_nor_start
         assert_eq!(removed(&with(0.into(), once))["spec"]["replicas"], 0);
     }
     let (from_none, report) = injected(&with(0.into(), server("Deployment")), &two);
-    assert!(removed(&from_none)["spec"]["replicas"] == 2 && !report.contains("warning"), "{report}");
+    assert!(removed(&from_none)["spec"]["replicas"] == 1 && !report.contains("warning"), "{report}");
     let (daemons, report) = injected(&workload("DaemonSet", &json!({})), &two);
     assert!(
         daemons["spec"]["replicas"].is_null() && report.contains("does not apply to a daemonset"),

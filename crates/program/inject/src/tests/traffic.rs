@@ -66,7 +66,7 @@ fn twice_is_once_and_removal_restores_every_byte_in_each_format() {
         let once = inject(&text, &[], &to_leader()).unwrap().manifests;
         assert_eq!(once.matches("RoleBinding").count(), 1, "{once}");
         assert_eq!(inject(&once, &[], &to_leader()).unwrap().manifests, once);
-        assert_eq!(remove(&once, &[]).unwrap().manifests, text);
+        assert_eq!(remove(&once, &[], None).unwrap().manifests, text);
         let for_all = |text: &str| documents(&inject(text, &[], &settings()).unwrap().manifests);
         assert_eq!(for_all(&once), for_all(&text));
     }
@@ -111,7 +111,7 @@ fn a_run_for_another_workload_leaves_service_and_rights_alone() {
     let first = inject(&input.to_string(), &["a".into()], &to_leader()).unwrap().manifests;
     let second = inject(&first, &["b".into()], &settings()).unwrap().manifests;
     assert_eq!(items(&documents(&second)[0])[..4], items(&documents(&first)[0])[..4]);
-    assert_eq!(remove(&second, &["b".into()]).unwrap().manifests, first);
+    assert_eq!(remove(&second, &["b".into()], None).unwrap().manifests, first);
 }
 
 #[test]
@@ -122,8 +122,10 @@ fn objects_from_the_cluster_can_be_restored_one_by_one() {
     assert_eq!(removed(&json!([all[0], all[2], all[3]])), json!([service(&json!({"app": "a"}))]));
     let mut of_helm = all[0].clone();
     of_helm["metadata"]["uid"] = "7".into();
-    assert!(remove(&of_helm.to_string(), &[]).unwrap().reports[0].to_string().contains("kubectl replace"));
-    let report = remove(&all[1].to_string(), &[]).unwrap().reports[0].to_string();
+    assert!(
+        remove(&of_helm.to_string(), &[], None).unwrap().reports[0].to_string().contains("kubectl replace")
+    );
+    let report = remove(&all[1].to_string(), &[], None).unwrap().reports[0].to_string();
     assert!(report.contains(r#"'{"spec":{"selector":{"quorate.dev/role":null}}}'"#), "{report}");
     assert!(report.contains("kubectl delete role,rolebinding quorate-deployment-a"), "{report}");
 }

@@ -1,0 +1,109 @@
+//! How many pods work after `quorate inject --remove`.
+
+use serde_json::{Value, json};
+
+use super::inject::{inject, reported};
+
+const RELEASE: &str = "--release=leader";
+
+fn workload(kind: &str, replicas: u16) -> Value {
+    let template = json!({"spec": {"containers": [{"name": "work", "command": ["work"]}]}});
+    let spec = json!({"replicas": replicas, "template": template});
+    json!({"apiVersion": "apps/v1", "kind": kind, "metadata": {"name": "billing"}, "spec": spec})
+}
+
+/// The manifest and the report.
+fn run(object: &Value, flags: &[&str]) -> (Value, String) {
+    let output = inject(object.to_string().as_bytes(), flags);
+    assert!(output.status.success(), "{}", reported(&output));
+    (serde_json::from_slice(&output.stdout).unwrap(), reported(&output))
+}
+
+/// A Deployment that had `replicas` when it was injected.
+fn injected(replicas: u16, flags: &[&str]) -> Value {
+    run(&workload("Deployment", replicas), &[&[RELEASE], flags].concat()).0
+}
+
+fn scaled(mut object: Value, replicas: u16) -> Value {
+    object["spec"]["replicas"] = replicas.into();
+    object
+}
+
+fn replicas_after_removal(object: &Value) -> Value {
+    run(object, &["--remove"]).0["spec"]["replicas"].take()
+}
+
+#[test]
+fn a_workload_that_was_injected_at_zero_gets_one_replica() {
+    for kind in ["Deployment", "StatefulSet"] {
+        for flags in [&[RELEASE][..], &[RELEASE, "--replicas=1"], &[RELEASE, "--replicas=3"]] {
+            let running = scaled(run(&workload(kind, 0), flags).0, 3);
+            assert_eq!(run(&running, &["--remove"]).0, workload(kind, 1), "{flags:?}");
+        }
+    }
+}
+
+#[test]
+fn later_injections_do_not_change_what_is_restored() {
+    for (original, restored) in [(0, 1), (2, 2)] {
+        let mut object = injected(original, &["--replicas=3"]);
+        for present in [3, 0] {
+            object = run(&scaled(object, present), &[RELEASE, "--replicas=5"]).0;
+            assert_eq!(replicas_after_removal(&object), restored, "{original}, then {present}");
+        }
+    }
+}
+
+#[test]
+fn an_injection_that_was_rolled_back_does_not_count() {
+    let mut object = injected(0, &[]);
+    object["spec"] = workload("Deployment", 2)["spec"].take();
+    assert_eq!(replicas_after_removal(&run(&object, &[RELEASE]).0), 2);
+}
+
+#[test]
+fn pods_with_an_agent_keep_their_number_because_all_of_them_work() {
+    assert_eq!(replicas_after_removal(&injected(0, &["--agent", "--replicas=3"])), 3);
+}
+
+#[test]
+fn a_workload_at_zero_stays_there() {
+    for (original, mode) in [(0, "--mode=exec"), (2, "--mode=exec"), (2, "--agent")] {
+        let stopped = scaled(injected(original, &[mode, "--replicas=3"]), 0);
+        assert_eq!(run(&stopped, &["--remove"]).0, workload("Deployment", 0), "{mode}");
+    }
+}
+
+#[test]
+fn the_flag_sets_the_number_of_injected_workloads_only() {
+    let other = workload("StatefulSet", 3);
+    for object in [injected(0, &[]), injected(3, &[]), injected(1, &["--replicas=3"])] {
+        let (removed, _) = run(&json!([object, other]), &["--remove", "--replicas=2"]);
+        assert_eq!(removed, json!([workload("Deployment", 2), other]));
+    }
+}
+
+#[test]
+fn a_removal_warns_only_if_two_pods_may_work_at_once() {
+    let report = |object: &Value| run(object, &["--remove", "--replicas=1"]).1;
+    let running = injected(3, &[]);
+    assert!(run(&running, &["--remove"]).1.contains("all 3 pods will work at once"));
+    assert!(report(&running).contains("next to the old leader"));
+    let mut stopped = scaled(running, 0);
+    assert!(!report(&stopped).contains("warning"));
+    let autoscaler = json!({
+        "apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler", "metadata": {"name": "load"},
+        "spec": {"maxReplicas": 4, "scaleTargetRef": {"kind": "Deployment", "name": "billing"}},
+    });
+    assert!(report(&json!([stopped, autoscaler])).contains("may start more pods"));
+    stopped["status"] = json!({"replicas": 1});
+    assert!(report(&stopped).contains("next to the old leader"));
+}
+
+#[test]
+fn a_first_injection_says_to_scale_up_only_when_its_pod_works() {
+    let report = |replicas| run(&workload("Deployment", 0), &[RELEASE, replicas]).1;
+    assert!(report("--replicas=3").contains("`kubectl rollout undo` would"));
+    let of_one = report("--replicas=1");
+    assert!(of_one.contains("`kubectl scale deployment/billing --replicas 2`") && !of_one.contains("undo"));
+}
