@@ -57,7 +57,7 @@ fn injected_pods_get_the_wrapping_of_the_release() {
 fn the_notes_print_the_whole_line() {
     let values = json!({"replicas": 0, "image": {"tag": "own"}, "imagePullSecrets": ["registry"]});
     let notes = WorkRelease::new(&values).notes();
-    let line = "| quorate inject --release release --image quorate:own --image-pull-secret registry --replicas 2 | kubectl";
+    let line = "| quorate inject --release release --image quorate:own --image-pull-secret registry --replicas 1 | kubectl";
     assert!(notes.contains(line), "{notes}");
 }
 

@@ -113,10 +113,10 @@ fn the_notes_lead_to_the_next_step_and_warn() {
         text.split_once("\nNOTES:\n").unwrap().1.to_owned()
     };
     let alone = notes("replicas=0");
-    assert!(alone.contains("| quorate inject --release leader --replicas 2 | kubectl apply -f -"), "{alone}");
+    assert!(alone.contains("| quorate inject --release leader --replicas 1 | kubectl apply -f -"), "{alone}");
     assert!(!alone.contains("/leaderz") && !alone.contains("exec deploy"), "{alone}");
     assert!(
-        notes("replicas=0,fullnameOverride=own").contains("--release leader --fullname own --replicas 2 |")
+        notes("replicas=0,fullnameOverride=own").contains("--release leader --fullname own --replicas 1 |")
     );
     let warned = notes("terminationGracePeriodSeconds=10,service.type=NodePort,resources.limits.cpu=1");
     for words in ["less than the 35", "service.type has no effect", "throttling loses leases"] {

@@ -36,6 +36,16 @@ impl Acts<'_> {
         });
     }
 
+    /// One pod works without a candidate, and no leader has acted since it began.
+    pub fn assert_one_pod_has_taken_over_without_a_term(&self) {
+        eventually("a pod works without a term", TEST_TIMEOUT, || {
+            self.all().iter().any(|(term, _)| *term == 0)
+        });
+        let since: BTreeSet<_> = self.all().into_iter().skip_while(|(term, _)| *term > 0).collect();
+        assert_eq!(since.len(), 1, "{since:?}");
+        assert_eq!(self.space.get(&["deployment/billing"])["spec"]["replicas"], 1);
+    }
+
     /// The latest one, once its term is above this one.
     pub fn after(&self, former: u64) -> (u64, String) {
         let mut last = None;

@@ -106,8 +106,11 @@ fn by_the_page_a_deployment_becomes_a_singleton_and_its_churn_is_an_alert() {
     let leaders = acts.assert_one_at_a_time();
     println!("measured: {leaders} leaders; the alert fired after {kills} of them were killed");
 
+    let without_a_number =
+        terminal.run("kubectl get deployment billing -o json | quorate inject --remove 2>/dev/null");
+    assert_eq!(without_a_number.parse::<Value>().unwrap()["spec"]["replicas"], 1);
     terminal.follow("inject --remove");
-    acts.until_three_act_without_a_term();
+    acts.assert_one_pod_has_taken_over_without_a_term();
     let mut restored = template();
     let annotations = restored["metadata"].as_object_mut().unwrap().remove("annotations").unwrap();
     assert_eq!(

@@ -110,6 +110,8 @@ fn by_the_page_one_release_makes_singletons_of_labelled_workloads_in_two_namespa
     only_unlabelled_pods_start(&terminal, &shop, "failed calling webhook", 3);
     terminal.follow("helm uninstall");
     only_unlabelled_pods_start(&terminal, &shop, "no injector has given it a candidate", 4);
+    terminal.follow(r#""quorate.dev/inject": null"#);
+    acts.assert_one_pod_has_taken_over_without_a_term();
     terminal.follow("delete validatingadmissionpolicybinding");
 }
 
