@@ -17,6 +17,7 @@ mod public_api;
 mod settings;
 mod short_tries;
 mod spread;
+mod starved;
 mod stream;
 mod timers;
 mod trust;

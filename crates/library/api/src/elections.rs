@@ -3,6 +3,7 @@
 //! The node decides when each election is asked for, and what is handed over (`quorate_runtime::steering`). Here each
 //! has a task that campaigns and passes its leaderships to the program.
 
+mod stops;
 mod worker;
 
 use std::collections::BTreeSet;
@@ -15,7 +16,8 @@ use quorate_validation::WEIGHT;
 use tokio::sync::{mpsc, watch};
 use tokio::task::{JoinHandle, JoinSet};
 
-use self::worker::{AssignmentSender, ElectionWorker};
+use self::stops::StopTimer;
+use self::worker::{AssignmentSender, ElectionWorker, Message};
 use super::builder::{ElectionBuilder, StartedSet};
 use super::election::Election;
 use super::error::Error;
@@ -66,7 +68,8 @@ pub enum Balance {
 /// Dropping it hands all elections over, as [`end`](Self::end) does, without waiting for it.
 pub struct Elections {
     names: watch::Sender<BTreeSet<String>>,
-    assignments: mpsc::UnboundedReceiver<Result<Assignment, Error>>,
+    assignments: mpsc::UnboundedReceiver<Message>,
+    stops: StopTimer,
     directory: Directory,
     task: JoinHandle<()>,
 }
@@ -92,8 +95,19 @@ impl Elections {
     /// [`Error::OtherVoters`] or [`Error::OtherFormat`] for one of the elections, in which this program then takes no
     /// part until that is repaired; [`Error::Ended`].
     pub async fn next(&mut self) -> Result<Assignment, Error> {
-        let ended = || Error::Ended { cause: "because its runtime is shutting down".to_owned() };
-        self.assignments.recv().await.unwrap_or_else(|| Err(ended()))
+        let message = tokio::select! {
+            biased;
+            message = self.assignments.recv() => message,
+            never = self.stops.run() => match never {},
+        };
+        match message {
+            Some(Message::Lead(leadership, stop)) => {
+                self.stops.watch(stop);
+                Ok(Assignment::Lead(leadership))
+            }
+            Some(Message::Other(result)) => result,
+            None => Err(Error::Ended { cause: "because its runtime is shutting down".to_owned() }),
+        }
     }
 
     /// Replaces the names. Elections in both sets go on undisturbed. If the program leads one that is removed,
@@ -138,8 +152,8 @@ impl Elections {
 
     fn leave(&mut self) {
         self.assignments.close();
-        while let Ok(assignment) = self.assignments.try_recv() {
-            if let Ok(Assignment::Lead(leadership)) = assignment {
+        while let Ok(message) = self.assignments.try_recv() {
+            if let Message::Lead(leadership, _) = message {
                 // The program has not received it, so no work has begun.
                 leadership.has_stopped();
             }
@@ -218,7 +232,7 @@ impl ElectionsBuilder {
             take_part(set, timing, changes, sender).await;
             drop(in_metrics);
         });
-        Ok(Elections { names, assignments, directory, task })
+        Ok(Elections { names, assignments, stops: StopTimer::default(), directory, task })
     }
 }
 
@@ -236,7 +250,8 @@ async fn take_part(
             () = assignments.closed() => break,
             Ok(()) = names.changed() => set.set_names(names.borrow_and_update().clone()),
             Some(ended) = workers.join_next() => if let Err(error) = ended {
-                let _ = assignments.send(Err(Error::Ended { cause: format!("because {error}") }));
+                let ended = Error::Ended { cause: format!("because {error}") };
+                let _ = assignments.send(Message::Other(Err(ended)));
             },
             (joined, removed) = set.next() => {
                 let (election, run) = Election::new(joined, timing.voter_timeout);

@@ -1,9 +1,10 @@
 //! The library as `quorate agent` uses it: locks and elections with the settings of a configuration, and leaderships
-//! whose work runs in another process. The crate `quorate` exports nothing of this module.
+//! whose work runs in another process or in Python. The crate `quorate` exports nothing of this module.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate_host::clock;
 use quorate_proto::lease::Deadlines;
 use quorate_proto::{EndReason, Term};
 use quorate_redis::Voter;
@@ -75,6 +76,12 @@ pub fn into_leadership(lock: Lock) -> Leadership {
 /// As [`Leadership::resign`], but returns as soon as the next leader can be elected.
 pub async fn hand_over(leadership: Leadership) {
     leadership.hand_over().await;
+}
+
+/// How long the work may go on without a renewal; `None` once it must stop. It is for a timer in the work's own thread.
+#[must_use]
+pub fn time_to_stop(leadership: &Leadership) -> Option<Duration> {
+    Some(leadership.work_deadline()?.observer_elapsed(clock::now().at))
 }
 
 impl LeadershipView {

@@ -116,9 +116,15 @@ impl Leadership {
     /// [`stop_grace`](crate::ElectionBuilder::stop_grace) before [`remaining`](Self::remaining) is zero. If a majority
     /// of voters lost its data, or this host's clocks diverged, it returns at once, with nothing remaining.
     ///
-    /// May be called by any number of tasks, and dropping the future changes nothing.
+    /// The timer runs in the calling task, so it is on time even if the task that renews is not. May be called by any
+    /// number of tasks, and dropping the future changes nothing.
     pub async fn wait(&self) -> EndReason {
-        let reason = self.guard.inner.must_stop(self.guard.term).await;
+        let reason = tokio::select! {
+            biased;
+            reason = self.guard.inner.must_stop(self.guard.term) => reason,
+            // The limit has a timer, too, but its runtime may be behind the caller's.
+            Some(reason) = self.guard.reach_limit() => Some(reason),
+        };
         // This clone holds the leadership, so there is always a reason, unless its limit has released it.
         reason.or_else(|| self.guard.limit.get()?.reason()).unwrap_or(EndReason::Resigned)
     }
@@ -136,6 +142,12 @@ impl Leadership {
     /// The same, but returns as soon as the next leader can be elected.
     pub(crate) async fn hand_over(self) {
         self.release_lease(|progress| progress.released.max(progress.settled)).await;
+    }
+
+    /// Until when the work may go on without a renewal; `None` once it must stop.
+    pub(super) fn work_deadline(&self) -> Option<Moment> {
+        let soft = self.guard.claim()?.soft;
+        self.may_work().then_some(soft)
     }
 
     /// The state of the election, which outlives all clones.
@@ -188,7 +200,7 @@ impl SharedElection {
     }
 
     /// Until when the work may go on without a renewal. Ends a lapsed leadership: a late renewal does not bring it back.
-    fn work_deadline(&self, term: Term) -> Option<Moment> {
+    pub(super) fn work_deadline(&self, term: Term) -> Option<Moment> {
         let claim = self.claim_of(term)?;
         if claim.leads_before_soft(clock::now().at) {
             return Some(claim.soft);

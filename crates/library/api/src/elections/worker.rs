@@ -1,18 +1,27 @@
 //! One election of a set: campaigns, and passes each leadership to the program.
 
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use quorate_proto::{EndReason, Term};
+use quorate_proto::EndReason;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use super::Assignment;
-use crate::election::{Election, SharedElection};
+use super::stops::StopSender;
+use crate::election::Election;
 use crate::error::Error;
+use crate::leadership::Leadership;
 
 /// Sends assignments to the program. Unbounded, because it holds at most a `Lead` and a `Stop` for each election:
 /// nothing is won again before the program has dropped the leadership.
-pub(super) type AssignmentSender = mpsc::UnboundedSender<Result<Assignment, Error>>;
+pub(super) type AssignmentSender = mpsc::UnboundedSender<Message>;
+
+pub(super) enum Message {
+    Lead(Leadership, Weak<StopSender>),
+    /// A stop or an error, which the program gets as it is.
+    Other(Result<Assignment, Error>),
+}
 
 pub(super) struct ElectionWorker {
     pub(super) election: Election,
@@ -37,7 +46,7 @@ impl ElectionWorker {
                             | Error::OtherTrustServers { .. }
                     );
                     // The program may have dropped the receiver.
-                    let _ = self.assignments.send(Err(error));
+                    let _ = self.assignments.send(Message::Other(Err(error)));
                     // Keeps the election until its name is removed, because others may read its status.
                     tokio::select! {
                         () = self.removed.cancelled() => return,
@@ -45,38 +54,32 @@ impl ElectionWorker {
                     }
                 }
             };
-            let term = leadership.term();
-            let inner = leadership.inner();
-            let unheard = self.assignments.send(Ok(Assignment::Lead(leadership)));
-            if let Err(mpsc::error::SendError(Ok(Assignment::Lead(leadership)))) = unheard {
+            let stop = Arc::new(StopSender::new(&leadership, self.assignments.clone()));
+            let unheard = self.assignments.send(Message::Lead(leadership, Arc::downgrade(&stop)));
+            if let Err(mpsc::error::SendError(Message::Lead(leadership, _))) = unheard {
                 leadership.has_stopped();
             }
-            self.lead(term, &inner).await;
+            self.lead(&stop).await;
         }
     }
 
     /// Returns when the leadership is dropped and every voter has acknowledged the release or timed out.
-    async fn lead(&self, term: Term, inner: &SharedElection) {
-        // `None`: the program has ended it by itself, and needs no word of that.
-        let reason = tokio::select! {
-            reason = inner.must_stop(term) => {
-                reason.filter(|reason| *reason != EndReason::Resigned || inner.handle.is_handed_over(term))
-            }
+    async fn lead(&self, stop: &StopSender) {
+        let inner = &stop.inner;
+        let term = stop.term;
+        let is_told_to_stop = tokio::select! {
+            reason = inner.must_stop(term) => reason.is_some_and(|reason| stop.report(reason)),
             () = self.removed.cancelled() => {
                 inner.handle.drain();
                 inner.give_up(term);
-                Some(EndReason::Resigned)
+                stop.send(EndReason::Resigned);
+                true
             }
         };
-        if let Some(reason) = reason {
-            let election = inner.handle.candidate_info().election.clone();
-            // The program may have dropped the receiver.
-            let _ = self.assignments.send(Ok(Assignment::Stop { election, term, reason }));
-        }
         let mut progress = inner.control.progress();
         // An error means that the election's task is gone.
         let _ = progress.wait_for(|progress| progress.settled >= term).await;
-        if reason.is_none() {
+        if !is_told_to_stop {
             let _ = tokio::time::timeout(self.pause, self.removed.cancelled()).await;
         }
     }

@@ -4,7 +4,7 @@
 //! program gets the lock, and no validity that the program is told reaches beyond it. The clocks decide that, not the
 //! timer: a timer that is late only delays the release.
 
-use std::sync::{Arc, OnceLock, Weak};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use quorate_host::{clock, task};
@@ -19,6 +19,7 @@ use crate::deadline::pass;
 use crate::leadership_slot::SlotState;
 
 pub(super) struct HoldLimit {
+    longest: Duration,
     /// From here on the work must be stopping.
     soft: Moment,
     /// The end of the validity.
@@ -34,7 +35,7 @@ impl HoldLimit {
     }
 
     pub(super) fn shorten(&self, claim: Claim) -> Claim {
-        Claim { until: claim.until.earliest(self.until), ..claim }
+        Claim { soft: claim.soft.earliest(self.soft), until: claim.until.earliest(self.until), ..claim }
     }
 
     pub(super) fn reason(&self) -> Option<EndReason> {
@@ -57,27 +58,40 @@ impl Leadership {
             let runtime = self.guard.inner.runtime.clone();
             let timer = async move {
                 pass(soft, &runtime).await;
-                stop_work(&guard, longest, &noted);
+                if let Some(guard) = guard.upgrade() {
+                    guard.stop_work(longest, &noted);
+                }
                 pass(until, &runtime).await;
                 if let Some(guard) = guard.upgrade() {
                     guard.inner.slot.let_go(None);
                 }
             };
             let timer = AbortOnDropHandle::new(task::spawn(timer.with_current_subscriber()));
-            HoldLimit { soft, until, reason, _timer: timer }
+            HoldLimit { longest, soft, until, reason, _timer: timer }
         });
     }
 }
 
-fn stop_work(guard: &Weak<LeadershipGuard>, longest: Duration, reason: &OnceLock<EndReason>) {
-    let Some(guard) = guard.upgrade() else { return };
-    let LeadershipGuard { term, inner, .. } = &*guard;
-    inner.slot.end(*term, EndReason::HeldTooLong);
-    inner.control.end(*term);
-    if let SlotState::Held { ending: Some(first), .. } = inner.slot.state()
-        && *reason.get_or_init(|| first) == EndReason::HeldTooLong
-    {
-        warn!(election = %inner.handle.candidate_info().election, term,
-            "the lock ends, because it was held for {longest:?} (hold_at_most): its work may hang");
+impl LeadershipGuard {
+    /// Waits for the limit, ends the work, and returns why that must stop. Returns `None` at once if there is no limit.
+    pub(super) async fn reach_limit(&self) -> Option<EndReason> {
+        let limit = self.limit.get()?;
+        // Boxed, so that the many waits without a limit stay small.
+        Box::pin(pass(limit.soft, &self.inner.runtime)).await;
+        self.stop_work(limit.longest, &limit.reason);
+        limit.reason()
+    }
+
+    fn stop_work(&self, longest: Duration, reason: &OnceLock<EndReason>) {
+        let Self { term, inner, .. } = self;
+        inner.slot.end(*term, EndReason::HeldTooLong);
+        inner.control.end(*term);
+        if let SlotState::Held { ending: Some(first), .. } = inner.slot.state()
+            && reason.set(first).is_ok()
+            && first == EndReason::HeldTooLong
+        {
+            warn!(election = %inner.handle.candidate_info().election, term,
+                "the lock ends, because it was held for {longest:?} (hold_at_most): its work may hang");
+        }
     }
 }

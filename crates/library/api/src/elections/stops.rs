@@ -1,0 +1,100 @@
+//! Tells the program to stop leading an election of a set.
+//!
+//! Promise: each leadership gets at most one [`Assignment::Stop`]. The election's task sends it. If that task is behind when
+//! the lease lapses, the task that waits in [`Elections::next`](super::Elections::next) sends it, by a timer of its own.
+
+use std::convert::Infallible;
+use std::future::pending;
+use std::sync::{Arc, Once, Weak};
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_proto::{EndReason, Moment, Term};
+use tokio::runtime::Handle;
+
+use super::Assignment;
+use super::worker::{AssignmentSender, Message};
+use crate::election::SharedElection;
+use crate::leadership::Leadership;
+use crate::leadership_slot::SlotState;
+
+/// Each check reads all leaderships, so those that lapse within this time share one. It is small against any time to stop.
+const MIN_CHECK_INTERVAL: Duration = Duration::from_millis(10);
+
+/// Sends the stop of one leadership. The election's task owns it, and it does not keep the lease.
+pub(super) struct StopSender {
+    pub(super) inner: Arc<SharedElection>,
+    pub(super) term: Term,
+    assignments: AssignmentSender,
+    sent: Once,
+}
+
+/// The leaderships that the program has received.
+#[derive(Default)]
+pub(super) struct StopTimer {
+    senders: Vec<Weak<StopSender>>,
+    /// The earliest deadline that was read. Renewals only move deadlines later.
+    next_check: Option<Moment>,
+}
+
+impl StopSender {
+    pub(super) fn new(leadership: &Leadership, assignments: AssignmentSender) -> Self {
+        Self { inner: leadership.inner(), term: leadership.term(), assignments, sent: Once::new() }
+    }
+
+    /// Sends the stop, and returns true, unless the program has ended the leadership by itself.
+    pub(super) fn report(&self, reason: EndReason) -> bool {
+        let is_news = reason != EndReason::Resigned || self.inner.handle.is_handed_over(self.term);
+        if is_news {
+            self.send(reason);
+        }
+        is_news
+    }
+
+    pub(super) fn send(&self, reason: EndReason) {
+        self.sent.call_once(|| {
+            let election = self.inner.handle.candidate_info().election.clone();
+            let stop = Assignment::Stop { election, term: self.term, reason };
+            // The program may have dropped the receiver.
+            let _ = self.assignments.send(Message::Other(Ok(stop)));
+        });
+    }
+
+    /// Returns the work's deadline, or reports that the work must stop.
+    fn check(&self) -> Option<Moment> {
+        let deadline = self.inner.work_deadline(self.term);
+        if let SlotState::Held { term, ending: Some(reason) } = self.inner.slot.state()
+            && term == self.term
+        {
+            self.report(reason);
+            return None;
+        }
+        deadline
+    }
+}
+
+impl StopTimer {
+    pub(super) fn watch(&mut self, sender: Weak<StopSender>) {
+        // Another executor has no timers of tokio, so there only the election's task sends the stop.
+        if Handle::try_current().is_ok()
+            && let Some(deadline) = sender.upgrade().and_then(|sender| sender.check())
+        {
+            self.next_check = Some(self.next_check.map_or(deadline, |next| next.earliest(deadline)));
+            self.senders.push(sender);
+        }
+    }
+
+    /// Sends each stop when it is due. Dropping the future loses nothing.
+    pub(super) async fn run(&mut self) -> Infallible {
+        while let Some(next) = self.next_check.filter(|_| Handle::try_current().is_ok()) {
+            let left = next.observer_elapsed(clock::now().at);
+            if !left.is_zero() {
+                tokio::time::sleep(left.max(MIN_CHECK_INTERVAL)).await;
+            }
+            for sender in std::mem::take(self).senders {
+                self.watch(sender);
+            }
+        }
+        pending().await
+    }
+}
