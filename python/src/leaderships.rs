@@ -5,6 +5,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::{join_all, select_all};
 use quorate::{EndReason, Leadership};
+use quorate_api::hosting;
 
 /// Never empty. The methods are those of [`Leadership`], and hold for all names together.
 #[derive(Clone)]
@@ -18,9 +19,13 @@ impl Leaderships {
     /// Why the work must stop, if it must. To be called within a runtime.
     pub fn stop_reason(&self) -> Option<EndReason> {
         let ended = self.0.iter().find(|leadership| !leadership.may_work())?;
-        // The reason may follow a moment after the end of `hold_at_most`, or after the withdrawal of a lost lease.
-        let likely = if ended.holds() { EndReason::HeldTooLong } else { EndReason::Lost };
-        Some(ended.wait().now_or_never().unwrap_or(likely))
+        // The reason may follow a moment after the withdrawal of a lost lease.
+        Some(ended.wait().now_or_never().unwrap_or(EndReason::Lost))
+    }
+
+    /// How long the work may go on without a renewal; `None` once it must stop.
+    pub fn time_to_stop(&self) -> Option<Duration> {
+        self.0.iter().map(hosting::time_to_stop).min().flatten()
     }
 
     pub fn remaining(&self) -> Duration {

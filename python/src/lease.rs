@@ -12,6 +12,7 @@ use pyo3::prelude::*;
 use quorate::{EndReason, Leadership, Lock, NotAcquired};
 use tokio_util::task::AbortOnDropHandle;
 
+use crate::deadline::Deadline;
 use crate::errors;
 use crate::hold::{Hold, MinHold};
 use crate::home::ProcessLocal;
@@ -257,12 +258,15 @@ impl Lease {
     /// Waits until the work must stop: the reason, or `None` after this many milliseconds.
     #[pyo3(signature = (limit = None))]
     fn wait(&self, py: Python<'_>, limit: Option<u64>) -> PyResult<Pending> {
-        let leadership = self.shared(py)?.read_leaderships(Clone::clone);
+        let shared = self.shared(py)?;
+        let leadership = shared.read_leaderships(Clone::clone);
+        let deadline =
+            leadership.clone().map(|held| Deadline::new(held, shared.service.runtime.handle().clone()));
         let wait = async move {
             let Some(leadership) = leadership else { return Some(word(EndReason::Resigned)) };
             within(limit, leadership.wait()).await.map(word)
         };
-        Pending::begin(wait, |py, reason| reason.into_py_any(py))
+        Pending::begin_until(deadline, wait, |py, reason| reason.into_py_any(py))
     }
 
     /// To be called when the work has stopped. The release goes on even if nobody waits for it.
@@ -332,7 +336,7 @@ fn has_failed(error: &Bound<'_, PyAny>) -> PyResult<bool> {
 }
 
 /// The word for the reason in Python.
-fn word(reason: EndReason) -> &'static str {
+pub fn word(reason: EndReason) -> &'static str {
     match reason {
         EndReason::Resigned => "released",
         EndReason::Lapsed => "lapsed",

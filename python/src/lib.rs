@@ -11,6 +11,7 @@
 
 mod background;
 mod block;
+mod deadline;
 mod election;
 mod elections;
 mod errors;

@@ -3,11 +3,14 @@
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 use tokio::task::AbortHandle;
 
+use crate::deadline::Deadline;
 use crate::errors;
 use crate::home::ProcessLocal;
+use crate::lease::word;
 use crate::runtime::{self, Queue, Service};
 
 /// How long the main thread waits before it handles signals. Nobody notices such a delay after a Ctrl-C.
@@ -27,10 +30,13 @@ struct Slot {
     is_over: bool,
     response: Option<Answer>,
     callback: Option<Py<PyAny>>,
+    /// Dropped when the operation ends.
+    deadline: Option<Deadline>,
 }
 
 struct Outcome {
     slot: Mutex<Slot>,
+    has_deadline: bool,
     ended: Condvar,
     queue: Queue,
 }
@@ -41,9 +47,20 @@ impl Pending {
         operation: impl Future<Output = T> + Send + 'static,
         show: fn(Python<'_>, T) -> PyResult<Py<PyAny>>,
     ) -> PyResult<Self> {
+        Self::begin_until(None, operation, show)
+    }
+
+    /// The same, but the thread that waits ends the operation at `deadline`. The result is then why the work must stop.
+    pub fn begin_until<T: Send + 'static>(
+        deadline: Option<Deadline>,
+        operation: impl Future<Output = T> + Send + 'static,
+        show: fn(Python<'_>, T) -> PyResult<Py<PyAny>>,
+    ) -> PyResult<Self> {
         let service = Service::current()?;
         let queue = service.queue.clone();
-        let outcome = Arc::new(Outcome { slot: Mutex::default(), ended: Condvar::new(), queue });
+        let has_deadline = deadline.is_some();
+        let slot = Mutex::new(Slot { deadline, ..Slot::default() });
+        let outcome = Arc::new(Outcome { slot, has_deadline, ended: Condvar::new(), queue });
         let end = End(Arc::clone(&outcome));
         let task = service.runtime.spawn(async move {
             let value = operation.await;
@@ -87,6 +104,13 @@ impl Pending {
         Ok(())
     }
 
+    /// Ends the operation if its deadline has passed. Returns the seconds until the next check, or 0 once the operation has
+    /// ended. It is always `None` for an operation without a deadline, and in a child of a fork.
+    fn check_deadline(&self) -> Option<f64> {
+        let (outcome, _) = self.home.get()?;
+        outcome.check_deadline().map(|left| left.as_secs_f64())
+    }
+
     /// The result, which can be taken once.
     fn result(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
         let (outcome, _) = self.home.get().ok_or_else(|| errors::forked(py))?;
@@ -114,12 +138,24 @@ impl Outcome {
         self.slot.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    fn check_deadline(&self) -> Option<Duration> {
+        if !self.has_deadline {
+            return None;
+        }
+        let checked = self.slot().deadline.as_mut().map_or(Ok(Duration::ZERO), Deadline::check);
+        if let Err(reason) = checked {
+            self.end(Some(Box::new(move |py| word(reason).into_py_any(py))));
+        }
+        Some(checked.unwrap_or_default())
+    }
+
     /// Waits, and returns whether the operation has ended.
     fn wait(&self, is_main_thread: bool) -> bool {
         let is_running = |slot: &mut Slot| !slot.is_over;
+        let timeout = self.check_deadline().into_iter().chain(is_main_thread.then_some(SIGNALS)).min();
         let slot = self.slot();
-        if is_main_thread {
-            let waited = self.ended.wait_timeout_while(slot, SIGNALS, is_running);
+        if let Some(timeout) = timeout {
+            let waited = self.ended.wait_timeout_while(slot, timeout, is_running);
             return waited.unwrap_or_else(PoisonError::into_inner).0.is_over;
         }
         self.ended.wait_while(slot, is_running).unwrap_or_else(PoisonError::into_inner).is_over
@@ -133,7 +169,9 @@ impl Outcome {
         }
         (slot.is_over, slot.response) = (true, response);
         let callback = slot.callback.take();
+        let deadline = slot.deadline.take();
         drop(slot);
+        drop(deadline);
         self.ended.notify_all();
         if let Some(callback) = callback {
             self.queue.call(callback);

@@ -15,16 +15,16 @@ import threading
 from collections import deque
 from collections.abc import Callable
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-#: Takes a callback, which another thread calls once the wait is over.
-Then = Callable[[Callable[[], object]], None]
+if TYPE_CHECKING:
+    from ._native import Pending
 
 #: More lines wait only if the hub does not run. Then the oldest are dropped.
 _LOG_QUEUE_CAPACITY = 1000
 
 
-def way_to_wait() -> Callable[[Then], None] | None:
+def way_to_wait() -> Callable[[Pending[Any]], None] | None:
     """`None` if this thread has no hub, or if the hub itself is running, which cannot wait for anything."""
     if "greenlet" not in sys.modules:
         return None
@@ -72,7 +72,19 @@ def _existing_hub_of_eventlet() -> Any:
     return getattr(getattr(sys.modules.get("eventlet.hubs"), "_threadlocal", None), "hub", None)
 
 
-def _wait_in_gevent(hub: Any, then: Then) -> None:
+def _wait_until_deadline(package: str, wait: Callable[[], object], pending: Pending[Any]) -> None:
+    """A timer of the hub checks the operation's deadline, because the threads of the native module may be behind."""
+    left = pending.check_deadline()
+    while True:
+        # Also if the operation has ended, so that the other greenlets get a turn.
+        with sys.modules[package].Timeout(left, False):
+            wait()
+            return
+        if (left := pending.check_deadline()) == 0:
+            return
+
+
+def _wait_in_gevent(hub: Any, pending: Pending[Any]) -> None:
     waiter, watcher = sys.modules["gevent.hub"].Waiter(hub), hub.loop.async_()
     watcher.start(waiter.switch, None)
 
@@ -82,8 +94,8 @@ def _wait_in_gevent(hub: Any, then: Then) -> None:
             watcher.send()
 
     try:
-        then(wake)
-        waiter.get()
+        pending.then(wake)
+        _wait_until_deadline("gevent", waiter.get, pending)
     finally:
         watcher.stop()
         watcher.close()
@@ -118,10 +130,10 @@ class _Inbox:
         with contextlib.suppress(BlockingIOError):
             posix.write(self._writer, b"!")
 
-    def wait(self, then: Then) -> None:
+    def wait(self, pending: Pending[Any]) -> None:
         ended = sys.modules["eventlet.event"].Event()
-        then(partial(self.call, ended.send))
-        ended.wait()
+        pending.then(partial(self.call, ended.send))
+        _wait_until_deadline("eventlet", ended.wait, pending)
 
     def _serve(self) -> None:
         eventlet = sys.modules["eventlet"]

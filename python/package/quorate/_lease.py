@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, NoReturn
 from . import _deadlocks, _native
 from ._names import Name, text_of
 from ._threads import Threads
-from ._waiting import LOGGER, Duration, T, call_back, finish, finish_async, limit, this_task
+from ._waiting import LOGGER, Duration, T, Watch, finish, finish_async, limit, this_task
 from .errors import ForkedError, LeaseLostError, NotHeldError, SettingError
 
 if TYPE_CHECKING:
@@ -307,7 +307,6 @@ class AsyncLease(_AnyLease):
         self._task = task = asyncio.current_task()
         if sys.version_info >= (3, 11) and task is not None:
             self._others = task.cancelling()
-        self._watch = self._native.wait()
         # The native module keeps the callback. That must not keep the lease if the event loop ends inside of the block.
         this = weakref.ref(self)
 
@@ -315,7 +314,8 @@ class AsyncLease(_AnyLease):
             if (lease := this()) is not None:
                 lease._cancel()
 
-        call_back(self._watch, cut)
+        self._watch = Watch(self._native.wait(), cut)
+        self._watch.start()
         return self
 
     def _cancel(self) -> None:

@@ -9,7 +9,7 @@ import os
 import threading
 from collections.abc import Callable
 from datetime import timedelta
-from typing import TYPE_CHECKING, TypeVar, Union
+from typing import TYPE_CHECKING, Any, TypeVar, Union
 
 from . import _green, _native
 from .errors import SettingError
@@ -62,7 +62,7 @@ def finish(pending: Pending[T]) -> T:
     """Waits in this thread or greenlet; the others run meanwhile."""
     try:
         if (wait := _green.way_to_wait()) is not None and not _native.is_closed():
-            wait(pending.then)
+            wait(pending)
             return pending.result()
         return pending.wait(threading.current_thread() is threading.main_thread())
     finally:
@@ -73,13 +73,13 @@ def finish(pending: Pending[T]) -> T:
 async def finish_async(pending: Pending[T]) -> T:
     """Waits in this task. If the task is cancelled, the operation is, too."""
     ended = asyncio.Event()
+    watch = Watch(pending, ended.set)
     try:
-        call_back(pending, ended.set)
+        watch.start()
         await ended.wait()
         return pending.result()
     finally:
-        # Does nothing once there was a result.
-        pending.cancel()
+        watch.cancel()
 
 
 def this_task() -> asyncio.Task[object] | None:
@@ -90,15 +90,50 @@ def this_task() -> asyncio.Task[object] | None:
         return None
 
 
-def call_back(pending: Pending[T], callback: Callable[[], object]) -> None:
-    """Calls back in the running event loop."""
-    loop = asyncio.get_running_loop()
+class Watch:
+    """Calls back once in the running event loop, when an operation has ended.
 
-    def from_thread() -> None:
+    A timer of that loop checks the operation's deadline, because the threads of the native module may be behind.
+    """
+
+    def __init__(self, pending: Pending[Any], callback: Callable[[], object]) -> None:
+        self._pending = pending
+        self._callback: Callable[[], object] | None = callback
+        self._timer: asyncio.TimerHandle | None = None
+
+    def start(self) -> None:
+        self._loop = asyncio.get_running_loop()
+        self._pending.then(self._from_thread)
+        # Also if it has ended, because the caller does not expect the callback yet.
+        self._set_timer(self._pending.check_deadline())
+
+    def cancel(self) -> None:
+        """Also cancels the operation, unless its result was taken."""
+        self._pending.cancel()
+        self._disarm()
+
+    def _set_timer(self, seconds: float | None) -> None:
+        self._timer = None if seconds is None else self._loop.call_later(seconds, self._check_deadline)
+
+    def _check_deadline(self) -> None:
+        if (left := self._pending.check_deadline()) == 0:
+            self._call_back()
+        else:
+            self._set_timer(left)
+
+    def _from_thread(self) -> None:
         try:
-            loop.call_soon_threadsafe(callback)
+            self._loop.call_soon_threadsafe(self._call_back)
         except RuntimeError:
             # The loop is closed. Nobody takes what this has won, so it is released.
-            pending.cancel()
+            self._pending.cancel()
 
-    pending.then(from_thread)
+    def _call_back(self) -> None:
+        if (callback := self._callback) is not None:
+            self._disarm()
+            callback()
+
+    def _disarm(self) -> None:
+        self._callback = None
+        if self._timer is not None:
+            self._timer.cancel()

@@ -146,6 +146,9 @@ class Pending(Generic[T]):
             if self._ended.is_set():
                 callback()
 
+    def check_deadline(self) -> None:
+        """No lease lapses in memory."""
+
     def result(self) -> T:
         outcome: T = self._outcome.pop()
         if isinstance(outcome, QuorateError):
