@@ -43,7 +43,8 @@ fn a_set_reports_the_stop_once() {
     // The deadline that the set has seen moves.
     renewing.block_on(async { tokio::time::sleep(TTL / 2).await });
 
-    let stop = block_on(soon(set.next()));
+    let without_timers = Builder::new_current_thread().build().unwrap();
+    let stop = without_timers.block_on(set.next());
     assert!(matches!(stop, Ok(Assignment::Stop { reason: EndReason::Lapsed, .. })), "{stop:?}");
     assert!(!leadership.may_work());
     renewing.block_on(async {

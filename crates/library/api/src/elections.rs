@@ -232,7 +232,7 @@ impl ElectionsBuilder {
             take_part(set, timing, changes, sender).await;
             drop(in_metrics);
         });
-        Ok(Elections { names, assignments, stops: StopTimer::default(), directory, task })
+        Ok(Elections { names, assignments, stops: StopTimer::new(), directory, task })
     }
 }
 

@@ -6,11 +6,13 @@
 use std::convert::Infallible;
 use std::future::pending;
 use std::sync::{Arc, Once, Weak};
+use std::thread;
 use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Term};
-use tokio::runtime::Handle;
+use tokio::runtime::{self, Handle};
+use tokio_util::sync::CancellationToken;
 
 use super::Assignment;
 use super::worker::{AssignmentSender, Message};
@@ -30,11 +32,13 @@ pub(super) struct StopSender {
 }
 
 /// The leaderships that the program has received.
-#[derive(Default)]
 pub(super) struct StopTimer {
     senders: Vec<Weak<StopSender>>,
     /// The earliest deadline that was read. Renewals only move deadlines later.
     next_check: Option<Moment>,
+    runtime: runtime::Id,
+    /// When the thread ends, and what it cancels then.
+    timer_thread: Option<(Moment, CancellationToken)>,
 }
 
 impl StopSender {
@@ -74,11 +78,13 @@ impl StopSender {
 }
 
 impl StopTimer {
+    /// Must be called within the runtime of the elections.
+    pub(super) fn new() -> Self {
+        Self { senders: Vec::new(), next_check: None, runtime: Handle::current().id(), timer_thread: None }
+    }
+
     pub(super) fn watch(&mut self, sender: Weak<StopSender>) {
-        // Another executor has no timers of tokio, so there only the election's task sends the stop.
-        if Handle::try_current().is_ok()
-            && let Some(deadline) = sender.upgrade().and_then(|sender| sender.check())
-        {
+        if let Some(deadline) = sender.upgrade().and_then(|sender| sender.check()) {
             self.next_check = Some(self.next_check.map_or(deadline, |next| next.earliest(deadline)));
             self.senders.push(sender);
         }
@@ -86,15 +92,38 @@ impl StopTimer {
 
     /// Sends each stop when it is due. Dropping the future loses nothing.
     pub(super) async fn run(&mut self) -> Infallible {
-        while let Some(next) = self.next_check.filter(|_| Handle::try_current().is_ok()) {
-            let left = next.observer_elapsed(clock::now().at);
-            if !left.is_zero() {
-                tokio::time::sleep(left.max(MIN_CHECK_INTERVAL)).await;
-            }
-            for sender in std::mem::take(self).senders {
+        while let Some(next) = self.next_check {
+            self.sleep_until(next).await;
+            self.next_check = None;
+            for sender in std::mem::take(&mut self.senders) {
                 self.watch(sender);
             }
         }
         pending().await
+    }
+
+    /// Only the runtime of the elections is known to have timers. On any other executor a thread sleeps instead.
+    async fn sleep_until(&mut self, due: Moment) {
+        let left = due.observer_elapsed(clock::now().at);
+        if left.is_zero() {
+            return;
+        }
+        let left = left.max(MIN_CHECK_INTERVAL);
+        if Handle::try_current().is_ok_and(|current| current.id() == self.runtime) {
+            return tokio::time::sleep(left).await;
+        }
+        self.timer_thread.take_if(|(ends, _)| due.plus(MIN_CHECK_INTERVAL).is_before(*ends));
+        let (_, ended) = self.timer_thread.get_or_insert_with(|| {
+            let ended = CancellationToken::new();
+            let ending = ended.clone();
+            // Without a thread, only the election's task sends the stop.
+            let _ = thread::Builder::new().spawn(move || {
+                thread::sleep(left);
+                ending.cancel();
+            });
+            (due, ended)
+        });
+        ended.cancelled().await;
+        self.timer_thread = None;
     }
 }
