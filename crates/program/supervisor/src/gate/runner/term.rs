@@ -65,8 +65,10 @@ impl Runner {
                 // Work that must end is not checked any more. A check that hangs would count as a process that is left.
                 (unhealthy, failing) = (Box::pin(pending()), Box::pin(pending()));
             } else {
-                self.priority.follow_quota(self.plan.isolation);
                 leading.work.rights.check(now);
+            }
+            if !leading.work.was_killed() {
+                self.priority.follow_quota(self.plan.isolation);
             }
             let wake = leading.wake(now, &self.plan.task);
             tokio::select! {
