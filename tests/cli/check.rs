@@ -420,7 +420,7 @@ fn a_voter_that_is_slower_than_the_timing_allows_is_found() {
     let output = command.env("QUORATE_TIMING_VOTER_TIMEOUT", "100ms").output().unwrap();
     let verdict: Value = serde_json::from_slice(&output.stdout).unwrap();
     is_found(&verdict, "b", "roundTrip", "failure", "timing.voterTimeout is 100ms");
-    is_found(&verdict, "b", "connection", "failure", "to connect takes");
+    is_found(&verdict, "b", "connection", "warning", "to connect takes");
     assert!(verdict["voter"][1]["roundTripMs"].as_f64().unwrap() >= 120.0, "{verdict:#}");
 }
 

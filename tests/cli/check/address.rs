@@ -86,7 +86,7 @@ fn a_server_that_is_slow_or_stopped_is_not_taken_for_one_of_another_scheme() {
     stopped.suspend().unwrap();
     paused.command(&["CLIENT", "PAUSE", "600000", "WRITE"]).unwrap();
     let (verdict, _) = json(&[slow.url(), stopped.url(), paused.url()], &[]);
-    is_found(&verdict, "a", "connection", "failure", "answers, but slowly: a round trip takes");
+    is_found(&verdict, "a", "roundTrip", "warning", "a round trip takes");
     is_found(&verdict, "b", "connection", "failure", "although the server accepts connections");
     // On a busy machine the `PING` is slow, too.
     assert!(found(&verdict, Some("c"), "connection").1.starts_with("the server answers"), "{verdict:#}");

@@ -220,16 +220,20 @@ fn three_behind_forwarders(delay: Duration, ttl: Duration) -> (Servers, Vec<Forw
 
 #[tokio::test]
 #[ignore = "tier 2: slow"]
-async fn a_lock_with_a_short_ttl_on_distant_voters_ends_no_leadership() {
+async fn a_candidate_with_a_short_timeout_on_distant_voters_ends_no_leadership() {
     let (_servers, addresses, voters) = three_behind_forwarders(Duration::from_millis(60), TTL);
     let mut election = quorate::Election::builder("orders").ttl(TTL).start(&voters).unwrap();
     let leadership = election.campaign_within(TEST_TIMEOUT * 2).await.unwrap();
-    assert!(voters.lock("quick").ttl(Duration::from_secs(1)).wait(TTL).take().await.is_err());
+    // The default timeout would back off, and this candidate would lead.
+    let too_short = Duration::from_millis(40);
+    let quick = quorate::Election::builder("quick").ttl(Duration::from_secs(1)).voter_timeout(too_short);
+    let mut quick = quick.start(&voters).unwrap();
+    assert!(quick.campaign_within(TTL).await.is_err());
     assert!(leadership.may_work());
     for address in &addresses {
         address.reset();
     }
-    assert!(voters.lock("quick").ttl(Duration::from_secs(1)).wait(TTL).take().await.is_err());
+    assert!(quick.campaign_within(TTL).await.is_err());
     assert!(leadership.may_work(), "it has connected again");
 }
 
