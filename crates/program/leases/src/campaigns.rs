@@ -83,11 +83,13 @@ impl Campaigns {
             none => none.insert(self.start(host, name, ttl)?),
         };
         candidate.keeper = None;
-        candidate.entry.set_repeats_campaigns(false);
         let is_away = within(left(), self.stay_away(&candidate.entry)).await.is_none();
         let election = candidate.election.as_mut().ok_or(Error::NoRuntime)?;
         let won = match left() {
-            None => Ok(election.campaign().await?),
+            None => {
+                candidate.entry.set_repeats_campaigns(false);
+                Ok(election.campaign().await?)
+            }
             Some(_) if is_away => {
                 let message =
                     format!("`quorate resign` keeps this agent from campaigning for {name}: ask again");
@@ -111,6 +113,7 @@ impl Campaigns {
     async fn stay_away(&self, entry: &ElectionEntry) {
         // A request to resign all elections is also about those that no client had named yet.
         while let Some(left) = self.away_for(entry).or_else(|| self.directory.away_for(clock::now().at)) {
+            entry.set_repeats_campaigns(false);
             tokio::time::sleep(left).await;
         }
     }

@@ -42,6 +42,8 @@ impl Obstacle {
             _ if !control.is_campaigning() => {
                 (has_begun && !control.repeats_campaigns()).then_some(Self::NotCampaigning)
             }
+            // The next campaign has begun, and the election's task has yet to follow.
+            Phase::Resigned if control.repeats_campaigns() && work.cooldown_cause().is_none() => None,
             Phase::Resigned => Some(match handle.work().cooldown_cause() {
                 Some(CooldownCause::WorkFailed) => Self::WorkFailed,
                 Some(CooldownCause::CommandEnded) => Self::CommandEnded,
