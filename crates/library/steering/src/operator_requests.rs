@@ -81,9 +81,11 @@ struct Written {
 impl Written {
     /// Adopts the later expiry that another voter shows for a pause: the first voter's clock may have stepped forward.
     /// A clock that has stepped back cannot extend the pause beyond its whole duration. Returns whether the end has moved.
-    fn extend_pause(&mut self, expires: Moment) -> bool {
+    fn extend_pause(&mut self, expires: Moment, now: Moment) -> bool {
         let later_by = expires.observer_elapsed(self.ends);
-        if later_by < PAUSE_END_TOLERANCE {
+        // A voter that was away must not bring back a pause that this process has seen end.
+        let has_seen_end = self.is_in_force(self.first_read) && !self.is_in_force(now);
+        if later_by < PAUSE_END_TOLERANCE || has_seen_end {
             return false;
         }
         let document = serde_json::from_str::<RequestDocument<PauseRequest>>(&self.text).ok();
@@ -126,7 +128,7 @@ impl OperatorRequests {
             let election = name.split_once(' ').map(|(_, election)| election);
             let ends = now.plus(*left);
             if let Some(known) = self.0.get_mut(name).filter(|known| known.text == *text) {
-                if known.extend_pause(ends) {
+                if known.extend_pause(ends, now) {
                     elections.push(election);
                 }
                 continue;

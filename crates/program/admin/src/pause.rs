@@ -218,15 +218,15 @@ async fn store(
 ) -> Result<(PauseRequest, Note), PauseError> {
     let election = (!all).then_some(client.election.as_str());
     let mut found = Vec::from_iter(requests.pause_request(election, clock::now().at));
-    let mut named = vec![wanted.pause.clone()];
+    let mut merged = vec![wanted.clone()];
     let first_read = requests.clone();
     loop {
         for other in found.drain(..) {
             wanted = wanted.merge(other.clone());
-            if !named.contains(&other.pause) {
+            if merged.iter().all(|known| known.pause != other.pause) {
                 progress(PauseEvent::Found { pause: &other.pause, is_kept: wanted.pause == other.pause })?;
-                named.push(other.pause);
             }
+            merged.extend([other, wanted.clone()]);
         }
         let note = requests.to_pause(clock::now(), election, &wanted);
         if is_dry_run {
@@ -239,7 +239,9 @@ async fn store(
             let mut since_read = first_read.clone();
             since_read.learn(now, replaced);
             found.extend(
-                since_read.pause_request(election, now).filter(|other| !named.contains(&other.pause)),
+                since_read
+                    .pause_request(election, now)
+                    .filter(|other| !merged.iter().any(|known| known.is_same_as(other))),
             );
         }
         if found.is_empty() {

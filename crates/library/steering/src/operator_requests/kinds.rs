@@ -39,6 +39,12 @@ impl PauseRequest {
         Self { is_shared: true, ..longer }
     }
 
+    /// Whether both are the same request, whenever each was read.
+    #[must_use]
+    pub fn is_same_as(&self, other: &Self) -> bool {
+        self.pause == other.pause && self.is_shared == other.is_shared
+    }
+
     /// From the beginning of the pause to its end, by its author's clock.
     pub(super) fn duration(&self) -> Option<Duration> {
         let until: Timestamp = self.pause.until.parse().ok()?;

@@ -214,4 +214,9 @@ fn a_voter_whose_clock_has_stepped_back_does_not_extend_a_pause_beyond_its_durat
         requests.learn(clocks(0).at, &[Note { left, ..note.clone() }]);
     }
     assert_eq!(requests.pause_request(None, clocks(0).at), Some(request));
+
+    let mut late_comer = OperatorRequests::default();
+    late_comer.learn(clocks(3000).at, &[Note { left: HOUR / 6, ..note.clone() }]);
+    late_comer.learn(clocks(4000).at, &[note]);
+    assert_eq!(late_comer.pause_request(None, clocks(4000).at), None, "it has seen the end");
 }

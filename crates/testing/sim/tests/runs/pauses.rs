@@ -349,6 +349,21 @@ fn of_two_pauses_at_the_same_moment_the_longer_one_lasts() {
 }
 
 #[test]
+fn a_correction_does_not_shorten_a_pause_that_joins_at_the_same_moment() {
+    run(async |world| {
+        leader_and_standbys(world, 0).await;
+        pause_for(world, 2 * HOUR, "migration").await.unwrap();
+        tokio::try_join!(pause_for(world, HOUR, "backup"), async {
+            sleep(MS).await;
+            pause_for(world, SECOND, "migration").await
+        })
+        .unwrap();
+        sleep(3 * SECOND).await;
+        assert_eq!(holders(world), [0]);
+    });
+}
+
+#[test]
 fn a_pause_that_fails_leaves_the_earlier_one_in_force() {
     run(async |world| {
         leader_and_standbys(world, 0).await;
