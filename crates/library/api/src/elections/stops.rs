@@ -66,7 +66,9 @@ impl StopSender {
 
     /// Returns the work's deadline, or reports that the work must stop.
     fn check(&self) -> Option<Moment> {
-        let deadline = self.inner.work_deadline(self.term);
+        // A leadership that is ending already may be followed by the next campaign, which `work_deadline` would end.
+        let is_working = matches!(self.inner.slot.state(), SlotState::Held { ending: None, .. });
+        let deadline = if is_working { self.inner.work_deadline(self.term) } else { None };
         if let SlotState::Held { term, ending: Some(reason) } = self.inner.slot.state()
             && term == self.term
         {
