@@ -8,6 +8,10 @@ use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
+/// Inits, shells and wrappers, which only wait for the program that they have started.
+const IDLE_PARENTS: [&str; 10] =
+    ["tini", "dumb-init", "docker-init", "catatonit", "sh", "ash", "bash", "dash", "sudo", "timeout"];
+
 /// The processes to which a signal was sent.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Signalled {
@@ -78,7 +82,7 @@ pub(crate) fn renice_descendants(first_generation: usize, nice: i32) {
     }
 }
 
-/// Whether each of these processes descends from the outermost guardian, or is an ancestor of this one, such as an init.
+/// Whether each of these processes descends from the outermost guardian, or is an idle ancestor of this process.
 /// False if `/proc` belongs to another PID namespace.
 pub(crate) fn are_all_related(processes: &[i32]) -> bool {
     let lineage = |pid: i32| {
@@ -90,10 +94,15 @@ pub(crate) fn are_all_related(processes: &[i32]) -> bool {
         return false;
     }
     let ancestors: Vec<Row> = lineage(own).collect();
-    let root = ancestors.iter().rfind(|row| row.is_guardian).map_or(own, |row| row.pid);
+    let root = ancestors
+        .iter()
+        .rfind(|row| row.name.as_bytes() == super::GUARDIAN_NAME.to_bytes())
+        .map_or(own, |row| row.pid);
     processes.iter().all(|&pid| {
         let has_ended = || lineage(pid).next().is_none();
-        ancestors.iter().any(|row| row.pid == pid) || lineage(pid).any(|row| row.pid == root) || has_ended()
+        ancestors.iter().any(|row| row.pid == pid && IDLE_PARENTS.contains(&row.name.as_str()))
+            || lineage(pid).any(|row| row.pid == root)
+            || has_ended()
     })
 }
 
@@ -176,7 +185,7 @@ struct Row {
     numbers: Vec<i32>,
     /// All its threads have ended, and it only waits to be reaped.
     has_exited: bool,
-    is_guardian: bool,
+    name: String,
 }
 
 impl Row {
@@ -190,8 +199,7 @@ impl Row {
         let of_process = |text: &str| number(text).filter(|&number| number > 0);
         Some(Self {
             pid: of_process(field("Pid")?)?,
-            is_guardian: field("Name")
-                .is_some_and(|name| name.trim().as_bytes() == super::GUARDIAN_NAME.to_bytes()),
+            name: field("Name").unwrap_or_default().trim().to_owned(),
             parent: number(field("PPid")?)?,
             numbers: field("NSpid")?.split_whitespace().map(of_process).collect::<Option<_>>()?,
             has_exited: field("State").is_some_and(|state| state.trim_start().starts_with(['Z', 'X']))
