@@ -238,7 +238,10 @@ impl ExecArguments {
             acquire: match self.acquire_timeout {
                 Some(timeout) => Acquire::Within(timeout),
                 None if !self.once => Acquire::Forever,
-                None if self.limit == 1 => Acquire::Once,
+                None if self.limit == 1 => Acquire::Once {
+                    retries_failures: self.on_failure == WhenFailed::Exit,
+                    has_default_hold: self.hold_at_least.is_none(),
+                },
                 // The history does not show whether a slot was left for this host.
                 None => Acquire::Within(Duration::ZERO),
             },

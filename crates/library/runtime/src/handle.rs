@@ -61,7 +61,7 @@ impl ElectionHandle {
             && self.observations().shows_renewals(self.list())
     }
 
-    /// The holder of each responding voter at which another candidate has a lease that has not expired.
+    /// The holder of each responding voter that another candidate has taken and not released.
     #[must_use]
     pub fn rivals(&self) -> Vec<Rival> {
         self.observations().rivals()

@@ -77,6 +77,8 @@ pub struct Rival {
     pub holder: Leader,
     /// It was seen to renew there, which only a leader does.
     pub has_renewed: bool,
+    /// Its lease key there is gone, although it has not released the voter.
+    pub has_expired: bool,
 }
 
 /// What an election knows about one voter.
@@ -341,7 +343,9 @@ impl Observations {
     pub(super) fn rivals(&self) -> Vec<Rival> {
         let rival = |voter: &Voter| {
             let shown = voter.shown?;
-            (!shown.is_own && voter.holds(shown.holder?)).then(|| Rival {
+            let ballot = shown.holder?;
+            (voter.counts() && !shown.is_own && !shown.is_released).then(|| Rival {
+                has_expired: !voter.holds(ballot),
                 holder: voter.who.as_deref().map(HolderInfo::parse).unwrap_or_default().leading(shown.term),
                 has_renewed: shown.changes > MAX_CHANGES_BY_ATTEMPT,
             })

@@ -92,7 +92,7 @@ pub async fn given_up(acquire: Acquire, hold: Duration, contenders: Vec<Contende
 /// How long to wait for another holder.
 pub(super) fn limit_of(acquire: Acquire) -> Duration {
     match acquire {
-        Acquire::Once => Duration::ZERO,
+        Acquire::Once { .. } => Duration::ZERO,
         Acquire::Within(limit) => limit,
         Acquire::Forever => Duration::MAX,
     }
@@ -134,12 +134,11 @@ fn is_decided(handle: &ElectionHandle, others: &OtherRuns, acquire: Acquire, wai
     let may_pass = handle.inert_reason().is_none_or(|inert_reason| inert_reason == InertReason::Ttl);
     // Voters report that they are held a moment before the holder is known.
     let is_taken = handle.is_taken()
-        && (handle
-            .leader(now.at)
-            .is_some_and(|leader| !is_earlier_attempt(handle, leader.identity.as_deref()))
-            || snapshot.voter.iter().any(|voter| voter.foreign_key.is_some()));
+        && (handle.leader(now.at).is_some_and(|leader| {
+            !is_earlier_attempt(handle, leader.identity.as_deref()) && !others.needs_proof(&leader)
+        }) || snapshot.voter.iter().any(|voter| voter.foreign_key.is_some()));
     let has_waited = waited > limit + ttl * TTLS_TO_DECIDE && handle.inert_reason().is_none();
-    let waits_for_voters = acquire == Acquire::Once && waited < MAX_OUTAGE.min(2 * ttl);
+    let waits_for_voters = matches!(acquire, Acquire::Once { .. }) && waited < MAX_OUTAGE.min(2 * ttl);
     let is_decided = is_taken
         || others.holder().is_some()
         || has_waited
@@ -164,8 +163,8 @@ fn explain(
 ) -> Obstacle {
     let now = clock::now();
     let snapshot = handle.snapshot(now);
-    let is_explained = snapshot.leader.is_some() || snapshot.pause.is_some();
-    let of_others = if is_explained { None } else { others.log_obstacle() };
+    let of_others =
+        if snapshot.pause.is_some() { None } else { others.log_obstacle(snapshot.leader.is_some()) };
     let obstacle = of_others.unwrap_or_else(|| log_obstacle(handle, &snapshot, wait, now));
     if obstacle == Obstacle::Holder
         && let Some(leader) = snapshot.leader.as_ref().or(others.holder())

@@ -1,7 +1,7 @@
-//! Finds out whether another host runs or has run a job, when no quorum of voters shows a leader.
+//! Finds out whether another host runs or has run a job.
 //!
-//! Behind a cut link, a single try sees the holder at a minority of the voters. A rival's failed attempt looks the same, so
-//! the holder counts only once it has renewed, or has written its term into the history.
+//! At the voters, a rival's failed attempt looks like a lease. So a holder counts once it has renewed, or has written its
+//! term into the history. One voter is enough for that, because a cut link may hide the others.
 //!
 //! After an outage, the other host's hold may be over. So `--once` suspends its campaign until a majority's history shows
 //! no run since one hold before the process began.
@@ -9,11 +9,10 @@
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use quorate_config::once;
 use quorate_host::{clock, task};
 use quorate_proto::{Moment, Now, Timing, whole_ms};
 use quorate_redis::VoterErrorKind;
-use quorate_runtime::{HolderInfo, Leader, Tenure, rfc3339};
+use quorate_runtime::{HolderInfo, Leader, Phase, Rival, Tenure, rfc3339};
 use quorate_steering::{NoteStore, read_history};
 use quorate_supervisor::gate::runner::{Acquire, Obstacle};
 use tokio::task::JoinHandle;
@@ -38,14 +37,14 @@ pub(super) struct OtherRuns {
 
 enum State {
     Campaigning,
-    /// The campaign is suspended, because there has been an outage.
-    Late {
+    /// Until the history shows that no other host has this run.
+    Suspended {
         is_history_unreadable: bool,
     },
     /// This holder has the run.
     Found {
         holder: Box<Leader>,
-        was_cut_off: bool,
+        may_be_cut_off: bool,
     },
 }
 
@@ -75,7 +74,7 @@ impl OtherRuns {
     }
 
     pub(super) fn is_history_unreadable(&self) -> bool {
-        matches!(self.state, State::Late { is_history_unreadable: true })
+        matches!(self.state, State::Suspended { is_history_unreadable: true })
     }
 
     /// Takes in what the voters show now. Does nothing for a candidate that is meant to wait for other holders.
@@ -87,13 +86,15 @@ impl OtherRuns {
         }
         let waited = now.observer_elapsed(self.begun.at);
         let has_quorum = handle.has_quorum();
-        if self.acquire == Acquire::Once && !has_quorum && waited >= MIN_OUTAGE {
-            if matches!(self.state, State::Campaigning) {
-                self.contender.control.stop_campaigning();
-            }
-            self.state = State::Late { is_history_unreadable: false };
+        if matches!(self.acquire, Acquire::Once { .. }) && !has_quorum && waited >= MIN_OUTAGE {
+            self.suspend();
             // A read from before the outage says nothing about the time since.
             self.reading = None;
+        } else if matches!(self.state, State::Campaigning)
+            && handle.phase(now) == Phase::Observing
+            && handle.leader(now).is_some_and(|leader| self.needs_proof(&leader))
+        {
+            self.suspend();
         }
         let history = self.finished_read(now);
         let is_leading = |holder: &Leader| {
@@ -106,18 +107,33 @@ impl OtherRuns {
         };
         let mut rivals = handle.rivals();
         rivals.retain(|rival| !is_earlier_attempt(&handle, rival.holder.identity.as_deref()));
-        if let Some(rival) = rivals.iter().find(|rival| rival.has_renewed || is_leading(&rival.holder)) {
-            self.state = State::Found { holder: Box::new(rival.holder.clone()), was_cut_off: false };
-            return;
+        let mut live = rivals.iter().filter(|rival| !rival.has_expired);
+        if let Some(rival) = live.clone().find(|rival| rival.has_renewed || is_leading(&rival.holder)) {
+            return self.stand_back(rival.holder.clone(), false);
         }
-        if let (State::Late { .. }, Some(history)) = (&self.state, history) {
-            self.end_outage(history, waited);
+        if let (State::Suspended { .. }, Some(history)) = (&self.state, history) {
+            self.resume_or_stand_back(history, &rivals, waited);
         }
-        let is_in_doubt =
-            matches!(self.state, State::Late { .. }) || !rivals.is_empty() && handle.leader(now).is_none();
+        let is_in_doubt = matches!(self.state, State::Suspended { .. })
+            || live.next().is_some() && handle.leader(now).is_none();
         if is_in_doubt && has_quorum && self.reading.is_none() && !now.is_before(self.next_read) {
             self.reading = Some(self.contender.runtime.spawn(task::own(read(self.contender.clone()))));
         }
+    }
+
+    /// Whether a holder of a quorum may still turn out to be a failed attempt. A holder without an address is a library's
+    /// lock, which writes no history, and counts at once.
+    pub(super) fn needs_proof(&self, leader: &Leader) -> bool {
+        matches!(self.acquire, Acquire::Once { .. })
+            && leader.address.is_some()
+            && !is_earlier_attempt(&self.contender.handle, leader.identity.as_deref())
+    }
+
+    fn suspend(&mut self) {
+        if matches!(self.state, State::Campaigning) {
+            self.contender.control.stop_campaigning();
+        }
+        self.state = State::Suspended { is_history_unreadable: false };
     }
 
     fn finished_read(&mut self, now: Moment) -> Option<History> {
@@ -127,57 +143,79 @@ impl OtherRuns {
         history.ok()
     }
 
-    fn end_outage(&mut self, history: History, waited: Duration) {
+    fn resume_or_stand_back(&mut self, history: History, rivals: &[Rival], waited: Duration) {
         let last = match history {
             History::Read(tenures) => tenures.into_iter().max_by_key(|tenure| tenure.term),
             // Any try may start so late.
             History::Forbidden if waited <= self.contender.handle.candidate_info().ttl / 2 => None,
             History::Forbidden | History::NoQuorum => {
-                self.state = State::Late { is_history_unreadable: true };
+                self.state = State::Suspended { is_history_unreadable: true };
                 return;
             }
         };
-        if let Some(run) = last.filter(|last| self.is_this_run(last)) {
-            let was_cut_off = run.ended.is_some() && run.exit_code.is_none();
-            let holder =
-                HolderInfo { identity: Some(run.identity), ..HolderInfo::default() }.leading(run.term);
-            self.state = State::Found { holder: Box::new(holder), was_cut_off };
-        } else {
-            self.state = State::Campaigning;
-            self.contender.control.campaign();
+        // The outage may have kept a leader from writing its entry. A term is about its Unix time in milliseconds.
+        let is_unlisted = |rival: &&Rival| {
+            rival.holder.term >= self.hold_ago_ms()
+                && last.as_ref().is_none_or(|last| last.term < rival.holder.term)
+        };
+        let unlisted = rivals.iter().filter(is_unlisted).min_by_key(|rival| rival.has_expired);
+        match (unlisted, last.filter(|last| self.is_this_run(last))) {
+            // That rival will renew, release or expire.
+            (Some(rival), _) if !rival.has_expired => {
+                self.state = State::Suspended { is_history_unreadable: false }
+            }
+            (_, Some(run)) => {
+                let holder = HolderInfo { identity: Some(run.identity), ..HolderInfo::default() };
+                self.stand_back(holder.leading(run.term), run.exit_code.is_none());
+            }
+            (Some(rival), None) => self.stand_back(rival.holder.clone(), true),
+            (None, None) => {
+                self.state = State::Campaigning;
+                self.contender.control.campaign();
+            }
         }
+    }
+
+    fn stand_back(&mut self, holder: Leader, may_be_cut_off: bool) {
+        self.state = State::Found { holder: Box::new(holder), may_be_cut_off };
+    }
+
+    /// The Unix time one hold before this process began.
+    fn hold_ago_ms(&self) -> u64 {
+        (self.begun.wall_us / 1000).saturating_sub(whole_ms(self.hold))
     }
 
     /// Whether this leadership began within one hold before this process, or lasted until the process began.
     fn is_this_run(&self, tenure: &Tenure) -> bool {
-        let handle = &self.contender.handle;
-        // A Kubernetes Job repeats a run that has failed, in whichever cluster.
-        let is_retry = is_earlier_attempt(handle, Some(&tenure.identity))
-            || tenure.has_failed() && handle.candidate_info().identity.contains(once::JOB_SEPARATOR);
-        let hold_ago = self.begun.wall_us.saturating_sub(whole_ms(self.hold).saturating_mul(1000));
-        !is_retry && (tenure.from >= rfc3339(hold_ago) || tenure.to >= Some(rfc3339(self.begun.wall_us)))
+        let is_retry = is_earlier_attempt(&self.contender.handle, Some(&tenure.identity))
+            || tenure.has_failed() && matches!(self.acquire, Acquire::Once { retries_failures: true, .. });
+        !is_retry
+            && (tenure.from >= rfc3339(self.hold_ago_ms() * 1000)
+                || tenure.to >= Some(rfc3339(self.begun.wall_us)))
     }
 
     /// Logs why this try does not run the job. `None` if other runs are not the reason.
-    pub(super) fn log_obstacle(&self) -> Option<Obstacle> {
+    pub(super) fn log_obstacle(&self, has_leader: bool) -> Option<Obstacle> {
         let election = &self.contender.handle.candidate_info().election;
         match &self.state {
-            State::Found { holder, was_cut_off: false } => {
+            // The caller has more to say about a leader.
+            State::Found { may_be_cut_off: false, .. } if has_leader => None,
+            State::Found { holder, may_be_cut_off: false } => {
                 tracing::info!(%election, leader = holder.identity, term = holder.term,
                     "not elected: another candidate has started this run");
                 Some(Obstacle::Holder)
             }
-            State::Found { holder, was_cut_off: true } => {
+            State::Found { holder, may_be_cut_off: true } => {
                 tracing::warn!(%election, leader = holder.identity, term = holder.term,
-                    "not elected: another candidate has started this run, and was cut off; see `quorate history`");
+                    "not elected: another candidate has taken this run, and may not have finished it; see `quorate history`");
                 Some(Obstacle::Other)
             }
-            State::Late { is_history_unreadable: true } => {
+            State::Suspended { is_history_unreadable: true } => {
                 tracing::warn!(%election, "not elected: another host may have run the job while the voters were \
                     unreachable, and the history cannot be read; `quorate history` says why");
                 Some(Obstacle::NoQuorum)
             }
-            State::Campaigning | State::Late { .. } => None,
+            State::Campaigning | State::Suspended { .. } => None,
         }
     }
 }

@@ -35,6 +35,7 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_host::alarm::Alarm;
+use quorate_host::clock;
 use quorate_proto::{Moment, Term};
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
@@ -161,7 +162,12 @@ impl Runner {
         if let Some(roles) = self.plan.roles.clone() {
             self.run_promotable(&roles).await;
         } else {
+            let begun = clock::now().at;
             while let Some(term) = self.stand_by().await {
+                if !self.has_started {
+                    let waited = clock::now().at.observer_elapsed(begun);
+                    self.plan.hold_at_least = self.plan.acquire.hold_after(waited, self.plan.hold_at_least);
+                }
                 self.lead(term).await;
             }
         }

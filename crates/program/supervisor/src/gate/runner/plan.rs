@@ -50,7 +50,24 @@ pub enum Acquire {
     Within(Duration),
     /// As `Within` no time, but waits out a longer outage of the voters. After an outage the command starts only if no
     /// other host has run it meanwhile.
-    Once,
+    Once {
+        /// A supervisor repeats a run that has failed, so such a run does not count.
+        retries_failures: bool,
+        /// The hold is the default, which has to end within the shortest period of cron.
+        has_default_hold: bool,
+    },
+}
+
+impl Acquire {
+    /// A job that starts later than this would keep its default hold of 30 s almost until the next minute.
+    const MAX_WAIT_FOR_FULL_HOLD: Duration = Duration::from_secs(25);
+
+    /// The hold of a job that has `waited` so long to start. At least half is left, for hosts that have waited as long.
+    #[must_use]
+    pub fn hold_after(self, waited: Duration, hold: Duration) -> Duration {
+        let Self::Once { has_default_hold: true, .. } = self else { return hold };
+        hold.saturating_sub(waited.saturating_sub(Self::MAX_WAIT_FOR_FULL_HOLD)).max(hold / 2)
+    }
 }
 
 /// Variables by name; `None` removes the variable.
