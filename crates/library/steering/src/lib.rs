@@ -17,6 +17,7 @@ mod notes;
 mod operator_requests;
 mod pause;
 mod placement;
+pub mod readiness;
 mod rollout;
 mod scheduler;
 mod set_status;

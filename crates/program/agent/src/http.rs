@@ -7,13 +7,13 @@
 mod answers;
 mod choice;
 mod leases;
+mod readyz;
 mod resign;
 mod root;
 mod summary;
 mod switchover;
 mod verify;
 mod watch;
-mod work_readiness;
 
 use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};

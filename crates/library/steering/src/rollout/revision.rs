@@ -53,6 +53,12 @@ pub struct RevisionStatus {
 }
 
 impl RevisionStatus {
+    #[cfg(test)]
+    pub(crate) fn example(standing: RevisionStanding) -> Self {
+        let name = "2".to_owned();
+        Self { name, standing, attempts: 0, cause: None, retry: None, others: Vec::new(), is_fallback: false }
+    }
+
     /// Whether it has been tried in vain, and is not on trial now.
     #[must_use]
     pub fn has_failed(&self) -> bool {

@@ -11,19 +11,13 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, MethodRouter, get, on, post};
 use axum::{Json, Router};
 use quorate_host::clock;
-use quorate_runtime::{ElectionHandle, InertReason, WorkState};
+use quorate_runtime::WorkState;
 use quorate_steering::{CandidateStatus, RevisionStatus, SetStatus};
 use serde::Serialize;
 
-use super::choice::{ErrorResponse, parameter};
-use super::summary::summary;
-use super::{Endpoints, Readiness, leases, resign, root, switchover, verify, watch, work_readiness};
+use super::choice::ErrorResponse;
+use super::{Endpoints, leases, readyz, resign, root, switchover, verify, watch};
 use crate::planted;
-
-/// What `/readyz` asks of a leader.
-const LEADING: &str = "leading";
-/// What it asks of any candidate.
-const ABLE: &str = "able to take part";
 
 const PATHS: &str = "/ /livez /readyz /leaderz /status /watch /verify /metrics, or POST /resign /switchover";
 
@@ -50,7 +44,7 @@ pub(super) fn router(endpoints: Endpoints) -> Router {
         .route("/livez", only(on(READS, livez)))
         // The usual name in programs for Kubernetes.
         .route("/healthz", only(on(READS, livez)))
-        .route("/readyz", only(on(READS, readyz)))
+        .route("/readyz", only(on(READS, readyz::readyz)))
         .route("/leaderz", only(on(READS, leaderz)))
         .route("/status", only(on(READS, status)))
         .route("/watch", only(get(watch::watch).head(no_stream).options(no_stream)))
@@ -112,99 +106,6 @@ async fn livez(State(endpoints): State<Endpoints>) -> Response {
         let message = "the election has not run for a ttl, or still leads when it must have stopped";
         text_response(StatusCode::SERVICE_UNAVAILABLE, message)
     }
-}
-
-async fn readyz(
-    State(endpoints): State<Endpoints>,
-    RawQuery(query): RawQuery,
-) -> Result<Response, ErrorResponse> {
-    let (code, cause) = ready(&endpoints, query.as_deref(), true)?;
-    let summary = summary(&endpoints, &endpoints.named_with_slots(query.as_deref())?, clock::now().at);
-    let message = match code {
-        StatusCode::BAD_REQUEST => cause,
-        _ if cause.is_empty() => summary,
-        _ => format!("{cause} ({summary})"),
-    };
-    Ok(text_response(code, message))
-}
-
-/// Of several elections, it is enough if one can take part, or leads. Without `waits_for_work` the lease counts, and
-/// neither the state of the work nor the revision. The text says what is wrong, and is empty if nothing is.
-pub(super) fn ready(
-    endpoints: &Endpoints,
-    query: Option<&str>,
-    waits_for_work: bool,
-) -> Result<(StatusCode, String), ErrorResponse> {
-    let entries = endpoints.named_with_slots(query)?;
-    let handles = || entries.iter().map(|entry| &entry.handle);
-    let now = clock::now().at;
-    // Clients of an agent come and go, and it is ready without them.
-    let is_able = handles().chain(endpoints.voters_seen()).any(ElectionHandle::is_able);
-    let is_untried = || {
-        waits_for_work
-            && is_able
-            && !work_readiness::is_proven(&endpoints.directory)
-            && !entries.is_empty()
-            && handles().all(|handle| handle.has_untried_work(now))
-    };
-    // One broken shard must not stop the rollouts of all.
-    let has_failed = || !entries.is_empty() && handles().all(|handle| handle.has_failed_work(now));
-    let asked = parameter(query, "role").next();
-    if waits_for_work
-        && let Some(message) = work_readiness::obstacle(endpoints, &entries, asked.as_deref(), now)
-    {
-        return Ok((StatusCode::SERVICE_UNAVAILABLE, message));
-    }
-    let (is_ready, role) = match (asked.as_deref(), endpoints.readiness) {
-        (Some("leader"), _) | (None, Readiness::Leader) => {
-            (handles().any(|handle| handle.leads_before_soft(now)), LEADING)
-        }
-        (Some("standby"), _) => (is_able && !handles().any(|handle| handle.holds(now)), "standing by"),
-        // An empty list must not stop a rollout.
-        (Some("any"), _) | (None, Readiness::Candidate) if endpoints.directory.has_no_names() => (true, ABLE),
-        (Some("any"), _) | (None, Readiness::Candidate)
-            if handles().any(|handle| handle.work().is_worker_unhealthy()) =>
-        {
-            let text =
-                "the worker is not healthy, or the pause after a handover for that is not over".to_owned();
-            return Ok((StatusCode::SERVICE_UNAVAILABLE, text));
-        }
-        // Only until the command is tried again: a rollout that brings the fix must be able to continue.
-        (Some("any"), _) | (None, Readiness::Candidate)
-            if has_failed() && !(entries.len() > 1 && is_untried()) =>
-        {
-            let text = "the command failed here: waiting before it is tried again".to_owned();
-            return Ok((StatusCode::SERVICE_UNAVAILABLE, text));
-        }
-        (Some("any"), _) | (None, Readiness::Candidate) if is_untried() => {
-            let text = "the command may still crash at start: no leader has been there for a few seconds yet"
-                .to_owned();
-            return Ok((StatusCode::SERVICE_UNAVAILABLE, text));
-        }
-        (Some("any"), _) | (None, Readiness::Candidate) => (is_able, ABLE),
-        (Some(other), _) => {
-            let text = format!("role={other:?} is not a role; ask for role=leader, role=standby or role=any");
-            return Ok((StatusCode::BAD_REQUEST, text));
-        }
-    };
-    let mut standbys = handles().filter(|handle| !handle.leads_before_soft(now));
-    let inert_reason = standbys.find_map(ElectionHandle::inert_reason);
-    Ok(if let Some(inert_reason) = inert_reason.filter(|_| is_ready && role != LEADING) {
-        // These reasons do not end with the leader: a rollout of such candidates must stop while the old ones still lead.
-        let needs_repair = matches!(inert_reason, InertReason::Electorate | InertReason::Format);
-        let code = if needs_repair { StatusCode::SERVICE_UNAVAILABLE } else { StatusCode::OK };
-        (code, format!("in reach of a quorum, but inert: {}; see the log", inert_reason.message()))
-    } else if is_ready && !planted::drops_readiness() {
-        (StatusCode::OK, String::new())
-    } else if let Some(obstacle) = handles()
-        .chain(endpoints.voters_seen())
-        .filter(|_| !is_able)
-        .find_map(ElectionHandle::new_list_obstacle)
-    {
-        (StatusCode::SERVICE_UNAVAILABLE, format!("not {role}: {obstacle}"))
-    } else {
-        (StatusCode::SERVICE_UNAVAILABLE, format!("not {role}"))
-    })
 }
 
 async fn leaderz(

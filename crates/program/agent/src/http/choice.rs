@@ -12,7 +12,7 @@ use super::Endpoints;
 use super::answers::text_response;
 
 /// A status code and a message, in place of the requested response.
-pub(super) struct ErrorResponse(StatusCode, String);
+pub(super) struct ErrorResponse(pub(super) StatusCode, pub(super) String);
 
 impl IntoResponse for ErrorResponse {
     fn into_response(self) -> Response {

@@ -6,7 +6,7 @@
 use axum::Json;
 use axum::extract::{RawQuery, State};
 use axum::http::header::{ACCEPT, CACHE_CONTROL, CONTENT_TYPE, USER_AGENT, VARY};
-use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use axum::http::{HeaderMap, HeaderName, HeaderValue};
 use axum::response::{IntoResponse, Response};
 use quorate_host::clock;
 use quorate_proto::Moment;
@@ -14,8 +14,8 @@ use quorate_runtime::ElectionHandle;
 use serde::Serialize;
 
 use super::Endpoints;
-use super::answers::{ready, text_response};
 use super::choice::ErrorResponse;
+use super::readyz::Probe;
 
 const PAGE: &str = include_str!("page/page.html");
 const STYLE: &str = include_str!("page/page.css");
@@ -36,10 +36,7 @@ pub(super) async fn root(
     headers: HeaderMap,
     RawQuery(query): RawQuery,
 ) -> Result<Response, ErrorResponse> {
-    let (code, message) = ready(&endpoints, query.as_deref(), false)?;
-    if code == StatusCode::BAD_REQUEST {
-        return Ok(text_response(code, message));
-    }
+    let code = Probe::new(&endpoints, query.as_deref())?.status_code_without_startup();
     let mut response = if is_browser(&headers) {
         file("text/html; charset=utf-8", PAGE)
     } else {

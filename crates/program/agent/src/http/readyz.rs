@@ -1,0 +1,147 @@
+//! `GET /readyz`: reads the facts for [`decide`], and puts its reason into words.
+
+use std::sync::Arc;
+
+use axum::extract::{RawQuery, State};
+use axum::http::StatusCode;
+use axum::response::Response;
+use quorate_host::clock;
+use quorate_proto::Moment;
+use quorate_runtime::{ElectionHandle, WorkState};
+use quorate_steering::ElectionEntry;
+use quorate_steering::readiness::{Facts, Lease, Reason, Role, Startup, decide};
+
+use super::answers::text_response;
+use super::choice::{ErrorResponse, parameter};
+use super::summary::summary;
+use super::{Endpoints, Readiness};
+use crate::planted;
+
+/// One request for readiness.
+pub(super) struct Probe<'a> {
+    endpoints: &'a Endpoints,
+    entries: Vec<Arc<ElectionEntry>>,
+    role: Role,
+    now: Moment,
+}
+
+pub(super) async fn readyz(
+    State(endpoints): State<Endpoints>,
+    RawQuery(query): RawQuery,
+) -> Result<Response, ErrorResponse> {
+    let probe = Probe::new(&endpoints, query.as_deref())?;
+    let revision = endpoints.directory.revision().borrow().clone();
+    let reason = probe.reason(Startup {
+        unready_work: probe.unready_work(),
+        has_probe: endpoints.directory.work_policy().is_some_and(|policy| policy.has_readiness),
+        is_command_untried: probe.is_true_of_each(ElectionHandle::has_untried_work),
+        revision: revision.as_ref(),
+    });
+    Ok(text_response(status_code(reason), probe.message(reason)))
+}
+
+fn status_code(reason: Reason<'_>) -> StatusCode {
+    if reason.is_ready() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE }
+}
+
+impl<'a> Probe<'a> {
+    pub(super) fn new(endpoints: &'a Endpoints, query: Option<&str>) -> Result<Self, ErrorResponse> {
+        let entries = endpoints.named_with_slots(query)?;
+        let role = match (parameter(query, "role").next().as_deref(), endpoints.readiness) {
+            (Some("leader"), _) => Role::Leader,
+            (None, Readiness::Leader) => Role::LeaderPod,
+            (Some("standby"), _) => Role::Standby,
+            (Some("any"), _) | (None, Readiness::Candidate) => Role::Candidate,
+            (Some(other), _) => {
+                let message =
+                    format!("role={other:?} is not a role; ask for role=leader, role=standby or role=any");
+                return Err(ErrorResponse(StatusCode::BAD_REQUEST, message));
+            }
+        };
+        Ok(Self { endpoints, entries, role, now: clock::now().at })
+    }
+
+    /// The status code if neither the state of the work nor the revision counts.
+    pub(super) fn status_code_without_startup(&self) -> StatusCode {
+        status_code(self.reason(Startup::default()))
+    }
+
+    fn reason<'r>(&self, startup: Startup<'r>) -> Reason<'r> {
+        let mut standbys = self.handles().filter(|handle| !handle.leads_before_soft(self.now));
+        let facts = Facts {
+            lease: self.lease(),
+            is_able: self.is_able(),
+            inert_reason: standbys.find_map(ElectionHandle::inert_reason),
+            has_no_names: self.endpoints.directory.has_no_names(),
+            has_several_elections: self.entries.len() > 1,
+            is_worker_unhealthy: self.handles().any(|handle| handle.work().is_worker_unhealthy()),
+            has_command_failed: self.is_true_of_each(ElectionHandle::has_failed_work),
+            startup,
+        };
+        match decide(self.role, &facts) {
+            Reason::Ready if planted::drops_readiness() => Reason::NotInRole(self.role),
+            reason => reason,
+        }
+    }
+
+    fn handles(&self) -> impl Iterator<Item = &ElectionHandle> {
+        self.entries.iter().map(|entry| &entry.handle)
+    }
+
+    /// False without elections.
+    fn is_true_of_each(&self, fact: fn(&ElectionHandle, Moment) -> bool) -> bool {
+        !self.entries.is_empty() && self.handles().all(|handle| fact(handle, self.now))
+    }
+
+    /// Clients of an agent come and go, and it is ready without them.
+    fn is_able(&self) -> bool {
+        self.handles().chain(self.endpoints.voters_seen()).any(ElectionHandle::is_able)
+    }
+
+    fn lease(&self) -> Lease {
+        if self.handles().any(|handle| handle.leads_before_soft(self.now)) {
+            Lease::Leading
+        } else if self.handles().any(|handle| handle.holds(self.now)) {
+            Lease::Ending
+        } else {
+            Lease::None
+        }
+    }
+
+    fn unready_work(&self) -> Option<WorkState> {
+        if self.handles().any(|handle| handle.is_serving(self.now)) {
+            return None;
+        }
+        let mut led = self.handles().filter(|handle| handle.leads_before_soft(self.now));
+        led.find_map(|handle| handle.work_state(self.now))
+    }
+
+    fn message(&self, reason: Reason<'_>) -> String {
+        let summary = summary(self.endpoints, &self.entries, self.now);
+        let cause: &str = match reason {
+            Reason::Ready => return summary,
+            Reason::Inert(why) => &format!("in reach of a quorum, but inert: {}; see the log", why.message()),
+            Reason::WorkNotReady(state) => &format!("leading, but the state of the work is {}", state.word()),
+            Reason::UnprovenRevision(revision) => &revision.message(),
+            Reason::WorkerUnhealthy => {
+                "the worker is not healthy, or the pause after a handover for that is not over"
+            }
+            Reason::CommandFailed => "the command failed here: waiting before it is tried again",
+            Reason::CommandUntried => {
+                "the command may still crash at start: no leader has been there for a few seconds yet"
+            }
+            Reason::NotInRole(Role::Leader | Role::LeaderPod) => &self.with_obstacle("not leading"),
+            Reason::NotInRole(Role::Standby) => &self.with_obstacle("not standing by"),
+            Reason::NotInRole(Role::Candidate) => &self.with_obstacle("not able to take part"),
+        };
+        format!("{cause} ({summary})")
+    }
+
+    /// Adds what a change of voters lacks, if that keeps the candidate from taking part.
+    fn with_obstacle(&self, cause: &str) -> String {
+        let mut handles = self.handles().chain(self.endpoints.voters_seen());
+        let obstacle =
+            if self.is_able() { None } else { handles.find_map(ElectionHandle::new_list_obstacle) };
+        obstacle.map_or_else(|| cause.to_owned(), |obstacle| format!("{cause}: {obstacle}"))
+    }
+}
