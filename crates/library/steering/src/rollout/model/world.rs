@@ -15,6 +15,7 @@ use crate::notes::roster::CandidateStatus;
 use crate::notes::work::{OwnWork, WorkNote};
 use crate::operator_requests::{Switchover, SwitchoverCause};
 use crate::placement::rule::{Contenders, Placement, View, place};
+use crate::readiness::{self, Role, Startup};
 use crate::rollout::{
     Facts, Ledger, Move, OtherElection, Revision, RevisionStanding, RevisionStatus, Rollout, TrialReports,
     TrialTimeout, WorkPolicy,
@@ -331,16 +332,18 @@ impl World {
         }
         self.campaign(&process, revision);
         let status = process.status.revision_status();
-        let is_proven = status.as_ref().is_some_and(|status| status.standing == RevisionStanding::Proven);
-        let is_untried = status.as_ref().is_some_and(|status| status.standing == RevisionStanding::Untried);
         self.failed_steps +=
             u32::from(status.as_ref().is_some_and(|status| status.standing == RevisionStanding::Failed));
-        let is_ready = match (self.strategy, work) {
-            (_, Some(WorkState::Ready)) => is_proven,
-            (Strategy::LeaderOnly, _) => false,
-            (_, None) => is_proven || is_untried,
-            (_, Some(_)) => is_proven && status.is_some_and(|status| status.is_fallback),
+        let role = if self.strategy == Strategy::LeaderOnly { Role::LeaderPod } else { Role::Candidate };
+        let startup = Startup {
+            unready_work: work.filter(|&state| state != WorkState::Ready),
+            has_probe: true,
+            is_command_untried: false,
+            revision: status.as_ref(),
         };
+        let lease = if work.is_some() { readiness::Lease::Leading } else { readiness::Lease::None };
+        let facts = readiness::Facts { lease, is_able: true, startup, ..readiness::Facts::default() };
+        let is_ready = readiness::decide(role, &facts).is_ready();
         self.was_broken_pod_ready |= is_ready && !self.behaviors[revision].works();
         self.pods[index].is_ready = is_ready;
         self.pods[index].process = Some(process);
