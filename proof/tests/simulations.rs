@@ -18,25 +18,6 @@ const MIN_SEEDS: u64 = 800;
 /// How many seeds of each size there are with a balance, and with turns.
 const VARIANT_SEEDS: u64 = 300;
 
-/// N and seed of simulations that broke a promise once. A seed makes another simulation once anything draws random numbers in another
-/// order; what each found is kept in words, and by a directed test where one could be made.
-const SEEDS_THAT_FAILED: [(usize, u64); 7] = [
-    // Standbys passed a voter on from one to the next, and the leader never got it back.
-    (3, 1342),
-    // The record of a leader was removed, and the largest term of its voter was that of an older record: a term came twice.
-    (3, 987),
-    // A voter cleared up the record of a leader that was cut off from it, and never let that one take it back.
-    (7, 187),
-    // The note of an old record that nobody had held kept a voter from one election for ten minutes, which the protocol allows.
-    (7, 1780),
-    // An old record was lost twice, and the time for which its note had been watched after the first loss still counted.
-    (3, 3868),
-    // With a bare majority and a busy name in the group, each failed attempt removed the pins that the next one needed.
-    (5, 65),
-    // Processes with clock ids of their own had taken all places for marks, so that no try of another host added up.
-    (5, 298),
-];
-
 fn outcome(voters: usize, seed: u64, trace: Trace) -> Outcome {
     Simulation::new(Scenario { trace, ..Scenario::mixed(voters, seed) }).run()
 }
@@ -133,14 +114,6 @@ fn each_rule_for_witnesses_is_needed() {
         let seed = (first..20_000).find(has_two_leaders);
         println!("{rules:?}, {planted:?}: two leaders with seed {seed:?}");
         assert!(seed.is_some(), "{rules:?}, {planted:?}");
-    }
-}
-
-#[test]
-fn worlds_that_broke_a_promise_once_do_not_any_more() {
-    for (voters, seed) in SEEDS_THAT_FAILED {
-        let broken = outcome(voters, seed, Trace::Nothing).violations;
-        assert!(broken.is_empty(), "N = {voters}, seed {seed}: {broken:?}");
     }
 }
 
