@@ -2,6 +2,7 @@
 
 pub mod agent;
 pub mod elections;
+mod gate;
 pub mod locks;
 pub mod operator;
 pub mod rollouts;

@@ -1,7 +1,6 @@
 //! `quorate exec` in a pod: the real election, trials and `/readyz`. A few timers replace the supervisor and its command.
 
 use std::cell::Cell;
-use std::future::pending;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,20 +9,21 @@ use axum::body::Body;
 use axum::http::Request;
 use quorate_agent::Endpoints;
 use quorate_config::Readiness;
-use quorate_host::{clock, task};
-use quorate_proto::{EndReason, Term};
-use quorate_runtime::{BoxFuture, Resigner, StopDecision, Work, WorkEvent, WorkHandle, WorkState};
+use quorate_host::task;
+use quorate_proto::EndReason;
+use quorate_runtime::{Resigner, WorkEvent, WorkHandle, WorkState};
 use quorate_steering::{Directory, Mode, Preference, Revision, RevisionStanding, TrialTimeout, WorkPolicy};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::mpsc;
 use tokio::time::sleep;
-use tokio_util::sync::{CancellationToken, DropGuard};
+use tokio_util::sync::CancellationToken;
 use tower::ServiceExt;
 use tracing::info;
 
 use super::{Behavior, MIN_READY, TICK};
 use crate::process::Process;
 use crate::time::{self, NEVER};
-use crate::workloads::{ACT_INTERVAL, Holding, NAME, Waiting, agent};
+use crate::workloads::gate::{Gate, Run, act_until_soft};
+use crate::workloads::{Holding, NAME, Waiting, agent};
 
 /// A sixth of the default, for which a run would mostly wait.
 const TRIAL_TIMEOUT: Duration = Duration::from_secs(20);
@@ -41,37 +41,6 @@ pub(super) struct Template {
 pub(super) struct Probed {
     pub(super) is_ready: bool,
     pub(super) standing: Option<RevisionStanding>,
-}
-
-/// Passes each leadership on to the command.
-struct Gate {
-    runs: mpsc::UnboundedSender<Run>,
-    /// What stops the present run, and what shows its end.
-    running: Option<(oneshot::Sender<EndReason>, CancellationToken)>,
-}
-
-/// The command has ended when this is dropped.
-struct Run {
-    term: Term,
-    stop: oneshot::Receiver<EndReason>,
-    _running: DropGuard,
-}
-
-impl Work for Gate {
-    fn start(&mut self, term: Term) {
-        let (stopper, stop) = oneshot::channel();
-        let ended = CancellationToken::new();
-        self.running = Some((stopper, ended.clone()));
-        // A process that is ending starts no command.
-        let _ = self.runs.send(Run { term, stop, _running: ended.drop_guard() });
-    }
-
-    fn stop(&mut self, reason: EndReason) -> BoxFuture<()> {
-        let (stopper, ended) = self.running.take().unwrap();
-        // The command may have crashed.
-        let _ = stopper.send(reason);
-        Box::pin(ended.cancelled_owned())
-    }
 }
 
 impl Template {
@@ -163,20 +132,6 @@ async fn run_command(
     };
     holding.stop(reason).await;
     handle.report(WorkEvent::State(term, WorkState::Stopped));
-}
-
-/// Returns when no renewal has come in time, as the supervisor stops its command then.
-async fn act_until_soft(holding: &Holding<'_>, handle: &WorkHandle, term: Term) {
-    while let Some(claim) = handle.claim().filter(|claim| claim.term == term) {
-        let now = clock::now().at;
-        holding.act(claim.remaining(now), claim.leads_before_soft(now));
-        match claim.stop_decision(now) {
-            StopDecision::Leads => sleep(ACT_INTERVAL.min(claim.soft.observer_elapsed(now))).await,
-            StopDecision::GivenUp => sleep(ACT_INTERVAL).await,
-            StopDecision::RanOut => return,
-        }
-    }
-    pending::<()>().await;
 }
 
 async fn probe(process: &Arc<Process>, template: &Template, directory: Directory, probed: &Cell<Probed>) {
