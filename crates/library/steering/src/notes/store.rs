@@ -125,11 +125,17 @@ impl NoteStore {
         let listed = self.exchange(&[NoteKind::Sets], &[]).await;
         let sets: BTreeSet<String> =
             listed.into_iter().flatten().flatten().flatten().map(|note| note.name).collect();
-        let holding = sets.into_iter().map(async |set| {
-            let note_store = Self { set, is_several: true, ..self.clone() };
-            note_store.candidates().await.iter().any(|one| one.id == id).then_some(note_store)
+        if sets.is_empty() {
+            return self.clone();
+        }
+        let of_sets = sets.into_iter().map(|set| Self { set, is_several: true, ..self.clone() });
+        let holding = [self.clone()].into_iter().chain(of_sets).map(async |note_store| {
+            let listed = note_store.candidates().await.into_iter().find(|one| one.id == id)?;
+            Some((listed.heartbeat, note_store))
         });
-        join_all(holding).await.into_iter().flatten().next().unwrap_or_else(|| self.clone())
+        // A voter that has missed a change of names still lists the leader under the former ones, with an older note.
+        let latest = join_all(holding).await.into_iter().flatten().max_by_key(|(heartbeat, _)| *heartbeat);
+        latest.map_or_else(|| self.clone(), |(_, note_store)| note_store)
     }
 
     /// Whether any set of the key prefix has candidates.

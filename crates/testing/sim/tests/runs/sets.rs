@@ -86,3 +86,26 @@ fn without_balance_the_first_program_leads_all() {
         assert_eq!(holders(world), [0, 0, 1, 1]);
     });
 }
+
+#[test]
+fn a_switchover_finds_the_members_although_one_voter_lists_them_under_their_former_names() {
+    let [one, two, other_two] = [&[NAME][..], &[NAME, "a"], &[NAME, "b"]];
+    for (before, after) in [(two, other_two), (other_two, two), (two, one)] {
+        run(async |world| {
+            let owned = |names: &[&str]| names.iter().map(|&name| name.to_owned()).collect();
+            let names = watch::Sender::new(owned(before));
+            let start =
+                |host| world.start(host, |process| elections::set_member(process, 0, names.subscribe()));
+            start(0);
+            sleep(JOINED).await;
+            start(1);
+            sleep(SECOND).await;
+            Fault::VoterError(2, "BUSY with a script").inject(world, SECOND);
+            names.send_replace(owned(after));
+            sleep(2 * SECOND).await;
+            let took = command(world, |process| operator::switch_over(process, 1)).await;
+            let holder = world.history().tenures.iter().rfind(|tenure| tenure.name == NAME).unwrap().host;
+            assert!(holder == 1 && took < 3 * SECOND, "{before:?}, {after:?}: host {holder} after {took:?}");
+        });
+    }
+}
