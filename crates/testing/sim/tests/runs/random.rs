@@ -55,10 +55,3 @@ fn more_random_runs_keep_all_rules() {
 fn random_rollouts_keep_all_rules() {
     simulate(&["run", "0", "2", "rollouts"]);
 }
-
-/// In this run, a waiter subscribes just after all connections of its host have died in silence.
-#[test]
-#[ignore = "takes long"]
-fn a_subscription_that_hangs_does_not_keep_a_waiter_from_its_turn() {
-    simulate(&["run", "38002423", "1"]);
-}

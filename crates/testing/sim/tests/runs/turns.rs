@@ -191,3 +191,23 @@ fn a_stalled_waiter_is_passed_over_soon_after_the_release() {
         });
     }
 }
+
+#[test]
+fn a_subscription_that_hangs_does_not_keep_a_waiter_from_its_turn() {
+    run_program_on_old_voters(async |process| {
+        let world = &process.world;
+        let [voters, rivals] = [(); 2].map(|()| connect(&process));
+        let held = lock(&process, &rivals).take().await.unwrap();
+        let releasing = async {
+            sleep(SECOND).await;
+            held.release().await;
+        };
+        // After a wait, the process queues for this name at once.
+        tokio::join!(take_once(&process, lock(&process, &voters)), releasing);
+        sleep(50 * MS).await;
+        break_links(world, links(0, None), LinkFault::Forgotten, MS);
+        let began = time::now();
+        take_once(&process, lock(&process, &voters)).await;
+        assert!(since(began) < 4 * SECOND, "{:?}", since(began));
+    });
+}
