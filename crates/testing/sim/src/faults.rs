@@ -51,9 +51,16 @@ impl Fault {
     pub(crate) const KINDS: usize = 13;
 
     /// One of each kind. Faults of the network hit `links`, and the others this host or voter.
-    pub(crate) fn draw_each(rng: &mut Rng, links: Links, host: usize, voter: usize) -> [Self; Self::KINDS] {
+    pub(crate) fn draw_each(
+        world: &World,
+        rng: &mut Rng,
+        links: Links,
+        host: usize,
+        voter: usize,
+    ) -> [Self; Self::KINDS] {
+        let max_step_us = i64::try_from(world.scaled(Duration::from_secs(2)).as_micros()).unwrap();
         [
-            Self::Link(links, LinkFault::Slow(draw_ms(rng, 64..1000))),
+            Self::Link(links, LinkFault::Slow(world.scaled(draw_ms(rng, 64..1000)))),
             Self::Link(links, LinkFault::RequestsHeld),
             Self::Link(links, LinkFault::ResponsesHeld),
             Self::Link(links, LinkFault::Partition),
@@ -61,12 +68,26 @@ impl Fault {
             Self::Link(links, LinkFault::Forgotten),
             Self::VoterRestart(voter, rng.choice([Data::Kept, Data::Older, Data::Lost]).unwrap()),
             Self::VoterError(voter, rng.choice(SERVER_ERRORS).unwrap()),
-            Self::VoterClockStep(voter, rng.i64(-2_000_000..2_000_000)),
+            Self::VoterClockStep(voter, rng.i64(-max_step_us..max_step_us)),
             Self::ScriptFlush(voter),
             Self::Stall(host),
             Self::Kill(host),
             Self::Shutdown(host),
         ]
+    }
+
+    /// The only host that it hits. `None` if all hosts feel it.
+    pub(crate) fn host(self) -> Option<usize> {
+        match self {
+            Self::Link(links, _) => links.host,
+            Self::Stall(host) | Self::ClientsCutOff(host) | Self::Kill(host) | Self::Shutdown(host) => {
+                Some(host)
+            }
+            Self::VoterRestart(..)
+            | Self::VoterError(..)
+            | Self::VoterClockStep(..)
+            | Self::ScriptFlush(_) => None,
+        }
     }
 
     /// Begins now. A fault that takes no time, such as a kill, ignores `lasts`.
@@ -108,7 +129,7 @@ impl Fault {
         match self {
             Self::Link(links, fault) => world.network.end_fault(links, fault),
             Self::VoterRestart(voter, data) => {
-                server(voter).restart(data, &mut world.rng());
+                world.restart_voter(voter, data);
                 world.network.end_fault(links_of(voter), LinkFault::Reset);
             }
             Self::VoterError(voter, _) => server(voter).error = None,

@@ -5,10 +5,10 @@ use std::ops::Range;
 use std::time::Duration;
 
 use quorate_fakes::deployment::Behavior;
-use quorate_proto::EndReason;
+use quorate_proto::{EndReason, whole_ms};
 
 use crate::faults::Fault;
-use crate::time::{NEVER, Span};
+use crate::time::{NEVER, Span, TTL};
 
 /// Each list is in the order of the beginnings.
 #[derive(Clone, Debug, Default)]
@@ -22,17 +22,25 @@ pub struct History {
     pub(crate) present_voters: Range<usize>,
     /// Empty without a change of voters.
     pub(crate) former_voters: Range<usize>,
-    /// Each run of `change-voters`, and whether it has succeeded.
-    pub(crate) voter_changes: Vec<(Span, bool)>,
+    /// Of all programs.
+    pub(crate) ttl: Duration,
+    /// The longest one without a fault.
+    pub(crate) round_trip: Duration,
+    /// The longest time that work takes to stop.
+    pub(crate) max_stop_time: Duration,
+    pub(crate) grants: Vec<Grant>,
+    pub(crate) promises: Vec<Promise>,
+    /// What the HTTP routes have shown.
+    pub samples: Vec<Sample>,
+    pub(crate) commands: Vec<Command>,
     pub(crate) faults: Vec<(Span, Fault)>,
     /// By the number of the process.
     pub(crate) exits: BTreeMap<usize, Exit>,
-    /// When a process that goes on has stopped using the voters.
-    pub(crate) voters_dropped: Vec<Duration>,
+    /// When a process that goes on has stopped using the voters, by its number.
+    pub(crate) voters_dropped: BTreeMap<usize, Duration>,
     pub(crate) waits: Vec<Wait>,
     /// What `pause` has reported.
     pub pauses: Vec<Pause>,
-    pub(crate) switchovers: Vec<Switchover>,
     /// For each process that has long dropped all that it had of Quorate, how many tasks were left.
     pub(crate) leftover_tasks: BTreeMap<usize, usize>,
     /// Of each process that campaigns.
@@ -43,8 +51,8 @@ pub struct History {
     pub(crate) name_changes: Vec<Duration>,
     /// Whether each waiter is a process of its own, and waits for the same lock.
     pub(crate) has_one_queue: bool,
-    /// When a candidate has shown a voter in its status, and the error that it gave.
-    pub(crate) voter_reports: Vec<(Duration, usize, Option<String>)>,
+    /// When a host has shown a voter in its status, and the error that it gave.
+    pub(crate) voter_reports: Vec<(Duration, usize, usize, Option<String>)>,
     pub(crate) releases: Vec<Release>,
     /// When a pod has become Ready, and its revision.
     pub(crate) ready_pods: Vec<(Duration, usize)>,
@@ -68,12 +76,67 @@ pub struct Tenure {
     pub(crate) process: usize,
     /// The latest end that `remaining` has shown.
     pub(crate) promised_until: Duration,
+    /// When the work has begun to stop.
+    pub(crate) stopping_at: Duration,
     /// When `may_work` was last true.
-    pub(crate) last_act: Option<Duration>,
+    pub last_act: Option<Duration>,
     /// Of the holder, if that is a pod.
     pub revision: Option<usize>,
-    /// When the pod's work has become ready.
+    /// When the program's work has become ready.
     pub(crate) ready_at: Option<Duration>,
+}
+
+/// The ballot of a process at one voter.
+#[derive(Clone, Debug)]
+pub(crate) struct Grant {
+    pub(crate) name: String,
+    pub(crate) voter: usize,
+    pub(crate) process: usize,
+    pub(crate) host: usize,
+    pub(crate) span: Span,
+    /// When the voter has stored it, the first time included.
+    pub(crate) renewals: Vec<Duration>,
+    /// Its own process has ended it.
+    pub(crate) is_released: bool,
+}
+
+/// A holder was told that nobody else can lead in this span.
+#[derive(Clone, Debug)]
+pub(crate) struct Promise {
+    /// An index of the tenures.
+    pub(crate) tenure: usize,
+    pub(crate) span: Span,
+    pub(crate) notice: Notice,
+}
+
+/// What the work was told with a promise.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Notice {
+    /// Only the remaining time.
+    None,
+    MayWork,
+    /// It has to stop, because no renewal has come in time.
+    Lapsed,
+}
+
+/// What the routes of a process have responded at one instant.
+#[derive(Clone, Debug)]
+pub struct Sample {
+    /// When they were asked.
+    pub at: Duration,
+    pub(crate) process: usize,
+    /// The number of the host.
+    pub host: usize,
+    /// The leader's term, by `/leaderz`.
+    pub term: Option<u64>,
+    /// What is left of this candidate's lease, by `/leaderz`.
+    pub validity: Duration,
+    /// `/leaderz` has responded with 200.
+    pub is_leaderz_ok: bool,
+    /// The same for `/readyz` with `readiness: leader`, and for `/readyz?role=leader`.
+    pub is_ready: [bool; 2],
+    /// `quorate_is_leader` is 1.
+    pub is_leader_metric: bool,
 }
 
 /// A Deployment wants one revision.
@@ -120,17 +183,64 @@ pub struct Pause {
     pub guaranteed: Option<Span>,
 }
 
+/// One run of an operator's command.
 #[derive(Clone, Debug)]
-pub(crate) struct Switchover {
-    pub(crate) name: String,
-    pub(crate) to_host: usize,
-    /// While the command ran.
+pub(crate) struct Command {
+    pub(crate) kind: CommandKind,
+    pub(crate) host: usize,
     pub(crate) span: Span,
-    /// The term that it has ended, by its report.
+    /// Success, or its message. `None` while it runs.
+    pub(crate) outcome: Option<Result<(), String>>,
+    /// The term that a switchover has ended, by its report.
     pub(crate) ended_term: Option<u64>,
 }
 
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum CommandKind {
+    Pause,
+    Resume,
+    Switchover { to_host: usize },
+    ChangeVoters,
+}
+
+impl Grant {
+    /// The last renewal up to this instant; zero before the grant.
+    pub(crate) fn renewed_by(&self, at: Duration) -> Duration {
+        self.renewals.iter().copied().rfind(|&renewal| renewal <= at).unwrap_or_default()
+    }
+}
+
 impl History {
+    /// What a duration at the default TTL is at the TTL of this run.
+    pub(crate) fn scaled(&self, duration: Duration) -> Duration {
+        Duration::from_millis(whole_ms(duration) * whole_ms(self.ttl) / whole_ms(TTL))
+    }
+
+    pub(crate) fn is_single_election(&self) -> bool {
+        !self.priorities.is_empty() && !self.is_set && !self.has_agents
+    }
+
+    /// The processes that have wanted a name throughout a window.
+    pub(crate) fn waiters(&self, name: &str, window: &Span) -> impl Iterator<Item = &Wait> {
+        self.waits.iter().filter(move |wait| {
+            wait.span.start <= window.start
+                && window.end <= self.while_alive(wait.process, &wait.span).end
+                && wait.name == name
+        })
+    }
+
+    pub(crate) fn grants_at(&self, name: &str, voter: usize) -> impl Iterator<Item = &Grant> {
+        self.grants.iter().filter(move |grant| grant.voter == voter && grant.name == name)
+    }
+
+    /// Each switchover, with the host that it has chosen.
+    pub(crate) fn switchovers(&self) -> impl Iterator<Item = (&Command, usize)> {
+        self.commands.iter().filter_map(|command| match command.kind {
+            CommandKind::Switchover { to_host } => Some((command, to_host)),
+            _ => None,
+        })
+    }
+
     /// The part of a span in which the process was alive.
     pub(crate) fn while_alive(&self, process: usize, span: &Span) -> Span {
         span.start..span.end.min(self.exits.get(&process).map_or(NEVER, |exit| exit.at))

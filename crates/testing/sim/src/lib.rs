@@ -9,7 +9,9 @@
 )]
 #![expect(clippy::unwrap_used, clippy::panic, clippy::missing_panics_doc, reason = "a panic fails the run")]
 
+pub mod coverage;
 pub mod faults;
+mod grants;
 pub mod history;
 pub mod network;
 pub mod oracles;

@@ -7,6 +7,7 @@ use std::time::Duration;
 use std::{fmt, panic};
 
 use lexopt::prelude::*;
+use quorate_sim::coverage::Coverage;
 use quorate_sim::oracles::{Oracle, Verdict};
 use quorate_sim::process::RUNNING;
 use quorate_sim::scenario::{Scenario, WORKLOADS};
@@ -22,6 +23,8 @@ usage: quorate-sim run FIRST COUNT [WORKLOAD]      checks so many seeds
 With a WORKLOAD, only its seeds count: election, set, lock, jobs, agent or rollouts.";
 /// A long run reports its sums after so many seeds.
 const REPORT_INTERVAL: u64 = 100;
+/// Stands for a workload in the report.
+const ALL_WORKLOADS: &str = "together";
 
 enum Command {
     Help,
@@ -42,7 +45,10 @@ struct Sums {
     seeds: u64,
     failed: u64,
     simulated: Duration,
-    applied: BTreeMap<Oracle, u64>,
+    /// In how many seeds each oracle has found a violation.
+    violations: BTreeMap<Oracle, u64>,
+    /// By workload, and for all together.
+    coverage: BTreeMap<&'static str, Coverage>,
 }
 
 fn main() -> ExitCode {
@@ -135,9 +141,20 @@ fn check(scenarios: impl Iterator<Item = Scenario>) -> io::Result<bool> {
             writeln!(io::stdout(), "up to seed {}: {sums}", scenario.seed)?;
         }
     }
-    let counts = Oracle::ALL.map(|oracle| format!("{oracle:?} {}", sums.applied.get(&oracle).unwrap_or(&0)));
-    writeln!(io::stdout(), "{sums}; the oracles applied: {}", counts.join(", "))?;
-    Ok(sums.failed == 0)
+    let mut is_covered = true;
+    if sums.coverage.len() == 2 {
+        // It would repeat the only workload.
+        sums.coverage.remove(ALL_WORKLOADS);
+    }
+    for (workload, coverage) in &sums.coverage {
+        writeln!(io::stdout(), "{workload}: {coverage}")?;
+        for shortfall in coverage.shortfalls(workload) {
+            is_covered = false;
+            writeln!(io::stdout(), "    FAILED: {shortfall}")?;
+        }
+    }
+    writeln!(io::stdout(), "{sums}")?;
+    Ok(sums.failed == 0 && is_covered)
 }
 
 impl Sums {
@@ -148,9 +165,13 @@ impl Sums {
             self.failed += 1;
             return vec!["a task has panicked".to_owned()];
         };
-        let Verdict { applied, violations } = Verdict::of(&history);
-        for (oracle, count) in applied {
-            *self.applied.entry(oracle).or_default() += count;
+        let verdict = Verdict::of(&history);
+        for workload in [scenario.workload(), ALL_WORKLOADS] {
+            self.coverage.entry(workload).or_default().add(&verdict, |oracle| scenario.is_covered_by(oracle));
+        }
+        let violations = verdict.violations;
+        for &oracle in violations.keys() {
+            *self.violations.entry(oracle).or_default() += 1;
         }
         self.simulated += history.ended;
         self.failed += u64::from(!violations.is_empty());
@@ -166,7 +187,8 @@ impl fmt::Display for Sums {
             self.failed,
             self.seeds,
             self.simulated.as_secs()
-        )
+        )?;
+        self.violations.iter().try_for_each(|(oracle, seeds)| write!(f, ", {oracle:?} in {seeds}"))
     }
 }
 

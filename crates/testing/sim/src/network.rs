@@ -135,6 +135,11 @@ impl Network {
         async { route.await.unwrap() }
     }
 
+    /// The longest one without a fault.
+    pub(crate) fn round_trip(&self) -> Duration {
+        Duration::from_millis(2 * self.0.lock().unwrap().one_way_ms.end())
+    }
+
     pub(crate) fn traffic_hash(&self) -> u64 {
         self.0.lock().unwrap().traffic.finish()
     }

@@ -1,13 +1,18 @@
 //! The rules that every run has to keep. Their limits are those of the manual: never widen one to make a run pass.
 
+mod commands;
+mod gaps;
 mod health;
 mod placement;
 mod progress;
 mod rollouts;
 mod safety;
+mod shown;
 
 use std::collections::BTreeMap;
 
+pub(crate) use self::safety::STOP_GRACE;
+use crate::coverage::Ratio;
 use crate::history::History;
 
 /// A rule.
@@ -15,6 +20,10 @@ use crate::history::History;
 pub enum Oracle {
     /// No two holders overlap, terms grow, and promised time is respected.
     OneHolder,
+    /// A holder is promised no more than the voters have granted, and has its stop grace within that.
+    Validity,
+    /// Leader readiness, `/leaderz` and `quorate_is_leader` rise and fall with the lease, and never show two leaders.
+    Shown,
     /// After `pause` has succeeded, no work runs until the pause ends.
     Pause,
     /// A holder that runs in time and reaches a healthy majority keeps its lease.
@@ -23,6 +32,12 @@ pub enum Oracle {
     Failover,
     /// A clean handover does not wait for an expiry.
     Handover,
+    /// Without a fault, it takes a few round trips.
+    QuickHandover,
+    /// A release is repeated until the voter has it.
+    Release,
+    /// In a healthy period, `pause`, `resume` and `switchover` succeed.
+    Command,
     /// Locks that have ended or were cancelled leave no task behind.
     NoLeftovers,
     /// A switchover goes to the chosen host.
@@ -45,12 +60,17 @@ pub enum Oracle {
 
 impl Oracle {
     /// Each of them.
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 19] = [
         Self::OneHolder,
+        Self::Validity,
+        Self::Shown,
         Self::Pause,
         Self::LeaseKept,
         Self::Failover,
         Self::Handover,
+        Self::QuickHandover,
+        Self::Release,
+        Self::Command,
         Self::NoLeftovers,
         Self::Switchover,
         Self::Shares,
@@ -70,6 +90,11 @@ pub struct Verdict {
     pub applied: BTreeMap<Oracle, u64>,
     /// The first violation of each.
     pub violations: BTreeMap<Oracle, String>,
+    /// The gaps between holders of which at least half was under a time limit.
+    pub(crate) checked_gaps: Ratio,
+    /// Of the seconds held while any host felt a fault, those in which a loss would have been a violation.
+    pub(crate) checked_seconds: Ratio,
+    pub(crate) lost_leases: Ratio,
 }
 
 impl Verdict {
@@ -78,12 +103,16 @@ impl Verdict {
     pub fn of(history: &History) -> Self {
         let mut verdict = Self::default();
         safety::one_holder(history, &mut verdict);
+        safety::validity(history, &mut verdict);
+        shown::samples(history, &mut verdict);
         safety::pauses(history, &mut verdict);
         progress::leases_are_kept(history, &mut verdict);
-        progress::gaps_are_short(history, &mut verdict);
+        progress::releases(history, &mut verdict);
+        progress::last_releases(history, &mut verdict);
+        gaps::are_short(history, &mut verdict);
         progress::no_leftovers(history, &mut verdict);
         progress::no_blame(history, &mut verdict);
-        progress::voter_changes(history, &mut verdict);
+        commands::succeed(history, &mut verdict);
         placement::order(history, &mut verdict);
         placement::priorities(history, &mut verdict);
         placement::switchovers(history, &mut verdict);

@@ -1,7 +1,9 @@
 //! A random run: the seed draws the workload, the kinds of faults and their rates.
 //!
 //! After the faults, all hosts and a majority of the voters are healthy. The other voters may stay broken.
+//! Durations are those at the default TTL, and change in proportion to it.
 
+mod holder_faults;
 mod releases;
 mod unrest;
 
@@ -10,18 +12,20 @@ use std::time::Duration;
 
 use fastrand::Rng;
 use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
+use futures_util::future::LocalBoxFuture;
 use tokio::sync::watch;
 use tokio::time::{sleep, sleep_until};
 use tracing::info;
 
 use self::unrest::Reach;
+use crate::faults::Fault;
 use crate::history::History;
+use crate::oracles::{Oracle, STOP_GRACE};
 use crate::process::Process;
-use crate::time::{self, Span, draw_ms};
+use crate::time::{self, Span, TTL, draw_ms};
 use crate::workloads::rollouts::{Deployment, Strategy};
-use crate::workloads::{NAME, agent, elections, locks, operator};
-use crate::world::World;
+use crate::workloads::{NAME, agent, elections, locks, operator, programs};
+use crate::world::{MAX_STOP_TIME, World};
 
 /// The names of the workloads.
 pub const WORKLOADS: [&str; 6] = ["election", "set", "lock", "jobs", "agent", "rollouts"];
@@ -32,6 +36,8 @@ const END: Duration = Duration::from_secs(150);
 const END_OF_SET: Duration = Duration::from_secs(220);
 /// In one run of so many, the voters compare the fast path of their script with its rules.
 const COMPARED_SEEDS: u64 = 4;
+/// Of single elections. The shortest has a voter timeout of five round trips.
+const TTLS: [Duration; 4] = [Duration::from_secs(3), TTL, TTL, Duration::from_secs(30)];
 const MAX_NAMES: usize = 7;
 
 /// What a seed has drawn.
@@ -40,7 +46,9 @@ pub struct Scenario {
     /// It determines the whole run.
     pub seed: u64,
     workload: Workload,
-    reach: Reach,
+    /// Of the faults at random places. A single election has those of `holder_faults`, too.
+    reach: Option<Reach>,
+    ttl: Duration,
     voters: usize,
     /// Those of the workload. The next one is the operator's.
     hosts: usize,
@@ -98,7 +106,7 @@ impl Scenario {
         let commands = match (workload, rng.u8(..12)) {
             (Workload::Rollouts(_), _) => Commands::None,
             (_, 0) => Commands::VoterChange { first: rng.choice([0, 2]).unwrap() },
-            (Workload::Election, 3..) | (Workload::Set, 8..) => {
+            (Workload::Election | Workload::Set, 8..) => {
                 Commands::Steering { pauses: rng.choice([0, 1, 4]).unwrap() }
             }
             _ => Commands::None,
@@ -106,10 +114,13 @@ impl Scenario {
         // A majority that loses its data after a change is beyond the limits.
         let is_changing = matches!(commands, Commands::VoterChange { .. });
         let reach = rng.choice([Reach::Minority, Reach::InTurn, Reach::Anything]).unwrap();
+        let is_election = workload == Workload::Election;
+        let has_unrest = rng.u8(..6) >= if is_election || is_changing { 3 } else { 1 };
         Self {
             seed,
+            ttl: if is_election { rng.choice(TTLS).unwrap() } else { TTL },
             workload,
-            reach: if is_changing { Reach::Minority } else { reach },
+            reach: has_unrest.then_some(if is_changing { Reach::Minority } else { reach }),
             voters: if is_changing || rng.u8(..6) == 0 { 5 } else { 3 },
             hosts: rng.usize(2..=4),
             preferred: rng.choice([0, 0, 1, 2]).unwrap(),
@@ -130,10 +141,39 @@ impl Scenario {
         }
     }
 
+    /// Whether the oracle is meant to apply in a good part of such runs.
+    #[must_use]
+    pub fn is_covered_by(self, oracle: Oracle) -> bool {
+        let Self { workload, commands, preferred, hosts, .. } = self;
+        let has_priorities = (1..hosts).contains(&preferred);
+        match oracle {
+            Oracle::OneHolder
+            | Oracle::Validity
+            | Oracle::LeaseKept
+            | Oracle::Failover
+            | Oracle::Handover => true,
+            Oracle::Shown | Oracle::QuickHandover | Oracle::NoBlame => workload == Workload::Election,
+            Oracle::Release => matches!(workload, Workload::Election | Workload::Set),
+            Oracle::Priority => matches!(workload, Workload::Election | Workload::Set) && has_priorities,
+            Oracle::Command => matches!(commands, Commands::Steering { .. }),
+            Oracle::Pause => matches!(commands, Commands::Steering { pauses: 1.. }),
+            Oracle::Switchover => matches!(commands, Commands::Steering { pauses: ..4 }),
+            Oracle::VoterChange => matches!(commands, Commands::VoterChange { .. }),
+            Oracle::Shares => workload == Workload::Set && commands == Commands::None && !has_priorities,
+            Oracle::NoLeftovers => matches!(workload, Workload::Lock { .. }),
+            Oracle::Order => workload == Workload::Lock { tasks: 1, limit: 1 } && hosts > 2,
+            Oracle::BrokenRevision | Oracle::Rollout => matches!(workload, Workload::Rollouts(_)),
+        }
+    }
+
     /// Panics if any task does.
     #[must_use]
     pub fn run(self) -> History {
         World::run(self.seed, self.voters, async |world| {
+            world.history().ttl = self.ttl;
+            let stops_slowly = self.workload == Workload::Election && world.rng().bool();
+            let max_stop_time = world.scaled(if stops_slowly { STOP_GRACE } else { MAX_STOP_TIME });
+            world.history().max_stop_time = max_stop_time;
             if self.seed.is_multiple_of(COMPARED_SEEDS) {
                 world.compare_fast_path();
             }
@@ -157,17 +197,29 @@ impl Scenario {
                     read_late(world.rng(), names.clone()),
                 ));
             }
-            sleep(UNREST.start).await;
+            sleep(world.scaled(UNREST.start)).await;
             match self.commands {
                 Commands::None => {}
                 Commands::Steering { pauses } => drop(tokio::spawn(self.steer(Arc::clone(world), pauses))),
                 Commands::VoterChange { .. } => drop(tokio::spawn(self.change_voters(Arc::clone(world)))),
             }
-            if self.workload == Workload::Set {
-                tokio::spawn(change_names(world.rng(), changes));
+            match self.workload {
+                Workload::Set => drop(tokio::spawn(change_names(Arc::clone(world), changes))),
+                Workload::Election => drop(tokio::spawn(holder_faults::disturb(
+                    Arc::clone(world),
+                    self.hosts,
+                    self.commands != Commands::None,
+                ))),
+                _ => {}
             }
             unrest::disturb(world, self.reach, self.hosts).await;
-            sleep_until(time::instant(if self.workload == Workload::Set { END_OF_SET } else { END })).await;
+            if matches!(self.workload, Workload::Lock { .. }) {
+                // Only a process that is asked to end counts its tasks.
+                sleep_until(time::instant(UNREST.end)).await;
+                Fault::Shutdown(0).inject(world, Duration::ZERO);
+            }
+            let end = if self.workload == Workload::Set { END_OF_SET } else { END };
+            sleep_until(time::instant(world.scaled(end))).await;
         })
     }
 
@@ -175,28 +227,32 @@ impl Scenario {
     async fn keep_running(self, world: Arc<World>, host: usize, names: Names) {
         let mut rng = world.rng();
         loop {
-            sleep(draw_ms(&mut rng, 500..15_000)).await;
+            sleep(world.scaled(draw_ms(&mut rng, 500..15_000))).await;
             world.start(host, |process| self.program(process, names.clone())).ended.cancelled().await;
         }
     }
 
-    fn program(self, process: Arc<Process>, names: Names) -> BoxFuture<'static, ()> {
+    fn program(self, process: Arc<Process>, names: Names) -> LocalBoxFuture<'static, ()> {
         let host = process.host.number;
         let priority = if host < self.preferred { 100 } else { 0 };
         match self.workload {
-            Workload::Election => elections::candidate(process, priority).boxed(),
-            Workload::Set => elections::set_member(process, priority, names).boxed(),
-            Workload::Lock { tasks, limit } => locks::worker(process, tasks, limit).boxed(),
-            Workload::Agent { takes_locks } => agent::agent(process, takes_locks).boxed(),
-            Workload::Jobs if host == 0 => locks::worker(process, 1, 1).boxed(),
-            Workload::Jobs => locks::job(process).boxed(),
+            Workload::Election => match process.world.rng().u8(..4) {
+                0 => programs::exec(process, priority).boxed_local(),
+                1 => programs::sidecar(process, priority).boxed_local(),
+                _ => elections::candidate(process, priority).boxed_local(),
+            },
+            Workload::Set => elections::set_member(process, priority, names).boxed_local(),
+            Workload::Lock { tasks, limit } => locks::worker(process, tasks, limit).boxed_local(),
+            Workload::Agent { takes_locks } => agent::agent(process, takes_locks).boxed_local(),
+            Workload::Jobs if host == 0 => locks::worker(process, 1, 1).boxed_local(),
+            Workload::Jobs => locks::job(process).boxed_local(),
             Workload::Rollouts(_) => unreachable!("kubelets start the pods"),
         }
     }
 
     async fn steer(self, world: Arc<World>, pauses: u8) {
         let mut rng = world.rng();
-        while rest(&mut rng, 100..20_000).await {
+        while rest(&world, &mut rng, 1000..20_000).await {
             world.turning_points.notify_waiters();
             if rng.u8(..4) >= pauses {
                 let to_host = rng.usize(..self.hosts);
@@ -207,16 +263,19 @@ impl Scenario {
                     .await;
                 continue;
             }
-            let lasts = draw_ms(&mut rng, 20_000..60_000);
+            if rng.bool() {
+                unrest::cut_off_sites(&world, self.hosts, &mut rng);
+            }
+            let lasts = world.scaled(draw_ms(&mut rng, 20_000..60_000));
             world.start(self.hosts, |process| operator::pause(process, lasts)).ended.cancelled().await;
-            sleep(draw_ms(&mut rng, 2000..40_000)).await;
+            sleep(world.scaled(draw_ms(&mut rng, 2000..40_000))).await;
             world.start(self.hosts, operator::resume).ended.cancelled().await;
         }
     }
 
     async fn change_voters(self, world: Arc<World>) {
-        while !world.history().voter_changes.iter().any(|(_, has_succeeded)| *has_succeeded) {
-            sleep(draw_ms(&mut world.rng(), 1000..30_000)).await;
+        while !world.history().commands.iter().any(|command| command.outcome == Some(Ok(()))) {
+            sleep(world.scaled(draw_ms(&mut world.rng(), 1000..30_000))).await;
             world.start(self.hosts, operator::change_voters).ended.cancelled().await;
         }
     }
@@ -234,8 +293,9 @@ fn read_late(mut rng: Rng, mut names: Names) -> Names {
     read
 }
 
-async fn change_names(mut rng: Rng, changes: watch::Sender<Vec<String>>) {
-    while rest(&mut rng, 5000..60_000).await {
+async fn change_names(world: Arc<World>, changes: watch::Sender<Vec<String>>) {
+    let mut rng = world.rng();
+    while rest(&world, &mut rng, 5000..60_000).await {
         let names = draw_names(&mut rng);
         info!("the set becomes {names:?}");
         changes.send_replace(names);
@@ -248,8 +308,16 @@ fn draw_names(rng: &mut Rng) -> Vec<String> {
 }
 
 /// Waits for the next event. `false` when the unrest is over.
-async fn rest(rng: &mut Rng, range_ms: std::ops::Range<u64>) -> bool {
-    let until = (time::now() + draw_ms(rng, range_ms)).min(UNREST.end);
-    sleep_until(time::instant(until)).await;
-    until < UNREST.end
+async fn rest(world: &World, rng: &mut Rng, range_ms: std::ops::Range<u64>) -> bool {
+    sleep(draw_unrest(world, rng, range_ms)).await;
+    !unrest_left(world).is_zero()
+}
+
+/// A duration that does not outlast the unrest.
+fn draw_unrest(world: &World, rng: &mut Rng, range_ms: std::ops::Range<u64>) -> Duration {
+    world.scaled(draw_ms(rng, range_ms)).min(unrest_left(world))
+}
+
+fn unrest_left(world: &World) -> Duration {
+    world.scaled(UNREST.end).saturating_sub(time::now())
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use fastrand::Rng;
 use tokio::time::Instant;
 
-/// The default, which all simulated programs use.
+/// The default, which programs use unless the run has another TTL.
 pub const TTL: Duration = Duration::from_secs(10);
 /// The end of what has not ended.
 pub const NEVER: Duration = Duration::from_hours(1000);
@@ -37,6 +37,15 @@ pub(crate) fn instant(time: Duration) -> Instant {
 
 pub(crate) fn overlap(one: &Span, other: &Span) -> bool {
     one.start.max(other.start) < one.end.min(other.end)
+}
+
+pub(crate) fn length(span: &Span) -> Duration {
+    span.end.saturating_sub(span.start)
+}
+
+/// The instants of a span that are so far apart.
+pub(crate) fn steps(span: Span, apart: Duration) -> impl Iterator<Item = Duration> {
+    std::iter::successors(Some(span.start), move |&at| Some(at + apart)).take_while(move |&at| at < span.end)
 }
 
 /// A duration in this range of milliseconds. Each order of magnitude is equally likely.

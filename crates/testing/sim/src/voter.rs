@@ -21,6 +21,7 @@ use self::resp::{Bytes, Reply};
 use self::scripts::Scripts;
 use self::server::{Client, Server, VERSION, lower_case};
 use crate::faults::Data;
+use crate::grants::HeldRecord;
 use crate::time::{self, UNIX_TIME_AT_START};
 
 pub(crate) struct Voter {
@@ -81,6 +82,12 @@ impl Voter {
         String::from_utf8(bytes).unwrap()
     }
 
+    pub(crate) fn held_records(&self) -> Vec<HeldRecord> {
+        let server = self.server.lock().unwrap();
+        let records = server.keyspace.fields(b"quorate:memory", b'=');
+        records.filter_map(|(field, value)| HeldRecord::parse(field, value)).collect()
+    }
+
     fn add_client(&mut self, output: mpsc::UnboundedSender<Reply>) -> u64 {
         self.last_client += 1;
         self.server
@@ -138,7 +145,11 @@ impl Voter {
 }
 
 /// Serves one connection until it ends.
-pub(crate) async fn serve(voter: Arc<Mutex<Voter>>, mut stream: impl Stream) {
+pub(crate) async fn serve(
+    voter: Arc<Mutex<Voter>>,
+    mut stream: impl Stream,
+    after_command: impl Fn() + Sync,
+) {
     let (output, mut replies) = mpsc::unbounded_channel();
     let client = voter.lock().unwrap().add_client(output.clone());
     let mut input = Vec::with_capacity(1 << 16);
@@ -157,6 +168,7 @@ pub(crate) async fn serve(voter: Arc<Mutex<Voter>>, mut stream: impl Stream) {
                 for reply in voter.lock().unwrap().run(client, &words) {
                     output.send(reply).unwrap();
                 }
+                after_command();
             }
         }
     };

@@ -5,6 +5,7 @@ pub mod elections;
 mod gate;
 pub mod locks;
 pub mod operator;
+pub mod programs;
 pub mod rollouts;
 
 use std::sync::Arc;
@@ -12,11 +13,11 @@ use std::time::Duration;
 
 use quorate_api::{Leadership, Voters};
 use quorate_config::{Config, Environment, Flags};
-use quorate_proto::EndReason;
+use quorate_proto::{EndReason, whole_ms};
 use tokio::time::sleep;
 use tracing::info;
 
-use crate::history::{Tenure, Wait};
+use crate::history::{Notice, Promise, Tenure, Wait};
 use crate::process::Process;
 use crate::time::{self, NEVER, draw_ms};
 
@@ -59,6 +60,7 @@ struct Holding<'a> {
 impl<'a> Holding<'a> {
     fn begin(process: &'a Process, name: &str, term: u64) -> Self {
         info!(name, term, "work begins");
+        process.world.work_begun.notify_waiters();
         let tenures = &mut process.world.history().tenures;
         tenures.push(Tenure {
             name: name.to_owned(),
@@ -69,6 +71,7 @@ impl<'a> Holding<'a> {
             later_terms: Vec::new(),
             process: process.number,
             promised_until: time::now(),
+            stopping_at: NEVER,
             last_act: None,
             revision: None,
             ready_at: None,
@@ -81,6 +84,9 @@ impl<'a> Holding<'a> {
     }
 
     fn act(&self, remaining: Duration, may_work: bool) {
+        if may_work || !remaining.is_zero() {
+            self.promise(remaining, if may_work { Notice::MayWork } else { Notice::None });
+        }
         let tenure = &mut self.process.world.history().tenures[self.index];
         if !remaining.is_zero() {
             tenure.promised_until = tenure.promised_until.max(time::now() + remaining);
@@ -90,9 +96,15 @@ impl<'a> Holding<'a> {
         }
     }
 
+    fn promise(&self, remaining: Duration, notice: Notice) {
+        let span = time::now()..time::now() + remaining;
+        self.process.world.history().promises.push(Promise { tenure: self.index, span, notice });
+    }
+
     /// Work takes a moment to stop.
     async fn stop(self, reason: EndReason) {
-        let takes = draw_ms(&mut self.process.world.rng(), 1..200);
+        let max_ms = whole_ms(self.process.world.history().max_stop_time);
+        let takes = draw_ms(&mut self.process.world.rng(), max_ms.div_ceil(200)..max_ms);
         self.stop_after(reason, takes).await;
     }
 
@@ -100,6 +112,7 @@ impl<'a> Holding<'a> {
         let world = &self.process.world;
         world.history().tenures[self.index].loss =
             (reason != EndReason::Resigned).then_some((time::now(), reason));
+        self.record(|tenure| tenure.stopping_at = time::now());
         if reason != EndReason::Resigned {
             self.record(|tenure| {
                 tenure.later_terms = world.voters_with_later_term(&tenure.name, tenure.term);
@@ -135,7 +148,11 @@ pub fn config(process: &Process) -> Config {
         former_voters: process.world.former_urls().map(flag).collect(),
         ..Flags::default()
     };
-    let environment = Environment::new([("QUORATE_ELECTION", NAME)], Some(&process.identity()));
+    let ttl = format!("{}ms", process.world.ttl().as_millis());
+    let environment = Environment::new(
+        [("QUORATE_ELECTION", NAME), ("QUORATE_TIMING_TTL", ttl.as_str())],
+        Some(&process.identity()),
+    );
     quorate_config::load(&flags, &environment).unwrap().config
 }
 
@@ -155,5 +172,8 @@ pub async fn work(process: &Process, leadership: &Leadership, lasts: Duration) {
         () = sleep(lasts) => EndReason::Resigned,
         () = process.shutdown.cancelled() => EndReason::Resigned,
     };
+    if reason == EndReason::Lapsed {
+        holding.promise(Duration::ZERO, Notice::Lapsed);
+    }
     holding.stop(reason).await;
 }

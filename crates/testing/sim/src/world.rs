@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError};
+use std::time::Duration;
 use std::{io, panic};
 
 use fastrand::Rng;
@@ -14,6 +15,8 @@ use tokio::runtime::{Builder, LocalOptions};
 use tokio::sync::Notify;
 use tracing::info;
 
+use crate::faults::Data;
+use crate::grants::GrantTracker;
 use crate::history::{Exit, History};
 use crate::network::{Network, Route};
 use crate::process::{Host, Process};
@@ -22,6 +25,8 @@ use crate::voter::{self, Voter};
 
 pub(crate) const VOTER_NAMES: [&str; 5] = ["a", "b", "c", "d", "e"];
 const MAX_HOSTS: usize = 8;
+/// Work takes up to this time to stop, unless the run has another limit.
+pub(crate) const MAX_STOP_TIME: Duration = Duration::from_millis(200);
 
 thread_local! {
     static HAS_PANICKED: Cell<bool> = const { Cell::new(false) };
@@ -34,12 +39,15 @@ pub struct World {
     pub(crate) voters: Vec<Arc<Mutex<Voter>>>,
     /// Notified when work has to stop, or a command begins. Faults at random instants would seldom meet these.
     pub(crate) turning_points: Notify,
+    /// Notified when any work begins.
+    pub(crate) work_begun: Notify,
     /// They outlive their processes.
     pub(crate) files: Mutex<BTreeMap<PathBuf, Vec<u8>>>,
     hosts: Vec<Host>,
     /// Those that run, by their number.
     processes: Mutex<BTreeMap<usize, Arc<Process>>>,
     history: Mutex<History>,
+    grants: Mutex<GrantTracker>,
     rng: Mutex<Rng>,
 }
 
@@ -60,6 +68,7 @@ impl World {
             History {
                 ended: time::now(),
                 traffic_hash: world.network.traffic_hash(),
+                round_trip: world.network.round_trip(),
                 ..world.history().clone()
             }
         })
@@ -72,9 +81,16 @@ impl World {
             voters: (0..voters).map(|_| Arc::new(Mutex::new(Voter::new(&mut rng)))).collect(),
             hosts: (0..MAX_HOSTS).map(|number| Host::draw(number, &mut rng)).collect(),
             turning_points: Notify::new(),
+            work_begun: Notify::new(),
+            grants: Mutex::default(),
             files: Mutex::default(),
             processes: Mutex::default(),
-            history: Mutex::new(History { present_voters: 0..voters, ..History::default() }),
+            history: Mutex::new(History {
+                present_voters: 0..voters,
+                ttl: time::TTL,
+                max_stop_time: MAX_STOP_TIME,
+                ..History::default()
+            }),
             rng: Mutex::new(rng),
         }
     }
@@ -88,6 +104,20 @@ impl World {
     pub fn history(&self) -> MutexGuard<'_, History> {
         // Destructors write here, also after a panic.
         self.history.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn ttl(&self) -> Duration {
+        self.history().ttl
+    }
+
+    /// What a duration at the default TTL is at the TTL of this run.
+    pub(crate) fn scaled(&self, duration: Duration) -> Duration {
+        self.history().scaled(duration)
+    }
+
+    pub(crate) fn restart_voter(&self, voter: usize, data: Data) {
+        self.voters[voter].lock().unwrap().restart(data, &mut self.rng());
+        self.grants.lock().unwrap().end_all_at(&mut self.history().grants, voter);
     }
 
     /// The name and the URL of each voter.
@@ -177,7 +207,10 @@ impl World {
 
     pub(crate) async fn connect(self: Arc<Self>, route: Route) -> io::Result<Box<dyn Stream>> {
         let (client, server) = self.network.connect(route).await?;
-        tokio::spawn(voter::serve(Arc::clone(&self.voters[route.voter]), server));
+        tokio::spawn(voter::serve(Arc::clone(&self.voters[route.voter]), server, move || {
+            let held = self.voters[route.voter].lock().unwrap().held_records();
+            self.grants.lock().unwrap().update(&mut self.history().grants, route, held);
+        }));
         Ok(Box::new(client))
     }
 }

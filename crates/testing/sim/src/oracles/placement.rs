@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::health::{self, is_healthy};
+use super::health::{self, Health};
 use super::{Oracle, Verdict};
-use crate::history::{History, Wait};
-use crate::time::{NEVER, Span, TTL, overlap};
+use crate::history::{Command, CommandKind, History, Wait};
+use crate::time::{NEVER, Span, overlap};
+use crate::workloads::NAME;
 
 /// At the end of a run, for so long no name of a set moves.
 const SETTLED: Duration = Duration::from_secs(20);
@@ -14,6 +15,8 @@ const SETTLED: Duration = Duration::from_secs(20);
 const QUEUED: Duration = Duration::from_millis(500);
 /// A process that takes no lock meanwhile learns of a change of voters in its next wait, at most so much later.
 const QUEUE_MOVED: Duration = Duration::from_secs(6);
+/// For so long after a failure of its voter, a process uses the queue at the next one.
+const QUEUE_AVOIDED: Duration = Duration::from_secs(10);
 /// All others know of a candidate after this time, and have handed over the names for which they stood in.
 const KNOWN: Duration = Duration::from_secs(15);
 
@@ -32,11 +35,16 @@ pub(super) fn order(history: &History, verdict: &mut Verdict) {
             first.span.start < span.start && span.start + QUEUED < own.span.start && own.span.start < span.end
         });
         let has_same_queue = |wait: &&Wait| {
+            let waiting = wait.span.start.saturating_sub(QUEUE_AVOIDED)..served;
+            // The first voter keeps the queue.
             !may_move_queue(history, &wait.span)
-                && health::is_calm(history, &(wait.span.start.saturating_sub(2 * TTL)..served))
+                && Health::of_all(history).reaches(0, &waiting)
+                && Health::of_host(history, wait.host).is_healthy(&waiting)
         };
         for wait in earlier.filter(has_same_queue) {
-            verdict.check(Oracle::Order, wait.span.end <= served, || format!("{own:?} has passed {wait:?}"));
+            verdict.check(Oracle::Order, history.while_alive(wait.process, &wait.span).end <= served, || {
+                format!("{own:?} has passed {wait:?}")
+            });
         }
     }
 }
@@ -44,12 +52,15 @@ pub(super) fn order(history: &History, verdict: &mut Verdict) {
 /// Whether the first voter, which keeps the queue, may be retired during a wait.
 fn may_move_queue(history: &History, wait: &Span) -> bool {
     !history.present_voters.contains(&0)
-        && history.voter_changes.iter().any(|(span, _)| overlap(&(span.start..span.end + QUEUE_MOVED), wait))
+        && history.commands.iter().any(|Command { kind, span, .. }| {
+            *kind == CommandKind::ChangeVoters && overlap(&(span.start..span.end + QUEUE_MOVED), wait)
+        })
 }
 
 /// A lower priority neither takes a name that a higher one wants, nor keeps one that it has only read first.
 pub(super) fn priorities(history: &History, verdict: &mut Verdict) {
     let Some(highest) = history.priorities.values().max().filter(|&&priority| priority > 0) else { return };
+    let known = history.scaled(KNOWN);
     let is_preferred = |process| history.priorities.get(&process) == Some(highest);
     for tenure in &history.tenures {
         let began = tenure.span.start;
@@ -57,7 +68,7 @@ pub(super) fn priorities(history: &History, verdict: &mut Verdict) {
             history
                 .waits
                 .iter()
-                .any(|first| first.process == wait.process && first.span.start + KNOWN < began)
+                .any(|first| first.process == wait.process && first.span.start + known < began)
         };
         let rivals = history
             .waits
@@ -65,8 +76,8 @@ pub(super) fn priorities(history: &History, verdict: &mut Verdict) {
             .filter(|wait| wait.name == tenure.name && is_preferred(wait.process) && was_known(wait));
         for wait in rivals {
             let due =
-                began.max(wait.span.start + KNOWN) + if history.is_set { KNOWN } else { Duration::ZERO };
-            let around = began.saturating_sub(2 * KNOWN)..due;
+                began.max(wait.span.start + known) + if history.is_set { known } else { Duration::ZERO };
+            let around = began.saturating_sub(if history.is_set { 2 * known } else { known })..due;
             if due < history.while_alive(wait.process, &wait.span).end.min(history.ended)
                 && is_undisturbed(history, &around)
             {
@@ -80,20 +91,22 @@ pub(super) fn priorities(history: &History, verdict: &mut Verdict) {
 }
 
 fn is_undisturbed(history: &History, span: &Span) -> bool {
-    is_healthy(history, span)
+    Health::of_all(history).is_healthy(span)
         && !health::ends_a_process(history, span, |_| history.is_set)
-        && !history.switchovers.iter().any(|switchover| overlap(&switchover.span, span))
+        && !history.switchovers().any(|(switchover, _)| overlap(&switchover.span, span))
 }
 
 pub(super) fn switchovers(history: &History, verdict: &mut Verdict) {
-    for switchover in &history.switchovers {
+    for (switchover, to_host) in history.switchovers() {
         let Some(term) = switchover.ended_term else { continue };
-        let Some(next) = history.tenures_of(&switchover.name).find(|tenure| tenure.term > term) else {
+        let Some(next) = history.tenures_of(NAME).find(|tenure| tenure.term > term) else {
             continue;
         };
-        let around = switchover.span.start.saturating_sub(2 * TTL)..switchover.span.end;
-        if is_healthy(history, &switchover.span) && !health::ends_a_process(history, &around, |_| true) {
-            verdict.check(Oracle::Switchover, next.host == switchover.to_host, || {
+        let around = switchover.span.start.saturating_sub(2 * history.ttl)..switchover.span.end;
+        if Health::of_all(history).is_healthy(&switchover.span)
+            && !health::ends_a_process(history, &around, |_| true)
+        {
+            verdict.check(Oracle::Switchover, next.host == to_host, || {
                 format!("{switchover:?} led to {next:?}")
             });
         }
@@ -105,7 +118,7 @@ pub(super) fn shares(history: &History, verdict: &mut Verdict) {
     let priorities: BTreeSet<_> = history.priorities.values().collect();
     if !history.is_set
         || priorities.len() != 1
-        || !history.switchovers.is_empty()
+        || history.switchovers().next().is_some()
         || !history.pauses.is_empty()
     {
         return;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::health::{self, is_healthy};
+use super::health::{self, Health};
 use super::{Oracle, Verdict};
 use crate::history::{History, Release, Tenure};
 use crate::time::{Span, TTL};
@@ -65,7 +65,7 @@ fn check_broken(history: &History, release: &Release, span: &Span, verdict: &mut
     let is_first_free = own.first().is_some_and(|first| !interrupts_ready_work(history, first));
     let trials = own.len() - usize::from(is_first_free);
     // Work that a stall has kept alive has proven its revision.
-    if !health::has_stall(history, &(Duration::ZERO..span.end)) || !has_ready_pod(history, release) {
+    if !Health::of_all(history).has_stall(&(Duration::ZERO..span.end)) || !has_ready_pod(history, release) {
         verdict.check(Oracle::BrokenRevision, release.has_good_pod, || format!("no good pod: {release:?}"));
     }
     if is_undisturbed(history, span) {
@@ -92,5 +92,5 @@ fn has_ready_pod(history: &History, release: &Release) -> bool {
 
 fn is_undisturbed(history: &History, span: &Span) -> bool {
     let around = span.start.saturating_sub(RECOVERY)..span.end;
-    is_healthy(history, &around) && !health::ends_a_process(history, &around, |_| true)
+    Health::of_all(history).is_healthy(&around) && !health::ends_a_process(history, &around, |_| true)
 }

@@ -1,22 +1,67 @@
 //! The rules that hold under all faults.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
-use super::{Oracle, Verdict, health};
+use super::health::Health;
+use super::{Oracle, Verdict};
 use crate::faults::{Data, Fault};
-use crate::history::{History, Tenure};
-use crate::time::{TTL, overlap};
+use crate::history::{Grant, History, Notice, Tenure};
+use crate::time::{Span, overlap};
+
+/// Work may take so long to stop, at the default TTL.
+pub(crate) const STOP_GRACE: Duration = Duration::from_secs(3);
 
 pub(super) fn one_holder(history: &History, verdict: &mut Verdict) {
     let mut last: BTreeMap<&str, &Tenure> = BTreeMap::new();
     // A process that was stalled may get a lease that is over already, and can see that.
-    for next in history.tenures.iter().filter(|tenure| tenure.promised_until > tenure.span.start) {
+    for next in history
+        .tenures
+        .iter()
+        .filter(|tenure| tenure.promised_until > tenure.span.start || tenure.last_act.is_some())
+    {
         let Some(before) = last.insert(&next.name, next) else { continue };
-        let is_after = before.promised_until.min(before.span.end) <= next.span.start;
+        let began = next.span.start;
+        let has_stopped = history.while_alive(before.process, &before.span).end <= began;
+        let stopping = before.stopping_at.min(before.promised_until).min(began)..began;
+        let is_after = before.promised_until.min(before.span.end) <= began
+            && before.last_act.is_none_or(|act| act <= began)
+            && (has_stopped || Health::of_host(history, before.host).has_stall(&stopping));
         verdict.check(Oracle::OneHolder, is_after && before.term < next.term, || {
             format!("{before:?}, then {next:?}")
         });
     }
+}
+
+pub(super) fn validity(history: &History, verdict: &mut Verdict) {
+    for promise in &history.promises {
+        let tenure = &history.tenures[promise.tenure];
+        let at = promise.span.start;
+        let grace = at..at + history.scaled(STOP_GRACE);
+        let needed = match promise.notice {
+            Notice::None => promise.span.clone(),
+            Notice::MayWork => at..promise.span.end.max(grace.end),
+            Notice::Lapsed if Health::of_host(history, tenure.host).has_stall(&grace) => continue,
+            Notice::Lapsed => grace,
+        };
+        verdict.check(Oracle::Validity, is_backed(history, &tenure.name, tenure.process, &needed), || {
+            format!("the voters have not granted {needed:?} ({:?}) to {tenure:?}", promise.notice)
+        });
+    }
+}
+
+/// Whether, at the start of the span, a majority had stored a renewal that lasts until its end. A later loss of data changes
+/// nothing, because such a voter waits.
+pub(super) fn is_backed(history: &History, name: &str, process: usize, span: &Span) -> bool {
+    let lasts = |grant: &Grant| {
+        grant.process == process
+            && !(grant.is_released && grant.span.end < span.start)
+            && grant.span.start <= span.start
+            && span.end <= grant.renewed_by(span.start) + history.ttl
+    };
+    let voters = history.present_voters.clone();
+    voters.filter(|&voter| history.grants_at(name, voter).any(lasts)).count()
+        > history.present_voters.len() / 2
 }
 
 pub(super) fn pauses(history: &History, verdict: &mut Verdict) {
@@ -25,7 +70,7 @@ pub(super) fn pauses(history: &History, verdict: &mut Verdict) {
         // The limit: a pause that only dead or emptied voters had.
         for (span, fault) in history.faults.iter().filter(|(span, _)| overlap(span, &pause.possible)) {
             let loses_data = matches!(fault, Fault::VoterRestart(_, Data::Older | Data::Lost));
-            if loses_data && !health::has_majority(history, &(span.start..span.end + TTL)) {
+            if loses_data && !Health::of_all(history).has_majority(&(span.start..span.end + history.ttl)) {
                 guaranteed.end = guaranteed.end.min(span.end);
             }
         }

@@ -1,15 +1,14 @@
 //! The faults of a random run: their kinds, their rate, and the moments at which they aim.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use fastrand::Rng;
 use tokio::time::{sleep, timeout};
 
-use super::{UNREST, rest};
+use super::{draw_unrest, rest, unrest_left};
 use crate::faults::{Fault, links_of};
 use crate::network::{LinkFault, Links, Route};
-use crate::time::{self, NEVER, TTL, draw_ms};
+use crate::time::{NEVER, draw_ms};
 use crate::world::World;
 
 /// Which voters the faults hit.
@@ -23,7 +22,8 @@ pub(super) enum Reach {
 }
 
 /// Injects faults until the unrest is over. The host after these `hosts` is the operator's.
-pub(super) async fn disturb(world: &Arc<World>, reach: Reach, hosts: usize) {
+pub(super) async fn disturb(world: &Arc<World>, reach: Option<Reach>, hosts: usize) {
+    let Some(reach) = reach else { return };
     let mut rng = world.rng();
     let mut voters: Vec<usize> = (0..world.voters.len()).collect();
     rng.shuffle(&mut voters);
@@ -36,26 +36,26 @@ pub(super) async fn disturb(world: &Arc<World>, reach: Reach, hosts: usize) {
     let max_rest_ms = rng.choice([1000, 3000, 10_000, 30_000]).unwrap();
     let max_lasts_ms = rng.choice([2000, 30_000]).unwrap();
     if reach == Reach::Anything && rng.bool() {
-        tokio::spawn(cut_off_sites(Arc::clone(world), hosts));
+        tokio::spawn(keep_cutting_off_sites(Arc::clone(world), hosts));
     }
-    while rest(&mut rng, max_rest_ms / 30..max_rest_ms).await {
+    while rest(world, &mut rng, max_rest_ms / 30..max_rest_ms).await {
         let voter = *rng.choice(exposed).unwrap();
-        let waits = Duration::from_secs(10).min(UNREST.end.saturating_sub(time::now()));
+        let waits = world.ttl().min(unrest_left(world));
         let aimed = timeout(waits, aim(world, voter, &mut rng)).await.ok().flatten();
         let sender = aimed.map_or_else(|| rng.usize(..=hosts), |route| route.host);
         let links = Links {
             host: (rng.u8(..3) > 0).then_some(sender),
             voter: (is_confined || rng.bool()).then_some(voter),
         };
-        let fault = Fault::draw_each(&mut rng, links, sender % hosts, voter)[*rng.choice(&kinds).unwrap()];
+        let fault =
+            Fault::draw_each(world, &mut rng, links, sender % hosts, voter)[*rng.choice(&kinds).unwrap()];
         let fault = match fault {
             Fault::Stall(host) | Fault::ScriptFlush(host) if world.history().has_agents && rng.bool() => {
                 Fault::ClientsCutOff(host % hosts)
             }
             fault => fault,
         };
-        let lasts =
-            draw_ms(&mut rng, max_lasts_ms / 20..max_lasts_ms).min(UNREST.end.saturating_sub(time::now()));
+        let lasts = draw_unrest(world, &mut rng, max_lasts_ms / 20..max_lasts_ms);
         fault.inject(world, lasts);
         rng.choice(&world.voters).unwrap().lock().unwrap().save();
         if reach == Reach::InTurn {
@@ -69,20 +69,24 @@ pub(super) async fn disturb(world: &Arc<World>, reach: Reach, hosts: usize) {
     }
 }
 
-/// Several hosts lose all voters at once, for longer than a ttl, and come back one by one.
-async fn cut_off_sites(world: Arc<World>, hosts: usize) {
+async fn keep_cutting_off_sites(world: Arc<World>, hosts: usize) {
     let mut rng = world.rng();
     loop {
         world.turning_points.notified().await;
-        if time::now() + 2 * TTL > UNREST.end {
-            return;
-        }
-        let fault = rng.choice([LinkFault::Reset, LinkFault::Partition]).unwrap();
-        for host in rng.usize(..hosts)..hosts {
-            Fault::Link(Links { host: Some(host), voter: None }, fault)
-                .inject(&world, draw_ms(&mut rng, 10_000..20_000));
-        }
-        sleep(3 * TTL).await;
+        cut_off_sites(&world, hosts, &mut rng);
+        sleep(3 * world.ttl()).await;
+    }
+}
+
+/// Several hosts lose all voters at once, for longer than a ttl, and come back one by one. Not at the end of the unrest.
+pub(super) fn cut_off_sites(world: &Arc<World>, hosts: usize, rng: &mut Rng) {
+    if unrest_left(world) < 2 * world.ttl() {
+        return;
+    }
+    let fault = rng.choice([LinkFault::Reset, LinkFault::Partition]).unwrap();
+    for host in rng.usize(..hosts)..hosts {
+        Fault::Link(Links { host: Some(host), voter: None }, fault)
+            .inject(world, draw_unrest(world, rng, 10_000..20_000));
     }
 }
 

@@ -43,9 +43,9 @@ pub fn run(configuration: &Path) -> io::Result<()> {
                 accepted = port.accept() => {
                     let (stream, _) = accepted?;
                     stream.set_nodelay(true)?;
-                    tokio::spawn(serve(Arc::clone(&voter), stream));
+                    tokio::spawn(serve(Arc::clone(&voter), stream, || {}));
                 }
-                accepted = socket.accept() => drop(tokio::spawn(serve(Arc::clone(&voter), accepted?.0))),
+                accepted = socket.accept() => drop(tokio::spawn(serve(Arc::clone(&voter), accepted?.0, || {}))),
             }
         }
     })

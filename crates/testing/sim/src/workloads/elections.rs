@@ -16,7 +16,8 @@ use crate::world::VOTER_NAMES;
 /// A candidate of one election.
 pub async fn candidate(process: Arc<Process>, priority: u16) {
     process.world.history().priorities.insert(process.number, priority);
-    let builder = Election::builder(NAME).identity(process.identity()).priority(priority);
+    let builder =
+        Election::builder(NAME).ttl(process.world.ttl()).identity(process.identity()).priority(priority);
     let mut election = builder.start(&connect(&process)).unwrap();
     let waiting = Waiting::new(&process, NAME);
     let campaigning = async {
@@ -73,7 +74,7 @@ pub async fn lead_assignments(
 fn report_voters(process: &Process, election: &Election) {
     for voter in election.status().voter {
         let index = VOTER_NAMES.iter().position(|&name| name == voter.name).unwrap();
-        process.world.history().voter_reports.push((time::now(), index, voter.error));
+        process.world.history().voter_reports.push((time::now(), process.host.number, index, voter.error));
     }
 }
 

@@ -1,21 +1,26 @@
 //! Stands between an election of the program and its work, in place of the supervisor.
 
 use std::future::pending;
+use std::time::Duration;
 
-use quorate_host::clock;
+use quorate_host::{clock, task};
 use quorate_proto::{EndReason, Term};
-use quorate_runtime::{BoxFuture, StopDecision, Work, WorkHandle};
+use quorate_runtime::{BoxFuture, Resigner, StopDecision, Work, WorkEvent, WorkHandle, WorkState};
+use quorate_steering::ElectionSet;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use super::{ACT_INTERVAL, Holding};
+use super::rollouts::Behavior;
+use super::{ACT_INTERVAL, Holding, NAME};
+use crate::process::Process;
+use crate::time::{self, NEVER};
 
 /// Passes each leadership on to the command.
-pub(super) struct Gate {
-    pub(super) runs: mpsc::UnboundedSender<Run>,
+struct Gate {
+    runs: mpsc::UnboundedSender<Run>,
     /// What stops the present run, and what shows its end.
-    pub(super) running: Option<(oneshot::Sender<EndReason>, CancellationToken)>,
+    running: Option<(oneshot::Sender<EndReason>, CancellationToken)>,
 }
 
 /// The command has ended when this is dropped.
@@ -42,8 +47,79 @@ impl Work for Gate {
     }
 }
 
+/// Runs `work` for each leadership of the set's only election. After the `shutdown` it hands over, and returns.
+pub(super) async fn campaign(
+    mut set: ElectionSet,
+    has_command: bool,
+    work: impl AsyncFn(&WorkHandle, &Resigner, Run),
+    shutdown: impl Future<Output = ()>,
+) {
+    let (joined, removed) = set.next().await;
+    let handle = joined.task.work_handle();
+    let resigner = joined.task.resigner.clone();
+    if has_command {
+        handle.report(WorkEvent::CommandExpected);
+    }
+    let (runs, mut next_runs) = mpsc::unbounded_channel();
+    let election = task::spawn(joined.run(Gate { runs, running: None }, removed));
+    let working = async {
+        while let Some(run) = next_runs.recv().await {
+            work(&handle, &resigner, run).await;
+        }
+    };
+    let ending = async {
+        shutdown.await;
+        let has_left = set.end();
+        election.await.unwrap().unwrap();
+        has_left.await;
+    };
+    tokio::join!(working, ending);
+}
+
+/// A few timers replace the command of `exec`.
+pub(super) async fn run_command(
+    process: &Process,
+    behavior: Behavior,
+    revision: Option<usize>,
+    handle: &WorkHandle,
+    resigner: &Resigner,
+    mut run: Run,
+) {
+    if process.shutdown.is_cancelled() {
+        return;
+    }
+    let term = run.term;
+    let holding = Holding::begin(process, NAME, term);
+    holding.record(|tenure| tenure.revision = revision);
+    let (start, life) = match behavior {
+        Behavior::ReadyAfter(start) => (start, NEVER),
+        Behavior::CrashesAfter(life) => (Duration::ZERO, life),
+        Behavior::NeverReady => (NEVER, NEVER),
+    };
+    let command = async {
+        handle.report(WorkEvent::State(term, WorkState::Starting));
+        sleep(start).await;
+        handle.report(WorkEvent::State(term, WorkState::Ready));
+        holding.record(|tenure| tenure.ready_at = Some(time::now()));
+        sleep(life).await;
+        handle.report(WorkEvent::Crashed(term, 1));
+        process.shutdown.cancel();
+    };
+    let reason = tokio::select! {
+        biased;
+        () = act_until_soft(&holding, handle, term) => {
+            resigner.ran_out(term);
+            EndReason::Lapsed
+        }
+        reason = &mut run.stop => reason.unwrap(),
+        () = command => EndReason::Resigned,
+    };
+    holding.stop(reason).await;
+    handle.report(WorkEvent::State(term, WorkState::Stopped));
+}
+
 /// Returns when no renewal has come in time, as the supervisor stops its command then.
-pub(super) async fn act_until_soft(holding: &Holding<'_>, handle: &WorkHandle, term: Term) {
+async fn act_until_soft(holding: &Holding<'_>, handle: &WorkHandle, term: Term) {
     while let Some(claim) = handle.claim().filter(|claim| claim.term == term) {
         let now = clock::now().at;
         holding.act(claim.remaining(now), claim.leads_before_soft(now));

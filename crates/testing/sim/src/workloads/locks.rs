@@ -22,7 +22,7 @@ pub async fn worker(process: Arc<Process>, tasks: usize, limit: usize) {
 
 /// For a process that has dropped all that it had of Quorate.
 pub async fn count_leftovers(process: &Process) {
-    process.world.history().voters_dropped.push(time::now());
+    process.world.history().voters_dropped.insert(process.number, time::now());
     sleep(2 * TTL).await;
     process.world.history().leftover_tasks.insert(process.number, process.tasks() - 1);
 }

@@ -8,6 +8,7 @@ mod bystanders;
 mod cancelled;
 mod driver;
 mod events;
+mod falsified;
 mod five_voters;
 mod giving_up;
 mod leases;

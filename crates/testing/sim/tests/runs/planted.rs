@@ -11,6 +11,10 @@ use super::*;
 type Bug = (&'static str, &'static str);
 
 const HOST_1_IS_REFUSED: Bug = ("elseif key == 'foreign' then", "elseif string.find(who, 'host%-1') then");
+const RENEWS_NOTHING: Bug =
+    ("renew(request, record, key, ballot, ttl)\n  return 'confirmed", "return 'confirmed");
+const RELEASES_NOTHING: Bug =
+    ("local is_held = record.holder == ballot and not record.released", "local is_held = false");
 
 fn assert_caught(oracle: Oracle, (text, replacement): Bug, script: impl AsyncFn(&Arc<World>) + Copy) {
     assert_told_apart(oracle, |has_bug| {
@@ -30,18 +34,68 @@ pub fn assert_told_apart(oracle: Oracle, history: impl Fn(bool) -> History) {
     assert!(broken.violations.contains_key(&oracle), "{broken:?}");
 }
 
-/// The leader's process ends in this way, once the promise of progress applies.
+/// This fault hits the leader, once the promise of progress applies.
 async fn succession(world: &Arc<World>, end: Fault) {
     leader_and_standbys(world, 1).await;
     sleep(TTL + SECOND).await;
-    end.inject(world, MS);
-    sleep(16 * SECOND).await;
+    end.inject(world, NEVER);
+    sleep(20 * SECOND).await;
 }
 
 #[test]
 fn an_acknowledgement_that_renews_nothing() {
-    let bug = ("renew(request, record, key, ballot, ttl)\n  return 'confirmed", "return 'confirmed");
-    assert_caught(Oracle::OneHolder, bug, async |world| succession(world, Fault::Kill(0)).await);
+    assert_caught(Oracle::OneHolder, RENEWS_NOTHING, async |world| {
+        leader_and_standbys(world, 1).await;
+        sleep(TTL + SECOND).await;
+        Fault::Kill(0).inject(world, MS);
+        sleep(TTL + SECOND).await;
+    });
+}
+
+#[test]
+fn a_validity_that_no_voter_has_stored() {
+    assert_caught(Oracle::Validity, RENEWS_NOTHING, async |world| drop(leader_and_standbys(world, 0).await));
+}
+
+#[test]
+fn a_release_that_notifies_nobody() {
+    let bug = ("'PUBLISH', channel, ballot", "'PUBLISH', 'nowhere', ballot");
+    assert_caught(Oracle::QuickHandover, bug, async |world| {
+        let leader = leader_and_standbys(world, 1).await;
+        sleep(2 * SECOND).await;
+        // The standby's next poll is far away.
+        world.network.next_request(links(1, 0), "observe").await;
+        sleep(10 * MS).await;
+        leader.shutdown.cancel();
+        sleep(SECOND).await;
+    });
+}
+
+#[test]
+fn a_ballot_that_stays_at_the_voters() {
+    for exits in [false, true] {
+        assert_caught(Oracle::Release, RELEASES_NOTHING, async |world| {
+            let leader = leader_and_standbys(world, 0).await;
+            if exits {
+                leader.shutdown.cancel();
+            } else {
+                stall_majority(world, 7 * SECOND);
+                sleep(7 * SECOND).await;
+            }
+            sleep(3 * SECOND).await;
+        });
+    }
+}
+
+#[test]
+fn a_command_that_fails_without_a_cause() {
+    let bug =
+        ("if given.text ~= '' then", "if given.text ~= '' and not string.find(given.text, 'host%-1') then");
+    assert_caught(Oracle::Command, bug, async |world| {
+        leader_and_standbys(world, 1).await;
+        sleep(2 * SECOND).await;
+        command(world, |process| operator::switch_over(process, 1)).await;
+    });
 }
 
 #[test]
@@ -62,19 +116,24 @@ fn a_renewal_that_is_refused() {
     let bug = ("if record.holder ~= ballot or record.released then", "if record.version > 5 then");
     assert_caught(Oracle::LeaseKept, bug, async |world| {
         leader_and_standbys(world, 0).await;
+        // The fault of another host excuses nothing.
+        break_links(world, links(1, None), LinkFault::Partition, NEVER);
         sleep(2 * TTL).await;
     });
 }
 
 #[test]
 fn a_release_that_does_nothing() {
-    let bug = ("local is_held = record.holder == ballot and not record.released", "local is_held = false");
-    assert_caught(Oracle::Handover, bug, async |world| succession(world, Fault::Shutdown(0)).await);
+    assert_caught(Oracle::Handover, RELEASES_NOTHING, async |world| {
+        succession(world, Fault::Shutdown(0)).await
+    });
 }
 
 #[test]
 fn a_standby_that_cannot_take_over() {
-    assert_caught(Oracle::Failover, HOST_1_IS_REFUSED, async |world| succession(world, Fault::Kill(0)).await);
+    assert_caught(Oracle::Failover, HOST_1_IS_REFUSED, async |world| {
+        succession(world, Fault::Link(links(0, None), LinkFault::Reset)).await
+    });
 }
 
 #[test]

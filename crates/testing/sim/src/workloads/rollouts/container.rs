@@ -9,11 +9,7 @@ use axum::body::Body;
 use axum::http::Request;
 use quorate_agent::Endpoints;
 use quorate_config::Readiness;
-use quorate_host::task;
-use quorate_proto::EndReason;
-use quorate_runtime::{Resigner, WorkEvent, WorkHandle, WorkState};
 use quorate_steering::{Directory, Mode, Preference, Revision, RevisionStanding, TrialTimeout, WorkPolicy};
-use tokio::sync::mpsc;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use tower::ServiceExt;
@@ -21,9 +17,8 @@ use tracing::info;
 
 use super::{Behavior, MIN_READY, TICK};
 use crate::process::Process;
-use crate::time::{self, NEVER};
-use crate::workloads::gate::{Gate, Run, act_until_soft};
-use crate::workloads::{Holding, NAME, Waiting, agent};
+use crate::time;
+use crate::workloads::{NAME, Waiting, agent, gate};
 
 /// A sixth of the default, for which a run would mostly wait.
 const TRIAL_TIMEOUT: Duration = Duration::from_secs(20);
@@ -72,66 +67,15 @@ pub(super) async fn run(process: Arc<Process>, template: Template, probed: Rc<Ce
     let directory = Directory::new(settings.candidate_info.clone(), Mode::One, Arc::new(()));
     directory.set_work_policy(template.policy());
     let names = [NAME.to_owned()].into();
-    let mut set = node.join_set(names, settings, Preference::default(), directory.clone()).unwrap();
-    let (joined, removed) = set.next().await;
-    let handle = joined.task.work_handle();
-    let resigner = joined.task.resigner.clone();
-    handle.report(WorkEvent::CommandExpected);
-    let (runs, mut next_runs) = mpsc::unbounded_channel();
-    let election = task::spawn(joined.run(Gate { runs, running: None }, removed));
-    let working = async {
-        while let Some(run) = next_runs.recv().await {
-            run_command(&process, &template, &handle, &resigner, run).await;
-        }
+    let set = node.join_set(names, settings, Preference::default(), directory.clone()).unwrap();
+    let work = async |handle: &_, resigner: &_, run| {
+        gate::run_command(&process, template.behavior, Some(template.revision), handle, resigner, run).await;
     };
-    let ending = async {
+    let probing = async {
         process.shutdown.run_until_cancelled(probe(&process, &template, directory, &probed)).await;
         probed.take();
-        let has_left = set.end();
-        election.await.unwrap().unwrap();
-        has_left.await;
     };
-    tokio::join!(working, ending);
-}
-
-async fn run_command(
-    process: &Process,
-    template: &Template,
-    handle: &WorkHandle,
-    resigner: &Resigner,
-    mut run: Run,
-) {
-    if process.shutdown.is_cancelled() {
-        return;
-    }
-    let term = run.term;
-    let holding = Holding::begin(process, NAME, term);
-    holding.record(|tenure| tenure.revision = Some(template.revision));
-    let (start, life) = match template.behavior {
-        Behavior::ReadyAfter(start) => (start, NEVER),
-        Behavior::CrashesAfter(life) => (Duration::ZERO, life),
-        Behavior::NeverReady => (NEVER, NEVER),
-    };
-    let command = async {
-        handle.report(WorkEvent::State(term, WorkState::Starting));
-        sleep(start).await;
-        handle.report(WorkEvent::State(term, WorkState::Ready));
-        holding.record(|tenure| tenure.ready_at = Some(time::now()));
-        sleep(life).await;
-        handle.report(WorkEvent::Crashed(term, 1));
-        process.shutdown.cancel();
-    };
-    let reason = tokio::select! {
-        biased;
-        () = act_until_soft(&holding, handle, term) => {
-            resigner.ran_out(term);
-            EndReason::Lapsed
-        }
-        reason = &mut run.stop => reason.unwrap(),
-        () = command => EndReason::Resigned,
-    };
-    holding.stop(reason).await;
-    handle.report(WorkEvent::State(term, WorkState::Stopped));
+    gate::campaign(set, true, work, probing).await;
 }
 
 async fn probe(process: &Arc<Process>, template: &Template, directory: Directory, probed: &Cell<Probed>) {

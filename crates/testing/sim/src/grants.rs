@@ -1,0 +1,80 @@
+//! Follows what the voters store, so that oracles need not take a holder's word for it.
+
+use std::collections::BTreeMap;
+
+use crate::history::Grant;
+use crate::network::Route;
+use crate::time::{self, NEVER};
+
+/// A record that a voter has not released.
+#[derive(PartialEq)]
+pub(crate) struct HeldRecord {
+    name: String,
+    ballot: String,
+    version: u64,
+}
+
+/// Turns the changes of records into [`Grant`]s.
+#[derive(Default)]
+pub(crate) struct GrantTracker {
+    /// The connection by which each ballot has first reached a voter.
+    owners: BTreeMap<String, Route>,
+    /// The record of each grant that has not ended, by the grant's index.
+    open: BTreeMap<usize, HeldRecord>,
+}
+
+impl HeldRecord {
+    /// Reads a field of a voter's memory (protocol.md §3).
+    pub(crate) fn parse(field: &[u8], value: &[u8]) -> Option<Self> {
+        let name = str::from_utf8(field.strip_prefix(b"=")?).ok()?;
+        let words: Vec<_> = str::from_utf8(value).ok()?.splitn(6, ' ').collect();
+        let [version, "0", _term, _ttl, ballot, ..] = words[..] else { return None };
+        Some(Self { name: name.to_owned(), ballot: ballot.to_owned(), version: version.parse().ok()? })
+    }
+}
+
+impl GrantTracker {
+    /// After a request on this route, its voter has the `held` records.
+    pub(crate) fn update(&mut self, grants: &mut Vec<Grant>, route: Route, mut held: Vec<HeldRecord>) {
+        self.open.retain(|&index, before| {
+            let grant = &mut grants[index];
+            if grant.voter != route.voter {
+                return true;
+            }
+            let is_own = grant.process == route.process;
+            let Some(position) = held.iter().position(|record| record.ballot == before.ballot) else {
+                grant.span.end = time::now();
+                grant.is_released = is_own;
+                return false;
+            };
+            let record = held.swap_remove(position);
+            grant.renewals.extend((is_own && record != *before).then(time::now));
+            *before = record;
+            true
+        });
+        for record in held {
+            let owner = *self.owners.entry(record.ballot.clone()).or_insert(route);
+            grants.push(Grant {
+                name: record.name.clone(),
+                voter: route.voter,
+                process: owner.process,
+                host: owner.host,
+                span: time::now()..NEVER,
+                renewals: vec![time::now()],
+                is_released: false,
+            });
+            self.open.insert(grants.len() - 1, record);
+        }
+    }
+
+    /// The voter has restarted, so the end of its grants is not a release.
+    pub(crate) fn end_all_at(&mut self, grants: &mut [Grant], voter: usize) {
+        self.open.retain(|&index, _| {
+            let grant = &mut grants[index];
+            if grant.voter == voter {
+                grant.span.end = time::now();
+            }
+            grant.voter != voter
+        });
+    }
+}

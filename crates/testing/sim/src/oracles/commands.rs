@@ -1,0 +1,70 @@
+//! In a healthy period, an operator's command succeeds in time.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::health::{self, Health};
+use super::{Oracle, Verdict};
+use crate::history::{Command, CommandKind, History};
+use crate::time::{Span, TTL, overlap};
+use crate::workloads::NAME;
+
+/// The candidates read a request within 11.5 s, even without a notification. Then a dead holder's lease may have to expire.
+const STEERING: Duration = Duration::from_secs(25);
+/// New voters join, and then the leases of the former list end.
+const VOTER_CHANGE: Duration = Duration::from_secs(35);
+/// A new candidate has written its note after this time.
+const LISTED: Duration = Duration::from_secs(2);
+
+pub(super) fn succeed(history: &History, verdict: &mut Verdict) {
+    for command in &history.commands {
+        let (oracle, limit) = match command.kind {
+            CommandKind::ChangeVoters => (Oracle::VoterChange, VOTER_CHANGE),
+            _ => (Oracle::Command, STEERING),
+        };
+        let due = command.span.start + history.scaled(limit);
+        let span = command.span.start..command.span.end.min(due);
+        if span.end <= history.ended && must_succeed(history, command, &span) {
+            let is_kept = command.outcome == Some(Ok(())) && command.span.end <= due;
+            verdict.check(oracle, is_kept, || format!("{command:?}"));
+        }
+    }
+}
+
+fn must_succeed(history: &History, command: &Command, span: &Span) -> bool {
+    let operator = Health::of_host(history, command.host);
+    match command.kind {
+        // A change needs all voters, and no candidate.
+        CommandKind::ChangeVoters => operator.is_calm(span),
+        CommandKind::Resume => operator.is_healthy(span),
+        CommandKind::Pause => Health::of_all(history).is_healthy(span),
+        CommandKind::Switchover { to_host } => can_switch_over(history, to_host, span),
+    }
+}
+
+/// Whether there is a leader and a candidate to take over from it, and nothing disturbs them.
+pub(super) fn can_switch_over(history: &History, to_host: usize, span: &Span) -> bool {
+    let listed = span.start.saturating_sub(history.scaled(LISTED))..span.end;
+    let leader = history.tenures_of(NAME).find(|tenure| {
+        let leading = history.while_alive(tenure.process, &(tenure.span.start..tenure.stopping_at));
+        leading.start < listed.start && span.start < leading.end
+    });
+    let Some(leader) = leader else { return false };
+    // Members of a set know each other only while they have the same names.
+    let names_of = |host| -> BTreeSet<_> {
+        let waits = history.waits.iter().filter(|wait| wait.host == host);
+        let present =
+            waits.filter(|wait| history.while_alive(wait.process, &wait.span).contains(&span.start));
+        present.map(|wait| &wait.name).collect()
+    };
+    // Notes are written once in each TTL, and that of a killed process lasts for three.
+    let noted = span.start.saturating_sub(history.ttl.min(TTL))..span.end;
+    let outlived = span.start.saturating_sub(3 * history.ttl.min(TTL))..span.end;
+    !health::ends_a_process(history, &listed, |host| host == leader.host)
+        && history.waiters(NAME, &listed).any(|wait| wait.host == to_host)
+        && names_of(leader.host) == names_of(to_host)
+        && !history.name_changes.iter().any(|at| listed.contains(at))
+        && !health::ends_a_process(history, &outlived, |host| host == to_host)
+        && !history.pauses.iter().any(|pause| overlap(&pause.possible, &noted))
+        && Health::of_all(history).is_healthy(&noted)
+}

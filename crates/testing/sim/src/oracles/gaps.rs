@@ -1,0 +1,180 @@
+//! A name that a healthy host wants does not stay without a holder. Durations are those at the default TTL.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::health::{self, Health};
+use super::{Oracle, Verdict, commands};
+use crate::faults::Fault;
+use crate::history::{Grant, History, Tenure, Wait};
+use crate::time::{Span, TTL, length, overlap, steps};
+use crate::workloads::NAME;
+
+/// A poll's interval, an attempt that times out, and the longest backoff.
+pub(super) const HANDOVER: Duration = Duration::from_millis(500 + 500 + 1250);
+/// The same, after a dead holder's record has stayed unchanged for 10.1 s.
+const FAILOVER: Duration = HANDOVER.saturating_add(health::WATCH);
+/// How much longer a lower priority waits.
+const LOWER_PRIORITY: Duration = Duration::from_secs(2);
+/// The release and its notification, a poll, the first grant, the other grants, and the confirmation.
+const HANDOVER_ROUND_TRIPS: u32 = 5;
+/// Three turns of tasks that come late, at any TTL.
+const LATE_TURNS: Duration = Duration::from_millis(60);
+/// A new standby has subscribed and read the notes after this time.
+const SUBSCRIBED: Duration = Duration::from_secs(2);
+/// A program that has missed the notification reads the end of a pause so much later.
+const UNHEARD: Duration = Duration::from_secs(15);
+/// For so long only the chosen candidate may take the lease.
+const RESERVED: Duration = Duration::from_secs(5);
+/// The members of a set have agreed on their shares so long after a change of names, and the wait for a higher priority is over.
+const NAMES_AGREED: Duration = Duration::from_secs(10);
+/// How often a member of a set reads who else is there.
+const MEMBERS_READ: Duration = Duration::from_millis(2500);
+
+/// A time in which no work runs.
+struct Gap<'a> {
+    history: &'a History,
+    name: &'a str,
+    span: Span,
+    former: Option<&'a Tenure>,
+    /// When an operator may keep candidates from taking the name.
+    steered: &'a [Span],
+}
+
+pub(super) fn are_short(history: &History, verdict: &mut Verdict) {
+    for name in history.waits.iter().map(|wait| wait.name.as_str()).collect::<BTreeSet<_>>() {
+        let steered = &if name == NAME { steered(history) } else { Vec::new() };
+        // New voters wait, too.
+        let joined = history.waits[0].span.start + history.scaled(health::REJOIN);
+        let mut former: Option<&Tenure> = None;
+        for next in history.tenures_of(name).map(Some).chain([None]) {
+            let start = former.map_or(joined, |former| work_end(history, former));
+            let span = start..next.map_or(history.ended, |next| next.span.start);
+            if !span.is_empty() {
+                Gap { history, name, span, former, steered }.check(joined, verdict);
+            }
+            // A process that was stalled may get a lease that is over already.
+            former = former.into_iter().chain(next).max_by_key(|tenure| tenure.term);
+        }
+    }
+}
+
+/// The work of a stalled host ends with its lease, although it notices that later.
+fn work_end(history: &History, tenure: &Tenure) -> Duration {
+    let ended = history.while_alive(tenure.process, &tenure.span).end;
+    let mut faults = Health::of_host(history, tenure.host).faults();
+    let is_stalled =
+        faults.any(|(span, fault)| matches!(fault, Fault::Stall(_)) && span.contains(&tenure.promised_until));
+    if is_stalled && tenure.last_act.is_some() { ended.min(tenure.promised_until) } else { ended }
+}
+
+/// A switchover that nothing disturbs is a handover like any other.
+fn steered(history: &History) -> Vec<Span> {
+    let extended = |span: &Span, by| span.start..span.end + history.scaled(by);
+    let switchovers = history.switchovers().filter(|&(command, to_host)| {
+        history.is_set || !commands::can_switch_over(history, to_host, &command.span)
+    });
+    let pauses = history.pauses.iter().map(|pause| extended(&pause.possible, UNHEARD));
+    pauses.chain(switchovers.map(|(command, _)| extended(&command.span, RESERVED))).collect()
+}
+
+impl Gap<'_> {
+    /// The time runs from the first instant after which some host wants the name, and is healthy for as long as the limit.
+    fn check(&self, joined: Duration, verdict: &mut Verdict) {
+        let Self { history, name, span, .. } = self;
+        let mut checked_from = span.end;
+        for (oracle, limit) in self.limits() {
+            let applies = |&start: &Duration| self.applies(oracle, &(start..span.end.min(start + limit)));
+            let mut starts = steps(span.start.max(joined)..span.end, history.ttl / 100);
+            if let Some(start) = starts.find(applies) {
+                checked_from = checked_from.min(start);
+                verdict.check(oracle, span.end <= start + limit, || {
+                    format!("nobody held {name} in {span:?}, healthy from {start:?}")
+                });
+            }
+        }
+        if self.is_clean_handover() {
+            checked_from = span.start;
+            let limit = HANDOVER_ROUND_TRIPS * history.round_trip + LATE_TURNS;
+            verdict.check(Oracle::QuickHandover, length(span) <= limit, || {
+                format!("nobody held {name} in {span:?}, which is more than {limit:?}")
+            });
+        }
+        verdict.checked_gaps.count(2 * length(&(checked_from..span.end)) >= length(span));
+    }
+
+    fn limits(&self) -> [(Oracle, Duration); 2] {
+        let Self { history, name, span, former, .. } = self;
+        let deferral = LOWER_PRIORITY * u32::from(history.priorities.values().any(|&priority| priority > 0));
+        let mut handover = HANDOVER + deferral;
+        let mut failover = FAILOVER + deferral;
+        // Both take longer in a set whose members change meanwhile.
+        if let Some(former) = former.filter(|_| history.is_set) {
+            let noticed = span.start.saturating_sub(MEMBERS_READ)..span.end;
+            let has_left = history
+                .exits
+                .iter()
+                .any(|(&process, exit)| process != former.process && noticed.contains(&exit.at));
+            // On the holder's own host a process knows how old the lease is.
+            let has_joined = history.waits.iter().any(|wait| {
+                wait.name == *name && wait.host != former.host && span.contains(&wait.span.start)
+            });
+            handover += MEMBERS_READ * u32::from(has_left);
+            failover += TTL * u32::from(has_joined);
+        }
+        [(Oracle::Handover, history.scaled(handover)), (Oracle::Failover, history.scaled(failover))]
+    }
+
+    fn applies(&self, oracle: Oracle, window: &Span) -> bool {
+        let Self { history, name, .. } = *self;
+        let can_win = |wait: &Wait| {
+            health::has_free_majority(history, wait.host, name, window, |grant: &Grant| {
+                if oracle == Oracle::Handover {
+                    health::is_stranded(history, grant, wait.process, window)
+                } else {
+                    grant.renewed_by(window.end) > window.start
+                        && health::cannot_release(history, grant, window)
+                }
+            })
+        };
+        !self.is_steered(window)
+            && (history.is_single_election() || self.are_peers_healthy(oracle, window))
+            && history.waiters(name, window).any(can_win)
+    }
+
+    /// In a set, a queue or a rollout, a process may leave the name to another one that has failed.
+    fn are_peers_healthy(&self, oracle: Oracle, window: &Span) -> bool {
+        let history = self.history;
+        let is_handover = oracle == Oracle::Handover;
+        let since = if is_handover { self.span.start.saturating_sub(history.ttl) } else { window.start };
+        let has_new_names = history.name_changes.iter().any(|&at| overlap(&(at..at + NAMES_AGREED), window));
+        Health::of_all(history).is_healthy(window)
+            && !(is_handover && has_new_names)
+            && !history.exits.values().any(|exit| exit.is_killed && (since..window.end).contains(&exit.at))
+    }
+
+    fn is_steered(&self, window: &Span) -> bool {
+        self.steered.iter().any(|span| overlap(span, window))
+    }
+
+    /// Whether a leader has resigned next to a standby of the highest priority, and nothing at all was wrong.
+    fn is_clean_handover(&self) -> bool {
+        let Self { history, name, .. } = *self;
+        let around = self.span.start.saturating_sub(history.scaled(SUBSCRIBED))..self.span.end;
+        let Some(former) = self.former.filter(|former| former.loss.is_none()) else { return false };
+        let is_successor = |wait: &Wait| {
+            wait.process != former.process
+                && history.priorities.get(&wait.process) == history.priorities.values().max()
+        };
+        let is_stranded =
+            |grant: &Grant| overlap(&grant.span, &around) && health::cannot_release(history, grant, &around);
+        history.is_single_election()
+            && history.former_voters.is_empty()
+            && !self.is_steered(&around)
+            && Health::of_all(history)
+                .felt_in(&around)
+                .all(|fault| matches!(fault, Fault::Shutdown(host) if host == former.host))
+            && history.waiters(name, &around).any(is_successor)
+            && !history.grants.iter().any(is_stranded)
+    }
+}

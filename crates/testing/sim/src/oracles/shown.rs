@@ -1,0 +1,72 @@
+//! What Quorate shows is true: leader readiness, `/leaderz` and `quorate_is_leader` rise and fall with the lease.
+
+use std::time::Duration;
+
+use super::health::Health;
+use super::safety::{STOP_GRACE, is_backed};
+use super::{Oracle, Verdict};
+use crate::history::{History, Sample, Tenure};
+use crate::workloads::NAME;
+
+/// A standby has polled the voters after this time.
+const LEADER_KNOWN: Duration = Duration::from_secs(3);
+
+pub(super) fn samples(history: &History, verdict: &mut Verdict) {
+    for sample in &history.samples {
+        let latest = history.tenures.iter().filter(|tenure| tenure.span.start < sample.at);
+        let latest = latest.max_by_key(|tenure| tenure.term);
+        let error = false_yes(history, sample, latest).or_else(|| false_no(history, sample, latest?));
+        verdict.check(Oracle::Shown, error.is_none(), || {
+            format!("{}: {sample:?}, with {latest:?}", error.unwrap_or_default())
+        });
+    }
+}
+
+/// This holds under all faults.
+fn false_yes(history: &History, sample: &Sample, latest: Option<&Tenure>) -> Option<&'static str> {
+    let is_ready = sample.is_ready.contains(&true);
+    let invites_work = sample.is_leaderz_ok || is_ready;
+    if !invites_work && !sample.is_leader_metric && sample.validity.is_zero() {
+        return None;
+    }
+    let needed = sample.validity.max(history.scaled(STOP_GRACE) * u32::from(invites_work));
+    // The claim is shown a moment before the work begins.
+    let latest = latest.filter(|tenure| Some(tenure.term) >= sample.term);
+    if latest.is_some_and(|tenure| tenure.process != sample.process) {
+        Some("a second leader")
+    } else if !is_backed(history, NAME, sample.process, &(sample.at..sample.at + needed)) {
+        Some("more than the voters have granted")
+    } else if invites_work && latest.is_some_and(|tenure| tenure.stopping_at < sample.at) {
+        Some("leading although the work has to stop")
+    } else if is_ready && latest.is_some_and(|tenure| tenure.ready_at.is_none_or(|at| sample.at < at)) {
+        Some("ready before the work is")
+    } else {
+        None
+    }
+}
+
+fn false_no(history: &History, sample: &Sample, latest: &Tenure) -> Option<&'static str> {
+    if latest.last_act? <= sample.at {
+        return None;
+    }
+    let is_own = latest.process == sample.process;
+    let recently = sample.at.saturating_sub(history.ttl)..sample.at;
+    // A sidecar's lease may be in jeopardy between two acts.
+    let is_healthy = |host| Health::of_host(history, host).is_calm(&recently);
+    let is_settled = is_healthy(latest.host) && is_healthy(sample.host);
+    let known_since = sample.at.saturating_sub(history.scaled(LEADER_KNOWN));
+    let has_polled = latest.span.start < known_since
+        && history.waits.iter().any(|wait| {
+            wait.process == sample.process && wait.span.start < known_since && sample.at < wait.span.end
+        });
+    let is_serving = sample.is_leaderz_ok && latest.ready_at.is_some_and(|at| at < sample.at);
+    if is_own && (!sample.is_leader_metric || is_settled && !sample.is_leaderz_ok) {
+        Some("the leader is shown as a standby")
+    } else if is_own && is_serving && sample.is_ready.contains(&false) {
+        Some("not ready although the work is")
+    } else if (is_own || is_settled && has_polled) && sample.term != Some(latest.term) {
+        Some("not the leader's term")
+    } else {
+        None
+    }
+}

@@ -1,0 +1,123 @@
+//! `quorate run` and `quorate exec` in one election, and a monitor that records what their HTTP routes show.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use axum::body::{Body, to_bytes};
+use axum::http::Request;
+use futures_util::FutureExt;
+use quorate_agent::Endpoints;
+use quorate_config::Readiness;
+use quorate_host::clock;
+use quorate_runtime::metrics::Metrics;
+use quorate_runtime::{Resigner, WorkHandle};
+use quorate_steering::{Directory, Mode, Preference};
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+use tower::ServiceExt;
+
+use super::gate::{self, Run};
+use super::rollouts::Behavior;
+use super::{ACT_INTERVAL, Holding, NAME, Waiting, agent};
+use crate::history::Sample;
+use crate::process::Process;
+use crate::time::{self, draw_ms};
+
+/// `quorate exec`. Its command needs a moment to get ready.
+pub async fn exec(process: Arc<Process>, priority: u16) {
+    let behavior = Behavior::ReadyAfter(draw_ms(&mut process.world.rng(), 1..2000));
+    campaign(&process, priority, true, async |handle, resigner, run| {
+        gate::run_command(&process, behavior, None, handle, resigner, run).await;
+    })
+    .await;
+}
+
+/// `quorate run`. Its worker asks before each act, so the lease may outlast a jeopardy, and nothing has to stop.
+pub async fn sidecar(process: Arc<Process>, priority: u16) {
+    campaign(&process, priority, false, async |handle, _, mut run| {
+        let holding = Holding::begin(&process, NAME, run.term);
+        holding.record(|tenure| tenure.ready_at = Some(Duration::ZERO));
+        let reason = loop {
+            if let Some(claim) = handle.claim().filter(|claim| claim.term == run.term) {
+                let now = clock::now().at;
+                holding.act(claim.remaining(now), claim.leads_before_soft(now));
+            }
+            if let Ok(reason) = timeout(ACT_INTERVAL, &mut run.stop).await {
+                break reason.unwrap();
+            }
+        };
+        holding.stop_after(reason, Duration::ZERO).await;
+    })
+    .await;
+}
+
+async fn campaign(
+    process: &Arc<Process>,
+    priority: u16,
+    has_command: bool,
+    work: impl AsyncFn(&WorkHandle, &Resigner, Run),
+) {
+    process.world.history().priorities.insert(process.number, priority);
+    let (node, _, settings) = agent::node(process);
+    let metrics = Metrics::new(&settings.candidate_info, 1).unwrap();
+    let directory = Directory::new(settings.candidate_info.clone(), Mode::One, metrics.metrics_sink());
+    let preference = Preference { priority, failback: None };
+    let set = node.join_set([NAME.to_owned()].into(), settings, preference, directory.clone()).unwrap();
+    let waiting = Waiting::new(process, NAME);
+    let shutdown = process.shutdown.cancelled().map(|()| drop(waiting));
+    tokio::select! {
+        biased;
+        () = gate::campaign(set, has_command, work, shutdown) => {}
+        () = monitor(process, routes(directory, metrics)) => {}
+    }
+}
+
+fn routes(directory: Directory, metrics: Metrics) -> Router {
+    let elections = directory.clone();
+    let scrape = Arc::new(move || {
+        let handles: Vec<_> = elections.all().iter().map(|entry| entry.handle.clone()).collect();
+        Ok(metrics.render(&handles).unwrap())
+    });
+    Endpoints::new(directory, scrape, Readiness::Leader, None, CancellationToken::new()).into_router()
+}
+
+/// Asks at random instants, and soon after any work has begun or has had to stop.
+async fn monitor(process: &Process, routes: Router) {
+    let world = &process.world;
+    let mut rng = world.rng();
+    loop {
+        tokio::select! {
+            () = sleep(world.scaled(draw_ms(&mut rng, 500..8000))) => {}
+            () = world.work_begun.notified() => {}
+            () = world.turning_points.notified() => {}
+        }
+        sleep(draw_ms(&mut rng, 1..100)).await;
+        if let Some(sample) = sample(process, &routes) {
+            world.history().samples.push(sample);
+        }
+    }
+}
+
+/// All responses are from one turn of the process. `None` once it has left the election.
+fn sample(process: &Process, routes: &Router) -> Option<Sample> {
+    let get = |path| {
+        let request = Request::get(path).body(Body::empty()).unwrap();
+        routes.clone().oneshot(request).now_or_never().unwrap().unwrap()
+    };
+    let leaderz = get("/leaderz");
+    let number = |name| Some(leaderz.headers().get(name)?.to_str().unwrap().parse::<u64>().unwrap());
+    let validity = Duration::from_millis(number("quorate-validity-ms")?);
+    let metrics = to_bytes(get("/metrics").into_body(), usize::MAX).now_or_never().unwrap().unwrap();
+    let gauge = str::from_utf8(&metrics).unwrap().lines().find(|line| line.starts_with("quorate_is_leader{"));
+    Some(Sample {
+        at: time::now(),
+        process: process.number,
+        host: process.host.number,
+        term: number("quorate-term"),
+        validity,
+        is_leaderz_ok: leaderz.status().is_success(),
+        is_ready: ["/readyz", "/readyz?role=leader"].map(|path| get(path).status().is_success()),
+        is_leader_metric: gauge.unwrap().ends_with(" 1"),
+    })
+}
