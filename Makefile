@@ -18,6 +18,8 @@ SEED ?=
 # For `make simulate-runtime`: its first seed, if not a fresh one, and the only workload, such as `set`.
 FIRST_SEED ?=
 WORKLOAD ?=
+# The bugs that `make simulate-planted` plants: outputs of `git diff`.
+PATCHES ?= $(wildcard crates/testing/sim/planted/*.patch)
 # Not empty: `make spin` also runs its long searches. Or one row of proof/spin/cases.txt, with a trace.
 LONG ?=
 CASE ?=
@@ -71,7 +73,7 @@ demo-live: ## the same live, and you break it: keys kill, stop and restart leade
 
 # The stages of `.ci/run`, and those that `.ci/run --all` adds (tests/README.md).
 LANDING_STAGES = build lint deny test test-slow test-upgrades test-gates test-chart test-go test-python test-cluster test-sim
-FULL_STAGES = test-servers check-macos test-more test-release test-testbed test-proof spin
+FULL_STAGES = test-servers check-macos test-more test-release test-testbed test-proof simulate-runtime spin
 
 CARGO_TEST = cargo test --locked
 # With `--package`, cargo would choose other features for the dependencies, and compile them again. This second package has nothing
@@ -255,11 +257,17 @@ simulate-long: ## … from a fresh seed until told to stop (Ctrl-C), with progre
 	$(PROOF) simulate --forever
 
 .PHONY: simulate-runtime
-simulate-runtime: SEEDS = 200
-simulate-runtime: ## the real runtime and scripts under faults, from fresh seeds (SEEDS=200), or one run with its debug log (SEED=7)
+simulate-runtime: SEEDS = 500
+simulate-runtime: ## the real runtime and scripts under faults, from fresh seeds (SEEDS=500), or one run with its debug log (SEED=7)
 	@scripts/tools.sh rust
 	cargo run --locked --profile simulation --quiet --package quorate-sim -- \
 	    $(if $(SEED),replay '$(SEED)',run "$(or $(FIRST_SEED),$$(date +%s)0000)" '$(SEEDS)' $(WORKLOAD))
+
+.PHONY: simulate-planted
+simulate-planted: SEEDS = 200
+simulate-planted: ## how many random single elections find each planted bug (PATCHES=your.patch, SEEDS=200)
+	@scripts/tools.sh rust
+	scripts/simulate-planted.sh "$(or $(FIRST_SEED),$$(date +%s)0000)" '$(SEEDS)' $(PATCHES)
 
 .PHONY: limits
 limits: ## simulated runs beyond the protocol's limits: what breaks there, and what holds

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # What may not be committed: paths of one machine, hosts of package registries, work left for later, checks that
-# cannot fail, targets without help.
+# cannot fail, targets without help, planted bugs that no longer apply.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -33,5 +33,12 @@ while read -r target; do
         failed=1
     }
 done < <(sed -n 's/^\.PHONY: //p' Makefile)
+
+for patch in crates/testing/sim/planted/*.patch; do
+    git apply --check "$patch" || {
+        printf '%s no longer applies: plant its bug again, and save the output of git diff\n' "$patch" >&2
+        failed=1
+    }
+done
 
 exit "$failed"

@@ -1,0 +1,39 @@
+#!/usr/bin/env bash
+# Plants bugs in a copy of the working tree, one at a time, and counts the random single elections that find each.
+#
+# usage: scripts/simulate-planted.sh FIRST_SEED SEEDS PATCH…
+# Exits with 1 if no seed finds one of the bugs. The same seeds should pass without a patch.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+first=$1
+seeds=$2
+shift 2
+folder=$PWD/target/planted
+mkdir -p "$folder/tree"
+# Cargo could not tell the copy's crates from the real ones, so they get their own folder. The dependencies are the same.
+[ -d "$folder/simulation" ] || [ ! -d target/simulation ] || cp -a target/simulation "$folder/"
+
+# Git writes only the files that differ from the last copy, so cargo compiles no more than it has to.
+copy_with() ( # patch
+    export GIT_INDEX_FILE=$folder/patched.index
+    git read-tree HEAD
+    git add --all
+    git apply --cached "$1"
+    tree=$(git write-tree)
+    GIT_INDEX_FILE=$folder/tree.index git --work-tree="$folder/tree" read-tree --reset -u "$tree"
+)
+
+missed=0
+printf 'from seed %s; the violations are in target/planted/NAME.log\n' "$first"
+for patch in "$@"; do
+    name=$(basename "$patch" .patch)
+    copy_with "$patch"
+    cargo build --locked --quiet --profile simulation --manifest-path "$folder/tree/Cargo.toml" --target-dir "$folder" \
+        --package quorate-sim --bin quorate-sim
+    "$folder/simulation/quorate-sim" run "$first" "$seeds" election >"$folder/$name.log" || [ $? -eq 1 ]
+    sums=$(tail --lines=1 "$folder/$name.log")
+    printf '%s: %s\n' "$name" "$sums"
+    [[ $sums == [1-9]* ]] || missed=1
+done
+exit "$missed"
