@@ -67,4 +67,6 @@ pub(super) fn can_switch_over(history: &History, to_host: usize, span: &Span) ->
         && !health::ends_a_process(history, &outlived, |host| host == to_host)
         && !history.pauses.iter().any(|pause| overlap(&pause.possible, &noted))
         && Health::of_all(history).is_healthy(&noted)
+        // Else no majority shows the leader.
+        && Health::of_all(history).has_free_majority(NAME, span, |grant| health::is_stranded(history, grant, leader.process, span))
 }

@@ -128,7 +128,7 @@ impl Gap<'_> {
     fn applies(&self, oracle: Oracle, window: &Span) -> bool {
         let Self { history, name, .. } = *self;
         let can_win = |wait: &Wait| {
-            health::has_free_majority(history, wait.host, name, window, |grant: &Grant| {
+            Health::of_host(history, wait.host).has_free_majority(name, window, |grant: &Grant| {
                 if oracle == Oracle::Handover {
                     health::is_stranded(history, grant, wait.process, window)
                 } else {

@@ -38,7 +38,18 @@ impl<'a> Health<'a> {
         is_majority(self.history, |voter| self.reaches(voter, span))
     }
 
-    /// The same for all voters.
+    /// The same without the voters that have a grant which `blocks` the name.
+    pub(super) fn has_free_majority(self, name: &str, span: &Span, blocks: impl Fn(&Grant) -> bool) -> bool {
+        is_majority(self.history, |voter| {
+            self.reaches(voter, span)
+                && !self
+                    .history
+                    .grants_at(name, voter)
+                    .any(|grant| overlap(&grant.span, span) && blocks(grant))
+        })
+    }
+
+    /// Whether the processes ran in time, and reached all voters.
     pub(super) fn is_calm(self, span: &Span) -> bool {
         (0..self.history.present_voters.end).all(|voter| self.reaches(voter, span))
     }
@@ -78,7 +89,7 @@ impl<'a> Health<'a> {
 }
 
 /// Of both lists.
-pub(super) fn is_majority(history: &History, counts: impl Fn(usize) -> bool) -> bool {
+fn is_majority(history: &History, counts: impl Fn(usize) -> bool) -> bool {
     let mut lists = [&history.present_voters, &history.former_voters].into_iter();
     lists.all(|list| list.is_empty() || list.clone().filter(|&voter| counts(voter)).count() > list.len() / 2)
 }
@@ -88,20 +99,6 @@ pub(super) fn ends_a_process(history: &History, span: &Span, is_meant: impl Fn(u
     Health::of_all(history)
         .felt_in(span)
         .any(|fault| matches!(fault, Fault::Kill(host) | Fault::Shutdown(host) if is_meant(host)))
-}
-
-/// Whether a host is healthy, with a majority of voters of which none has a grant that `blocks` it in the window.
-pub(super) fn has_free_majority(
-    history: &History,
-    host: usize,
-    name: &str,
-    window: &Span,
-    blocks: impl Fn(&Grant) -> bool,
-) -> bool {
-    is_majority(history, |voter| {
-        Health::of_host(history, host).reaches(voter, window)
-            && !history.grants_at(name, voter).any(|grant| overlap(&grant.span, window) && blocks(grant))
-    })
 }
 
 /// Whether a fault keeps the owner of a grant from releasing it, and `process` has not watched it for long enough to take it.

@@ -38,7 +38,7 @@ fn must_hold(history: &History, tenure: &Tenure, at: Duration) -> bool {
     let is_stranded = |grant: &Grant| {
         grant.process != tenure.process && health::is_stranded(history, grant, tenure.process, &window)
     };
-    health::has_free_majority(history, tenure.host, &tenure.name, &window, is_stranded)
+    Health::of_host(history, tenure.host).has_free_majority(&tenure.name, &window, is_stranded)
         && !health::has_no_spare_yet(history, tenure)
         || Health::of_host(history, tenure.host).is_only_slow(&(window.start.saturating_sub(history.ttl)..at))
 }
