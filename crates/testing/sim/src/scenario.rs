@@ -263,14 +263,29 @@ impl Scenario {
                     .await;
                 continue;
             }
-            if rng.bool() {
-                unrest::cut_off_sites(&world, self.hosts, &mut rng);
-            }
-            let lasts = world.scaled(draw_ms(&mut rng, 20_000..60_000));
-            world.start(self.hosts, |process| operator::pause(process, lasts)).ended.cancelled().await;
-            sleep(world.scaled(draw_ms(&mut rng, 2000..40_000))).await;
-            world.start(self.hosts, operator::resume).ended.cancelled().await;
+            self.pause_and_resume(&world, &mut rng).await;
         }
+    }
+
+    /// Two pauses in three meet candidates that cannot know of them, and last until those reach the voters.
+    async fn pause_and_resume(self, world: &Arc<World>, rng: &mut Rng) {
+        let lasts = world.scaled(draw_ms(rng, 20_000..60_000));
+        let pause = async || {
+            world.start(self.hosts, |process| operator::pause(process, lasts)).ended.cancelled().await
+        };
+        match rng.u8(..3) {
+            0 => pause().await,
+            1 => {
+                unrest::cut_off_sites(world, self.hosts, rng);
+                tokio::join!(pause(), sleep(2 * world.ttl()));
+            }
+            _ => {
+                pause().await;
+                unrest::restart_hosts_in_outage(world, self.hosts, rng).await;
+            }
+        }
+        sleep(world.scaled(draw_ms(rng, 2000..20_000))).await;
+        world.start(self.hosts, operator::resume).ended.cancelled().await;
     }
 
     async fn change_voters(self, world: Arc<World>) {

@@ -90,6 +90,17 @@ pub(super) fn cut_off_sites(world: &Arc<World>, hosts: usize, rng: &mut Rng) {
     }
 }
 
+/// All processes start anew while no voter runs scripts. Returns when the voters are back.
+pub(super) async fn restart_hosts_in_outage(world: &Arc<World>, hosts: usize, rng: &mut Rng) {
+    let lasts = draw_unrest(world, rng, 4000..12_000);
+    if lasts.is_zero() {
+        return;
+    }
+    let errors = (0..world.voters.len()).map(|voter| Fault::VoterError(voter, "BUSY with a script"));
+    errors.chain((0..hosts).map(Fault::Shutdown)).for_each(|fault| fault.inject(world, lasts));
+    sleep(lasts).await;
+}
+
 /// Waits for a moment that random instants would seldom meet. Returns the request to the voter that is then on its way.
 async fn aim(world: &World, voter: usize, rng: &mut Rng) -> Option<Route> {
     let next = |operation| world.network.next_request(links_of(voter), operation);
