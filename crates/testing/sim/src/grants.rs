@@ -1,22 +1,25 @@
 //! Follows what the voters store, so that oracles need not take a holder's word for it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::history::Grant;
 use crate::network::Route;
 use crate::time::{self, NEVER};
+use crate::voter::Voter;
+use crate::workloads::NAME;
 
 /// A record that a voter has not released.
 #[derive(PartialEq)]
-pub(crate) struct HeldRecord {
+struct HeldRecord {
     name: String,
     ballot: String,
     version: u64,
 }
 
 /// Turns the changes of records into [`Grant`]s.
-#[derive(Default)]
 pub(crate) struct GrantTracker {
+    /// Those that workloads wait for. Tests of overload have thousands of others, which no oracle needs.
+    names: BTreeSet<String>,
     /// The connection by which each ballot has first reached a voter.
     owners: BTreeMap<String, Route>,
     /// The record of each grant that has not ended, by the grant's index.
@@ -24,9 +27,7 @@ pub(crate) struct GrantTracker {
 }
 
 impl HeldRecord {
-    /// Reads a field of a voter's memory (protocol.md §3).
-    pub(crate) fn parse(field: &[u8], value: &[u8]) -> Option<Self> {
-        let name = str::from_utf8(field.strip_prefix(b"=")?).ok()?;
+    fn parse(name: &str, value: &[u8]) -> Option<Self> {
         let words: Vec<_> = str::from_utf8(value).ok()?.splitn(6, ' ').collect();
         let [version, "0", _term, _ttl, ballot, ..] = words[..] else { return None };
         Some(Self { name: name.to_owned(), ballot: ballot.to_owned(), version: version.parse().ok()? })
@@ -34,8 +35,18 @@ impl HeldRecord {
 }
 
 impl GrantTracker {
-    /// After a request on this route, its voter has the `held` records.
-    pub(crate) fn update(&mut self, grants: &mut Vec<Grant>, route: Route, mut held: Vec<HeldRecord>) {
+    pub(crate) fn new() -> Self {
+        Self { names: [NAME.to_owned()].into(), owners: BTreeMap::new(), open: BTreeMap::new() }
+    }
+
+    pub(crate) fn follow(&mut self, name: &str) {
+        self.names.insert(name.to_owned());
+    }
+
+    /// To be called after each request on this route.
+    pub(crate) fn update(&mut self, grants: &mut Vec<Grant>, route: Route, voter: &Voter) {
+        let mut held: Vec<_> =
+            self.names.iter().filter_map(|name| HeldRecord::parse(name, &voter.record(name)?)).collect();
         self.open.retain(|&index, before| {
             let grant = &mut grants[index];
             if grant.voter != route.voter {

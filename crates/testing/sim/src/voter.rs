@@ -21,7 +21,6 @@ use self::resp::{Bytes, Reply};
 use self::scripts::Scripts;
 use self::server::{Client, Server, VERSION, lower_case};
 use crate::faults::Data;
-use crate::grants::HeldRecord;
 use crate::time::{self, UNIX_TIME_AT_START};
 
 pub(crate) struct Voter {
@@ -82,10 +81,9 @@ impl Voter {
         String::from_utf8(bytes).unwrap()
     }
 
-    pub(crate) fn held_records(&self) -> Vec<HeldRecord> {
-        let server = self.server.lock().unwrap();
-        let records = server.keyspace.fields(b"quorate:memory", b'=');
-        records.filter_map(|(field, value)| HeldRecord::parse(field, value)).collect()
+    /// The record of a name (protocol.md §3), without a trace in the server's statistics.
+    pub(crate) fn record(&self, name: &str) -> Option<Bytes> {
+        self.server.lock().unwrap().keyspace.field(b"quorate:memory", format!("={name}").as_bytes()).cloned()
     }
 
     fn add_client(&mut self, output: mpsc::UnboundedSender<Reply>) -> u64 {

@@ -34,6 +34,7 @@ struct Waiting {
 
 impl Waiting {
     fn new(process: &Arc<Process>, name: &str) -> Self {
+        process.world.grants.lock().unwrap().follow(name);
         let waits = &mut process.world.history().waits;
         waits.push(Wait {
             name: name.to_owned(),

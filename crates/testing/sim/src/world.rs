@@ -47,7 +47,7 @@ pub struct World {
     /// Those that run, by their number.
     processes: Mutex<BTreeMap<usize, Arc<Process>>>,
     history: Mutex<History>,
-    grants: Mutex<GrantTracker>,
+    pub(crate) grants: Mutex<GrantTracker>,
     rng: Mutex<Rng>,
 }
 
@@ -82,7 +82,7 @@ impl World {
             hosts: (0..MAX_HOSTS).map(|number| Host::draw(number, &mut rng)).collect(),
             turning_points: Notify::new(),
             work_begun: Notify::new(),
-            grants: Mutex::default(),
+            grants: Mutex::new(GrantTracker::new()),
             files: Mutex::default(),
             processes: Mutex::default(),
             history: Mutex::new(History {
@@ -208,8 +208,8 @@ impl World {
     pub(crate) async fn connect(self: Arc<Self>, route: Route) -> io::Result<Box<dyn Stream>> {
         let (client, server) = self.network.connect(route).await?;
         tokio::spawn(voter::serve(Arc::clone(&self.voters[route.voter]), server, move || {
-            let held = self.voters[route.voter].lock().unwrap().held_records();
-            self.grants.lock().unwrap().update(&mut self.history().grants, route, held);
+            let voter = self.voters[route.voter].lock().unwrap();
+            self.grants.lock().unwrap().update(&mut self.history().grants, route, &voter);
         }));
         Ok(Box::new(client))
     }

@@ -38,13 +38,10 @@ impl Keyspace {
         self.entries.retain(|_, entry| entry.expires_ms.is_none_or(|expires| expires >= now_ms));
     }
 
-    /// The fields of a hash that begin with this byte.
-    pub(super) fn fields(&self, key: &[u8], first: u8) -> impl Iterator<Item = (&Bytes, &Bytes)> {
-        let hash = match self.entries.get(key).map(|entry| &entry.value) {
-            Some(Value::Hash(hash)) => Some(hash),
-            _ => None,
-        };
-        hash.into_iter().flat_map(move |hash| hash.range(vec![first]..vec![first + 1]))
+    /// Reads a field of a hash.
+    pub(super) fn field(&self, key: &[u8], field: &[u8]) -> Option<&Bytes> {
+        let Value::Hash(hash) = &self.entries.get(key)?.value else { return None };
+        hash.get(field)
     }
 
     /// Panics at a command that it does not know.
