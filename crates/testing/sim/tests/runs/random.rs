@@ -11,7 +11,7 @@ fn simulate(arguments: &[&str]) -> String {
 #[test]
 fn a_seed_determines_all_traffic_also_after_another_run_in_the_same_process() {
     // The cheapest workload.
-    let both = simulate(&["hashes", "1", "2", "jobs"]);
+    let both = simulate(&["hashes", "1", "2", "election"]);
     let (second_seed, _) = both.lines().last().unwrap().split_once(' ').unwrap();
     assert!(both.ends_with(&simulate(&["hashes", second_seed, "1"])));
 }
