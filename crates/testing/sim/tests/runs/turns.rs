@@ -196,18 +196,20 @@ fn a_stalled_waiter_is_passed_over_soon_after_the_release() {
 fn a_subscription_that_hangs_does_not_keep_a_waiter_from_its_turn() {
     run_program_on_old_voters(async |process| {
         let world = &process.world;
-        let [voters, rivals] = [(); 2].map(|()| connect(&process));
-        let held = lock(&process, &rivals).take().await.unwrap();
-        let releasing = async {
-            sleep(SECOND).await;
-            held.release().await;
-        };
-        // After a wait, the process queues for this name at once.
-        tokio::join!(take_once(&process, lock(&process, &voters)), releasing);
-        sleep(50 * MS).await;
-        break_links(world, links(0, None), LinkFault::Forgotten, MS);
-        let began = time::now();
-        take_once(&process, lock(&process, &voters)).await;
-        assert!(since(began) < 4 * SECOND, "{:?}", since(began));
+        // At one of these instants the waiter is about to subscribe.
+        for delay in 0..8 {
+            let [voters, rivals] = [(); 2].map(|()| connect(&process));
+            // A connection that is opened for a long TTL waits long for a subscription.
+            drop(voters.lock("other").ttl(10 * TTL).try_take().await);
+            let held = lock(&process, &rivals).take().await.unwrap();
+            let began = time::now();
+            let breaking = async {
+                sleep(delay * MS).await;
+                break_links(world, links(0, None), LinkFault::Forgotten, MS);
+                held.release().await;
+            };
+            tokio::join!(take_once(&process, lock(&process, &voters)), breaking);
+            assert!(since(began) < 4 * SECOND, "{delay}: {:?}", since(began));
+        }
     });
 }
