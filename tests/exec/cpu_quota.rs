@@ -3,15 +3,21 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 
-use quorate_testkit::candidate::{Agent, count, eventually, lines};
+use nix::sys::signal::Signal;
+use quorate_testkit::candidate::{Agent, boot, count, eventually, lines};
 use quorate_testkit::not_tested;
 use quorate_testkit::process::{Process, said};
 
 use crate::STEADY;
-use crate::harness::{GROUP, Stage, shelters};
+use crate::harness::{GROUP, Stage, elector, send, shelters};
 
 const PRINT_NICE: &str = "nice >first; while sleep 0.1; do nice >>later; done";
+
+fn lowered() -> String {
+    said(&mut Command::new("nice")).trim().parse::<i32>().unwrap().max(10).to_string()
+}
 
 /// A control group with the CPU controller, which is removed with this.
 struct CpuGroup(PathBuf);
@@ -50,7 +56,7 @@ impl Drop for CpuGroup {
 
 #[test]
 #[ignore = "tier 2: needs root"]
-fn the_work_gets_the_lowest_priority_only_under_a_quota_that_no_stranger_shares() {
+fn the_work_gets_a_low_priority_only_under_a_quota_that_no_stranger_shares() {
     let usual = said(&mut Command::new("nice"));
     for shelter in shelters() {
         let Some(group) = CpuGroup::new("nice") else { return };
@@ -63,7 +69,7 @@ fn the_work_gets_the_lowest_priority_only_under_a_quota_that_no_stranger_shares(
         };
         assert_eq!(first_nice(), usual.trim(), "without a quota");
         group.limit(100);
-        assert_eq!(first_nice(), "19");
+        assert_eq!(first_nice(), lowered());
         let stranger = Process(Command::new("sleep").arg("600").spawn().unwrap());
         fs::write(group.0.join("cgroup.procs"), stranger.0.id().to_string()).unwrap();
         assert_eq!(first_nice(), usual.trim(), "next to a stranger");
@@ -79,7 +85,7 @@ fn a_quota_that_is_set_later_counts_too() {
         let agent = group.exec(&stage, &shelter, PRINT_NICE);
         stage.settled("later");
         group.limit(100);
-        eventually("the priority is lowered", || stage.text("later").ends_with("19\n"));
+        eventually("the priority is lowered", || stage.text("later").trim().ends_with(&lowered()));
         agent.end();
     }
 }
@@ -100,4 +106,27 @@ fn a_throttled_candidate_names_its_cpu_limit_when_requests_time_out() {
     for message in ["voter error", "fewer than a quorum"] {
         assert!(lines(&log, message)[0].to_string().contains("CPU throttling"), "{log}");
     }
+}
+
+#[test]
+#[ignore = "tier 2: needs root"]
+fn a_throttled_exec_that_wakes_late_kills_at_once() {
+    let Some(group) = CpuGroup::new("late") else { return };
+    let mut stage = Stage::new(STEADY);
+    stage.grace = Duration::from_secs(4);
+    let agent = group.exec(&stage, &GROUP, "trap '' TERM; echo >begun; while :; do :; done");
+    stage.settled("begun");
+    stage.renewed("one");
+    // A suspension stands in for the scheduler, whose delays cannot be ordered.
+    send(elector(&agent), Signal::SIGSTOP);
+    stage.voters.stop(0..3);
+    group.limit(5);
+    let after_soft = stage.until("one").unwrap().saturating_sub(Duration::from_secs(3));
+    eventually("the soft deadline has passed", || boot() > after_soft);
+    group.limit(100);
+    send(elector(&agent), Signal::SIGCONT);
+    eventually("the work has ended", || count(&agent.log(), "command ended") == 1);
+    stage.voters.resume(0..3);
+    let (_, log) = agent.end();
+    assert_eq!(count(&log, "killed the work without its stop grace"), 1, "{log}");
 }

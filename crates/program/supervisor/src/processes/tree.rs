@@ -7,6 +7,7 @@ use std::io;
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use rustix::process::{getpriority_process, setpriority_process};
 
 /// Inits, shells and wrappers, which only wait for the program that they have started.
 const IDLE_PARENTS: [&str; 10] =
@@ -67,7 +68,7 @@ pub fn descendants() -> io::Result<Vec<Pid>> {
     Ok(find_descendants()?.iter().map(|descendant| descendant.pid).collect())
 }
 
-/// Gives a nice value to all threads of the descendants from this generation on, as far as that is permitted.
+/// Gives at least this nice value to all threads of the descendants from this generation on, as far as that is permitted.
 pub(crate) fn renice_descendants(first_generation: usize, nice: i32) {
     let found = find_descendants().unwrap_or_default();
     for descendant in found.iter().filter(|descendant| descendant.generation >= first_generation) {
@@ -77,7 +78,8 @@ pub(crate) fn renice_descendants(first_generation: usize, nice: i32) {
             .filter_map(|entry| rustix::process::Pid::from_raw(entry.file_name().to_str()?.parse().ok()?))
         {
             // The thread may have ended, or belong to another user.
-            let _ = rustix::process::setpriority_process(Some(thread), nice);
+            let _ = getpriority_process(Some(thread))
+                .and_then(|own| setpriority_process(Some(thread), own.max(nice)));
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Gives the work the lowest priority under a CPU quota, so that it cannot starve the threads that renew and kill.
+//! Gives the work a low priority under a CPU quota, so that it cannot starve the threads that renew and kill.
 //!
 //! In a container, `exec` may not raise its own priority. Nice values count only within a control group, so the work loses
 //! nothing while it shares its group with `exec` alone. In any other case the work keeps its priority.
@@ -8,7 +8,8 @@ use quorate_host::cpu::Quota;
 use crate::guardian::Isolation;
 use crate::processes;
 
-const LOWEST_PRIORITY_NICE: i32 = 19;
+/// A ninth of the usual weight. With still less, Linux 7.3 was seen to pass over the group's other threads for 40 s.
+const LOW_PRIORITY_NICE: i32 = 10;
 
 /// The priority of one run of the command.
 #[derive(Default)]
@@ -20,13 +21,13 @@ impl WorkPriority {
     /// The nice value of a command that starts now. `given` is the value that `exec` was started with.
     pub(super) fn for_start(&mut self, given: i32) -> i32 {
         self.is_lowered = false;
-        if self.becomes_lowered() { LOWEST_PRIORITY_NICE } else { given }
+        if self.becomes_lowered() { given.max(LOW_PRIORITY_NICE) } else { given }
     }
 
     /// Follows a quota that is set while the command runs, as in the resize of a pod.
     pub(super) fn follow_quota(&mut self, isolation: Isolation) {
         if self.becomes_lowered() {
-            processes::renice_descendants(isolation.generation_of_command(), LOWEST_PRIORITY_NICE);
+            processes::renice_descendants(isolation.generation_of_command(), LOW_PRIORITY_NICE);
         }
     }
 
@@ -38,7 +39,7 @@ impl WorkPriority {
             return false;
         }
         tracing::info!(
-            nice = LOWEST_PRIORITY_NICE,
+            nice = LOW_PRIORITY_NICE,
             "lowering the priority of the work: it shares a CPU limit with exec"
         );
         self.is_lowered = true;

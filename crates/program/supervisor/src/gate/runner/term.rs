@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::{LocalBoxFuture, OptionFuture};
 use nix::sys::signal::Signal;
-use quorate_host::clock;
+use quorate_host::{clock, cpu};
 use quorate_proto::{EndReason, Moment, Term, end_word, whole_ms};
 use quorate_work_contract::{FailureCause, WorkState};
 
@@ -24,6 +24,8 @@ struct Leading {
     /// When the work is killed, once it has to end.
     limit: Option<Limit>,
     reason: Option<EndReason>,
+    /// When this thread has planned to check the deadlines again.
+    planned_wake: Moment,
     /// The end of `--hold-at-most`, until it has passed.
     due: Option<Moment>,
     /// Until when the processes that the command has left behind may finish, while that time lasts.
@@ -71,6 +73,7 @@ impl Runner {
                 self.priority.follow_quota(self.plan.isolation);
             }
             let wake = leading.wake(now, &self.plan.task);
+            leading.planned_wake = wake;
             tokio::select! {
                 biased;
                 order = self.gate_commands.recv() => self.handle_command(&mut leading, order),
@@ -117,6 +120,7 @@ impl Runner {
             work,
             limit: None,
             reason: None,
+            planned_wake: now,
             due: self.plan.hold_at_most.map(|longest| now.plus(longest)),
             children_due: None,
             pre_stop: None,
@@ -144,6 +148,13 @@ impl Runner {
             tracing::warn!(election = %self.leadership.election(), term = leading.lease.term,
                 "the preStop hook is cut short: the time to stop or the lease is nearly over");
             self.send_stop_signal(leading);
+        }
+        if leading.may_miss_kill(now.at, &self.plan.task) && cpu::throttling().is_some() {
+            self.kill(&mut leading.work, KillReason::HardDeadline, now.at, leading.lease.exit_timeout());
+            leading.limit_by(Limit::after(now.at, Duration::ZERO));
+            tracing::warn!(election = %self.leadership.election(), term = leading.lease.term,
+                "killed the work without its stop grace: under CPU throttling, exec may not run again before the lease \
+                 ends; raise or remove the CPU limit");
         }
         let claim = &leading.lease.claim;
         if leading.limit.is_some_and(|limit| !now.at.is_before(limit.instant(claim))) {
@@ -295,6 +306,14 @@ impl Runner {
 }
 
 impl Leading {
+    /// Whether the lease is running out, and this thread has woken so late that the same delay at `hard` would pass the fence.
+    fn may_miss_kill(&self, now: Moment, task: &Task) -> bool {
+        let claim = &self.lease.claim;
+        let is_in_grace = !now.plus(task.stop_grace).is_before(claim.hard) && now.is_before(claim.hard);
+        let is_late = now.leader_elapsed(self.planned_wake) > claim.until.leader_elapsed(claim.hard) / 2;
+        self.limit.is_some() && !self.work.was_killed() && is_in_grace && is_late
+    }
+
     /// When to check the deadlines again, at the latest.
     fn wake(&self, now: Moment, task: &Task) -> Moment {
         let wake = match self.limit {
