@@ -183,11 +183,14 @@ fn print_event(event: PauseEvent<'_>, arguments: &CommonArguments, config: &Conf
         }
         PauseEvent::Found { pause, is_kept } => {
             let effect =
-                if is_kept { "that pause lasts longer, and stays" } else { "the new end replaces that one" };
+                if is_kept { "that pause lasts longer, and stays" } else { "the new pause takes its place" };
             output::print_error(&format!(
                 "already {}; {effect}. `quorate resume` ends both pauses",
                 pause.sentence()
             ));
+        }
+        PauseEvent::AllPaused(pause) => {
+            output::print_error(&format!("all elections are already {}; that pause stays", pause.sentence()));
         }
         PauseEvent::NobodyLeads => output::print_error(
             "nobody leads this election now; `quorate history --all` shows the names of others",

@@ -207,6 +207,8 @@ fn a_second_pause_names_the_first_and_does_not_shorten_it() {
         "{second:?}"
     );
     assert_eq!(first.out.lines().next(), second.out.lines().next());
+    quorate("pause", &voters, &["--for=3h", "--all"]);
+    assert!(quorate("pause", &voters, &["--for=12s"]).err.contains("all elections are already paused"));
 }
 
 #[test]

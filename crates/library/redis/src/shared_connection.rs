@@ -32,7 +32,7 @@ const CONNECT_TIMEOUT_FACTOR: u32 = 2;
 /// For a slow voter. Connecting takes four round trips, and up to fourteen with TLS and Sentinels. Each may take a second.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
 /// A command gives up connecting after this long without a response: a round trip of a second, and a margin.
-const CONNECT_STEP_TIMEOUT: Duration = Duration::from_millis(1250);
+const CONNECT_STEP_TIMEOUT: Duration = Duration::from_millis(1400);
 /// The first call of a script takes three round trips, because it loads the script. One more is margin.
 const ROUND_TRIPS_IN_TIMEOUT: u32 = 4;
 /// So the default timeout grows to 4 s, which allows for round trips of a second.
@@ -101,7 +101,9 @@ impl Voter {
         let step_timeout = timeout.max(CONNECT_STEP_TIMEOUT);
         let mut connecting = pin!(self.connection(timeout.max(CONNECT_TIMEOUT / CONNECT_TIMEOUT_FACTOR)));
         let error = loop {
-            let deadline = self.shared().last_step().latest(began).plus(step_timeout);
+            let last_step = self.shared().last_step().latest(began);
+            // A server that has been slow so far gets more time.
+            let deadline = last_step.plus(step_timeout + last_step.leader_elapsed(began));
             let left = deadline.observer_elapsed(clock::now().at);
             match tokio::time::timeout(left, &mut connecting).await {
                 Ok(Ok(_)) => return,

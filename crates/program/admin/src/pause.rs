@@ -47,6 +47,8 @@ pub enum PauseEvent<'a> {
     EmptyVoters,
     /// A voter has not stored the request. A quorum has, and candidates copy it from there.
     VoterMissed(&'a VoterFailure),
+    /// All elections are paused already. The pause of one is separate from that.
+    AllPaused(&'a Pause),
     /// There is a pause already.
     Found {
         /// The earlier pause.
@@ -176,6 +178,9 @@ pub async fn pause(
         if let Some(unknown) = known_name::find_unknown(&client).await {
             progress(PauseEvent::UnknownName { likely: unknown.likely.as_deref() })?;
         }
+    }
+    if !all && let Some((of_all, _)) = requests.pause_of_all(now.at) {
+        progress(PauseEvent::AllPaused(&of_all))?;
     }
     let wanted = PauseRequest::new(Pause::new(myself(), reason, now.wall_us, lasts), now.at.plus(lasts));
     let leaders: Vec<Leader> = before.iter().filter_map(leader).collect();

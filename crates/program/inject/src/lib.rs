@@ -137,6 +137,11 @@ pub fn remove(manifests: &str, only: &[String], replicas: Option<u16>) -> Result
         let before = object.clone();
         let Some(record) = Record::undo(workload, object)? else {
             report.change("left alone: nothing was injected");
+            if replicas.is_some() {
+                report.warn(
+                    "--replicas is not applied to this workload, and all its pods work: use kubectl scale",
+                );
+            }
             return Ok(());
         };
         replicas::finish_removal(workload, &before, object, replicas, report);

@@ -38,7 +38,8 @@ pub(crate) struct Examined {
     pub(crate) poll: PollResult,
     /// The median of a few.
     pub(crate) round_trip: Option<Duration>,
-    pub(crate) connecting: ConnectTimes,
+    /// How long the look-up of its host name took.
+    pub(crate) look_up: Duration,
     /// The user that Quorate logs in as.
     pub(crate) username: String,
     /// The key prefix with its colon.
@@ -91,10 +92,13 @@ pub(crate) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
         .map(|(((poll, inspection), survey), info)| {
             let of_it = looks.iter().filter(|look| look.name == poll.name);
             let round_trip = middle(of_it.filter_map(|look| look.round_trip).collect());
-            let inspection = inspection.result;
             let (survey, narrow_survey, servers) =
                 survey.result.unwrap_or_else(|error| (Err(error), None, BTreeMap::new()));
             let About { host, username, prefix, connecting } = info;
+            let mut inspection = inspection.result;
+            if let Ok(inspection) = &mut inspection {
+                inspection.connect += connecting.handshake;
+            }
             let name = poll.name.clone();
             let group = groups.iter().find(|(voter, _)| *voter == name).map(|(_, group)| group.clone());
             let primary = group.as_ref().and_then(|group| group.verdict.as_ref().ok());
@@ -109,7 +113,7 @@ pub(crate) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
                 group,
                 poll,
                 round_trip,
-                connecting,
+                look_up: connecting.look_up,
                 username,
                 prefix,
             }

@@ -202,15 +202,15 @@ fn speed(voter: &Examined, inspection: &Inspection, timing: &Timing, findings: &
         ),
         _ => {}
     }
-    if voter.connecting.look_up > timeout {
+    if voter.look_up > timeout {
         findings.warning(
             Topic::Connection,
-            format!("the name service took {} to find the host", milliseconds(voter.connecting.look_up)),
+            format!("the name service took {} to find the host", milliseconds(voter.look_up)),
             "every new connection waits for it, and the voter does not vote meanwhile",
             "check the name service of this host, or give the voter's address in place of its name",
         );
     }
-    let took = voter.connecting.handshake + inspection.connect;
+    let took = inspection.connect;
     if took > timeout {
         findings.warning(
             Topic::Connection,
