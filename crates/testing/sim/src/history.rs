@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use quorate_fakes::deployment::Behavior;
 use quorate_proto::{EndReason, whole_ms};
+use quorate_supervisor::gate::runner::Obstacle;
 
 use crate::faults::Fault;
 use crate::time::{NEVER, Span, TTL};
@@ -32,6 +33,7 @@ pub struct History {
     pub(crate) promises: Vec<Promise>,
     /// What the HTTP routes have shown.
     pub samples: Vec<Sample>,
+    pub(crate) job_starts: Vec<JobStart>,
     pub(crate) commands: Vec<Command>,
     pub(crate) faults: Vec<(Span, Fault)>,
     /// By the number of the process.
@@ -162,6 +164,18 @@ pub(crate) struct Exit {
     pub(crate) is_killed: bool,
     /// A task was ready and has not run, so what it had to write is lost.
     pub(crate) has_late_task: bool,
+}
+
+/// One process of `exec --once`.
+#[derive(Clone, Debug)]
+pub(crate) struct JobStart {
+    /// Of the scheduled run.
+    pub(crate) number: u32,
+    pub(crate) process: usize,
+    pub(crate) host: usize,
+    /// Until it starts the job or gives up.
+    pub(crate) span: Span,
+    pub(crate) obstacle: Option<Obstacle>,
 }
 
 /// A process wants a name.

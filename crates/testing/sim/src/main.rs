@@ -20,7 +20,7 @@ usage: quorate-sim run FIRST COUNT [WORKLOAD]      checks so many seeds
        quorate-sim hashes FIRST COUNT [WORKLOAD]   prints a hash of the traffic of each
        quorate-sim replay SEED                     logs one run; RUST_LOG=quorate_sim=info shows only faults and work
 
-With a WORKLOAD, only its seeds count: election, set, lock, jobs, agent or rollouts.";
+With a WORKLOAD, only its seeds count: election, set, lock, jobs, cron, agent or rollouts.";
 /// A long run reports its sums after so many seeds.
 const REPORT_INTERVAL: u64 = 100;
 /// Stands for a workload in the report.

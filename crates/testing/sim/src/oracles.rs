@@ -3,6 +3,7 @@
 mod commands;
 mod gaps;
 mod health;
+mod jobs;
 mod placement;
 mod progress;
 mod rollouts;
@@ -26,6 +27,8 @@ pub enum Oracle {
     Shown,
     /// After `pause` has succeeded, no work runs until the pause ends.
     Pause,
+    /// A job with `--once` runs once for each scheduled start.
+    Once,
     /// A holder that runs in time and reaches a healthy majority keeps its lease.
     LeaseKept,
     /// A name that somebody wants gets a holder.
@@ -60,11 +63,12 @@ pub enum Oracle {
 
 impl Oracle {
     /// Each of them.
-    pub const ALL: [Self; 19] = [
+    pub const ALL: [Self; 20] = [
         Self::OneHolder,
         Self::Validity,
         Self::Shown,
         Self::Pause,
+        Self::Once,
         Self::LeaseKept,
         Self::Failover,
         Self::Handover,
@@ -106,6 +110,7 @@ impl Verdict {
         safety::validity(history, &mut verdict);
         shown::samples(history, &mut verdict);
         safety::pauses(history, &mut verdict);
+        jobs::run_once(history, &mut verdict);
         progress::leases_are_kept(history, &mut verdict);
         progress::releases(history, &mut verdict);
         progress::last_releases(history, &mut verdict);

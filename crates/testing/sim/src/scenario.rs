@@ -3,6 +3,7 @@
 //! After the faults, all hosts and a majority of the voters are healthy. The other voters may stay broken.
 //! Durations are those at the default TTL, and change in proportion to it.
 
+mod crontab;
 mod holder_faults;
 mod releases;
 mod unrest;
@@ -28,7 +29,7 @@ use crate::workloads::{NAME, agent, elections, locks, operator, programs};
 use crate::world::{MAX_STOP_TIME, World};
 
 /// The names of the workloads.
-pub const WORKLOADS: [&str; 6] = ["election", "set", "lock", "jobs", "agent", "rollouts"];
+pub const WORKLOADS: [&str; 7] = ["election", "set", "lock", "jobs", "cron", "agent", "rollouts"];
 /// When faults and commands begin. New voters can vote by then.
 const UNREST: Span = Duration::from_secs(15)..Duration::from_secs(100);
 const END: Duration = Duration::from_secs(150);
@@ -81,6 +82,8 @@ enum Workload {
     },
     /// One host waits for the lock, and the others run jobs.
     Jobs,
+    /// All hosts start `exec --once` every minute.
+    Cron,
     Agent {
         takes_locks: bool,
     },
@@ -101,10 +104,11 @@ impl Scenario {
         let agent = Workload::Agent { takes_locks: rng.bool() };
         let strategies = [Strategy::Default, Strategy::OneUnavailable, Strategy::LeaderOnly];
         let rollouts = Workload::Rollouts(rng.choice(strategies).unwrap());
-        let others = [Workload::Set, lock, lock, Workload::Jobs, agent, rollouts];
+        let jobs = if seed.is_multiple_of(2) { Workload::Jobs } else { Workload::Cron };
+        let others = [Workload::Set, lock, lock, jobs, agent, rollouts];
         let workload = others.get(rng.usize(..10)).copied().unwrap_or(Workload::Election);
         let commands = match (workload, rng.u8(..12)) {
-            (Workload::Rollouts(_), _) => Commands::None,
+            (Workload::Rollouts(_) | Workload::Cron, _) => Commands::None,
             (_, 0) => Commands::VoterChange { first: rng.choice([0, 2]).unwrap() },
             (Workload::Election | Workload::Set, 8..) => {
                 Commands::Steering { pauses: rng.choice([0, 1, 4]).unwrap() }
@@ -136,6 +140,7 @@ impl Scenario {
             Workload::Set => "set",
             Workload::Lock { .. } => "lock",
             Workload::Jobs => "jobs",
+            Workload::Cron => "cron",
             Workload::Agent { .. } => "agent",
             Workload::Rollouts(_) => "rollouts",
         }
@@ -147,11 +152,9 @@ impl Scenario {
         let Self { workload, commands, preferred, hosts, .. } = self;
         let has_priorities = (1..hosts).contains(&preferred);
         match oracle {
-            Oracle::OneHolder
-            | Oracle::Validity
-            | Oracle::LeaseKept
-            | Oracle::Failover
-            | Oracle::Handover => true,
+            Oracle::OneHolder | Oracle::Validity | Oracle::LeaseKept => true,
+            Oracle::Failover | Oracle::Handover => workload != Workload::Cron,
+            Oracle::Once => workload == Workload::Cron,
             Oracle::Shown | Oracle::QuickHandover | Oracle::NoBlame => workload == Workload::Election,
             Oracle::Release => matches!(workload, Workload::Election | Workload::Set),
             Oracle::Priority => matches!(workload, Workload::Election | Workload::Set) && has_priorities,
@@ -188,6 +191,9 @@ impl Scenario {
                 let deployment = Deployment::new(world, self.hosts - 1, strategy);
                 tokio::join!(disturbing, releases::release(world, deployment));
                 return;
+            }
+            if self.workload == Workload::Cron {
+                return crontab::run(world, self.reach, self.hosts).await;
             }
             let (changes, names) = watch::channel(draw_names(&mut world.rng()));
             for host in 0..self.hosts {
@@ -246,7 +252,7 @@ impl Scenario {
             Workload::Agent { takes_locks } => agent::agent(process, takes_locks).boxed_local(),
             Workload::Jobs if host == 0 => locks::worker(process, 1, 1).boxed_local(),
             Workload::Jobs => locks::job(process).boxed_local(),
-            Workload::Rollouts(_) => unreachable!("kubelets start the pods"),
+            Workload::Rollouts(_) | Workload::Cron => unreachable!("kubelets and cron start these"),
         }
     }
 

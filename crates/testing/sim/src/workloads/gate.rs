@@ -17,7 +17,7 @@ use crate::process::Process;
 use crate::time::{self, NEVER};
 
 /// Passes each leadership on to the command.
-struct Gate {
+pub(super) struct Gate {
     runs: mpsc::UnboundedSender<Run>,
     /// What stops the present run, and what shows its end.
     running: Option<(oneshot::Sender<EndReason>, CancellationToken)>,
@@ -28,6 +28,13 @@ pub(super) struct Run {
     pub(super) term: Term,
     pub(super) stop: oneshot::Receiver<EndReason>,
     _running: DropGuard,
+}
+
+impl Gate {
+    pub(super) fn new() -> (Self, mpsc::UnboundedReceiver<Run>) {
+        let (runs, receiver) = mpsc::unbounded_channel();
+        (Self { runs, running: None }, receiver)
+    }
 }
 
 impl Work for Gate {
@@ -60,8 +67,8 @@ pub(super) async fn campaign(
     if has_command {
         handle.report(WorkEvent::CommandExpected);
     }
-    let (runs, mut next_runs) = mpsc::unbounded_channel();
-    let election = task::spawn(joined.run(Gate { runs, running: None }, removed));
+    let (gate, mut next_runs) = Gate::new();
+    let election = task::spawn(joined.run(gate, removed));
     let working = async {
         while let Some(run) = next_runs.recv().await {
             work(&handle, &resigner, run).await;
@@ -119,7 +126,7 @@ pub(super) async fn run_command(
 }
 
 /// Returns when no renewal has come in time, as the supervisor stops its command then.
-async fn act_until_soft(holding: &Holding<'_>, handle: &WorkHandle, term: Term) {
+pub(super) async fn act_until_soft(holding: &Holding<'_>, handle: &WorkHandle, term: Term) {
     while let Some(claim) = handle.claim().filter(|claim| claim.term == term) {
         let now = clock::now().at;
         holding.act(claim.remaining(now), claim.leads_before_soft(now));

@@ -15,6 +15,7 @@ mod leases;
 mod lock_forms;
 mod lock_timing;
 mod lookouts;
+mod once;
 mod pauses;
 mod placement;
 mod planted;

@@ -19,7 +19,7 @@ fn a_seed_determines_all_traffic_also_after_another_run_in_the_same_process() {
 #[test]
 #[ignore = "takes long"]
 fn a_seed_determines_all_traffic_of_each_workload() {
-    for workload in ["election", "set", "lock", "agent", "rollouts"] {
+    for workload in ["election", "set", "lock", "cron", "agent", "rollouts"] {
         let hash = || simulate(&["hashes", "1", "1", workload]);
         assert_eq!(hash(), hash());
     }

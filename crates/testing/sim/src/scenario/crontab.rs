@@ -1,0 +1,47 @@
+//! Each host starts the same job every minute, a little late. Links fail just then.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::join_all;
+use tokio::time::{sleep, sleep_until};
+
+use super::UNREST;
+use super::unrest::{self, Reach};
+use crate::faults::Fault;
+use crate::network::{LinkFault, Links};
+use crate::time::{self, draw_ms};
+use crate::workloads::cron::{Job, exec_once};
+use crate::world::World;
+
+const PERIOD: Duration = Duration::from_mins(1);
+/// The last one comes after the unrest.
+const RUNS: u32 = 3;
+
+pub(super) async fn run(world: &Arc<World>, reach: Option<Reach>, hosts: usize) {
+    sleep(UNREST.start).await;
+    let scheduling = async {
+        let mut rng = world.rng();
+        for number in 0..RUNS {
+            let job = Job { number, lasts: draw_ms(&mut rng, 100..40_000), uid: None };
+            let fails = rng.bool();
+            join_all((0..hosts).map(|host| start(world, host, job, fails))).await;
+            sleep_until(time::instant(UNREST.start + PERIOD * (number + 1))).await;
+        }
+    };
+    tokio::join!(scheduling, unrest::disturb(world, reach, hosts));
+}
+
+/// If its network `fails`, the host loses one voter for the whole run, or all voters for a while.
+async fn start(world: &Arc<World>, host: usize, job: Job, fails: bool) {
+    let mut rng = world.rng();
+    sleep(Duration::from_millis(if rng.bool() { rng.u64(..30) } else { rng.u64(..29_000) })).await;
+    if fails {
+        let voter = rng.bool().then_some(host % world.voters.len());
+        let lasts = if voter.is_some() { PERIOD * 2 / 3 } else { draw_ms(&mut rng, 2000..25_000) };
+        let fault = rng.choice([LinkFault::Reset, LinkFault::Partition]).unwrap();
+        Fault::Link(Links { host: Some(host), voter }, fault).inject(world, lasts);
+    }
+    world.start(host, |process| exec_once(process, job).map(drop));
+}

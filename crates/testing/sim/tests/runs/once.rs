@@ -1,0 +1,150 @@
+//! A job with `--once` runs once, and no host reports a run that nobody has made.
+
+use quorate_sim::oracles::{Oracle, Verdict};
+use quorate_sim::workloads::cron::{Job, Obstacle, exec_once};
+
+use super::*;
+
+const JOB: Job = Job { number: 0, lasts: SECOND, uid: None };
+
+fn start(world: &Arc<World>, host: usize, job: Job) -> Arc<Process> {
+    world.start(host, async move |process| {
+        exec_once(process, job).await;
+    })
+}
+
+async fn obstacle(world: &Arc<World>, host: usize, job: Job) -> Option<Obstacle> {
+    result_of(world, host, |process| exec_once(process, job)).await
+}
+
+/// Hosts 0 and 1 have only voter 2 in common.
+fn cut_link(world: &Arc<World>) {
+    for host in 0..2 {
+        break_links(world, links(host, 1 - host), LinkFault::Partition, NEVER);
+    }
+}
+
+fn run_on_old_voters(script: impl AsyncFnOnce(&Arc<World>)) -> History {
+    run(async |world| {
+        let_voters_join(world).await;
+        script(world).await;
+    })
+}
+
+#[test]
+fn behind_a_cut_link_a_host_stands_back_for_the_history_or_for_renewals() {
+    // At the end of the hold there are too few renewals left.
+    for (delay, has_history) in [(29 * SECOND, true), (3 * SECOND, false)] {
+        run_on_old_voters(async |world| {
+            cut_link(world);
+            start(world, 0, JOB);
+            sleep(delay).await;
+            if !has_history {
+                assert_eq!(world.redis(2, &["DEL", "quorate:memory:notes:history:singles"]), ":1\r\n");
+            }
+            assert_eq!(obstacle(world, 1, JOB).await, Some(Obstacle::Holder));
+        });
+    }
+}
+
+#[test]
+fn behind_a_cut_link_the_retry_of_a_crashed_pod_runs() {
+    run_on_old_voters(async |world| {
+        let job = Job { uid: Some("east"), lasts: TTL, ..JOB };
+        cut_link(world);
+        start(world, 0, job);
+        sleep(SECOND).await;
+        start(world, 1, job);
+        sleep(3 * SECOND).await;
+        Fault::Kill(0).inject(world, MS);
+        sleep(JOINED).await;
+        assert_eq!(holders(world), [0, 1]);
+    });
+}
+
+#[test]
+fn the_failed_attempt_of_a_rival_is_not_taken_for_a_run() {
+    for is_link_cut in [false, true] {
+        run_on_old_voters(async |world| {
+            if is_link_cut {
+                cut_link(world);
+            }
+            let rival = start(world, 0, JOB);
+            world.network.next_request(links(0, None), "confirm").await;
+            break_links(world, links(0, None), LinkFault::ResponsesHeld, NEVER);
+            start(world, 1, JOB);
+            sleep(400 * MS).await;
+            rival.shutdown.cancel();
+            sleep(3 * SECOND).await;
+            assert_eq!(holders(world), [1]);
+        });
+    }
+}
+
+#[test]
+fn after_an_outage_a_host_does_not_repeat_a_run_whose_hold_has_ended() {
+    run_on_old_voters(async |world| {
+        start(world, 0, JOB);
+        sleep(2 * TTL).await;
+        break_links(world, links(1, None), LinkFault::Reset, 15 * SECOND);
+        assert_eq!(obstacle(world, 1, JOB).await, Some(Obstacle::Holder));
+    });
+}
+
+#[test]
+fn after_an_outage_a_run_without_an_end_is_neither_repeated_nor_a_success() {
+    // Before and after its entry in the history.
+    for crashes_after in [100 * MS, 800 * MS] {
+        run_on_old_voters(async |world| {
+            start(world, 0, JOB);
+            sleep(crashes_after).await;
+            Fault::Kill(0).inject(world, MS);
+            break_links(world, Links::ALL, LinkFault::Reset, 15 * SECOND);
+            assert_eq!(obstacle(world, 1, JOB).await, Some(Obstacle::Other));
+        });
+    }
+}
+
+#[test]
+fn a_job_gives_up_after_20_seconds_without_voters() {
+    run(async |world| {
+        break_links(world, Links::ALL, LinkFault::Reset, NEVER);
+        assert_eq!(obstacle(world, 0, JOB).await, Some(Obstacle::NoQuorum));
+        assert!((19 * SECOND..21 * SECOND).contains(&time::now()));
+    });
+}
+
+#[test]
+fn a_late_start_does_not_hold_the_lease_into_the_next_minute() {
+    run(async |world| {
+        break_links(world, Links::ALL, LinkFault::Reset, 19 * SECOND);
+        assert_eq!(obstacle(world, 0, JOB).await, None);
+        assert!(time::now() < 57 * SECOND, "{:?}", time::now());
+    });
+}
+
+#[test]
+fn a_running_job_outlasts_a_stall_of_almost_six_seconds() {
+    assert_no_loss(&run_on_old_voters(async |world| {
+        start(world, 0, JOB);
+        sleep(SECOND).await;
+        world.network.next_request(Links::ALL, "confirm").await;
+        break_links(world, Links::ALL, LinkFault::RequestsHeld, 5800 * MS);
+        sleep(TTL).await;
+    }));
+}
+
+#[test]
+fn the_oracle_finds_a_second_run() {
+    // As pods of one Job, both hosts run it.
+    let history = run_on_old_voters(async |world| {
+        let job = Job { uid: Some("east"), ..JOB };
+        let first = start(world, 0, job);
+        sleep(SECOND).await;
+        start(world, 1, job);
+        sleep(2 * SECOND).await;
+        first.shutdown.cancel();
+        sleep(SECOND).await;
+    });
+    assert!(Verdict::of(&history).violations[&Oracle::Once].contains("repeats"));
+}
