@@ -28,6 +28,8 @@ macro_rules! counters {
 counters! {
     /// A leadership began.
     Elected => "elections",
+    /// An attempt succeeded only because the voter timeout had backed off.
+    ElectedBySlowVoters => "elections by slow voters",
     /// A leadership began in another election that shares the voters.
     ElectedElsewhere => "elections of other names",
     /// A lock was taken.
@@ -99,7 +101,6 @@ counters! {
     /// A leader adopted a voter without a floor.
     AdoptedJoining => "joining voters adopted",
     /// A response beyond the voter timeout made or extended a leadership.
-    ElectedBySlowVoters => "elections that took more than four usual timeouts",
     LateAnswerUsed => "late answers used",
     /// A response beyond the voter timeout was about a ballot that was dead by then.
     LateAnswerRefused => "late answers refused",
