@@ -64,7 +64,7 @@ impl ElectionHandle {
     /// The holder of each responding voter that another candidate has taken and not released.
     #[must_use]
     pub fn rivals(&self) -> Vec<Rival> {
-        self.observations().rivals()
+        self.observations().rivals(self.list())
     }
 
     /// The candidates of other clusters, as the voters listed them last.

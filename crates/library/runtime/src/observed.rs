@@ -79,6 +79,8 @@ pub struct Rival {
     pub has_renewed: bool,
     /// Its lease key there is gone, although it has not released the voter.
     pub has_expired: bool,
+    /// False if the other voters show that it has had no quorum.
+    pub may_have_led: bool,
 }
 
 /// What an election knows about one voter.
@@ -340,11 +342,19 @@ impl Observations {
         list.is_quorum(self.voters_answering()) && self.voters.iter().filter_map(holder).any(may_lead)
     }
 
-    pub(super) fn rivals(&self) -> Vec<Rival> {
+    pub(super) fn rivals(&self, list: VoterList) -> Vec<Rival> {
         let rival = |voter: &Voter| {
             let shown = voter.shown?;
             let ballot = shown.holder?;
+            // A voter that has confirmed a term never shows a smaller one.
+            let may_have_confirmed = |other: &Voter| {
+                !other.counts()
+                    || other.shown.is_none_or(|theirs| {
+                        theirs.standing == Standing::Joining || theirs.term >= shown.term
+                    })
+            };
             (voter.counts() && !shown.is_own && !shown.is_released).then(|| Rival {
+                may_have_led: list.is_quorum(self.voters_that(may_have_confirmed)),
                 has_expired: !voter.holds(ballot),
                 holder: voter.who.as_deref().map(HolderInfo::parse).unwrap_or_default().leading(shown.term),
                 has_renewed: shown.changes > MAX_CHANGES_BY_ATTEMPT,

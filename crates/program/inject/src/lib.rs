@@ -138,9 +138,7 @@ pub fn remove(manifests: &str, only: &[String], replicas: Option<u16>) -> Result
         let Some(record) = Record::undo(workload, object)? else {
             report.change("left alone: nothing was injected");
             if replicas.is_some() {
-                report.warn(
-                    "--replicas is not applied to this workload, and all its pods work: use kubectl scale",
-                );
+                report.change("--replicas does not apply to it");
             }
             return Ok(());
         };

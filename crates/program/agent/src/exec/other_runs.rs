@@ -86,13 +86,20 @@ impl OtherRuns {
         }
         let waited = now.observer_elapsed(self.begun.at);
         let has_quorum = handle.has_quorum();
+        let mut rivals = handle.rivals();
+        rivals.retain(|rival| !is_earlier_attempt(&handle, rival.holder.identity.as_deref()));
+        let mut live = rivals.iter().filter(|rival| !rival.has_expired);
+        // Not at once for a minority: hosts that start together see each other's attempts.
+        let may_be_led = handle.leader(now).is_some_and(|leader| self.needs_proof(&leader))
+            || waited >= MIN_OUTAGE
+                && live.clone().any(|rival| rival.may_have_led && self.needs_proof(&rival.holder));
         if matches!(self.acquire, Acquire::Once { .. }) && !has_quorum && waited >= MIN_OUTAGE {
             self.suspend();
             // A read from before the outage says nothing about the time since.
             self.reading = None;
         } else if matches!(self.state, State::Campaigning)
             && handle.phase(now) == Phase::Observing
-            && handle.leader(now).is_some_and(|leader| self.needs_proof(&leader))
+            && may_be_led
         {
             self.suspend();
         }
@@ -105,9 +112,6 @@ impl OtherRuns {
                     && tenure.ended.is_none()
             })
         };
-        let mut rivals = handle.rivals();
-        rivals.retain(|rival| !is_earlier_attempt(&handle, rival.holder.identity.as_deref()));
-        let mut live = rivals.iter().filter(|rival| !rival.has_expired);
         if let Some(rival) = live.clone().find(|rival| rival.has_renewed || is_leading(&rival.holder)) {
             return self.stand_back(rival.holder.clone(), false);
         }
@@ -121,7 +125,7 @@ impl OtherRuns {
         }
     }
 
-    /// Whether a holder of a quorum may still turn out to be a failed attempt. A holder without an address is a library's
+    /// Whether a holder may still turn out to be a failed attempt. A holder without an address is a library's
     /// lock, which writes no history, and counts at once.
     pub(super) fn needs_proof(&self, leader: &Leader) -> bool {
         matches!(self.acquire, Acquire::Once { .. })
@@ -155,7 +159,8 @@ impl OtherRuns {
         };
         // The outage may have kept a leader from writing its entry. A term is about its Unix time in milliseconds.
         let is_unlisted = |rival: &&Rival| {
-            rival.holder.term >= self.hold_ago_ms()
+            rival.may_have_led
+                && rival.holder.term >= self.hold_ago_ms()
                 && last.as_ref().is_none_or(|last| last.term < rival.holder.term)
         };
         let unlisted = rivals.iter().filter(is_unlisted).min_by_key(|rival| rival.has_expired);

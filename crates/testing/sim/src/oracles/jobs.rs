@@ -13,6 +13,8 @@ use crate::time::{Span, overlap};
 
 /// A host needs so long to find a holder.
 const TIME_TO_LOOK: Duration = Duration::from_secs(1);
+/// Five ttls, and the end of an attempt.
+const MAX_WAIT: Duration = Duration::from_mins(1);
 
 pub(super) fn run_once(history: &History, verdict: &mut Verdict) {
     for start in &history.job_starts {
@@ -35,8 +37,12 @@ pub(super) fn run_once(history: &History, verdict: &mut Verdict) {
             let is_true = runs.next().is_some() || history.tenures.iter().any(is_seen);
             verdict.check(Oracle::Once, is_true, || format!("{start:?} reports a run that nobody has made"));
         }
-        let lately = waiting.start.saturating_sub(DEFAULT_HOLD)..waiting.end.min(history.ended);
-        if Health::of_all(history).is_healthy(&lately) && !ends_a_process(history, &lately, |_| true) {
+        let waiting = waiting.start..waiting.end.min(history.ended);
+        if !Health::of_host(history, start.host).has_stall(&waiting) {
+            verdict
+                .check(Oracle::Once, waiting.end < waiting.start + MAX_WAIT, || format!("{start:?} hangs"));
+        }
+        if must_succeed(history, start, &waiting) {
             let is_done = start.obstacle == Some(Obstacle::Holder) || run_of(history, start).is_some();
             verdict.check(Oracle::Once, is_done, || format!("{start:?} fails with a healthy majority"));
         }
@@ -52,14 +58,34 @@ fn held(history: &History, run: &Tenure) -> Span {
     history.while_alive(run.process, &run.span)
 }
 
-/// Whether a host has started during or before the hold of a run, has not been stalled, and the voters have kept the run's traces.
-fn must_notice(history: &History, start: &JobStart, first: &Tenure) -> bool {
-    let lease_end = held(history, first).end.min(first.promised_until);
-    let since_first = first.span.start..start.span.end;
-    let loses_data = |(span, fault): &(Span, Fault)| {
-        matches!(fault, Fault::VoterRestart(_, Data::Older | Data::Lost)) && overlap(span, &since_first)
+/// Whether the host has a healthy majority, and so had each host that has lately held a voter. These majorities may differ.
+fn must_succeed(history: &History, start: &JobStart, waiting: &Span) -> bool {
+    let is_well = |host, span: &Span| {
+        Health::of_host(history, host).is_healthy(span) && !ends_a_process(history, span, |hit| hit == host)
     };
-    start.span.start.max(first.span.start) + TIME_TO_LOOK < lease_end
-        && !Health::of_host(history, start.host).has_stall(&start.span)
-        && !history.faults.iter().any(loses_data)
+    let lately = waiting.start.saturating_sub(DEFAULT_HOLD)..waiting.end;
+    let mut grants = history.grants.iter().filter(|grant| overlap(&grant.span, &lately));
+    is_well(start.host, waiting) && grants.all(|grant| is_well(grant.host, &(grant.span.start..waiting.end)))
+}
+
+/// Whether a host has started in time for the hold of a run, and the voters have kept a trace of that run. A stalled process
+/// starts when its stall ends.
+fn must_notice(history: &History, start: &JobStart, first: &Tenure) -> bool {
+    let health = Health::of_host(history, start.host);
+    let stalls = health
+        .faults()
+        .filter(|(span, fault)| matches!(fault, Fault::Stall(_)) && overlap(span, &start.span));
+    let began = stalls.map(|(span, _)| span.end).fold(start.span.start, Duration::max);
+    let since_first = first.span.start..start.span.end;
+    let keeps_data = |voter| {
+        !history.faults.iter().any(|(span, fault)| {
+            matches!(*fault, Fault::VoterRestart(hit, Data::Older | Data::Lost) if hit == voter)
+                && overlap(span, &since_first)
+        })
+    };
+    let mut grants = history.grants.iter().filter(|grant| grant.process == first.process);
+    let has_trace = grants.clone().all(|grant| keeps_data(grant.voter))
+        || grants.any(|grant| keeps_data(grant.voter) && health.reaches(grant.voter, &start.span));
+    has_trace
+        && began.max(first.span.start) + TIME_TO_LOOK < held(history, first).end.min(first.promised_until)
 }

@@ -106,6 +106,33 @@ fn after_an_outage_a_run_without_an_end_is_neither_repeated_nor_a_success() {
 }
 
 #[test]
+fn behind_a_cut_link_a_run_that_crashes_at_once_is_not_repeated() {
+    run_on_old_voters(async |world| {
+        cut_link(world);
+        start(world, 0, JOB);
+        sleep(100 * MS).await;
+        Fault::Kill(0).inject(world, MS);
+        assert_eq!(obstacle(world, 1, JOB).await, Some(Obstacle::Other));
+    });
+}
+
+#[test]
+fn after_an_outage_the_single_grant_of_a_dead_rival_does_not_cost_the_run() {
+    run_on_old_voters(async |world| {
+        start(world, 0, JOB);
+        let first = world.network.next_request(links(0, None), "grant").await.voter;
+        for voter in (0..3).filter(|&voter| voter != first) {
+            break_links(world, links(0, voter), LinkFault::Partition, NEVER);
+        }
+        Fault::Kill(0).inject(world, MS);
+        break_links(world, links(1, None), LinkFault::Reset, 2 * SECOND);
+        start(world, 1, JOB);
+        sleep(4 * SECOND).await;
+        assert_eq!(holders(world), [1]);
+    });
+}
+
+#[test]
 fn a_job_gives_up_after_20_seconds_without_voters() {
     run(async |world| {
         break_links(world, Links::ALL, LinkFault::Reset, NEVER);
