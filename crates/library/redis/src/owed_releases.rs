@@ -124,7 +124,7 @@ async fn repeat(voter: Voter, _running: Arc<()>) {
             tokio::time::sleep(if are_all_old { LONG_PAUSE } else { PAUSE }).await;
         }
         let size = if responds { MAX_ROUND } else { 1 };
-        let is_voter_used = Arc::strong_count(&voter.root) > 1;
+        let is_voter_used = Arc::strong_count(&voter.root) > 1 + lock(&voter.root.state).attempts();
         let Some(round) = lock(&voter.root.owed_releases).take_round(size, is_voter_used) else { return };
         responds = join_all(round.into_iter().map(|release| release.send(&voter))).await.contains(&true);
     }

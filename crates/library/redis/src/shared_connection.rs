@@ -9,7 +9,7 @@
 //!
 //! Each lane of timeouts has at most one attempt, and the first that succeeds ends all others. So a short timeout does not
 //! cut off the handshake of a long one, and a long one that hangs does not delay a short one. An attempt that times out
-//! starts one with [`CONNECT_TIMEOUT`], in case the voter is only slow.
+//! starts one with [`CONNECT_TIMEOUT`], in case the voter is only slow. That one ends early if requests stop coming.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -31,6 +31,8 @@ use super::{ConnectedVoter, Voter, lock};
 const CONNECT_TIMEOUT_FACTOR: u32 = 2;
 /// For a slow voter. Connecting takes four round trips, and up to fourteen with TLS and Sentinels. Each may take a second.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
+/// A standby polls at least every four timeouts. One more is margin.
+const WANTED_FOR_TIMEOUTS: u32 = 5;
 /// A command gives up connecting after this long without a response: a round trip of a second, and a margin.
 const CONNECT_STEP_TIMEOUT: Duration = Duration::from_millis(1400);
 /// The first call of a script takes three round trips, because it loads the script. One more is margin.
@@ -72,6 +74,8 @@ pub(super) struct ConnectionState {
     /// When the last connection was opened. A change ends all attempts.
     opened: watch::Sender<Moment>,
     lanes: PerLane<LaneState>,
+    /// Until when the requests so far make an attempt worth finishing.
+    wanted_until: Moment,
 }
 
 #[derive(Default)]
@@ -84,6 +88,16 @@ struct LaneState {
 }
 
 impl ConnectionState {
+    /// How many attempts are under way. Each has a reference to the voter.
+    pub(super) fn attempts(&self) -> usize {
+        let attempts = self.lanes.iter().filter_map(|lane| lane.attempt.as_ref());
+        attempts.filter(|attempt| attempt.has_changed().is_ok()).count()
+    }
+
+    fn record_wanted(&mut self, timeout: Duration) {
+        self.wanted_until = self.wanted_until.latest(clock::now().at.plus(timeout * WANTED_FOR_TIMEOUTS));
+    }
+
     fn connected(&self) -> Option<Arc<VoterConnection>> {
         self.connection.as_ref().filter(|connection| !connection.is_broken()).cloned()
     }
@@ -177,6 +191,7 @@ impl ConnectedVoter {
                 Some(connection) if connection.liveness.suspect_for().is_none() => return Ok(connection),
                 suspect => {
                     state.connection.clone_from(&suspect);
+                    state.record_wanted(timeout);
                     (suspect, self.attempt(&mut state, timeout), state.opened.subscribe())
                 }
             }
@@ -217,6 +232,7 @@ impl ConnectedVoter {
         let is_due = clock::now().at.leader_elapsed(last) >= pause_after(error);
         // The next request replaces a broken connection.
         if is_due && state.is_present(connection) && !connection.is_broken() {
+            state.record_wanted(timeout);
             self.attempt(&mut state, timeout);
         }
     }
@@ -241,6 +257,7 @@ impl ConnectedVoter {
             let outcome = tokio::select! {
                 outcome = tokio::time::timeout(limit, shared.connect(limit / CONNECT_TIMEOUT_FACTOR, command_timeout)) => outcome.ok(),
                 _ = opened.changed() => None,
+                () = shared.until_unwanted() => None,
             };
             let outcome = outcome.map(|outcome| outcome.inspect(|_| shared.route.mark_known()));
             let outcome = outcome.unwrap_or_else(|| Err(VoterError::new(VoterErrorKind::Timeout)));
@@ -249,6 +266,16 @@ impl ConnectedVoter {
                 .await;
         });
         attempt
+    }
+
+    async fn until_unwanted(&self) {
+        loop {
+            let left = lock(&self.state).wanted_until.observer_elapsed(clock::now().at);
+            if left.is_zero() {
+                return;
+            }
+            tokio::time::sleep(left).await;
+        }
     }
 
     /// Passes on the outcome of an attempt, unless another attempt has won, and subscribes on a new connection.
