@@ -137,8 +137,9 @@ impl Simulation {
         if elected.attempt.granted.is_some_and(|(min, max)| min != max) {
             self.coverage.note(Reached::Raise);
         }
-        // An attempt has at most four steps, so only a timeout that has backed off allows this.
-        if self.now_ns - begun_ns > 4 * crate::host::timeout_ns(elected.ttl) {
+        // An attempt has at most so many steps, so only a timeout that has backed off allows this.
+        let steps = if self.addresses[host].len() == 1 { 2 } else { 4 };
+        if self.now_ns - begun_ns > steps * crate::host::timeout_ns(elected.ttl) {
             self.coverage.note(Reached::ElectedBySlowVoters);
         }
         self.coverage.note(Reached::Elected);
