@@ -2,13 +2,14 @@
 # Plants bugs in a copy of the working tree, one at a time, and counts the random single elections that find each.
 #
 # usage: scripts/simulate-planted.sh FIRST_SEED SEEDS PATCH…
-# Exits with 1 if no seed finds one of the bugs. The same seeds should pass without a patch.
+# Exits with 1 if no seed finds one of the bugs. The same seeds have to pass without a patch.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 first=$1
 seeds=$2
 shift 2
+cargo run --locked --quiet --profile simulation --package quorate-sim -- run "$first" "$seeds" election
 folder=$PWD/target/planted
 mkdir -p "$folder/tree"
 # Cargo could not tell the copy's crates from the real ones, so they get their own folder. The dependencies are the same.

@@ -6,8 +6,8 @@ use std::ops::AddAssign;
 
 use crate::oracles::{Oracle, Verdict};
 
-/// With fewer seeds, chance alone could make an oracle miss [`MIN_APPLIED_PERCENT`].
-const MIN_SEEDS: u64 = 25;
+/// With fewer seeds, chance alone could make an oracle miss [`MIN_APPLIED_PERCENT`]. The full run has about 17 for the rarest.
+const MIN_SEEDS: u64 = 12;
 const MIN_APPLIED_PERCENT: u64 = 5;
 /// The same for the gaps of single elections: those of about 60 seeds.
 const MIN_GAPS: u64 = 300;
@@ -101,7 +101,7 @@ mod tests {
     #[test]
     fn only_a_long_run_fails_for_an_oracle_that_has_not_applied() {
         assert!(shortfalls(&Verdict::default(), MIN_SEEDS - 1).is_empty());
-        assert_eq!(shortfalls(&Verdict::default(), MIN_SEEDS), ["Order has applied in only 0 of 25 seeds"]);
+        assert_eq!(shortfalls(&Verdict::default(), MIN_SEEDS), ["Order has applied in only 0 of 12 seeds"]);
     }
 
     #[test]

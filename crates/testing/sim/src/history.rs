@@ -78,6 +78,10 @@ pub struct Tenure {
     pub(crate) process: usize,
     /// The latest end that `remaining` has shown.
     pub(crate) promised_until: Duration,
+    /// The latest end that `/verify` has promised.
+    pub(crate) verified_until: Duration,
+    /// The same from the response on, with the fence margin. The release waits for that.
+    pub(crate) kept_until: Duration,
     /// When the work has begun to stop.
     pub(crate) stopping_at: Duration,
     /// When `may_work` was last true.
@@ -139,6 +143,8 @@ pub struct Sample {
     pub is_ready: [bool; 2],
     /// `quorate_is_leader` is 1.
     pub is_leader_metric: bool,
+    /// `quorate_voters_held`.
+    pub(crate) voters_held: usize,
 }
 
 /// A Deployment wants one revision.

@@ -74,6 +74,8 @@ impl<'a> Holding<'a> {
             process: process.number,
             promised_until: time::now(),
             stopping_at: NEVER,
+            verified_until: Duration::ZERO,
+            kept_until: Duration::ZERO,
             last_act: None,
             revision: None,
             ready_at: None,
@@ -124,7 +126,8 @@ impl<'a> Holding<'a> {
         sleep(takes).await;
         let tenure = &mut world.history().tenures[self.index];
         info!(name = tenure.name, ?reason, "work ends");
-        tenure.span.end = time::now();
+        // A verified act goes on for its time.
+        tenure.span.end = time::now().max(tenure.verified_until);
     }
 }
 

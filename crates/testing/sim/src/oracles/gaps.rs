@@ -61,7 +61,8 @@ pub(super) fn are_short(history: &History, verdict: &mut Verdict) {
 
 /// The work of a stalled host ends with its lease, although it notices that later.
 fn work_end(history: &History, tenure: &Tenure) -> Duration {
-    let ended = history.while_alive(tenure.process, &tenure.span).end;
+    let kept = tenure.span.start..tenure.span.end.max(tenure.kept_until);
+    let ended = history.while_alive(tenure.process, &kept).end;
     let mut faults = Health::of_host(history, tenure.host).faults();
     let is_stalled =
         faults.any(|(span, fault)| matches!(fault, Fault::Stall(_)) && span.contains(&tenure.promised_until));

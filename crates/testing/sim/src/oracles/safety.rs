@@ -25,6 +25,7 @@ pub(super) fn one_holder(history: &History, verdict: &mut Verdict) {
         let has_stopped = history.while_alive(before.process, &before.span).end <= began;
         let stopping = before.stopping_at.min(before.promised_until).min(began)..began;
         let is_after = before.promised_until.min(before.span.end) <= began
+            && before.verified_until <= began
             && before.last_act.is_none_or(|act| act <= began)
             && (has_stopped || Health::of_host(history, before.host).has_stall(&stopping));
         verdict.check(Oracle::OneHolder, is_after && before.term < next.term, || {

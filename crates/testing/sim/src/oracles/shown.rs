@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::health::Health;
 use super::safety::{STOP_GRACE, is_backed};
 use super::{Oracle, Verdict};
-use crate::history::{History, Sample, Tenure};
+use crate::history::{Grant, History, Sample, Tenure};
 use crate::workloads::NAME;
 
 /// A standby has polled the voters after this time.
@@ -36,6 +36,8 @@ fn false_yes(history: &History, sample: &Sample, latest: Option<&Tenure>) -> Opt
         Some("a second leader")
     } else if !is_backed(history, NAME, sample.process, &(sample.at..sample.at + needed)) {
         Some("more than the voters have granted")
+    } else if sample.voters_held > voters_renewed(history, sample) {
+        Some("more voters than have renewed the lease")
     } else if invites_work && latest.is_some_and(|tenure| tenure.stopping_at < sample.at) {
         Some("leading although the work has to stop")
     } else if is_ready && latest.is_some_and(|tenure| tenure.ready_at.is_none_or(|at| sample.at < at)) {
@@ -43,6 +45,15 @@ fn false_yes(history: &History, sample: &Sample, latest: Option<&Tenure>) -> Opt
     } else {
         None
     }
+}
+
+fn voters_renewed(history: &History, sample: &Sample) -> usize {
+    let lasts = |grant: &Grant| {
+        grant.process == sample.process
+            && grant.span.start <= sample.at
+            && sample.at <= grant.renewed_by(sample.at) + history.ttl
+    };
+    (0..history.present_voters.end).filter(|&voter| history.grants_at(NAME, voter).any(lasts)).count()
 }
 
 fn false_no(history: &History, sample: &Sample, latest: &Tenure) -> Option<&'static str> {

@@ -10,6 +10,7 @@ use futures_util::FutureExt;
 use quorate_agent::Endpoints;
 use quorate_config::Readiness;
 use quorate_host::clock;
+use quorate_proto::default_fence_margin;
 use quorate_runtime::metrics::Metrics;
 use quorate_runtime::{Resigner, WorkHandle};
 use quorate_steering::{Directory, Mode, Preference};
@@ -20,9 +21,9 @@ use tower::ServiceExt;
 use super::gate::{self, Run};
 use super::rollouts::Behavior;
 use super::{ACT_INTERVAL, Holding, NAME, Waiting, agent};
-use crate::history::Sample;
+use crate::history::{Sample, Tenure};
 use crate::process::Process;
-use crate::time::{self, draw_ms};
+use crate::time::{self, NEVER, draw_ms};
 
 /// `quorate exec`. Its command needs a moment to get ready.
 pub async fn exec(process: Arc<Process>, priority: u16) {
@@ -66,10 +67,13 @@ async fn campaign(
     let set = node.join_set([NAME.to_owned()].into(), settings, preference, directory.clone()).unwrap();
     let waiting = Waiting::new(process, NAME);
     let shutdown = process.shutdown.cancelled().map(|()| drop(waiting));
+    let routes = routes(directory, metrics);
+    let verifies = !has_command && process.world.rng().bool();
     tokio::select! {
         biased;
+        () = verify(process, routes.clone()), if verifies => {}
         () = gate::campaign(set, has_command, work, shutdown) => {}
-        () = monitor(process, routes(directory, metrics)) => {}
+        () = monitor(process, routes) => {}
     }
 }
 
@@ -80,6 +84,32 @@ fn routes(directory: Directory, metrics: Metrics) -> Router {
         Ok(metrics.render(&handles).unwrap())
     });
     Endpoints::new(directory, scrape, Readiness::Leader, None, CancellationToken::new()).into_router()
+}
+
+/// A worker that asks `/verify` before acts of different lengths.
+async fn verify(process: &Process, routes: Router) {
+    let world = &process.world;
+    let mut rng = world.rng();
+    loop {
+        sleep(world.scaled(draw_ms(&mut rng, 200..2000))).await;
+        let is_held = |tenure: &Tenure| tenure.process == process.number && tenure.span.end == NEVER;
+        let Some(index) = world.history().tenures.iter().rposition(is_held) else { continue };
+        let term = world.history().tenures[index].term;
+        let for_ms = world.scaled(draw_ms(&mut rng, 100..3000)).as_millis();
+        let asked = time::now();
+        let request =
+            Request::get(format!("/verify?term={term}&forMs={for_ms}")).body(Body::empty()).unwrap();
+        let response = routes.clone().oneshot(request).await.unwrap();
+        if let Some(validity) = response.headers().get("quorate-validity-ms") {
+            let validity = Duration::from_millis(validity.to_str().unwrap().parse().unwrap());
+            let until = asked + validity;
+            let kept_until = time::now() + validity + default_fence_margin(world.ttl());
+            let tenure = &mut world.history().tenures[index];
+            tenure.verified_until = tenure.verified_until.max(until);
+            tenure.kept_until = tenure.kept_until.max(kept_until);
+            tenure.span.end = tenure.span.end.max(until);
+        }
+    }
 }
 
 /// Asks at random instants, and soon after any work has begun or has had to stop.
@@ -109,7 +139,10 @@ fn sample(process: &Process, routes: &Router) -> Option<Sample> {
     let number = |name| Some(leaderz.headers().get(name)?.to_str().unwrap().parse::<u64>().unwrap());
     let validity = Duration::from_millis(number("quorate-validity-ms")?);
     let metrics = to_bytes(get("/metrics").into_body(), usize::MAX).now_or_never().unwrap().unwrap();
-    let gauge = str::from_utf8(&metrics).unwrap().lines().find(|line| line.starts_with("quorate_is_leader{"));
+    let gauge = |name| -> usize {
+        let line = str::from_utf8(&metrics).unwrap().lines().find(|line| line.starts_with(name));
+        line.unwrap().rsplit(' ').next().unwrap().parse().unwrap()
+    };
     Some(Sample {
         at: time::now(),
         process: process.number,
@@ -118,6 +151,7 @@ fn sample(process: &Process, routes: &Router) -> Option<Sample> {
         validity,
         is_leaderz_ok: leaderz.status().is_success(),
         is_ready: ["/readyz", "/readyz?role=leader"].map(|path| get(path).status().is_success()),
-        is_leader_metric: gauge.unwrap().ends_with(" 1"),
+        is_leader_metric: gauge("quorate_is_leader{") == 1,
+        voters_held: gauge("quorate_voters_held{"),
     })
 }
