@@ -6,8 +6,10 @@ use std::ops::AddAssign;
 
 use crate::oracles::{Oracle, Verdict};
 
-/// With fewer seeds, chance alone could make an oracle miss [`MIN_APPLIED_PERCENT`]. The full run has about 17 for the rarest.
-const MIN_SEEDS: u64 = 12;
+/// With fewer seeds, chance alone could make an oracle miss [`MIN_APPLIED_PERCENT`].
+const MIN_SEEDS: u64 = 25;
+/// For the oracles that cover only about 20 seeds of the full run, and apply in most of these.
+const MIN_SEEDS_OF_RARE: u64 = 8;
 const MIN_APPLIED_PERCENT: u64 = 5;
 /// The same for the gaps of single elections: those of about 60 seeds.
 const MIN_GAPS: u64 = 300;
@@ -67,7 +69,14 @@ impl Coverage {
     /// What was checked too seldom in these runs of a workload.
     #[must_use]
     pub fn shortfalls(&self, workload: &str) -> Vec<String> {
-        let rare = self.seeds.iter().filter(|(_, seeds)| seeds.is_below(MIN_APPLIED_PERCENT, MIN_SEEDS));
+        let min_seeds = |oracle| match oracle {
+            Oracle::Order | Oracle::Once | Oracle::Shares => MIN_SEEDS_OF_RARE,
+            _ => MIN_SEEDS,
+        };
+        let rare = self
+            .seeds
+            .iter()
+            .filter(|&(&oracle, seeds)| seeds.is_below(MIN_APPLIED_PERCENT, min_seeds(oracle)));
         let lacks_gaps =
             workload == "election" && self.checked_gaps.is_below(MIN_CHECKED_GAPS_PERCENT, MIN_GAPS);
         rare.map(|(oracle, seeds)| format!("{oracle:?} has applied in only {seeds} seeds"))
@@ -100,8 +109,8 @@ mod tests {
 
     #[test]
     fn only_a_long_run_fails_for_an_oracle_that_has_not_applied() {
-        assert!(shortfalls(&Verdict::default(), MIN_SEEDS - 1).is_empty());
-        assert_eq!(shortfalls(&Verdict::default(), MIN_SEEDS), ["Order has applied in only 0 of 12 seeds"]);
+        assert!(shortfalls(&Verdict::default(), MIN_SEEDS_OF_RARE - 1).is_empty());
+        assert_eq!(shortfalls(&Verdict::default(), MIN_SEEDS), ["Order has applied in only 0 of 25 seeds"]);
     }
 
     #[test]

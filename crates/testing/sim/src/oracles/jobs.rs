@@ -61,7 +61,10 @@ fn held(history: &History, run: &Tenure) -> Span {
 /// Whether the host has a healthy majority, and so had each host that has lately held a voter. These majorities may differ.
 fn must_succeed(history: &History, start: &JobStart, waiting: &Span) -> bool {
     let is_well = |host, span: &Span| {
-        Health::of_host(history, host).is_healthy(span) && !ends_a_process(history, span, |hit| hit == host)
+        // A kill or a signal may be what ends the span.
+        let with_end = &(span.start..span.end + Duration::from_millis(1));
+        Health::of_host(history, host).is_healthy(span)
+            && !ends_a_process(history, with_end, |hit| hit == host)
     };
     let lately = waiting.start.saturating_sub(DEFAULT_HOLD)..waiting.end;
     let mut grants = history.grants.iter().filter(|grant| overlap(&grant.span, &lately));
