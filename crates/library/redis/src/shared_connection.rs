@@ -249,8 +249,11 @@ impl ConnectedVoter {
         let (outcome_sender, attempt) = watch::channel(None);
         let limit = own.limit;
         own.attempt = Some(attempt.clone());
-        let command_timeout =
-            state.lanes.iter().map(|lane| lane.limit).fold(MIN_COMMAND_TIMEOUT, Duration::max);
+        // The long attempt allows for many round trips, and a command takes one.
+        let for_command = |lane: &LaneState| {
+            if lane.limit == CONNECT_TIMEOUT { 2 * CONNECT_STEP_TIMEOUT } else { lane.limit }
+        };
+        let command_timeout = state.lanes.iter().map(for_command).fold(MIN_COMMAND_TIMEOUT, Duration::max);
         let shared = Arc::clone(self);
         let mut opened = state.opened.subscribe();
         task::spawn(async move {
