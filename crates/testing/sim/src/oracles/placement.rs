@@ -36,8 +36,17 @@ pub(super) fn order(history: &History, verdict: &mut Verdict) {
         });
         let has_same_queue = |wait: &&Wait| {
             let waiting = wait.span.start.saturating_sub(QUEUE_AVOIDED)..served;
+            // Waiters race after a holder has crashed (docs/limits.md).
+            let has_crashed_holder = history.grants.iter().any(|grant| {
+                overlap(&grant.span, &waiting)
+                    && history
+                        .exits
+                        .get(&grant.process)
+                        .is_some_and(|exit| exit.is_killed && grant.span.contains(&exit.at))
+            });
             // The first voter keeps the queue.
-            !may_move_queue(history, &wait.span)
+            !has_crashed_holder
+                && !may_move_queue(history, &wait.span)
                 && Health::of_all(history).reaches(0, &waiting)
                 && Health::of_host(history, wait.host).is_healthy(&waiting)
         };

@@ -83,7 +83,9 @@ impl Client<'_> {
             if time::now() >= done {
                 break EndReason::Resigned;
             }
-            if let Ok(body) = timeout(left(times.stop_at()), self.keep(path, 1000)).await {
+            // After a long wait, the first promise may be shorter than the usual poll.
+            let wait_ms = quorate_proto::whole_ms(left(times.stop_at()) / 4).min(1000);
+            if let Ok(body) = timeout(left(times.stop_at()), self.keep(path, wait_ms)).await {
                 let promise = body.as_ref().map(promise);
                 is_handover = promise.is_some_and(|promise| promise.reason == Some(StopReason::Shutdown));
                 times.kept(sent, clock::now().at, promise);
