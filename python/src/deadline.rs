@@ -22,6 +22,7 @@ pub struct Deadline {
     next_check: Instant,
 }
 
+#[expect(clippy::disallowed_methods, reason = "only when to look; Python's timers use this clock, too")]
 impl Deadline {
     pub fn new(leaderships: Leaderships, runtime: Handle) -> Self {
         let next_check = Instant::now() + leaderships.time_to_stop().unwrap_or(REASON_TIMEOUT);

@@ -106,7 +106,7 @@ pub(crate) fn warn_of_parallel_work(
         0 => report.note("it stays at 0 replicas, and each pod that you start will work"),
         1 if is_stopped(before) || object["spec"]["strategy"]["type"] == "Recreate" => {}
         1 => {
-            report.warn(format!("during this rollout the new pod may work next to the old leader: {remedy}"))
+            report.warn(format!("during this rollout the new pod may work next to the old leader: {remedy}"));
         }
         pods => report.warn(format!("all {pods} pods will work at once: {remedy}")),
     }

@@ -277,7 +277,7 @@ impl Scenario {
     async fn pause_and_resume(self, world: &Arc<World>, rng: &mut Rng) {
         let lasts = world.scaled(draw_ms(rng, 20_000..60_000));
         let pause = async || {
-            world.start(self.hosts, |process| operator::pause(process, lasts)).ended.cancelled().await
+            world.start(self.hosts, |process| operator::pause(process, lasts)).ended.cancelled().await;
         };
         match rng.u8(..3) {
             0 => pause().await,

@@ -125,14 +125,14 @@ fn a_renewal_that_is_refused() {
 #[test]
 fn a_release_that_does_nothing() {
     assert_caught(Oracle::Handover, RELEASES_NOTHING, async |world| {
-        succession(world, Fault::Shutdown(0)).await
+        succession(world, Fault::Shutdown(0)).await;
     });
 }
 
 #[test]
 fn a_standby_that_cannot_take_over() {
     assert_caught(Oracle::Failover, HOST_1_IS_REFUSED, async |world| {
-        succession(world, Fault::Link(links(0, None), LinkFault::Reset)).await
+        succession(world, Fault::Link(links(0, None), LinkFault::Reset)).await;
     });
 }
 
