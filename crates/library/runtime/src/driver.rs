@@ -46,7 +46,7 @@ use self::leadership::Leadership;
 use self::linger::Linger;
 use self::lock_queue::Queueing;
 pub(super) use self::lookout::Lookouts;
-use self::lookout::Rest;
+use self::lookout::PollDuty;
 pub(super) use self::permits::Admitted;
 use self::quorum_log::QuorumLog;
 use self::release::Releasing;
@@ -89,7 +89,7 @@ struct Driver<W> {
     follow_ups: FollowUps,
     in_flight: InFlight,
     admitted: Admitted,
-    rest: Rest,
+    poll_duty: PollDuty,
     last_turn: Moment,
 
     // What the owner has asked for.
@@ -133,7 +133,7 @@ impl<W: Work> Driver<W> {
             follow_ups: FollowUps::default(),
             in_flight: InFlight::new(voters, timing, pauses)?,
             admitted,
-            rest: Rest::new(lookouts),
+            poll_duty: PollDuty::new(lookouts),
             last_turn: clock::now().at,
             desired: DesiredState::INITIAL,
             rounds,
@@ -221,7 +221,7 @@ impl<W: Work> Driver<W> {
             && self.core.list().for_leases().is_quorum(asked_to_confirm)
         {
             self.leadership.record_renewal_sent(now.at, &self.reporter);
-            self.rest.record_renewal();
+            self.poll_duty.record_renewal();
         }
     }
 }

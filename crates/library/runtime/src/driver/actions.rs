@@ -25,7 +25,7 @@ impl<W: Work> Driver<W> {
             } if self.reporter.handle.work().is_stuck() => {}
             Action::Ask { id, voter, ref request } => {
                 if matches!(request.operation, Operation::Observe { .. }) {
-                    self.rest.record_poll();
+                    self.poll_duty.record_poll();
                 }
                 if let Some(result) = self.result_without_request(now.at, id, voter, &request.operation) {
                     return self.follow_ups.push(result);

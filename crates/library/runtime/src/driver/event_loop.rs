@@ -64,7 +64,7 @@ impl<W: Work> Running<W> {
     ) -> Result<Box<Self>, ElectionError> {
         let Dependencies { voters, notifications, work, metrics_sink, shutdown } = dependencies;
         let driver = Driver::new(core, settings, inputs, voters, work, metrics_sink)?;
-        let filter = driver.rest.filter.sibling();
+        let filter = driver.poll_duty.filter.sibling();
         Ok(Box::new(Self {
             driver,
             alarms: Alarms::new().map_err(ElectionError::Timer)?,
@@ -96,23 +96,23 @@ pub(crate) async fn run<W: Work>(mut running: Box<Running<W>>) -> Result<(), Ele
             reason = poll_fn(|context| driver.leadership.poll_work_stopped(context)) => WakeReason::WorkStopped(reason),
             () = &mut cancelled, if !is_ending => WakeReason::Shutdown,
             () = driver.admitted.permitted() => WakeReason::Permitted,
-            () = driver.rest.alerted() => if alarms.is_set_aside() { WakeReason::Alarm } else { continue },
+            () = driver.poll_duty.alerted() => if alarms.is_set_aside() { WakeReason::Timer } else { continue },
             rung = alarms.wait(&next), if awake.is_none() => match rung.map_err(ElectionError::Timer)? {
-                Rung::Due => WakeReason::Alarm,
-                Rung::InTurn(unfinished) => { driver.begin_paced_turn(unfinished, &next); WakeReason::Alarm }
-                Rung::Deadline if alarms.is_set_aside() => WakeReason::Alarm,
+                Rung::Due => WakeReason::Timer,
+                Rung::InTurn(unfinished) => { driver.begin_paced_turn(unfinished, &next); WakeReason::Timer }
+                Rung::Deadline if alarms.is_set_aside() => WakeReason::Timer,
                 Rung::Deadline => { shedding::pass_deadline(&driver.reporter); continue }
             },
             event = driver.queueing.next(), if !is_held_back => WakeReason::Turn(event),
             notification = notifications.next(), if !is_held_back => WakeReason::Notified(notification),
             // A task that is awake needs no alarm: to set the kernel's timer takes as long as to send a request.
-            () = task::yield_to_others(), if awake.is_some() => if from.is_before(until) { continue } else { WakeReason::Alarm },
+            () = task::yield_to_others(), if awake.is_some() => if from.is_before(until) { continue } else { WakeReason::Timer },
         };
         drop(awake);
         if alarms.is_set_aside() && !woken.is_confirm() && driver.can_stand_aside(&next) {
             Box::pin(stand_aside(driver, alarms, inbox, shutdown, next)).await?;
             if matches!(woken, WakeReason::Desired(_)) {
-                woken = WakeReason::Alarm;
+                woken = WakeReason::Timer;
             }
         }
         // A desired state has a deferral of its own, and may be older than the quiet one.
@@ -126,7 +126,7 @@ pub(crate) async fn run<W: Work>(mut running: Box<Running<W>>) -> Result<(), Ele
             continue;
         }
         let now = clock::now();
-        if matches!(woken, WakeReason::Alarm) {
+        if matches!(woken, WakeReason::Timer) {
             driver.reporter.count(MetricEvent::LoopDelay(now.at.observer_elapsed(until.latest(from))));
         }
         before_confirm = woken.is_confirm().then_some(next);
@@ -152,9 +152,9 @@ async fn stand_aside<W: Work>(
     loop {
         wait.from = shedding::pass_deadline(&driver.reporter);
         if !driver.reporter.handle.holds(wait.from) {
-            driver.rest.record_resignation();
+            driver.poll_duty.record_resignation();
             shedding::report_lapse(&driver.reporter);
-        } else if driver.rest.has_to_poll() {
+        } else if driver.poll_duty.has_to_poll() {
             break;
         }
         wait.deadline = shedding::watched_deadline(wait.from, &driver.reporter).or(Some(limit));
@@ -167,7 +167,7 @@ async fn stand_aside<W: Work>(
                 Rung::Deadline if wait.deadline != Some(limit) => {}
                 Rung::Deadline | Rung::Due => break,
             },
-            () = driver.rest.alerted() => {}
+            () = driver.poll_duty.alerted() => {}
             // It may have got its first watcher.
             _ = inbox.changed() => {}
         }

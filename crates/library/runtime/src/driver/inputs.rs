@@ -25,7 +25,7 @@ pub(super) enum WakeReason {
     Desired(DesiredState),
     Resign(Resignation),
     Shutdown,
-    Alarm,
+    Timer,
     /// The permit has come for which the task has waited.
     Permitted,
 }
@@ -53,8 +53,8 @@ impl<W: Work> Driver<W> {
                 self.verify();
             }
             WakeReason::Resign(resignation) => self.on_resignation(resignation),
-            WakeReason::Alarm | WakeReason::Permitted => {
-                if self.rest.is_asleep() {
+            WakeReason::Timer | WakeReason::Permitted => {
+                if self.poll_duty.is_asleep() {
                     self.core.share_round(now.at, |voter| self.in_flight.known(voter));
                 }
                 self.turn_at(now, Event::Wake);
@@ -78,7 +78,7 @@ impl<W: Work> Driver<W> {
         {
             return self.turn(event);
         }
-        if self.rest.is_asleep()
+        if self.poll_duty.is_asleep()
             && matches!(response, VoterResponse::Confirmed { .. })
             && !self.reporter.voters.has_error(sent.voter)
             && self.quorum_log.has_logged_quorum()
@@ -230,7 +230,7 @@ impl<W: Work> Driver<W> {
     }
 
     fn resign(&mut self, cooldown: Cooldown) {
-        self.rest.record_resignation();
+        self.poll_duty.record_resignation();
         self.leadership.begin_resigning(cooldown);
         self.turn(Event::Resign { cooldown });
         self.leadership.show_cooldown(&self.reporter);

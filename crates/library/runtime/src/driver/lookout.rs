@@ -29,7 +29,7 @@ struct Lookout {
 }
 
 /// The part of one candidate.
-pub(super) struct Rest {
+pub(super) struct PollDuty {
     lookouts: Lookouts,
     state: State,
     /// All filters of the task are its siblings.
@@ -61,7 +61,7 @@ impl Lookouts {
     }
 }
 
-impl Rest {
+impl PollDuty {
     pub(super) fn new(lookouts: Lookouts) -> Self {
         Self { lookouts, state: State::Unsettled, filter: WakeFilter::default() }
     }

@@ -87,7 +87,7 @@ impl Admitted {
         match woken {
             WakeReason::Desired(desired) => held_back.desired = Some(desired),
             // The permit wakes the core anyway.
-            WakeReason::Alarm => {}
+            WakeReason::Timer => {}
             other => held_back.others.push(other),
         }
     }

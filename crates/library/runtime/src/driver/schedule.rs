@@ -50,7 +50,7 @@ impl<W: Work> Driver<W> {
             return self.admitted.keep(WakeReason::Desired(desired));
         }
         self.apply_desired(desired);
-        self.handle_wake(clock::now(), WakeReason::Alarm);
+        self.handle_wake(clock::now(), WakeReason::Timer);
         self.verify();
     }
 
@@ -92,7 +92,7 @@ impl<W: Work> Driver<W> {
     fn can_wait(&self, woken: &WakeReason, now: Moment) -> bool {
         match woken {
             // The lookout checks the clocks for all.
-            WakeReason::Alarm => !self.rest.is_lookout() && self.polls_can_wait_until(now).is_some(),
+            WakeReason::Timer => !self.poll_duty.is_lookout() && self.polls_can_wait_until(now).is_some(),
             WakeReason::Responded(_) | WakeReason::Notified(_) | WakeReason::Turn(_) => {
                 self.is_plain_standby(now)
             }
@@ -156,7 +156,7 @@ impl<W: Work> Driver<W> {
     /// As [`Self::prepare_wait`]. But until its last confirm has come, a sleeper only goes on waiting for its next renewal.
     pub(super) fn next_wait(&mut self, before_confirm: Option<NextWait>) -> Option<NextWait> {
         let Some(before) = before_confirm else { return self.prepare_wait() };
-        let is_unchanged = self.rest.is_asleep()
+        let is_unchanged = self.poll_duty.is_asleep()
             && self.leadership.is_steady()
             && !self.admitted.has_permit()
             && self.in_flight.open(OperationKind::Confirm) > 0
@@ -173,7 +173,7 @@ impl<W: Work> Driver<W> {
     }
 
     fn paced_until(&self, now: Moment) -> Option<Moment> {
-        if !self.leadership.is_steady() || !self.rounds.is_idle() || self.rest.is_lookout() {
+        if !self.leadership.is_steady() || !self.rounds.is_idle() || self.poll_duty.is_lookout() {
             return None;
         }
         // Most locks end before that.
@@ -321,10 +321,10 @@ impl<W: Work> Driver<W> {
         let may_sleep = self.leadership.is_steady() && renew_interval <= MAX_SLEEP;
         let settled_until = may_sleep.then(|| self.core.settled_until()).flatten();
         // A throttled process reads responses late, so voters seem silent. To wake all sleepers would cost it its leases.
-        if self.rest.is_lookout() && may_sleep && settled_until.is_none() && alarm::backlog().is_some() {
+        if self.poll_duty.is_lookout() && may_sleep && settled_until.is_none() && alarm::backlog().is_some() {
             return self.core.poll_timeout();
         }
-        if self.rest.update(settled_until.is_some(), observe_interval) {
+        if self.poll_duty.update(settled_until.is_some(), observe_interval) {
             settled_until
         } else {
             self.core.poll_timeout()
