@@ -210,7 +210,8 @@ impl LockBuilder {
         let node = || self.voters.node(self.candidate.prefix());
         let mut requeues_left = if is_one_try(if_held, wait) { MAX_REQUEUES } else { 0 };
         // The last tries of a burst leave no queue behind them.
-        let has_met_queue = self.voters.admission.watch_queue();
+        let load_before = self.voters.admission.load();
+        let has_met_queue = || self.voters.admission.load().has_queued_since(&load_before);
         let taken = loop {
             match self.campaign_for_slot(slot, if_held, wait).await {
                 Err(refused)

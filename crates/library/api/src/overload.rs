@@ -8,7 +8,7 @@ use super::error::{Error, NotAcquired};
 
 /// Blames this process, and not the voters or the name, if nothing was found out while its requests were queued.
 pub(super) fn name_overload(node: &Node, refused: NotAcquired, waited: Duration) -> NotAcquired {
-    match undecided(&refused).filter(|_| node.admission().has_queue()) {
+    match undecided(&refused).filter(|_| node.admission().load().queued > 0) {
         Some(lock) => why_not_admitted(node, lock.to_owned(), waited).into(),
         None => refused,
     }

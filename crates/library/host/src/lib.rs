@@ -23,5 +23,6 @@ pub mod process_local;
 pub mod random;
 #[cfg(feature = "simulation")]
 pub mod simulated;
+pub mod stopwatch;
 pub mod style;
 pub mod task;

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll, ready};
+use std::time::Duration;
 
 use quorate_proto::Now;
 
@@ -35,6 +36,8 @@ pub trait Process: Send + Sync {
     fn new_task(self: Arc<Self>) -> Box<dyn Task>;
     /// How many of its tasks wait for the processor.
     fn run_queue_length(&self) -> usize;
+    /// The CPU time that the process has used.
+    fn cpu_time(&self) -> Duration;
     /// Its static variables.
     fn locals(&self) -> &Locals;
 }

@@ -1,18 +1,21 @@
-//! Admission control: how many candidates of a process may be asking the voters at a time (ADR 0017).
+//! Admission control: which candidates of a process send requests now, and which wait (docs/architecture.md, "Scheduling").
 //!
-//! A candidate needs a permit to poll or to attempt, and keeps it until a quorum has responded. It has none while it
-//! waits for a holder or does its work, so nobody waits here for anything but responses. Renewals and releases need none.
-//! To the protocol, a candidate without a permit is a process that runs late.
+//! A standby needs a permit to poll or to attempt, and keeps it until a quorum has responded. A leader needs no permit to renew,
+//! but waits for its batch. To the protocol, a candidate that waits here is a process that runs late.
+//!
+//! `policy` makes all decisions. [`Admission`] only gives it the time and wakes the tasks that it has chosen.
 
+mod dispatcher;
 mod fair_queue;
 mod pace;
 mod places;
+mod policy;
+mod renewal_queue;
 mod window;
 
-use std::collections::VecDeque;
 use std::hash::BuildHasher;
+use std::io;
 use std::pin::Pin;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 
@@ -20,70 +23,49 @@ use quorate_host::clock;
 use quorate_host::random::KeyedHasher;
 use tokio::sync::oneshot;
 
-use self::fair_queue::FairQueue;
+pub(crate) use self::dispatcher::{Dispatcher, Ticket};
+use self::dispatcher::{Dispatchers, Verdict};
 pub use self::pace::{Pace, Untaken};
 pub use self::places::{Full, Place, Places};
+pub use self::policy::Load;
+use self::policy::WaiterKind;
+pub(crate) use self::renewal_queue::Due;
 pub(crate) use self::window::Sample;
-use self::window::Window;
 
 /// How many requests for locks may be open in a process, and how many of them for one name.
 const MAX_REQUESTS: usize = 250_000;
 const MAX_REQUESTS_OF_NAME: usize = 100_000;
 
-/// Clones are the same.
+/// The admission control of all candidates that share connections. Clones share their state.
 #[derive(Clone)]
 pub struct Admission(Arc<Shared>);
 
+type Policy = policy::Policy<oneshot::Sender<Permit>, Arc<Verdict>>;
+
 struct Shared {
-    state: Mutex<State>,
+    policy: Mutex<Policy>,
+    dispatchers: Mutex<Dispatchers>,
     hasher: KeyedHasher,
-    queued: AtomicUsize,
-    ever_queued: AtomicU64,
-    refused: AtomicU64,
     places: Places,
 }
 
-#[derive(Default)]
-struct State {
-    window: Window,
-    permits_out: usize,
-    /// Candidates that run, in the order of their arrival.
-    running: VecDeque<oneshot::Sender<Permit>>,
-    /// Requests for locks that have no candidate yet: those of a [`Caller::Holder`], and the others.
-    nested: FairQueue<oneshot::Sender<Permit>>,
-    starting: FairQueue<oneshot::Sender<Permit>>,
-    /// The queue that was served last. They take turns, so that none starves.
-    served: usize,
-}
-
-/// Who requests a lock.
+/// What admission control knows about the caller that requests a lock.
 #[derive(Clone, Debug, Default)]
 pub enum Caller {
-    /// It takes the lock as soon as that is won.
+    /// The caller uses the lock as soon as it is won.
     #[default]
     Prompt,
-    /// It may fall behind.
+    /// The caller may be slow to pick up the locks that it has won, as a busy asyncio loop is.
     Paced(Pace),
-    /// It has a lock already, so it passes those who have none. Else thousands would each take a first lock, and keep
-    /// it while they wait behind each other for the second.
+    /// The caller holds a lock already, and has a queue of its own. Otherwise thousands of callers would each take a first
+    /// lock, and keep it while they wait behind each other for the second.
     Holder,
 }
 
-/// What admission control does at present.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Load {
-    /// Candidates and requests for locks that wait for a permit.
-    pub queued: usize,
-    /// How many permits there are.
-    pub window: usize,
-    /// Requests for locks that were refused because of the load.
-    pub refused: u64,
-}
-
-/// The right to ask the voters, until it is dropped.
+/// The right to send requests to the voters. Dropping the permit passes it on.
 pub struct Permit {
     admission: Admission,
-    /// The window's period in which it was issued.
+    /// The window's period in which the permit was issued.
     period: u64,
     /// The latest response under this permit.
     pub(crate) sample: Option<Sample>,
@@ -95,17 +77,15 @@ pub(crate) struct QueuedPermit {
     _counted: Counted,
 }
 
-/// Counts in [`Load::queued`].
+/// Counts one waiter in [`Load::queued`] until it is dropped.
 struct Counted(Admission);
 
 impl Default for Admission {
     fn default() -> Self {
         Self(Arc::new(Shared {
-            state: Mutex::default(),
+            policy: Mutex::default(),
+            dispatchers: Mutex::default(),
             hasher: KeyedHasher::default(),
-            queued: AtomicUsize::new(0),
-            ever_queued: AtomicU64::new(0),
-            refused: AtomicU64::new(0),
             places: Places::new(MAX_REQUESTS, MAX_REQUESTS_OF_NAME),
         }))
     }
@@ -118,58 +98,38 @@ impl Admission {
         &self.0.places
     }
 
-    /// For metrics and errors.
+    /// How far the process is behind at present.
     #[must_use]
     pub fn load(&self) -> Load {
-        let queued = self.0.queued.load(Ordering::Relaxed);
-        let refused = self.0.refused.load(Ordering::Relaxed);
-        Load { queued, window: self.state().window.size(), refused }
-    }
-
-    /// Whether anybody waits for a permit.
-    #[must_use]
-    pub fn has_queue(&self) -> bool {
-        self.0.queued.load(Ordering::Relaxed) > 0
-    }
-
-    /// Returns what tells later whether anybody has waited for a permit from now on.
-    pub fn watch_queue(&self) -> impl Fn() -> bool {
-        let had_queue = self.has_queue();
-        let before = self.0.ever_queued.load(Ordering::Relaxed);
-        move || had_queue || self.0.ever_queued.load(Ordering::Relaxed) != before
+        self.policy().load()
     }
 
     /// Counts a request that was refused because of the load.
     pub fn record_refusal(&self) {
-        self.0.refused.fetch_add(1, Ordering::Relaxed);
+        self.policy().counts.refused += 1;
     }
 
-    /// Whether both are clones of one.
+    /// Whether `other` is a clone of this admission control.
     #[must_use]
     pub fn is_same(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.0, &other.0)
     }
 
-    /// As [`Self::permit_to_start`], if that need not wait.
+    /// Returns the permit with which a lock starts its candidate, unless the lock has to wait for it.
     #[must_use]
     pub fn try_permit_to_start(&self, caller: &Caller) -> Option<Permit> {
         if matches!(caller, Caller::Paced(pace) if pace.is_behind()) { None } else { self.try_permit() }
     }
 
-    /// Records that a renewal has begun late, which makes permits fewer.
-    pub(crate) fn make_way_for_renewals(&self) {
-        self.state().window.make_way();
-    }
-
-    /// A permit, if one is free and nobody waits.
+    /// Returns a permit if one is free and nobody is waiting.
     pub(crate) fn try_permit(&self) -> Option<Permit> {
-        let mut state = self.state();
-        (state.has_room() && !state.has_waiters()).then(|| self.issue(&mut state))
+        let period = self.policy().try_permit()?;
+        Some(self.permit(period))
     }
 
     /// Waits for the permit with which a lock starts its candidate.
     ///
-    /// Poll it in a task of its own: a future that is not polled any more keeps its permit from others.
+    /// Poll the future in a task of its own: if it is not polled any more, no other lock gets its permit.
     pub async fn permit_to_start(&self, name: &str, caller: &Caller) -> Permit {
         let counted = Counted::new(self);
         let name = self.0.hasher.hash_one(name);
@@ -177,87 +137,57 @@ impl Admission {
             Caller::Paced(pace) => pace.pass().await,
             Caller::Prompt | Caller::Holder => None,
         };
-        let push = |state: &mut State, waiter| match caller {
-            Caller::Holder => state.nested.push(name, waiter),
-            Caller::Prompt | Caller::Paced(_) => state.starting.push(name, waiter),
+        let kind = match caller {
+            Caller::Holder => WaiterKind::NestedLock(name),
+            Caller::Prompt | Caller::Paced(_) => WaiterKind::NewLock(name),
         };
-        self.enqueue(counted, push).await
+        self.enqueue(counted, kind).await
     }
 
-    /// Waits for the permit of a candidate that runs.
+    /// Waits for the next permit of a candidate that is running already.
     pub(crate) fn permit_to_go_on(&self) -> QueuedPermit {
-        self.enqueue(Counted::new(self), |state, waiter| state.running.push_back(waiter))
+        self.enqueue(Counted::new(self), WaiterKind::Candidate)
     }
 
-    fn enqueue(
-        &self,
-        counted: Counted,
-        push: impl FnOnce(&mut State, oneshot::Sender<Permit>),
-    ) -> QueuedPermit {
+    /// The dispatcher of renewals for the current tokio runtime.
+    pub(crate) fn dispatcher(&self) -> io::Result<Arc<Dispatcher>> {
+        self.0.dispatchers.lock().unwrap_or_else(PoisonError::into_inner).find_or_start(self)
+    }
+
+    fn enqueue(&self, counted: Counted, kind: WaiterKind) -> QueuedPermit {
         let (waiter, permit) = oneshot::channel();
-        let mut state = self.state();
-        push(&mut state, waiter);
-        self.admit_waiters(state);
+        let mut policy = self.policy();
+        policy.wait_for_permit(kind, waiter);
+        self.admit_waiters(policy);
         QueuedPermit { permit, _counted: counted }
     }
 
-    fn admit_waiters(&self, mut state: MutexGuard<'_, State>) {
-        let mut admitted = Vec::new();
-        while state.has_room()
-            && let Some(waiter) = state.next_waiter()
-        {
-            if !waiter.is_closed() {
-                admitted.push((waiter, self.issue(&mut state)));
-            }
-        }
-        drop(state);
-        for (waiter, permit) in admitted {
-            // If the waiter has just left, the permit is dropped, and goes to the next one.
-            let _ = waiter.send(permit);
+    fn admit_waiters(&self, mut policy: MutexGuard<'_, Policy>) {
+        let admitted = policy.admit_waiters(oneshot::Sender::is_closed);
+        drop(policy);
+        for (waiter, period) in admitted {
+            // If the waiter has just left, the permit is dropped, and goes to the next waiter.
+            let _ = waiter.send(self.permit(period));
         }
     }
 
-    fn issue(&self, state: &mut State) -> Permit {
-        state.permits_out += 1;
-        Permit { admission: self.clone(), period: state.window.period(), sample: None }
+    fn permit(&self, period: u64) -> Permit {
+        Permit { admission: self.clone(), period, sample: None }
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl State {
-    fn has_room(&self) -> bool {
-        self.permits_out < self.window.size()
-    }
-
-    fn has_waiters(&self) -> bool {
-        !(self.running.is_empty() && self.nested.is_empty() && self.starting.is_empty())
-    }
-
-    fn next_waiter(&mut self) -> Option<oneshot::Sender<Permit>> {
-        const QUEUES: usize = 3;
-        (0..QUEUES).find_map(|_| {
-            self.served = (self.served + 1) % QUEUES;
-            match self.served {
-                0 => self.running.pop_front(),
-                1 => self.nested.pop(),
-                _ => self.starting.pop(),
-            }
-        })
+    fn policy(&self) -> MutexGuard<'_, Policy> {
+        self.0.policy.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Drop for Permit {
     fn drop(&mut self) {
-        let mut state = self.admission.state();
-        state.permits_out -= 1;
+        let mut policy = self.admission.policy();
+        policy.return_permit();
         if let Some(sample) = self.sample {
-            let is_wanted = state.has_waiters();
-            state.window.adapt(clock::now().at, self.period, sample, is_wanted);
+            policy.record_response(clock::now().at, self.period, sample);
         }
-        self.admission.admit_waiters(state);
+        self.admission.admit_waiters(policy);
     }
 }
 
@@ -267,7 +197,7 @@ impl Future for QueuedPermit {
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Permit> {
         match Pin::new(&mut self.permit).poll(context) {
             Poll::Ready(Ok(permit)) => Poll::Ready(permit),
-            // The queue drops no waiter that is still there.
+            // The error cannot happen: the policy only drops senders whose receiver has gone.
             Poll::Ready(Err(_)) | Poll::Pending => Poll::Pending,
         }
     }
@@ -275,15 +205,16 @@ impl Future for QueuedPermit {
 
 impl Counted {
     fn new(admission: &Admission) -> Self {
-        admission.0.queued.fetch_add(1, Ordering::Relaxed);
-        admission.0.ever_queued.fetch_add(1, Ordering::Relaxed);
+        let counts = &mut admission.policy().counts;
+        counts.queued += 1;
+        counts.ever_queued += 1;
         Self(admission.clone())
     }
 }
 
 impl Drop for Counted {
     fn drop(&mut self) {
-        self.0.0.queued.fetch_sub(1, Ordering::Relaxed);
+        self.0.policy().counts.queued -= 1;
     }
 }
 

@@ -2,14 +2,15 @@
 //!
 //! [`Driver`] only connects its parts, in three steps that [`event_loop`] repeats:
 //!
-//! 1. [`schedule`]: when to wake, whether an event needs a permit, and whether the task is over.
+//! 1. [`schedule`]: when to wake, and whether the task is over.
 //! 2. [`inputs`]: turns what woke the task into events for the core.
 //! 3. [`actions`]: hands each action of the core to the part that carries it out.
+//!
+//! [`overload`] delays events in a process with thousands of elections. Skip it to follow a single election.
 //!
 //! Each other module is one part. A part owns its state, may read the core, and reports through the [`Reporter`].
 
 mod actions;
-mod alarms;
 mod attempts;
 mod debug_log;
 mod event_loop;
@@ -21,12 +22,13 @@ mod linger;
 mod lock_queue;
 mod lookout;
 mod other_leader;
+mod overload;
+mod pacing;
 mod permits;
 mod quorum_log;
 mod release;
 mod reporter;
 mod schedule;
-mod shedding;
 mod shutdown;
 mod wait_report;
 
@@ -72,7 +74,7 @@ const MAX_STEPS_PER_TURN: usize = 16;
 pub(crate) struct TaskInputs {
     pub(crate) handle: DriverHandle,
     pub(crate) progress: watch::Sender<ElectionProgress>,
-    /// The number by which the others of the group recognize this candidate.
+    /// The number by which the other members of a set recognize this candidate.
     pub(crate) member: Option<u64>,
     pub(crate) lock_log: Option<LockLog>,
     pub(crate) turns: Option<Box<Turns>>,
@@ -82,7 +84,7 @@ pub(crate) struct TaskInputs {
     pub(crate) rounds: Rounds,
 }
 
-/// A process may have thousands, so parts keep what is seldom needed in a box.
+/// The state of one election's task. A process may have thousands of drivers, so state that is seldom needed is boxed.
 struct Driver<W> {
     // The core, and what goes in and out of it.
     core: Candidate,
@@ -93,7 +95,7 @@ struct Driver<W> {
     last_turn: Moment,
 
     // What the owner has asked for.
-    /// As last applied.
+    /// The desired state that was last applied to the core.
     desired: DesiredState,
     rounds: Rounds,
     shutdown: Option<Box<Shutdown>>,
@@ -161,7 +163,7 @@ impl<W: Work> Driver<W> {
         self.turn_at(clock::now(), event);
     }
 
-    /// The same, if the clocks were read after the event happened and after the last turn.
+    /// Like [`Self::turn`], with clocks that were read after the event happened and after the last turn.
     fn turn_at(&mut self, mut now: Now, event: Event) {
         if self.follow_ups.is_empty() {
             self.step_at_new_time(now, event);
@@ -180,14 +182,14 @@ impl<W: Work> Driver<W> {
         }
     }
 
-    /// A step, and the checks of the claim's deadlines that each new reading of the clocks needs.
+    /// Runs a step, and checks the deadlines of the claim against the new reading of the clocks.
     fn step_at_new_time(&mut self, now: Now, event: Event) {
         self.begin_step(now);
         self.step(now, event);
         self.reporter.handle.report_jeopardy(now);
     }
 
-    /// Shows that the task is alive, and reports if it was not when its lease ended.
+    /// Records that the task is alive, and reports an overrun if the task has slept past the end of its lease.
     fn begin_step(&mut self, now: Now) {
         self.reporter.handle.stepped(now.at);
         if let Some(claim) = self.reporter.handle.claim()

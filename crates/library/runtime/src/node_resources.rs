@@ -39,6 +39,7 @@ impl NodeResources {
     ) -> (ReleaseListener, mpsc::Receiver<Box<Notification>>) {
         let (releases, notifications) = ReleaseListener::new(voters);
         task.admitted = Admitted::new(self.admission.clone());
+        task.driver_handle.set_admission(&self.admission);
         task.lookouts = self.lookouts.clone();
         task.turns = takes_turns.then(|| Box::new(Turns::new(Arc::clone(&self.queues), releases.clone())));
         (releases, notifications)

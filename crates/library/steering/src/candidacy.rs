@@ -10,9 +10,10 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt, OptionFuture};
-use quorate_host::{alarm, clock};
+use quorate_host::clock;
 use quorate_proto::Moment;
 use quorate_redis::{Audience, Note};
+use quorate_runtime::admission::Admission;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use self::clusters::ClusterWatch;
@@ -44,6 +45,7 @@ pub(crate) struct Steering {
     left_store: Option<Box<NoteStore>>,
     switchovers: SwitchoverQueue,
     directory: Directory,
+    admission: Admission,
     local: LocalCandidate,
     entries: SteeringEntries,
     /// `None` unless the elections are spread.
@@ -84,7 +86,7 @@ impl Steering {
         switchovers: SwitchoverQueue,
         ended: DropGuard,
     ) -> Self {
-        let SteeringSettings { member, preference, directory } = settings;
+        let SteeringSettings { member, preference, directory, admission } = settings;
         let info = directory.candidate_info();
         let weight = match directory.mode() {
             Mode::Set { weight } => weight,
@@ -109,6 +111,7 @@ impl Steering {
             note_store,
             switchovers,
             directory,
+            admission,
             _ended: ended,
         }
     }
@@ -237,7 +240,7 @@ impl Steering {
     /// Tells each election when to ask for the lease, and whether to hand over.
     pub(crate) fn decide(&mut self, requests: &KnownRequests, now: Moment, log: &mut ChangeLog) {
         let is_routine = self.is_set() && !self.entries.have_requests(requests, now);
-        let is_recent = |last| now.observer_elapsed(last) < pacing::decision_gap();
+        let is_recent = |last| now.observer_elapsed(last) < pacing::decision_gap(self.admission.load());
         if is_routine && self.routine_decision.is_some_and(is_recent) {
             self.pending_actions.may_change = true;
             return;
@@ -339,7 +342,7 @@ impl Steering {
         }
         self.is_note_outdated = false;
         self.view.begin_read(now, first_read_limit(&self.note_store));
-        self.local.candidate.is_overloaded = self.is_set() && alarm::backlog().is_some();
+        self.local.candidate.is_overloaded = self.is_set() && self.admission.load().renewal_delay.is_some();
         let note = self.local.note(self.record_lifetime());
         self.called = std::mem::take(&mut self.pending_actions.calls).then(|| self.audience());
         let switchover = requests.all().stored_apart(self.note_store.topic(), now);

@@ -27,6 +27,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use quorate_proto::balance::MemberId;
+use quorate_runtime::admission::Admission;
 use quorate_runtime::{CandidateControl, ElectionEvent, SteeringHandle};
 
 pub use self::directory::{Directory, ElectionEntries, ElectionEntry, Mode};
@@ -90,6 +91,7 @@ pub(crate) struct SteeringSettings {
     pub(crate) member: MemberId,
     pub(crate) preference: Preference,
     pub(crate) directory: Directory,
+    pub(crate) admission: Admission,
 }
 
 /// A value as the text of a note, after as many steps of `shorten` as it takes to fit.

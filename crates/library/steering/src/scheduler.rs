@@ -18,6 +18,7 @@ use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_host::clock;
 use quorate_proto::Moment;
 use quorate_redis::{Audience, Note, Notification};
+use quorate_runtime::admission::Admission;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{sleep, timeout};
 
@@ -89,9 +90,10 @@ struct Scheduler {
 pub(crate) async fn run(
     note_store: NoteStore,
     pause_check: Arc<PauseCheck>,
+    admission: Admission,
     commands: mpsc::UnboundedReceiver<Command>,
 ) {
-    let (recorder, recording) = Recorder::new(note_store.clone());
+    let (recorder, recording) = Recorder::new(note_store.clone(), admission);
     let (listener, notifications) = mpsc::channel(MAX_HINTS);
     note_store.listen(&listener);
     let scheduler = Scheduler {

@@ -62,6 +62,7 @@ pub fn serve_leases(config: &Config, stops: Stops, limits: LeaseLimits) -> anyho
             Admission::default(),
         );
         let seen = DriverHandle::new(settings.candidate_info.clone(), clock::now());
+        seen.set_admission(node.admission());
         let mut server = HttpServer::new(
             config,
             settings.candidate_info.clone(),

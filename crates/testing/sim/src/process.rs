@@ -22,6 +22,8 @@ use crate::world::{VOTER_NAMES, World};
 
 /// One turn in so many comes a few milliseconds late, as on a thread that the kernel has put aside.
 const LATE_TURNS: u32 = 200;
+/// The CPU time of one poll. For the rest of a longer turn, the process is throttled or other processes run.
+const CPU_MICROS_PER_TURN: u64 = 20;
 
 thread_local! {
     /// The number of the process that has had the last turn, for the log.
@@ -200,6 +202,10 @@ impl simulated::Process for Process {
         (state.busy_until.saturating_sub(state.read_at).as_nanos() / state.turn.as_nanos())
             .try_into()
             .unwrap()
+    }
+
+    fn cpu_time(&self) -> Duration {
+        Duration::from_micros(self.turns() * CPU_MICROS_PER_TURN)
     }
 
     fn locals(&self) -> &Locals {

@@ -1,13 +1,13 @@
 //! How many permits there are: as many as it takes to keep the voters busy, and so few that requests hardly queue.
 //!
-//! A response that took longer than its voter's shortest round trip has waited somewhere. Until that shows, the window
+//! A response that took longer than its voter's shortest round trip has waited somewhere. Until responses wait, the window
 //! doubles with each round, so distant voters get a large one.
 
 use std::time::Duration;
 
 use quorate_proto::{Moment, VoterIndex};
 
-/// So many keep near voters busy. There are fewer only if requests would time out.
+/// Enough permits to keep nearby voters busy. The window is smaller only if requests would time out or renewals are late.
 const USUAL: f64 = 64.0;
 const MIN: f64 = 4.0;
 /// Enough for 10,000 locks a second at a round trip of 100 ms.
@@ -17,7 +17,7 @@ const HARMLESS_DELAY: Duration = Duration::from_millis(5);
 /// How often round trips are measured anew, with the usual window: a voter may have moved.
 const PERIOD: Duration = Duration::from_secs(10);
 
-/// The end of one request.
+/// The response time of one request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Sample {
     pub(crate) voter: VoterIndex,
@@ -30,7 +30,7 @@ pub(super) struct Window {
     size: f64,
     period: u64,
     period_began: Option<Moment>,
-    /// Of each voter, in this period.
+    /// The shortest round trip to each voter in this period.
     shortest: Vec<Duration>,
 }
 
@@ -50,7 +50,7 @@ impl Window {
         self.period
     }
 
-    /// Takes the last sample of a permit that was issued in `period`. `is_wanted`: others wait for a permit.
+    /// Resizes the window by the last sample of a permit from `period`. `is_wanted` is true if candidates are waiting for permits.
     pub(super) fn adapt(&mut self, now: Moment, period: u64, sample: Sample, is_wanted: bool) {
         if now.observer_elapsed(*self.period_began.get_or_insert(now)) >= PERIOD {
             (self.period, self.period_began) = (self.period + 1, Some(now));
@@ -58,7 +58,7 @@ impl Window {
             self.shortest.clear();
         }
         if self.size < MIN {
-            // Only late renewals keep it there, and no silent voter.
+            // Grow even if the voter was silent: only late renewals may keep the window below the minimum.
             self.size = (self.size + 0.125).min(MIN);
         }
         if period != self.period {
@@ -72,7 +72,7 @@ impl Window {
         if took > (shortest + sample.timeout.saturating_sub(shortest) / 4).min(sample.timeout) {
             self.shrink_to(MIN);
         } else if self.size < USUAL {
-            // Slowly, because it was too large not long ago.
+            // Grow slowly, because the window was too large not long ago.
             self.size = (self.size + 0.125).min(USUAL);
         } else if took > shortest + shortest / 2 + HARMLESS_DELAY {
             self.shrink_to(USUAL);
@@ -81,12 +81,12 @@ impl Window {
         }
     }
 
-    /// A step towards a single permit. With four, polls would take a third of the time that late renewals need.
+    /// Shrinks the window towards a single permit. With four permits, polls would take a third of the time that late renewals need.
     pub(super) fn make_way(&mut self) {
         self.shrink_to(1.0);
     }
 
-    /// Halves the window in the course of a round.
+    /// Shrinks the window by half a permit, which halves it once every permit has been returned.
     fn shrink_to(&mut self, min_size: f64) {
         self.size = (self.size - 0.5).max(min_size.min(self.size));
     }

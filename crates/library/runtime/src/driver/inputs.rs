@@ -26,6 +26,8 @@ pub(super) enum WakeReason {
     Resign(Resignation),
     Shutdown,
     Timer,
+    /// The core has nothing to do, but a deadline of the claim has passed or the next wait may have changed.
+    Recheck,
     /// The permit has come for which the task has waited.
     Permitted,
 }
@@ -53,12 +55,28 @@ impl<W: Work> Driver<W> {
                 self.verify();
             }
             WakeReason::Resign(resignation) => self.on_resignation(resignation),
+            WakeReason::Recheck => {}
             WakeReason::Timer | WakeReason::Permitted => {
                 if self.poll_duty.is_asleep() {
                     self.core.share_round(now.at, |voter| self.in_flight.known(voter));
                 }
                 self.turn_at(now, Event::Wake);
             }
+        }
+    }
+
+    /// Handles a request of the owner together with the queued resignations.
+    pub(super) fn handle_owner(&mut self, woken: WakeReason, queued: Vec<Resignation>) {
+        // The owner may be giving up because its work ran out of time. That has to count as a loss, and not as a handover.
+        let (ran_out, asked) = queued.into_iter().partition(|one| matches!(one, Resignation::RanOut(_)));
+        self.handle_resignations(ran_out);
+        self.handle_or_keep(clock::now(), woken);
+        self.handle_resignations(asked);
+    }
+
+    pub(super) fn handle_resignations(&mut self, resignations: Vec<Resignation>) {
+        for resignation in resignations {
+            self.handle_or_keep(clock::now(), WakeReason::Resign(resignation));
         }
     }
 

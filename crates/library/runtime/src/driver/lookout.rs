@@ -1,9 +1,9 @@
 //! Lets settled leaders sleep from one renewal to the next, while one of them, the lookout, polls for all.
 //!
-//! Promise: a sleeper learns of a failed voter or a wrong clock as soon as with polls of its own. These concern the lookout
-//! as well, which wakes all when it is not settled any more. One that resigns only wakes its successor. To the protocol, a
-//! sleeper is a process that runs late. In a process that is short of time, the lookout wakes all only when it
-//! loses its leadership, as for a wrong clock (ADR 0017).
+//! Promise: a sleeping leader learns of a failed voter or a wrong clock as soon as with polls of its own. Both unsettle the
+//! lookout, which then wakes all sleepers. A lookout that resigns only wakes its successor. In a process that is short of CPU
+//! time, the lookout wakes all sleepers only when it loses its leadership, as it does after a wrong clock (ADR 0017).
+//! To the protocol, a sleeper is a process that runs late.
 
 use std::future::poll_fn;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -16,32 +16,32 @@ use tokio::sync::{AcquireError, OwnedSemaphorePermit, Semaphore};
 use crate::port::BoxFuture;
 use crate::wake_filter::WakeFilter;
 
-/// The lookouts of a node. Clones are the same.
+/// The lookouts of a node. Clones share their state.
 #[derive(Clone, Default)]
 pub(crate) struct Lookouts(Arc<Mutex<Vec<Lookout>>>);
 
-/// It serves the leaders that run when it does, and would poll as often.
+/// A lookout polls for the leaders that have the same tokio runtime and the same poll interval.
 struct Lookout {
     runtime: runtime::Id,
     interval: Duration,
-    /// The lookout has its one permit, and the sleepers wait for it. To close it wakes them all.
+    /// The lookout holds the only permit, and the sleepers wait for it. Closing the semaphore wakes all sleepers.
     duty: Arc<Semaphore>,
 }
 
-/// The part of one candidate.
+/// Whether a candidate polls for itself, polls for all leaders as the lookout, or sleeps.
 pub(super) struct PollDuty {
     lookouts: Lookouts,
     state: State,
-    /// All filters of the task are its siblings.
+    /// The task's other wake filters are made from this one.
     pub(super) filter: WakeFilter,
 }
 
 enum State {
-    /// Has not renewed yet.
+    /// The candidate is no settled leader, or has not renewed yet.
     Unsettled,
-    /// Has to poll once more: the lookout may have seen something.
+    /// The leader has to poll once before it sleeps, because the lookout may have seen a failure.
     Alert,
-    /// Has polled since.
+    /// The leader has polled, and may sleep.
     Ready,
     Lookout(OwnedSemaphorePermit),
     Asleep(BoxFuture<Result<OwnedSemaphorePermit, AcquireError>>, WakeFilter),
@@ -70,7 +70,7 @@ impl PollDuty {
         matches!(self.state, State::Lookout(_))
     }
 
-    /// Whether the lookout has alerted it, or left it the duty.
+    /// Whether the lookout has alerted this leader, or this leader is the lookout now.
     pub(super) fn has_to_poll(&self) -> bool {
         matches!(self.state, State::Alert | State::Lookout(_))
     }
@@ -91,7 +91,7 @@ impl PollDuty {
         }
     }
 
-    /// Leaves the duty to a sleeper, if it has it. The end of this leadership does not concern the others.
+    /// If this leader is the lookout, passes the duty to one sleeper without waking the others.
     pub(super) fn record_resignation(&mut self) {
         self.state = State::Unsettled;
     }
@@ -109,7 +109,7 @@ impl PollDuty {
         self.is_asleep()
     }
 
-    /// Returns when the lookout wakes this candidate, or there is none. Dropping the future loses nothing.
+    /// Returns when the lookout wakes this candidate, or this candidate becomes the lookout. Cancel safe.
     pub(super) fn alerted(&mut self) -> impl Future<Output = ()> {
         poll_fn(|context| {
             let State::Asleep(duty, filter) = &mut self.state else { return Poll::Pending };

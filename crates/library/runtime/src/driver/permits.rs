@@ -1,19 +1,21 @@
-//! A candidate's permit (`crate::admission`), and the events that it keeps for later while it waits for one.
+//! A candidate's state at admission control (`crate::admission`): its permit or ticket, and the events that wait meanwhile.
 
-use std::future::pending;
+use std::io;
 use std::time::Duration;
 
-use quorate_host::alarm::Unfinished;
+use futures_util::future::OptionFuture;
+use quorate_host::alarm::Alarm;
 use quorate_host::clock;
 use quorate_proto::{Moment, VoterResponse};
 
 use super::inputs::WakeReason;
-use super::shedding::Shedding;
-use crate::admission::{Admission, Permit, QueuedPermit, Sample};
+use super::pacing::Pacing;
+use super::schedule::NextWait;
+use crate::admission::{Admission, Due, Load, Permit, QueuedPermit, Sample, Ticket};
 use crate::control::DesiredState;
 use crate::in_flight::CompletedRequest;
 
-/// One candidate at the admission control of its process. Without one, it is never held back.
+/// One candidate at the admission control of its process. A candidate without admission control is never held back.
 #[derive(Default)]
 pub(crate) struct Admitted {
     admission: Option<Admission>,
@@ -21,9 +23,20 @@ pub(crate) struct Admitted {
     /// When a lock has started with this permit.
     started: Option<Moment>,
     held_back: Option<Box<HeldBack>>,
-    /// What a leader has in place of a permit, from its paced alarm until a quorum has responded.
-    pub(super) unfinished: Option<Unfinished>,
-    pub(super) shedding: Shedding,
+    pub(super) pacing: Pacing,
+    /// When a leader in the renewal queue has to wake without losing its place.
+    pub(super) recheck_at: Option<Moment>,
+    pub(super) shed: Option<Box<Shed>>,
+    /// Whether the candidate was shed, and the process has not caught up since.
+    pub(super) was_shed: bool,
+}
+
+/// A shed leader that has been woken, and has left the event for later.
+pub(super) struct Shed {
+    pub(super) wait: NextWait,
+    /// When the leader handles its events even if its batch has not come.
+    pub(super) limit: Moment,
+    pub(super) defers_shutdown: bool,
 }
 
 /// A candidate that waits for a permit, and the events that its core has not seen yet.
@@ -59,7 +72,24 @@ impl Admitted {
 
     /// Whether anybody in this process waits for a permit.
     pub(super) fn is_process_busy(&self) -> bool {
-        self.admission.as_ref().is_some_and(Admission::has_queue)
+        self.load().queued > 0
+    }
+
+    pub(super) fn load(&self) -> Load {
+        self.admission.as_ref().map(Admission::load).unwrap_or_default()
+    }
+
+    /// Whether the task reads notifications now. They stay in their channels while the candidate is held back or shed.
+    pub(super) fn takes_notifications(&self) -> bool {
+        self.held_back.is_none() && self.shed.is_none()
+    }
+
+    pub(super) fn takes_shutdown(&self) -> bool {
+        self.shed.as_ref().is_none_or(|shed| !shed.defers_shutdown)
+    }
+
+    pub(super) fn wait_while_shed(&self) -> Option<NextWait> {
+        self.shed.as_ref().map(|shed| shed.wait)
     }
 
     /// Whether a request would be sent without a permit while others wait for one.
@@ -67,7 +97,7 @@ impl Admitted {
         !self.has_permit() && self.is_process_busy()
     }
 
-    /// Takes a permit unless the candidate has or awaits one. If none is free, begins to wait, and returns where.
+    /// Takes a permit unless the candidate has or awaits one. If none is free, queues and returns the admission control.
     pub(super) fn ask_for_permit(&mut self, now: Moment) -> Option<&Admission> {
         let (Some(admission), None, None) = (&self.admission, &self.permit, &self.held_back) else {
             return None;
@@ -92,10 +122,30 @@ impl Admitted {
         }
     }
 
-    /// Returns when the awaited permit has come. Never returns if none is awaited. Dropping the future loses nothing.
-    pub(super) async fn permitted(&mut self) {
-        let Some(held_back) = &mut self.held_back else { return pending().await };
-        self.permit = Some((&mut held_back.permit).await);
+    /// Waits until the core needs its next step. Under load, waits for the candidate's permit or batch as well. Cancel safe.
+    pub(super) async fn wait(&mut self, alarm: &mut Alarm, next: &NextWait) -> io::Result<WakeReason> {
+        let permit = OptionFuture::from(self.held_back.as_mut().map(|held_back| &mut held_back.permit));
+        let ticket = self.pacing.ticket();
+        let is_paced = ticket.is_some();
+        let timer = if is_paced {
+            self.recheck_at.map(|at| (at, clock::now().at))
+        } else {
+            Some((next.until, next.from))
+        };
+        tokio::select! {
+            biased;
+            Some(permit) = permit => {
+                self.permit = Some(permit);
+                Ok(WakeReason::Permitted)
+            }
+            Some(()) = OptionFuture::from(ticket.map(Ticket::ready)) => {
+                self.was_shed = self.pacing.start();
+                Ok(WakeReason::Timer)
+            }
+            Some(fired) = OptionFuture::from(timer.map(|(at, now)| alarm.wait(at, now))) => {
+                fired.map(|()| if is_paced { WakeReason::Recheck } else { WakeReason::Timer })
+            }
+        }
     }
 
     /// Ends the wait, because the permit has come or an event cannot wait for it.
@@ -116,8 +166,10 @@ impl Admitted {
         }
     }
 
-    pub(super) fn make_way_for_renewals(&self) {
-        self.admission.iter().for_each(Admission::make_way_for_renewals);
+    pub(super) fn queue_renewal(&mut self, due: Due, now: Moment) {
+        if let Some(admission) = &self.admission {
+            self.pacing.schedule(admission, due, now);
+        }
     }
 
     pub(super) fn return_permit(&mut self) {
@@ -129,10 +181,10 @@ impl Admitted {
 impl HeldBack {
     /// The events that were kept and the one that has ended the wait, in the order in which to handle them.
     ///
-    /// What the owner wants comes first, so that nobody leads in a pause. The responses come before the next polls.
+    /// The desired state comes first, so that the candidate does not lead during a pause. Responses come before the next polls.
     pub(super) fn into_events(self, last: WakeReason) -> impl Iterator<Item = WakeReason> {
         let desired =
-            self.desired.filter(|_| !matches!(last, WakeReason::Desired(_))).map(WakeReason::Desired);
+            if matches!(last, WakeReason::Desired(_)) { None } else { self.desired.map(WakeReason::Desired) };
         let (before, after) = match last {
             WakeReason::Permitted => (None, Some(last)),
             urgent => (Some(urgent), None),

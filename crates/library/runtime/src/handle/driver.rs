@@ -10,6 +10,7 @@ use quorate_proto::{Ballot, EndReason, Moment, Now, Term, VoterIndex};
 use quorate_work_contract::{Claim, JobEnd};
 
 use super::{ElectionHandle, EndedTerm, SharedState, SteeringHandle, WorkHandle};
+use crate::admission::Admission;
 use crate::candidate_info::CandidateInfo;
 use crate::events::{ElectionEventKind, Leader};
 use crate::inbox::Inbox;
@@ -43,6 +44,11 @@ impl DriverHandle {
     pub(crate) fn with_inbox(self, inbox: Inbox) -> Self {
         self.shared.inbox.get_or_init(|| inbox);
         self
+    }
+
+    /// Sets the admission control whose load explains a late task to [`is_alive`](ElectionHandle::is_alive).
+    pub fn set_admission(&self, admission: &Admission) {
+        self.shared.admission.get_or_init(|| admission.clone());
     }
 
     /// A handle that only reads.

@@ -5,12 +5,12 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
-use quorate_host::alarm;
 use quorate_proto::{EndReason, Moment, Now, Term, whole_ms};
 use quorate_work_contract::{Claim, WorkEvent, WorkStatus};
 use tokio::sync::{broadcast, watch};
 
 use super::{ElectionHandle, EventSink, SteeringHandle};
+use crate::admission::Admission;
 use crate::candidate_info::CandidateInfo;
 use crate::events::{ElectionEvent, ElectionEventKind, Leader};
 use crate::inbox::Inbox;
@@ -36,6 +36,7 @@ pub(super) struct SharedState {
     pub(super) events: OnceLock<broadcast::Sender<ElectionEvent>>,
     /// Wakes the election's task.
     pub(super) inbox: OnceLock<Inbox>,
+    pub(super) admission: OnceLock<Admission>,
     /// Gets every event, for the candidacy of this election.
     pub(super) steering: OnceLock<Box<dyn EventSink>>,
     /// Notified whenever `soft` or `hard` has moved; made for the first subscriber.
@@ -54,6 +55,7 @@ impl SharedState {
             work: Mutex::default(),
             events: OnceLock::new(),
             inbox: OnceLock::new(),
+            admission: OnceLock::new(),
             steering: OnceLock::new(),
             moved: OnceLock::new(),
         }
@@ -130,7 +132,8 @@ impl SharedState {
 
     /// Whether this process lets leases lapse to keep others.
     pub(super) fn is_shedding_load(&self, now: Moment) -> bool {
-        alarm::has_shed_load_since(now.minus(self.candidate_info.ttl / 2))
+        let since = now.minus(self.candidate_info.ttl / 2);
+        self.admission.get().is_some_and(|admission| admission.load().has_shed_since(since))
     }
 
     pub(super) fn notify_deadlines(&self) {

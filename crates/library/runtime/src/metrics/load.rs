@@ -21,7 +21,7 @@ pub(super) fn families(all: &[Admission]) -> prometheus::Result<Vec<MetricFamily
         "quorate_admission_refusals_total",
         "Requests for locks that this process refused, because too many were open or their wait ended in its queue",
     )?;
-    for Load { queued: waiting, window: size, refused } in all.iter().map(Admission::load) {
+    for Load { queued: waiting, window: size, refused, .. } in all.iter().map(Admission::load) {
         queued.add(waiting as f64);
         window.add(size as f64);
         refusals.inc_by(refused);

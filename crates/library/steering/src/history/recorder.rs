@@ -7,9 +7,10 @@ use std::iter::from_fn;
 use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt};
-use quorate_host::{alarm, clock};
+use quorate_host::clock;
 use quorate_proto::Moment;
 use quorate_redis::MAX_NOTES;
+use quorate_runtime::admission::{Admission, Load};
 use quorate_runtime::{ElectionEvent, SteeringHandle};
 use tokio::sync::{mpsc, oneshot};
 
@@ -52,10 +53,13 @@ pub(crate) struct Recorder {
 
 impl Recorder {
     /// The recorder, and the future that writes for it until it is dropped.
-    pub(crate) fn new(note_store: NoteStore) -> (Self, impl Future<Output = ()> + use<>) {
+    pub(crate) fn new(
+        note_store: NoteStore,
+        admission: Admission,
+    ) -> (Self, impl Future<Output = ()> + use<>) {
         let (queue, recorded) = mpsc::unbounded_channel();
         let (flushes, requested) = mpsc::unbounded_channel();
-        (Self { queue, flushes }, keep(note_store, recorded, requested))
+        (Self { queue, flushes }, keep(note_store, admission, recorded, requested))
     }
 
     pub(crate) fn record(&self, recorded: Recorded) {
@@ -75,6 +79,7 @@ impl Recorder {
 
 async fn keep(
     note_store: NoteStore,
+    admission: Admission,
     mut queue: mpsc::UnboundedReceiver<Recorded>,
     mut flushes: mpsc::UnboundedReceiver<oneshot::Sender<()>>,
 ) {
@@ -84,7 +89,7 @@ async fn keep(
         let flush = tokio::select! {
             biased;
             flush = flushes.recv() => flush,
-            () = buckets.step(&note_store, &mut queue) => continue,
+            () = buckets.step(&note_store, &admission, &mut queue) => continue,
         };
         let Some(flush) = flush else { return };
         let waiting: Vec<_> = from_fn(|| flushes.try_recv().ok()).chain([flush]).collect();
@@ -108,7 +113,12 @@ impl Buckets {
     }
 
     /// Takes in what is recorded next, or writes what becomes due before that.
-    async fn step(&mut self, note_store: &NoteStore, queue: &mut mpsc::UnboundedReceiver<Recorded>) {
+    async fn step(
+        &mut self,
+        note_store: &NoteStore,
+        admission: &Admission,
+        queue: &mut mpsc::UnboundedReceiver<Recorded>,
+    ) {
         let left = self.next_write().map(|next| next.observer_elapsed(clock::now().at));
         tokio::select! {
             biased;
@@ -117,16 +127,16 @@ impl Buckets {
                 self.take_queued(queue);
             }
             () = tokio::time::sleep(left.unwrap_or_default()), if left.is_some() => {
-                self.write_due(note_store).await;
+                self.write_due(note_store, admission.load()).await;
             }
             else => {}
         }
     }
 
     /// While renewals are late, writes only the bucket that has waited longest, and then leaves the time to them.
-    async fn write_due(&mut self, note_store: &NoteStore) {
+    async fn write_due(&mut self, note_store: &NoteStore, load: Load) {
         let now = clock::now().at;
-        let Some(backlog) = alarm::backlog() else {
+        let Some(backlog) = load.renewal_delay else {
             return self
                 .write(note_store, MAX_CONCURRENT_BUCKETS, note_store.timeout(), |bucket| bucket.is_due(now))
                 .await;

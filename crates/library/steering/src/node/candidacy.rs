@@ -39,7 +39,8 @@ impl Candidacy {
         names: &BTreeSet<String>,
     ) -> Result<Self, ElectionError> {
         let member = random::u64()?;
-        let settings = SteeringSettings { member, preference, directory: directory.clone() };
+        let admission = node.admission().clone();
+        let settings = SteeringSettings { member, preference, directory: directory.clone(), admission };
         let voters = || node.scoped("").collect();
         let port = node.shared.schedulers.add(voters, template.timing.voter_timeout, settings, names);
         let state =

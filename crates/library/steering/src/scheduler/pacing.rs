@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use quorate_host::alarm;
+use quorate_runtime::admission::Load;
 
 /// An operator request is written to all voters at once. A notified candidate waits this long for the other voters.
 /// Events and new elections come in bursts, too.
@@ -53,8 +53,8 @@ pub(crate) fn check_gap(elections: usize) -> Duration {
 }
 
 /// The shortest time between two decisions about a set that no operator waits for. Late renewals need the time more.
-pub(crate) fn decision_gap() -> Duration {
-    alarm::backlog().unwrap_or_default() * 3
+pub(crate) fn decision_gap(load: Load) -> Duration {
+    load.renewal_delay.unwrap_or_default() * 3
 }
 
 /// The shortest time between two reads for each of so many candidacies.

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use quorate_host::task;
 use quorate_redis::Lane;
+use quorate_runtime::admission::Admission;
 use quorate_runtime::{ElectionEvent, EventSink, ScopedVoter, SteeringHandle};
 use tokio::runtime::{self, Handle};
 use tokio::sync::mpsc;
@@ -60,7 +61,7 @@ impl Schedulers {
         settings: SteeringSettings,
         names: &BTreeSet<String>,
     ) -> SteeringPort {
-        let scheduler = self.find_or_start(voters, voter_timeout);
+        let scheduler = self.find_or_start(voters, voter_timeout, &settings.admission);
         let id = scheduler.next_id.fetch_add(1, Ordering::Relaxed);
         let note_store = scheduler.note_store.clone().with_timeout(voter_timeout).for_names(names);
         let ended = CancellationToken::new();
@@ -75,6 +76,7 @@ impl Schedulers {
         &self,
         voters: impl FnOnce() -> Vec<ScopedVoter>,
         voter_timeout: Duration,
+        admission: &Admission,
     ) -> Arc<SchedulerHandle> {
         let runtime = Handle::current().id();
         let lane = Lane::of(voter_timeout);
@@ -90,7 +92,7 @@ impl Schedulers {
         let note_store = NoteStore::new(voters(), voter_timeout);
         let (commands, queue) = mpsc::unbounded_channel();
         let pause_check = PauseCheck::new(note_store.clone());
-        task::spawn(super::run(note_store.clone(), Arc::clone(&pause_check), queue));
+        task::spawn(super::run(note_store.clone(), Arc::clone(&pause_check), admission.clone(), queue));
         let next_id = AtomicU64::new(0);
         let scheduler =
             Arc::new(SchedulerHandle { runtime, lane, note_store, pause_check, commands, next_id });

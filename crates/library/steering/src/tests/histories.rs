@@ -24,7 +24,7 @@ fn standby(note_store: NoteStore, bucket: Bucket) -> (SteeringHandle, Recorder) 
         ObservedLeader { ballot: Ballot(1), leader, last_seen_alive: now.at, ttl: TTL, member: None };
     handle.observe(now, Some(observed));
     let handle = handle.for_steering();
-    let (recorder, recording) = Recorder::new(note_store);
+    let (recorder, recording) = Recorder::new(note_store, Admission::default());
     tokio::spawn(recording);
     recorder.record(Recorded::Joined(bucket, handle.clone()));
     (handle, recorder)

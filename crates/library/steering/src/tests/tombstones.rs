@@ -69,7 +69,12 @@ impl RecordingVoter {
         let note_store = self.note_store.clone().for_names(&BTreeSet::from([election]));
         let ended = CancellationToken::new();
         let switchovers = SwitchoverQueue::new(note_store.clone(), ended.clone());
-        let settings = SteeringSettings { member, preference: Preference::default(), directory };
+        let settings = SteeringSettings {
+            member,
+            preference: Preference::default(),
+            directory,
+            admission: Admission::default(),
+        };
         Command::Start(
             member,
             Box::new(Steering::new(settings, 1, note_store, switchovers, ended.drop_guard())),

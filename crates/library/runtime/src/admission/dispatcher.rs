@@ -1,0 +1,150 @@
+//! The task that wakes the leaders of one tokio runtime when the policy lets them renew.
+
+use std::future::poll_fn;
+use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
+use std::task::Poll;
+
+use futures_util::future::OptionFuture;
+use futures_util::task::AtomicWaker;
+use quorate_host::alarm::Alarm;
+use quorate_host::stopwatch::Stopwatch;
+use quorate_host::{clock, task};
+use tokio::runtime::{self, Handle};
+use tokio::sync::Notify;
+use tokio::task::AbortHandle;
+
+use super::Admission;
+use super::policy::QueueId;
+use super::renewal_queue::{Due, Position, Step};
+
+/// The dispatchers of one [`Admission`].
+#[derive(Default)]
+pub(super) struct Dispatchers {
+    last_queue: QueueId,
+    by_runtime: Vec<(runtime::Id, Weak<Dispatcher>)>,
+}
+
+/// Owns the task and the renewal queue of one runtime. Both end when the last election there has ended.
+pub(crate) struct Dispatcher {
+    admission: Admission,
+    queue: QueueId,
+    new_first: Arc<Notify>,
+    task: AbortHandle,
+}
+
+/// A renewal's place in the queue. Hold the ticket until the renewal has finished, or drop it to cancel the renewal.
+pub(crate) struct Ticket {
+    dispatcher: Arc<Dispatcher>,
+    position: Position,
+    verdict: Arc<Verdict>,
+}
+
+/// What the policy has decided about a ticket. The leader reads it without locking the policy.
+#[derive(Default)]
+pub(super) struct Verdict {
+    may_run: AtomicBool,
+    was_shed: AtomicBool,
+    leader: AtomicWaker,
+}
+
+impl Dispatchers {
+    pub(super) fn find_or_start(&mut self, admission: &Admission) -> io::Result<Arc<Dispatcher>> {
+        let runtime = Handle::current().id();
+        self.by_runtime.retain(|(_, dispatcher)| dispatcher.strong_count() > 0);
+        let known = self.by_runtime.iter().find(|(id, _)| *id == runtime);
+        if let Some(dispatcher) = known.and_then(|(_, dispatcher)| dispatcher.upgrade()) {
+            return Ok(dispatcher);
+        }
+        self.last_queue += 1;
+        let queue = self.last_queue;
+        let new_first = Arc::new(Notify::new());
+        let task = task::spawn(dispatch(admission.clone(), queue, Arc::clone(&new_first), Alarm::new()?));
+        let dispatcher = Arc::new(Dispatcher {
+            admission: admission.clone(),
+            queue,
+            new_first,
+            task: task.abort_handle(),
+        });
+        self.by_runtime.push((runtime, Arc::downgrade(&dispatcher)));
+        Ok(dispatcher)
+    }
+}
+
+impl Dispatcher {
+    pub(crate) fn enqueue(self: &Arc<Self>, due: Due) -> Ticket {
+        let verdict = Arc::<Verdict>::default();
+        let (position, is_first) = self.admission.policy().add_renewal(self.queue, due, Arc::clone(&verdict));
+        if is_first {
+            self.new_first.notify_one();
+        }
+        Ticket { dispatcher: Arc::clone(self), position, verdict }
+    }
+}
+
+impl Drop for Dispatcher {
+    fn drop(&mut self) {
+        self.task.abort();
+        self.admission.policy().remove_queue(self.queue);
+    }
+}
+
+impl Ticket {
+    pub(crate) fn may_run(&self) -> bool {
+        self.verdict.may_run.load(Ordering::Acquire)
+    }
+
+    /// Whether the policy has shed this renewal. Stays true when the renewal may run at last.
+    pub(crate) fn was_shed(&self) -> bool {
+        self.verdict.was_shed.load(Ordering::Acquire)
+    }
+
+    /// Returns when the renewal may run. Cancel safe.
+    pub(crate) fn ready(&self) -> impl Future<Output = ()> {
+        poll_fn(|context| {
+            self.verdict.leader.register(context.waker());
+            if self.may_run() { Poll::Ready(()) } else { Poll::Pending }
+        })
+    }
+}
+
+impl Drop for Ticket {
+    fn drop(&mut self) {
+        self.dispatcher.admission.policy().end_renewal(self.dispatcher.queue, self.position);
+    }
+}
+
+async fn dispatch(admission: Admission, queue: QueueId, new_first: Arc<Notify>, mut alarm: Alarm) {
+    let mut cpu_time = Stopwatch::default();
+    loop {
+        let used = cpu_time.lap();
+        let now = clock::now().at;
+        let step = admission.policy().poll_renewals(queue, now, used);
+        match step {
+            Step::Run(batch) => {
+                for verdict in batch.shed {
+                    verdict.was_shed.store(true, Ordering::Release);
+                }
+                for verdict in batch.run {
+                    verdict.may_run.store(true, Ordering::Release);
+                    verdict.leader.wake();
+                }
+                tokio::task::yield_now().await;
+            }
+            Step::Sleep(time) => {
+                let sleep = async |time| {
+                    // Leases depend on this task, so it goes on even if the kernel refuses the exact timer.
+                    if alarm.wait(now.plus(time), now).await.is_err() {
+                        tokio::time::sleep(time).await;
+                    }
+                };
+                tokio::select! {
+                    biased;
+                    () = new_first.notified() => {}
+                    Some(()) = OptionFuture::from(time.map(sleep)) => {}
+                }
+            }
+        }
+    }
+}

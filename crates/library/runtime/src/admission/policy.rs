@@ -1,0 +1,200 @@
+//! Decides which candidates run next, which leaders are shed, and how loaded the process is.
+//!
+//! [`Policy`] reads no clock and wakes no task. Its caller passes in the time, the work that is due and the voters' response
+//! times, and acts on the results.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use quorate_proto::Moment;
+
+use super::fair_queue::FairQueue;
+use super::renewal_queue::{Due, Position, RenewalQueue, Step};
+use super::window::{Sample, Window};
+
+/// The scheduling state of all candidates that share connections. `P` wakes a waiter for a permit, and `R` wakes a leader.
+pub(super) struct Policy<P, R> {
+    window: Window,
+    permits_out: usize,
+    candidates: VecDeque<P>,
+    nested_locks: FairQueue<P>,
+    new_locks: FairQueue<P>,
+    /// Which of the three queues above was served last. They take turns, so that none starves.
+    last_served: usize,
+    /// Each tokio runtime has a queue of its own, so that a busy runtime does not delay the renewals of an idle one.
+    renewals: BTreeMap<QueueId, RenewalQueue<R>>,
+    last_shedding: Option<Moment>,
+    pub(super) counts: Counts,
+}
+
+/// The counters that [`Load`] reports.
+#[derive(Default)]
+pub(super) struct Counts {
+    pub(super) queued: usize,
+    pub(super) ever_queued: u64,
+    pub(super) refused: u64,
+}
+
+/// Identifies the renewal queue of one tokio runtime.
+pub(super) type QueueId = u64;
+
+/// The queue in which a waiter waits for its permit. Locks carry a hash of their name.
+#[derive(Clone, Copy)]
+pub(super) enum WaiterKind {
+    Candidate,
+    /// A lock whose caller holds another lock already.
+    NestedLock(u64),
+    NewLock(u64),
+}
+
+/// A snapshot of how far the process is behind with its elections and locks.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Load {
+    /// How many candidates and requests for locks are waiting for a permit.
+    pub queued: usize,
+    /// How many permits there are.
+    pub window: usize,
+    /// How many requests for locks have been refused because of the load.
+    pub refused: u64,
+    /// How late renewals begin, if the process is short of CPU time. A single stall does not count.
+    pub renewal_delay: Option<Duration>,
+    ever_queued: u64,
+    /// The last time that renewals were started while other leaders stayed shed.
+    last_shedding: Option<Moment>,
+}
+
+impl Load {
+    /// Whether any candidate or lock has waited for a permit since the `earlier` snapshot.
+    #[must_use]
+    pub fn has_queued_since(&self, earlier: &Self) -> bool {
+        earlier.queued > 0 || self.ever_queued != earlier.ever_queued
+    }
+
+    /// Whether the process was shedding leaders at any time after `since`. A process that hangs does not count as shedding.
+    pub(crate) fn has_shed_since(&self, since: Moment) -> bool {
+        self.last_shedding.is_some_and(|last| last.boot_ns() > since.boot_ns())
+    }
+}
+
+impl<P, R> Default for Policy<P, R> {
+    fn default() -> Self {
+        Self {
+            window: Window::default(),
+            permits_out: 0,
+            candidates: VecDeque::new(),
+            nested_locks: FairQueue::default(),
+            new_locks: FairQueue::default(),
+            last_served: 0,
+            renewals: BTreeMap::new(),
+            last_shedding: None,
+            counts: Counts::default(),
+        }
+    }
+}
+
+impl<P, R: Clone> Policy<P, R> {
+    pub(super) fn load(&self) -> Load {
+        let Counts { queued, ever_queued, refused } = self.counts;
+        Load {
+            queued,
+            window: self.window.size(),
+            refused,
+            renewal_delay: self.renewals.values().filter_map(RenewalQueue::delay).max(),
+            ever_queued,
+            last_shedding: self.last_shedding,
+        }
+    }
+
+    /// Issues a permit if one is free and nobody is waiting. Returns the period to pass to [`Self::record_response`].
+    pub(super) fn try_permit(&mut self) -> Option<u64> {
+        (self.has_free_permit() && !self.has_waiters()).then(|| self.issue_permit())
+    }
+
+    pub(super) fn wait_for_permit(&mut self, kind: WaiterKind, waiter: P) {
+        match kind {
+            WaiterKind::Candidate => self.candidates.push_back(waiter),
+            WaiterKind::NestedLock(name) => self.nested_locks.push(name, waiter),
+            WaiterKind::NewLock(name) => self.new_locks.push(name, waiter),
+        }
+    }
+
+    /// Issues all free permits. Returns the waiters that get one, each with the permit's period.
+    pub(super) fn admit_waiters(&mut self, has_left: impl Fn(&P) -> bool) -> Vec<(P, u64)> {
+        let mut admitted = Vec::new();
+        while self.has_free_permit()
+            && let Some(waiter) = self.next_waiter()
+        {
+            if !has_left(&waiter) {
+                admitted.push((waiter, self.issue_permit()));
+            }
+        }
+        admitted
+    }
+
+    /// Adapts the number of permits to a response time that was measured under a permit of this `period`.
+    pub(super) fn record_response(&mut self, now: Moment, period: u64, sample: Sample) {
+        self.window.adapt(now, period, sample, self.has_waiters());
+    }
+
+    pub(super) fn return_permit(&mut self) {
+        self.permits_out -= 1;
+    }
+
+    /// Queues a leader's renewal. Also returns whether it is first in its queue, which changes [`Self::poll_renewals`].
+    pub(super) fn add_renewal(&mut self, queue: QueueId, due: Due, leader: R) -> (Position, bool) {
+        self.renewals.entry(queue).or_default().add(due, leader)
+    }
+
+    /// Forgets a renewal that has finished or was cancelled.
+    pub(super) fn end_renewal(&mut self, queue: QueueId, position: Position) {
+        if let Some(queue) = self.renewals.get_mut(&queue) {
+            queue.end(position);
+        }
+    }
+
+    pub(super) fn remove_queue(&mut self, queue: QueueId) {
+        self.renewals.remove(&queue);
+    }
+
+    /// Returns which leaders renew now and which are shed. `cpu_time` is what the thread has used since the last call.
+    pub(super) fn poll_renewals(&mut self, queue: QueueId, now: Moment, cpu_time: Duration) -> Step<R> {
+        let Some(queue) = self.renewals.get_mut(&queue) else { return Step::Sleep(None) };
+        let step = queue.poll(now, cpu_time);
+        if let Step::Run(batch) = &step {
+            // Late renewals need the CPU time that standbys and new locks would take.
+            (0..batch.late).for_each(|_| self.window.make_way());
+            if queue.is_shedding() {
+                self.last_shedding = Some(now);
+            }
+        }
+        step
+    }
+
+    fn issue_permit(&mut self) -> u64 {
+        self.permits_out += 1;
+        self.window.period()
+    }
+
+    fn has_free_permit(&self) -> bool {
+        self.permits_out < self.window.size()
+    }
+
+    fn has_waiters(&self) -> bool {
+        !(self.candidates.is_empty() && self.nested_locks.is_empty() && self.new_locks.is_empty())
+    }
+
+    fn next_waiter(&mut self) -> Option<P> {
+        const QUEUES: usize = 3;
+        (0..QUEUES).find_map(|_| {
+            self.last_served = (self.last_served + 1) % QUEUES;
+            match self.last_served {
+                0 => self.candidates.pop_front(),
+                1 => self.nested_locks.pop(),
+                _ => self.new_locks.pop(),
+            }
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,189 @@
+//! The part of the policy that starts renewals in batches, the earliest first, and sheds those that would come too late.
+//!
+//! A process that is too slow would otherwise renew every lease just too late. The polls of a leader count as renewals here.
+
+use std::collections::BTreeMap;
+use std::mem::take;
+use std::time::Duration;
+
+use quorate_proto::Moment;
+
+/// Two batches of this size take about 10 ms of CPU time.
+const BATCH_SIZE: usize = 50;
+/// A throttled process is stopped again and again, and each stop wakes every open request for its timeout.
+const BATCH_SIZE_WHILE_BEHIND: usize = 25;
+/// Several times the CPU time of a renewal. If the thread has used more per renewal since the last batch, other tasks have
+/// used it, such as a program's own. The next batch then grows, because a small one would only leave more time to those tasks.
+const MAX_CPU_TIME_PER_RENEWAL: Duration = Duration::from_micros(500);
+/// How often other tasks may run before the next batch starts anyway. By then, unfinished renewals are waiting for the
+/// network and not for the CPU.
+const MAX_YIELDS: usize = 16;
+/// The process counts as short of CPU time if the first renewal in the queue is this late.
+const BEHIND_AFTER: Duration = Duration::from_millis(250);
+/// One shed leader runs for every so many others. Ending a leadership costs as much as several renewals.
+const RENEWALS_PER_SHED_LEADER: usize = 50;
+/// The last fifth of the time until a renewal's deadline is reserved for the responses.
+const RESPONSE_PART: u32 = 5;
+
+/// When a leader wants to renew.
+#[derive(Clone, Copy)]
+pub(crate) struct Due {
+    pub(crate) at: Moment,
+    /// The next deadline of the claim, before which a quorum has to respond.
+    pub(crate) deadline: Moment,
+    pub(crate) renew_interval: Duration,
+}
+
+/// A renewal's due time in nanoseconds of the boot clock, and a unique number.
+pub(super) type Position = (u64, u64);
+
+/// What the caller of [`RenewalQueue::poll`] has to do before it polls again.
+pub(super) enum Step<R> {
+    /// Sleep for this time, or until a new renewal is first in the queue.
+    Sleep(Option<Duration>),
+    /// Wake the leaders of the batch, which may be empty, and let other tasks run.
+    Run(Batch<R>),
+}
+
+pub(super) struct Batch<R> {
+    pub(super) run: Vec<R>,
+    /// Leaders that are shed from now on. Do not wake them: a wakeup costs a third of a renewal.
+    pub(super) shed: Vec<R>,
+    /// How many leaders of `run` are more than half a renew interval late.
+    pub(super) late: usize,
+}
+
+pub(super) struct RenewalQueue<R> {
+    last_number: u64,
+    waiting: BTreeMap<Position, (Due, R)>,
+    shed: BTreeMap<Position, R>,
+    /// How many renewals have been started and have not ended.
+    running: usize,
+    last_batch_size: usize,
+    yields_since_batch: usize,
+    cpu_time_since_batch: Duration,
+    /// How many renewals have been started since a shed leader last ran.
+    started: usize,
+    behind: Option<Behind>,
+}
+
+/// Set while every batch leaves renewals that are very late or shed.
+#[derive(Clone, Copy)]
+struct Behind {
+    since: Moment,
+    delay: Duration,
+}
+
+impl Due {
+    /// Whether to shed this renewal. The queue first gets a renew interval to catch up, which is enough after a stall.
+    fn is_missed(&self, now: Moment, behind_for: Duration) -> bool {
+        behind_for > self.renew_interval
+            && self.deadline.observer_elapsed(now) <= self.deadline.observer_elapsed(self.at) / RESPONSE_PART
+    }
+}
+
+impl<R> Default for RenewalQueue<R> {
+    fn default() -> Self {
+        Self {
+            last_number: 0,
+            waiting: BTreeMap::new(),
+            shed: BTreeMap::new(),
+            running: 0,
+            last_batch_size: 0,
+            yields_since_batch: 0,
+            cpu_time_since_batch: Duration::ZERO,
+            started: 0,
+            behind: None,
+        }
+    }
+}
+
+impl<R: Clone> RenewalQueue<R> {
+    pub(super) fn add(&mut self, due: Due, leader: R) -> (Position, bool) {
+        self.last_number += 1;
+        let position = (due.at.boot_ns(), self.last_number);
+        self.waiting.insert(position, (due, leader));
+        (position, self.waiting.keys().next() == Some(&position))
+    }
+
+    /// Must be called exactly once for each position.
+    pub(super) fn end(&mut self, position: Position) {
+        if self.waiting.remove(&position).is_none() && self.shed.remove(&position).is_none() {
+            self.running -= 1;
+        }
+    }
+
+    pub(super) fn delay(&self) -> Option<Duration> {
+        self.behind.map(|behind| behind.delay)
+    }
+
+    pub(super) fn is_shedding(&self) -> bool {
+        !self.shed.is_empty()
+    }
+
+    pub(super) fn poll(&mut self, now: Moment, cpu_time: Duration) -> Step<R> {
+        self.cpu_time_since_batch += cpu_time;
+        let left = self.first_due_ns().map(|due| Duration::from_nanos(due.saturating_sub(now.boot_ns())));
+        if left != Some(Duration::ZERO) && !self.is_shedding() {
+            self.behind = None;
+            return Step::Sleep(left);
+        }
+        let mut batch = Batch { run: Vec::new(), shed: Vec::new(), late: 0 };
+        // At most two batches run at a time, so a slow process finishes the renewals that it has started.
+        if self.running > self.last_batch_size && self.yields_since_batch < MAX_YIELDS {
+            self.yields_since_batch += 1;
+        } else {
+            self.yields_since_batch = 0;
+            self.last_batch_size = self.next_batch_size(now);
+            self.fill(&mut batch, now);
+        }
+        Step::Run(batch)
+    }
+
+    fn next_batch_size(&mut self, now: Moment) -> usize {
+        let min_size = if self.lateness(now) > BEHIND_AFTER { BATCH_SIZE_WHILE_BEHIND } else { BATCH_SIZE };
+        let by_cpu_time =
+            take(&mut self.cpu_time_since_batch).as_micros() / MAX_CPU_TIME_PER_RENEWAL.as_micros();
+        usize::try_from(by_cpu_time).unwrap_or(usize::MAX).max(min_size)
+    }
+
+    fn fill(&mut self, batch: &mut Batch<R>, now: Moment) {
+        let since = self.behind.map_or(now, |behind| behind.since);
+        let behind_for = now.observer_elapsed(since);
+        while batch.run.len() < self.last_batch_size
+            && let Some(first) = self.waiting.first_entry().filter(|first| first.key().0 <= now.boot_ns())
+        {
+            let (position, (due, leader)) = first.remove_entry();
+            if due.is_missed(now, behind_for) {
+                self.shed.insert(position, leader.clone());
+                batch.shed.push(leader);
+            } else {
+                batch.late += usize::from(now.observer_elapsed(due.at) > due.renew_interval / 2);
+                batch.run.push(leader);
+            }
+        }
+
+        // Shed leaders get the rest of the batch, and a small share in any case.
+        self.started += batch.run.len();
+        let room = (self.last_batch_size - batch.run.len()).max(self.started / RENEWALS_PER_SHED_LEADER);
+        self.started %= RENEWALS_PER_SHED_LEADER;
+        for (_, leader) in (0..room).map_while(|_| self.shed.pop_first()) {
+            batch.late += 1;
+            batch.run.push(leader);
+        }
+        self.running += batch.run.len();
+
+        let lateness = self.lateness(now);
+        let is_behind = lateness > BEHIND_AFTER || self.is_shedding();
+        self.behind = is_behind.then_some(Behind { since, delay: lateness.min(behind_for) });
+    }
+
+    /// For how long the first renewal that is not shed has been due.
+    fn lateness(&self, now: Moment) -> Duration {
+        Duration::from_nanos(self.first_due_ns().map_or(0, |due| now.boot_ns().saturating_sub(due)))
+    }
+
+    fn first_due_ns(&self) -> Option<u64> {
+        self.waiting.keys().next().map(|&(due, _)| due)
+    }
+}

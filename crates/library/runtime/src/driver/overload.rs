@@ -1,0 +1,271 @@
+//! How a driver obeys admission control (`crate::admission`). With few elections, every event passes straight through.
+//!
+//! A standby needs a permit for everything except shutting down. A leader needs one only to poll between two renewals, and its
+//! renewals wait for their batch. A shed leader leaves its core alone until its batch comes. Its work stops by the deadlines of
+//! its claim, as if the task hung.
+
+use std::time::Duration;
+
+use quorate_host::{clock, random};
+use quorate_proto::{Cooldown, EndReason, Event, Moment, Now};
+
+use super::Driver;
+use super::inputs::WakeReason;
+use super::permits::Shed;
+use super::schedule::NextWait;
+use crate::REQUESTS_OF_ONE_TRY;
+use crate::admission::Due;
+use crate::control::DesiredState;
+use crate::inbox::InboxReader;
+use crate::metrics_sink::MetricEvent;
+use crate::port::Work;
+
+/// For how many TTLs an owner may have to wait for the release of a lease that was shed.
+const MAX_TTLS_SHED: u32 = 6;
+
+impl<W: Work> Driver<W> {
+    /// Runs the first turn, or leaves it until the candidate has a permit.
+    pub(super) fn begin(&mut self, desired: DesiredState) {
+        if !self.take_permit(clock::now().at) {
+            return self.admitted.keep(WakeReason::Desired(desired));
+        }
+        self.apply_desired(desired);
+        self.handle_wake(clock::now(), WakeReason::Timer);
+        self.verify();
+    }
+
+    /// Handles an event, or keeps it until there is a permit.
+    pub(super) fn handle_or_keep(&mut self, mut now: Now, woken: WakeReason) {
+        if let WakeReason::Responded(completed) = &woken {
+            self.admitted.record_sample(completed, self.core.settings().timing.voter_timeout);
+        }
+        if self.can_wait(&woken, now.at) && !self.take_permit(now.at) {
+            self.admitted.keep(woken);
+            return self.reporter.handle.stepped(now.at);
+        }
+        if self.admitted.was_shed {
+            self.cool_down_after_shedding(now.at);
+            now = clock::now();
+        }
+        let Some(held_back) = self.admitted.stop_waiting() else { return self.handle_wake(now, woken) };
+        if matches!(woken, WakeReason::Permitted) {
+            let waited = now.at.leader_elapsed(held_back.since);
+            self.debug_log.admitted(waited, self.leadership.is_leading(), &self.reporter);
+        }
+        for woken in held_back.into_events(woken) {
+            self.handle_wake(clock::now(), woken);
+        }
+    }
+
+    /// Returns `false` if the candidate has to wait for its permit.
+    fn take_permit(&mut self, now: Moment) -> bool {
+        if let Some(admission) = self.admitted.ask_for_permit(now) {
+            self.debug_log.held_back(admission, self.leadership.is_leading(), &self.reporter);
+        }
+        !self.admitted.is_held_back()
+    }
+
+    fn can_wait(&self, woken: &WakeReason, now: Moment) -> bool {
+        match woken {
+            // The lookout checks the clocks for all leaders, so its polls must not wait.
+            WakeReason::Timer => !self.poll_duty.is_lookout() && self.polls_can_wait_until(now).is_some(),
+            WakeReason::Responded(_) | WakeReason::Notified(_) | WakeReason::Turn(_) => {
+                self.is_plain_standby(now)
+            }
+            WakeReason::Desired(desired) => desired.campaign && self.is_plain_standby(now),
+            WakeReason::Permitted
+            | WakeReason::Recheck
+            | WakeReason::WorkStopped(_)
+            | WakeReason::Resign(_)
+            | WakeReason::Shutdown => false,
+        }
+    }
+
+    /// Whether the candidate has no ballot and is not shutting down.
+    fn is_plain_standby(&self, now: Moment) -> bool {
+        !self.leadership.has_lease()
+            && !self.core.is_electing()
+            && !self.leadership.holds_release_back(&self.core)
+            && self.shutdown.is_none()
+            && !self.is_lingering(now)
+    }
+
+    /// Until when polls may wait for a permit: for a steady leader, its next renewal. `None` if the candidate has to act on time.
+    pub(super) fn polls_can_wait_until(&self, now: Moment) -> Option<Moment> {
+        if self.is_plain_standby(now) {
+            return Some(now.plus(self.timing().ttl));
+        }
+        if !self.leadership.is_steady() || !self.rounds.is_idle() {
+            return None;
+        }
+        let soft = self.reporter.handle.claim()?.soft;
+        Some(self.core.next_renewal()?.earliest(soft)).filter(|&due| now.is_before(due))
+    }
+
+    /// Releases the permit once a quorum has responded, so that a voter that hangs does not keep it.
+    ///
+    /// While no quorum responds, the permit is kept until the requests time out. The silence may be due to this process's
+    /// own load, and polls without a limit would keep that load up.
+    pub(super) fn return_permit(&mut self) {
+        if !self.admitted.has_permit() || self.core.is_electing() || self.is_in_single_try() {
+            return;
+        }
+        if !self.core.list().for_leases().blocks(self.in_flight.asked()) {
+            self.admitted.return_permit();
+        }
+    }
+
+    /// A single try keeps its permit between its attempts, or its time would pass in the queue.
+    fn is_in_single_try(&self) -> bool {
+        let is_recent = |started| {
+            clock::now().at.leader_elapsed(started) < self.timing().voter_timeout * REQUESTS_OF_ONE_TRY
+        };
+        self.reporter.is_one_try()
+            && !self.leadership.is_leading()
+            && self.is_campaigning()
+            && self.admitted.started().is_some_and(is_recent)
+    }
+
+    /// Lets a steady leader wait for `until` in the renewal queue. Any other candidate waits on its own timer.
+    pub(super) fn pace(&mut self, until: Moment, now: Moment) {
+        self.admitted.pacing.finish_if(|| !self.core.list().for_leases().blocks(self.in_flight.asked()));
+        match self.renewal_deadline(now) {
+            Some(deadline) if until.is_before(deadline) => {
+                let due = Due { at: until, deadline, renew_interval: self.timing().renew_interval };
+                self.admitted.queue_renewal(due, now);
+                self.admitted.recheck_at = self.watched_deadline(now);
+            }
+            _ => self.admitted.pacing.cancel(),
+        }
+    }
+
+    /// The next deadline of the claim, if this candidate is a leader that may wake late, behind other leaders.
+    fn renewal_deadline(&self, now: Moment) -> Option<Moment> {
+        if !self.leadership.is_steady() || !self.rounds.is_idle() || self.poll_duty.is_lookout() {
+            return None;
+        }
+        // Most locks end before their first poll, so queueing it would be wasted.
+        if self.reporter.is_library_lock()
+            && self.attempts.has_begun_within(self.timing().observe_interval, now)
+        {
+            return None;
+        }
+        let claim = self.reporter.handle.claim()?;
+        [claim.soft, claim.hard].into_iter().find(|&deadline| now.is_before(deadline))
+    }
+
+    /// When watchers have to get the next event about the claim. `None` without watchers: all other readers use the clock.
+    fn watched_deadline(&self, now: Moment) -> Option<Moment> {
+        if !self.reporter.handle.is_watched() {
+            return None;
+        }
+        let claim = self.reporter.handle.claim()?;
+        Some(if claim.leads_before_soft(now) { claim.soft } else { claim.until })
+    }
+
+    /// Returns the event to handle now, or `None` if the candidate only goes on waiting.
+    ///
+    /// A shed leader loses no event: the inbox and the shutdown token keep the owner's requests.
+    pub(super) fn admit(
+        &mut self,
+        woken: WakeReason,
+        wait: &NextWait,
+        inbox: &InboxReader,
+    ) -> Option<WakeReason> {
+        let is_shed = self.admitted.pacing.is_shed();
+        if is_shed && self.stays_shed(&woken, wait) {
+            return None;
+        }
+        if self.admitted.shed.take().is_some() {
+            // The owner's requests come first, so that the candidate does not lead during a pause.
+            self.handle_owner(WakeReason::Desired(inbox.take_desired()), inbox.take_resignations());
+            let is_handled = matches!(woken, WakeReason::Desired(_) | WakeReason::Recheck);
+            return Some(if is_handled { WakeReason::Timer } else { woken });
+        }
+        match woken {
+            WakeReason::Recheck if is_shed => Some(WakeReason::Timer),
+            WakeReason::Recheck => {
+                self.report_claim();
+                None
+            }
+            woken => Some(woken),
+        }
+    }
+
+    /// Whether a shed leader leaves this event for later. A handover would take the time of renewals that can still succeed.
+    fn stays_shed(&mut self, woken: &WakeReason, wait: &NextWait) -> bool {
+        // A lock is shut down whenever its work has had to stop, and an election only when it is removed or the process exits.
+        let defers_shutdown = self.reporter.is_library_lock();
+        let can_wait = match woken {
+            WakeReason::Desired(_) | WakeReason::Recheck => true,
+            WakeReason::Shutdown => defers_shutdown,
+            _ => false,
+        };
+        let blocks_others =
+            !self.in_flight.asked().is_empty() || self.admitted.has_permit() || self.admitted.is_held_back();
+        if !can_wait || blocks_others {
+            return false;
+        }
+        let now = self.report_claim();
+        let ttl = self.timing().ttl;
+        let begin = || Box::new(Shed { wait: *wait, limit: shed_limit(now.at, ttl), defers_shutdown });
+        let limit = self.admitted.shed.get_or_insert_with(begin).limit;
+        self.admitted.was_shed = true;
+        self.log_shedding(now.at);
+
+        let handle = &self.reporter.handle;
+        if !handle.holds(now.at) {
+            self.poll_duty.record_resignation();
+            // The core will end the leadership for the same reason, before it handles its next event.
+            if handle.is_watched() && handle.withdraw(now, EndReason::Lapsed).is_some() {
+                self.reporter.count(MetricEvent::Overrun);
+            }
+        } else if self.poll_duty.has_to_poll() {
+            return false;
+        }
+        self.admitted.recheck_at = self.watched_deadline(now.at).or(Some(limit));
+        now.at.is_before(limit)
+    }
+
+    /// Reports jeopardy without a step of the core, which would renew ahead of other leaders. Returns the time.
+    fn report_claim(&self) -> Now {
+        let now = clock::now();
+        self.reporter.handle.stepped(now.at);
+        self.reporter.handle.report_jeopardy(now);
+        now
+    }
+
+    /// Keeps a candidate that was shed from winning its lease again while that would push out another lease.
+    fn cool_down_after_shedding(&mut self, now: Moment) {
+        let renew_interval = self.timing().renew_interval;
+        let load = self.admitted.load();
+        if load.has_shed_since(now.minus(renew_interval)) {
+            self.log_shedding(now);
+        }
+        self.admitted.was_shed = load.renewal_delay.is_some();
+        if load.renewal_delay > Some(renew_interval / 2)
+            && self.reporter.handle.claim().is_none_or(|claim| claim.is_past_hard(now))
+            && !self.core.is_electing()
+        {
+            self.leadership.record_ran_out();
+            self.turn(Event::Resign { cooldown: Cooldown::For(renew_interval) });
+        }
+    }
+
+    fn log_shedding(&self, now: Moment) {
+        if self.reporter.voters.is_new(("load", "shedding"), now) {
+            self.reporter.log_to_caller(|| {
+                tracing::warn!(
+                    "short of processor time: letting some leases lapse to keep the others; give this process more CPU, or use \
+                     a longer ttl"
+                );
+            });
+        }
+    }
+}
+
+/// Until when a leader stays shed at most. The time is random, because hundreds of leaders are shed together.
+fn shed_limit(now: Moment, ttl: Duration) -> Moment {
+    let spread = ttl * (MAX_TTLS_SHED - 1);
+    now.plus(ttl + Duration::from_nanos_u128(u128::from(random::u64_or_weaker()) % spread.as_nanos()))
+}

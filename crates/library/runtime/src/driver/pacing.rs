@@ -1,0 +1,100 @@
+//! A leader's place in the renewal queue of its process (`crate::admission`).
+
+use std::sync::Arc;
+
+use quorate_host::alarm;
+use quorate_proto::Moment;
+
+use crate::admission::{Admission, Dispatcher, Due, Ticket};
+
+#[derive(Default)]
+pub(super) struct Pacing {
+    /// Looked up for the first renewal. A short lock never needs it.
+    dispatcher: Option<Arc<Dispatcher>>,
+    next: Option<Queued>,
+    /// The renewal that is waiting for a quorum to respond.
+    running: Option<Ticket>,
+}
+
+struct Queued {
+    ticket: Ticket,
+    wanted: Due,
+    /// The time by which the queue orders the renewal.
+    at: Moment,
+}
+
+impl Pacing {
+    /// Queues the next renewal in place of the previous one. If no dispatcher can start, the leader stays on its own timer.
+    pub(super) fn schedule(&mut self, admission: &Admission, wanted: Due, now: Moment) {
+        let at = match &self.next {
+            // An overdue renewal keeps its place, because a lost lease costs the time of many renewals.
+            Some(next)
+                if next.wanted.at == wanted.at || next.wanted.at.latest(wanted.at).is_at_or_before(now) =>
+            {
+                if next.wanted.deadline == wanted.deadline || next.ticket.may_run() {
+                    return;
+                }
+                next.at
+            }
+            _ => alarm::wake_time(wanted.at, now),
+        };
+        if self.dispatcher.is_none() {
+            self.dispatcher = admission.dispatcher().ok();
+        }
+        let enqueue = |dispatcher: &Arc<Dispatcher>| dispatcher.enqueue(Due { at, ..wanted });
+        self.next = self.dispatcher.as_ref().map(enqueue).map(|ticket| Queued { ticket, wanted, at });
+    }
+
+    pub(super) fn cancel(&mut self) {
+        self.next = None;
+    }
+
+    /// The ticket of the next renewal, if one is queued.
+    pub(super) fn ticket(&self) -> Option<&Ticket> {
+        self.next.as_ref().map(|next| &next.ticket)
+    }
+
+    pub(super) fn is_shed(&self) -> bool {
+        self.ticket().is_some_and(|ticket| ticket.was_shed() && !ticket.may_run())
+    }
+
+    /// Marks the queued renewal as running. Returns whether it had been shed.
+    pub(super) fn start(&mut self) -> bool {
+        self.running = self.next.take().map(|next| next.ticket);
+        self.running.as_ref().is_some_and(Ticket::was_shed)
+    }
+
+    /// Ends the running renewal, if there is one and `is_answered` returns true.
+    pub(super) fn finish_if(&mut self, is_answered: impl FnOnce() -> bool) {
+        self.running.take_if(|_| is_answered());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use std::time::Duration;
+
+    use quorate_host::clock;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_leader_that_passes_a_deadline_keeps_its_place() {
+        let admission = Admission::default();
+        let now = clock::now().at;
+        let from = now.minus(Duration::from_secs(1));
+        let due = |number, deadline| Due {
+            at: from.plus(Duration::from_micros(100 + number)),
+            deadline,
+            renew_interval: Duration::from_hours(1),
+        };
+        let mut leaders: Vec<_> = (0..1000).map(|_| Pacing::default()).collect();
+        for (number, leader) in (0..).zip(&mut leaders) {
+            leader.schedule(&admission, due(number, now), from);
+        }
+        leaders[10].schedule(&admission, due(10, now.plus(Duration::from_secs(1))), now);
+        leaders[10].ticket().unwrap().ready().await;
+        assert!(!leaders[999].ticket().unwrap().may_run());
+    }
+}
