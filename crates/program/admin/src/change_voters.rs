@@ -30,47 +30,48 @@ pub struct Change<'a> {
     client: ChangeClient,
 }
 
-/// Whether a run writes, and who decides that.
+/// Whether a run writes to the voters, and whether the operator must confirm first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ChangeMode {
     /// Only find out what would happen, and wait for nothing.
     DryRun,
     /// Call [`Operator::confirm`] first.
     Confirm,
-    /// The operator has agreed before.
+    /// The operator has confirmed the change in advance.
     Confirmed,
 }
 
-/// How a run has ended.
+/// The result of a successful run of [`Change::run`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ChangeOutcome {
-    /// The new list decides now.
+    /// This run completed the change: the new list of voters now decides elections.
     Done,
-    /// The new list decided before this run.
+    /// The change was already complete before this run.
     DoneBefore,
     /// Nothing forbids the change, and nothing was written.
     DryRun,
 }
 
 impl<'a> Change<'a> {
-    /// Connects to no voter. `gone` names former voters that are off for good. `max_ttl` is the longest ttl of any election
-    /// or lock of the key prefix, and replaces the one that voters assume after a loss of data.
+    /// Prepares the change without connecting. `gone` names former voters that are permanently off. `max_ttl`
+    /// is the longest TTL of any election or lock of the key prefix, and replaces the TTL that voters assume
+    /// after data loss.
     ///
     /// # Errors
     ///
-    /// Without former voters, and if `gone` does not fit the lists.
+    /// If no former voters are configured, or `gone` does not fit the lists.
     pub fn new(config: &'a Config, gone: &[String], max_ttl: Option<Duration>) -> Result<Self, ChangeError> {
         Ok(Self { config, client: ChangeClient::new(config, gone, max_ttl)? })
     }
 
-    /// The voters of the change.
+    /// Lists the former, new, retired and remaining voters.
     #[must_use]
     pub fn summary(&self) -> ChangeSummary {
         ChangeSummary::of(&self.client)
     }
 
-    /// Begins the change, or continues it. `timeout` limits the waits for voters and holders in all, but not those for a
-    /// ttl to pass.
+    /// Begins or continues the change. `timeout` limits the total wait for voters and holders. Time spent
+    /// waiting for a TTL to pass does not count.
     ///
     /// # Errors
     ///
@@ -111,7 +112,7 @@ impl<'a> Change<'a> {
     }
 }
 
-/// Reports what the user's permissions hide, and the standbys that will become inert.
+/// Reports the checks that the Redis user lacks permissions for, and the standbys that will become inert.
 async fn report_risks(
     config: &Config,
     client: &ChangeClient,
@@ -157,7 +158,7 @@ fn report_plan(client: &ChangeClient, progress: &mut Progress<'_>) -> Result<(),
     progress.explain_assumed_ttl(client)
 }
 
-/// Reads until every voter that is needed has responded, and none gives a reason to refuse.
+/// Polls until every required voter has responded. Fails if a response forbids the change.
 async fn reach_all(client: &mut ChangeClient, progress: &mut Progress<'_>) -> Result<(), ChangeError> {
     loop {
         client.look().await?;
@@ -169,7 +170,7 @@ async fn reach_all(client: &mut ChangeClient, progress: &mut Progress<'_>) -> Re
     }
 }
 
-/// Waits until the change would cost no holder its lease. One that has begun goes on at once.
+/// Waits until the change would cost no holder its lease. Returns at once if the change has already begun.
 async fn until_ready(
     config: &Config,
     client: &mut ChangeClient,
@@ -178,7 +179,7 @@ async fn until_ready(
     let mut holders = Holders::new(config);
     while client.stage() == ListStage::Former {
         let waits = [text::obstacles(client), holders.waits(client).await].concat();
-        // What was read before the prompt may be old.
+        // Poll again first: data read before the confirmation prompt may be stale.
         if waits.is_empty() && holders.has_polled_twice() {
             let joined = client.names(client.list().present().without(client.list().former()));
             return progress.notify(ChangeEvent::Ready { joined: &joined, holders: holders.count() });

@@ -1,7 +1,7 @@
-//! Would an election work on these voters, with this configuration, from here?
+//! Checks whether an election would work from this host, with the configured voters and settings.
 //!
-//! Promise: a check changes no memory, no record and no lease in force. It polls as a candidate would, but proposes
-//! nothing, and tests permissions by commands that write nothing.
+//! Promise: a check changes none of the voters' stored data and no valid lease. The check polls as a
+//! candidate would, but proposes nothing, and tests permissions by commands that write nothing.
 
 mod access;
 mod address;

@@ -1,4 +1,5 @@
-//! What the commands share that write notes for all candidates to the voters, or read them.
+//! The shared client of the commands that read or write notes, such as pauses, which the voters store for all
+//! candidates.
 
 use std::time::Duration;
 use std::{env, fmt};
@@ -14,7 +15,7 @@ use crate::status::report::{Report, State};
 use crate::status::voter::Condition;
 use crate::voters::VoterClients;
 
-/// No lease depends on how soon a voter responds to these requests, so it gets at least this long.
+/// The minimum request timeout. No lease depends on these requests, so a slow voter can be given more time.
 const MIN_TIMEOUT: Duration = Duration::from_secs(1);
 /// Time between two polls of the voters.
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(30);
@@ -32,19 +33,21 @@ pub struct VoterFailure {
     pub error: VoterError,
 }
 
-/// Fewer than a quorum of voters have served a request. Displays a line for each voter that has not, and one more.
+/// Fewer than a quorum of voters have served a request. Displays a line for each voter that failed, and a
+/// summary line.
 #[derive(Debug, thiserror::Error)]
 pub enum QuorumError {
     /// Too few voters can be read.
     #[error("{}fewer than a quorum of voters answer", lines(.0))]
     Unreadable(Vec<VoterFailure>),
-    /// The servers are voters of another list, so candidates do not read their notes. With what is wrong with each.
+    /// The servers are voters of another list, so candidates do not read their notes. Holds one message per
+    /// server.
     #[error(
         "{}\nthese servers are not the voters of this configuration: give the names, addresses and settings of the candidates",
         .0.join("\n")
     )]
     OtherVoters(Vec<String>),
-    /// Too few voters have stored a note, and these keep it.
+    /// Fewer than a quorum of voters have stored a note. The successful writes are not rolled back.
     #[error("{}fewer than a quorum of voters have taken it: it may still take effect, but some candidates may not hear of it; try again", lines(.0))]
     PartlyWritten(Vec<VoterFailure>),
 }
@@ -63,7 +66,7 @@ fn failures(errors: Vec<(String, VoterError)>) -> Vec<VoterFailure> {
     errors.into_iter().map(|(voter, error)| VoterFailure { voter, error }).collect()
 }
 
-/// The voters of an election, for a command.
+/// An operator command's connections to the voters of one election.
 pub(crate) struct AdminClient {
     pub(crate) election: String,
     pub(crate) note_store: NoteStore,
@@ -82,12 +85,13 @@ impl AdminClient {
         Self { election: config.election.clone(), note_store: voters.note_store(), voters }
     }
 
-    /// Who leads, as the voters see it.
+    /// Polls the voters for the state of the election.
     pub(crate) async fn poll(&self) -> Report {
         Report::new(&self.election, &self.voters.poll().await)
     }
 
-    /// As [`Self::poll`], before a command relies on notes. Any server stores and returns those, even a retired voter.
+    /// Polls like [`Self::poll`], and checks that the servers are the configured voters. Call this before
+    /// relying on notes, because any server stores and returns notes, even a retired voter.
     ///
     /// # Errors
     ///
@@ -104,7 +108,7 @@ impl AdminClient {
         Err(QuorumError::OtherVoters(report.notes.into_iter().filter(is_about_one).collect()))
     }
 
-    /// The slots of the configured name. The voters do not know its `--limit`, so these are all that it can have.
+    /// The names of all possible slots of the configured name. The voters do not know its `--limit`.
     pub(crate) fn slots(&self) -> impl Iterator<Item = String> {
         (0..MAX_SLOTS).map(|slot| slot_name(&self.election, slot))
     }
@@ -129,8 +133,8 @@ impl AdminClient {
         QuorumError::Unreadable(failures(self.note_store.unreadable().await))
     }
 
-    /// Checks that a quorum is left without the voters at which a write has `failed`, and returns these voters. Candidates
-    /// copy the note to them.
+    /// Checks that a write has reached a quorum despite the `failed` voters, and returns their failures.
+    /// Candidates later copy the note to those voters.
     pub(crate) fn require_quorum(
         &self,
         failed: Vec<(String, VoterError)>,
@@ -143,17 +147,18 @@ impl AdminClient {
     }
 }
 
-/// Who leads, if that is certain.
+/// The leader, if the report shows one with certainty.
 pub(crate) fn leader(report: &Report) -> Option<Leader> {
     Some(report.leader.as_ref()?.leader.clone())
 }
 
-/// Whether somebody may still lead.
+/// Whether the report shows a leader, or cannot rule one out.
 pub(crate) fn may_be_led(report: &Report) -> bool {
     matches!(report.state, State::Leading | State::Unclear | State::NoQuorum)
 }
 
-/// The user who runs this command, and the host, as the environment names them. Others read it in notes.
+/// `user@host` of the operator who runs this command, taken from the environment. Notes carry this as their
+/// author.
 pub(crate) fn myself() -> String {
     let user = ["SUDO_USER", "USER", "LOGNAME"].iter().find_map(|name| env::var(name).ok());
     let user = user.filter(|user| !user.is_empty()).unwrap_or_else(|| format!("uid {}", geteuid().as_raw()));

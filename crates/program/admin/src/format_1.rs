@@ -1,5 +1,5 @@
-//! All that operations do about records of format 1, which commit 1723ee8 wrote: one key per election, outside the
-//! voter's memory. This version converts them, and cannot run next to the program that made them (protocol.md §7).
+//! Handles records of format 1, which version 0.1.0-pre1 wrote: one key per election, outside the voter's
+//! memory hash. This version converts such records, and cannot run alongside 0.1.0-pre1 (protocol.md §7).
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -17,25 +17,25 @@ use crate::wording::some_of;
 pub(crate) struct LegacyRecords(BTreeSet<String>);
 
 impl LegacyRecords {
-    /// Lists all keys of the server, so call it once: present programs create no such record.
+    /// Scans all keys of the server, so call this only once. Current versions create no records of format 1.
     pub(crate) async fn list(voter: &Voter, scope: &Scope, timeout: Duration) -> Result<Self, VoterError> {
         voter.elections_of_format_1(scope, timeout).await.map(Self)
     }
 
-    /// The argument for [`Voter::survey`].
+    /// The names of the elections, to pass to [`Voter::survey`].
     pub(crate) fn elections(&self) -> &BTreeSet<String> {
         &self.0
     }
 }
 
-/// The format that this version expects of an owner in [`Survey::owners`], as it is stored. Only the owner of records of
-/// format 1 has elections there.
+/// The stored format string that this version expects for an entry of [`Survey::owners`]. Only entries for
+/// records of format 1 list elections.
 pub(crate) fn expected_format(has_elections: bool) -> String {
     if has_elections { FORMAT_1 } else { FORMAT }.to_string()
 }
 
-/// Why the voters cannot be changed, if this voter has such a record. Programs of format 1 never read the mark of a
-/// change.
+/// Why the voters cannot be changed, if this voter has a record of format 1. Programs of format 1 never read
+/// the mark of a change.
 pub(crate) fn obstacle_to_change(voter: &str, scope: &Scope, survey: &Survey) -> Option<String> {
     let election = survey.owners.values().flatten().next()?;
     Some(format!(
@@ -47,7 +47,7 @@ pub(crate) fn obstacle_to_change(voter: &str, scope: &Scope, survey: &Survey) ->
     ))
 }
 
-/// Findings about the records that have the configured list of voters.
+/// Findings about the records of format 1 that have the configured list of voters.
 pub(crate) fn check_records(voter: &Examined, electorate: &str, findings: &mut Findings<'_>) {
     let Some(survey) = voter.survey.as_ref().ok().or(voter.narrow_survey.as_ref()) else { return };
     let ours =
@@ -74,8 +74,8 @@ pub(crate) fn check_records(voter: &Examined, electorate: &str, findings: &mut F
     }
 }
 
-/// Findings about the records that have another list of voters: with format 1 each election could have its own. The
-/// records stay for ever, so only those that somebody holds are failures.
+/// Findings about records with a different voter list, which format 1 allowed per election. These records
+/// never expire, so only held records count as failures.
 pub(crate) fn check_other_lists(survey: &Survey, electorate: &str, why: &str, findings: &mut Findings<'_>) {
     for (owner, elections) in &survey.owners {
         if owner.voters.is_empty() || owner.voters == electorate {

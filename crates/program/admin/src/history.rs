@@ -1,4 +1,4 @@
-//! Who led, from when to when, and why it ended.
+//! Reads the history of leaderships: who led, from when to when, and why each leadership ended.
 
 use futures_util::stream::{self, StreamExt};
 use quorate_config::Config;
@@ -12,7 +12,7 @@ use crate::voters::AT_ONCE;
 
 /// The leaderships that the voters have recorded.
 pub struct History {
-    /// The oldest comes first.
+    /// The leaderships, oldest first.
     pub tenures: Vec<Tenure>,
     client: AdminClient,
 }
@@ -33,7 +33,8 @@ impl History {
         Ok(Self { tenures, client })
     }
 
-    /// Polls for the terms of leaders that are still there. Others may have crashed without a successor.
+    /// Polls the elections with an open history entry, and returns the terms of their current leaders. An
+    /// open entry may also belong to a leader that crashed without a successor.
     pub async fn leading_terms(&self) -> Vec<Term> {
         let is_open = |tenure: &&Tenure| tenure.to.is_none() && tenure.ended_before.is_none();
         let polling = self.tenures.iter().filter(is_open).map(async |tenure| {

@@ -1,4 +1,4 @@
-//! Whether anybody uses the name that an operator has given, and which other one may be meant.
+//! Detects an election name that is not in use, and suggests a similar name.
 
 use quorate_redis::without_slot;
 use quorate_runtime::ask_all;
@@ -6,12 +6,12 @@ use quorate_steering::read_settled_history;
 
 use crate::client::AdminClient;
 
-/// Of two names, between 0 and 1.
+/// The minimum similarity, from 0 to 1, for a name to be suggested.
 const MIN_LIKENESS: f64 = 0.6;
 
 /// A name without candidates and without history.
 pub(crate) struct UnknownName {
-    /// The most similar one that has been led.
+    /// The most similar name that has had a leader.
     pub(crate) likely: Option<String>,
 }
 
@@ -24,7 +24,8 @@ pub(crate) async fn find_unknown(client: &AdminClient) -> Option<UnknownName> {
     (likely != Some(&client.election)).then(|| UnknownName { likely: likely.map(str::to_owned) })
 }
 
-/// The list of a set does not show its names, but its members listen for the releases of each.
+/// Whether the election may have candidates. The candidate list of a set does not name its elections, so
+/// subscribers to release notifications count too.
 pub(crate) async fn may_have_candidates(client: &AdminClient) -> bool {
     let (listed, has_sets) = tokio::join!(client.note_store.candidates(), client.note_store.has_sets());
     if !listed.is_empty() {
@@ -39,7 +40,8 @@ pub(crate) async fn may_have_candidates(client: &AdminClient) -> bool {
         || counts.is_empty() && has_sets
 }
 
-/// `inject` names an election by namespace, kind and workload, and people type the last of these.
+/// Picks the name most similar to `given`, mainly by its last segment. `inject` names an election by
+/// namespace, kind and workload, and people tend to type only the workload.
 fn most_similar<'a>(given: &str, names: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     let last_part = |name: &str| name.rsplit('/').next().unwrap_or(name).to_lowercase();
     let rate = |name: &'a str| {

@@ -1,8 +1,8 @@
-//! What operators do with elections, with one module per command of `quorate`.
+//! Operator commands for elections, with one module per command of `quorate`.
 //!
-//! Promise: nothing here prints, reads the terminal or chooses an exit code. An operation returns a report or an error.
-//! A long one passes events to its caller meanwhile. Reports serialize to the JSON that the commands print; findings
-//! and errors carry their own explanation.
+//! Promise: nothing here prints, reads the terminal or chooses an exit code. An operation returns a report or
+//! an error. A long operation passes events to its caller meanwhile. Reports serialize to the JSON that the
+//! commands print; findings and errors carry their own explanation.
 //!
 //! [`resign`] sends requests to an agent over HTTP. All other modules send them to the voters, and need no agent.
 

@@ -1,4 +1,4 @@
-//! Pauses and resumes elections: nobody leads for a while, and everybody can see why.
+//! Pauses and resumes elections. During a pause no candidate leads, and the status shows the reason.
 
 mod awaited;
 mod vacancy;
@@ -21,34 +21,34 @@ use crate::known_name;
 use crate::status::all::namespaces;
 use crate::status::voter::Condition;
 
-/// Programs that are not notified read a pause within 15 s, and their work stops up to 15 s later. With a ttl of 10 s,
-/// these 30 s are the ttl and this.
+/// Extra wait for candidates that miss the notification of a pause. They read the pause within 15 s, and
+/// their work stops up to 15 s later. A TTL of 10 s plus this constant covers those 30 s.
 const UNHEARD: Duration = Duration::from_secs(20);
 
-/// What [`pause`] and [`resume`] apply to.
+/// The options shared by [`pause`] and [`resume`].
 #[derive(Clone, Copy, Debug)]
 pub struct PauseOptions {
-    /// All elections of the key prefix, instead of the configured one.
+    /// Apply to all elections of the key prefix, not only the configured election.
     pub all: bool,
     /// Only find out what would happen.
     pub is_dry_run: bool,
 }
 
-/// What happens during [`pause`] or [`resume`].
+/// A progress event of [`pause`] or [`resume`].
 #[derive(Clone, Copy, Debug)]
 pub enum PauseEvent<'a> {
     /// Nobody leads the election that is to be paused, so its name may be wrong.
     NobodyLeads,
-    /// It has neither candidates nor history, either.
+    /// The election has no leader, no candidates and no history.
     UnknownName {
-        /// A similar name that has been led.
+        /// A similar name that has had a leader.
         likely: Option<&'a str>,
     },
     /// No candidate has used these voters, so they may be the wrong ones.
     EmptyVoters,
     /// A voter has not stored the request. A quorum has, and candidates copy it from there.
     VoterMissed(&'a VoterFailure),
-    /// All elections are paused already. The pause of one is separate from that.
+    /// All elections are paused already. The pause of a single election is independent of that pause.
     AllPaused(&'a Pause),
     /// There is a pause already.
     Found {
@@ -57,40 +57,43 @@ pub enum PauseEvent<'a> {
         /// The earlier pause ends later, and cannot be shortened.
         is_kept: bool,
     },
-    /// The pause is in force, or would be.
+    /// The pause is in force, or would be if this were not a dry run.
     Paused {
-        /// Who has asked for it, why, and until when.
+        /// Who has asked for the pause, why, and until when.
         pause: &'a Pause,
         /// The leaders of the election's slots, which have to stop. Empty for a pause of all elections.
         leaders: &'a [Leader],
     },
-    /// The pause of all elections stops the work in these Kubernetes namespaces, or would.
+    /// The pause of all elections stops the work in these Kubernetes namespaces (in a dry run: would stop
+    /// it).
     Namespaces(&'a [String]),
-    /// Somebody still leads after some seconds.
+    /// A leader is still running after a few seconds.
     Waiting,
-    /// These elections stay paused after the pause of all has ended, because each has a pause of its own.
+    /// These elections stay paused after the pause of all elections has ended, because each has a pause of
+    /// its own.
     StillPaused(&'a [String]),
 }
 
-/// How [`pause`] or [`resume`] has ended.
+/// The result of [`pause`] or [`resume`].
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PauseReport {
-    /// Null for all elections of the key prefix.
+    /// The election's name; null if the command applied to all elections of the key prefix.
     pub election: Option<String>,
-    /// Nothing was changed.
+    /// Whether this was a dry run, which changes nothing.
     pub is_dry_run: bool,
     /// The pause that begins or ends; null: there was none to end.
     pub pause: Option<Pause>,
-    /// The leader before the pause, or after it; of several slots, that of the lowest.
+    /// The leader before `pause`, or after `resume`. With several slots, the leader of the lowest held slot.
     pub leader: Option<Leader>,
     /// The Kubernetes namespaces whose work a pause of all elections stops.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub namespaces: Vec<String>,
-    /// From the request until nobody led, or somebody led again.
+    /// The time from the request until the last leader had stopped (`pause`) or a new leader was seen
+    /// (`resume`).
     pub took_ms: Option<u64>,
-    /// A pause begins, and candidates rely on trials of new revisions. No work runs during a pause, so nothing shows that
-    /// a revision is broken.
+    /// Whether the new pause suspends the trials of revisions that candidates rely on. No work runs during a
+    /// pause, so a broken revision goes undetected.
     #[serde(skip)]
     pub suspends_trials: bool,
 }
@@ -109,7 +112,7 @@ pub enum PauseError {
     /// One election cannot be resumed while all are paused.
     #[error("all elections of this key prefix are {}; give --all", .0.sentence())]
     AllPaused(Box<Pause>),
-    /// The time of the pause is up, and somebody still leads.
+    /// The pause expired before all leaders had stopped.
     #[error(
         "the pause was over before the work had stopped: {led}. Let `--for` be longer than that takes. If the leader runs an \
          earlier version, which knows no pause, stop it there"
@@ -118,13 +121,13 @@ pub enum PauseError {
         /// The elections and their leaders.
         led: String,
     },
-    /// Another operator has ended the pause, and somebody still leads.
+    /// Another operator ended the pause before all leaders had stopped.
     #[error("somebody has ended the pause before the work had stopped: {led}")]
     Resumed {
         /// The elections and their leaders.
         led: String,
     },
-    /// The pause is in force, and somebody still leads after the time that work has to stop.
+    /// The pause is in force, but a leader has not stopped within the time allowed for stopping work.
     #[error(
         "still led: {led}. The work does not stop, or it is a lock, or the leader runs an earlier version, which knows no pause: \
          stop it there. For all others the pause has begun"
@@ -138,7 +141,7 @@ pub enum PauseError {
         "the pause has begun, but fewer than a quorum of voters show who leads, so work may still run: `quorate status` says why"
     )]
     Unseen,
-    /// The pause has ended while voters were too young to show who leads.
+    /// The pause expired before new or emptied voters were old enough to prove that there is no leader.
     #[error(
         "the pause was over before it was certain that no work runs: voters that are new or have lost their data prove that \
          only after a ttl. Let `--for` be longer"
@@ -155,11 +158,11 @@ pub enum PauseError {
     Progress(#[from] io::Error),
 }
 
-/// Begins a pause that `lasts` so long, and waits until nobody leads.
+/// Begins a pause of the duration `lasts`, and waits until nobody leads.
 ///
 /// # Errors
 ///
-/// If the pause cannot be stored, or somebody still leads in the end.
+/// If the pause cannot be stored, or a leader may still be running when the wait ends.
 pub async fn pause(
     config: &Config,
     PauseOptions { all, is_dry_run }: PauseOptions,
@@ -223,8 +226,8 @@ pub async fn pause(
     })
 }
 
-/// Merges the `wanted` pause with the one in force, and stores the result unless this is a dry run. Repeats that if
-/// another pause has arrived since `requests` were read. Returns the result and its note.
+/// Merges the `wanted` pause with the pause in force, and stores the result unless this is a dry run. Repeats
+/// that if another pause has arrived since `requests` were read. Returns the result and its note.
 async fn store(
     client: &AdminClient,
     mut requests: OperatorRequests,
@@ -266,17 +269,17 @@ async fn store(
             }
             return Ok((wanted, note));
         }
-        // The next note needs a larger number than all of these.
+        // Record the notes seen so far, because the next note needs a larger number than any of them.
         requests.learn(now, &[before, vec![note]].concat());
     }
 }
 
-/// Ends a pause. For one election with candidates it waits until somebody leads, for a limited time.
-/// It is not an error if there is no pause.
+/// Ends a pause, if there is one. For a single election with candidates, then waits a limited time for a
+/// leader.
 ///
 /// # Errors
 ///
-/// If the end cannot be stored, or the election would stay paused.
+/// If the end of the pause cannot be stored, or the election would stay paused.
 pub async fn resume(
     config: &Config,
     PauseOptions { all, is_dry_run }: PauseOptions,

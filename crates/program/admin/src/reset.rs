@@ -1,8 +1,8 @@
 //! Removes what the voters store for a key prefix, so that its elections can begin anew, also with other voters.
 //!
-//! Promise: nothing is removed while a candidate leads or may still believe that it leads, as far as the readable
-//! voters show; and only data is removed that stayed unchanged for long enough. Only the operator knows whether all
-//! candidates have been stopped, so a reset looks for running ones before and after.
+//! Promise: nothing is removed while a candidate leads or may still believe that it leads, as far as the
+//! readable voters show; and only data is removed that stayed unchanged for long enough. Only the operator
+//! knows whether all candidates have been stopped, so a reset looks for running candidates before and after.
 //!
 //! [`Reset::prepare`] only reads. The caller shows the plan, and then calls [`Reset::carry_out`].
 
@@ -34,10 +34,10 @@ pub struct Reset {
     plan: Plan,
 }
 
-/// What happens during [`Reset::carry_out`].
+/// A progress event of [`Reset::carry_out`].
 #[derive(Clone, Copy, Debug)]
 pub enum ResetEvent<'a> {
-    /// The data has to stay unchanged for so much longer. Comes before each poll.
+    /// The remaining time for which the data must stay unchanged. Sent before each poll.
     Watching(Duration),
     /// The watch has ended, whether the data has changed or not.
     WatchEnded,
@@ -46,8 +46,8 @@ pub enum ResetEvent<'a> {
 }
 
 impl Reset {
-    /// Reads the voters, and plans the removal. `gone` names the voters of stored lists that are off for good.
-    /// `max_ttl` is the longest ttl in use, and replaces the one that voters assume after a loss of data.
+    /// Reads the voters, and plans the removal. `gone` names the voters of stored lists that are permanently
+    /// off. `max_ttl` is the longest TTL in use, and replaces the TTL that voters assume after data loss.
     ///
     /// # Errors
     ///
@@ -62,7 +62,7 @@ impl Reset {
         let lists = VoterLists::from_settings(&config.voters);
         let plan = plan::validate(&lists, gone, config.timing.core.ttl, max_ttl, &surveys)?;
         let listeners = if plan.removable.is_empty() { Vec::new() } else { client.listeners(&surveys).await };
-        // Everyone who listens for release notifications is a candidate.
+        // Every subscriber to release notifications is a candidate.
         for Response { name, result, .. } in &listeners {
             if let Ok(Listeners { own: own @ 1.., .. }) = result {
                 return Err(ResetRefusal::CandidatesListen { voter: name.clone(), is_one: *own == 1 }.into());
@@ -83,8 +83,8 @@ impl Reset {
         &self.surveys
     }
 
-    /// Who listens for release notifications at each readable voter. None of them is known to be a candidate of this
-    /// key prefix and database.
+    /// The subscribers to release notifications at each readable voter. None of them is known to be a
+    /// candidate of this key prefix and database.
     #[must_use]
     pub fn listeners(&self) -> &[Response<Listeners>] {
         &self.listeners
@@ -97,7 +97,8 @@ impl Reset {
         (!voters.is_empty()).then_some(Leftover::Unread(voters))
     }
 
-    /// Watches the data for [`Plan::wait`], and removes it. Returns what is left, which is nothing after a complete reset.
+    /// Watches the data for [`Plan::wait`], and removes it. Returns the leftovers, which are empty after a
+    /// complete reset.
     ///
     /// # Errors
     ///

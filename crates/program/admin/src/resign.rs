@@ -1,6 +1,6 @@
 //! Asks an agent to hand over, and reports the next leader.
 //!
-//! It sends requests to agents over HTTP, never to voters. It asks no agent of another election to resign.
+//! Requests go to agents over HTTP, never to voters. An agent of another election is never asked to resign.
 
 mod agent;
 mod error;
@@ -25,18 +25,18 @@ pub use self::several::{Handover, SetResignReport};
 pub use self::status::SeenLeader;
 pub use self::target::{Host, ResignTarget};
 
-/// What happens while an agent hands over. Explanations are the agent's own, and printable.
+/// A progress event of a handover. Explanations come from the agent, and are safe to print.
 #[derive(Clone, Copy, Debug)]
 pub enum ResignEvent<'a> {
-    /// The agent has not responded for some seconds. It does when its work has stopped.
+    /// The agent has not responded for some seconds. The response comes once its work has stopped.
     Waiting,
-    /// The agent has asked its work to stop, which takes long; with its explanation.
+    /// The agent has asked its work to stop, and is still waiting. Holds the agent's explanation.
     Stopping(&'a str),
     /// The agent does not lead any more.
     Resigned {
-        /// Its election, unless it takes part in a set.
+        /// The agent's election, unless it takes part in a set.
         election: Option<&'a str>,
-        /// What it has done.
+        /// The agent's description of what it has done.
         explanation: &'a str,
     },
 }
@@ -67,14 +67,15 @@ impl ResignReport {
 ///
 /// # Errors
 ///
-/// If not exactly one agent fits the target, it refuses, or its work does not stop.
+/// If not exactly one agent fits the target, the agent refuses, or its work does not stop.
 pub async fn resign(
     target: ResignTarget,
     stand_back: Duration,
     mut progress: impl FnMut(ResignEvent<'_>) -> io::Result<()>,
 ) -> Result<ResignReport, ResignError> {
     let named: Vec<_> = target.named.iter().cloned().collect();
-    // An agent returns its status at once. For any other server, do not wait as long as work may take to stop.
+    // Read `/status` first, with a short timeout. A server that is not an agent then fails fast, not after
+    // the long timeout of `/resign`.
     let found = find::find(target).await?;
     resign_found(&found, &named, stand_back, &mut progress).await
 }

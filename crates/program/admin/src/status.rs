@@ -32,13 +32,13 @@ pub use self::voter::{Condition, MemoryReport, VoterReport};
 use crate::client::AdminClient;
 use crate::known_name;
 
-/// All that `quorate status` shows.
+/// Everything that `quorate status` shows.
 #[derive(Debug, PartialEq, Serialize)]
 pub struct Status {
-    /// Who leads.
+    /// The state of the configured election or set.
     #[serde(flatten)]
     pub elections: StatusReport,
-    /// What the voters' Sentinels and nodes say.
+    /// The responses of the voters' Sentinels and cluster nodes.
     pub groups: Vec<GroupReport>,
 }
 
@@ -48,7 +48,8 @@ impl Status {
         Self { elections: poller.poll_with_failure().await, groups: poller.groups().await }
     }
 
-    /// The election that was probably meant, if the configured one has neither a holder, nor candidates, nor a history.
+    /// The election that was probably meant, if the configured election has neither a holder, nor candidates,
+    /// nor a history.
     pub async fn likely_name(&self, config: &Config) -> Option<String> {
         match &self.elections {
             StatusReport::One(report) if report.state == State::Vacant && report.candidates.is_empty() => {
@@ -58,7 +59,7 @@ impl Status {
         }
     }
 
-    /// Whether the two differ in more than the values that change all the time, such as round trips.
+    /// Whether two statuses differ in more than the values that change all the time, such as round trips.
     #[must_use]
     pub fn differs_from(&self, other: &Self) -> bool {
         self.elections.at_rest() != other.elections.at_rest() || self.groups != other.groups

@@ -17,11 +17,11 @@ use serde::Serialize;
 use crate::client::{AdminClient, POLL_INTERVAL, QuorumError, REPORT_WAIT_AFTER, leader, may_be_led, myself};
 use crate::status::report::State;
 
-/// The longest `timing.drainTimeout` plus a ttl.
+/// How long to wait for work to stop: the maximum `timing.drainTimeout` plus a TTL.
 const STOP_LIMIT: Duration = Duration::from_mins(70);
-/// After so many ttls without a leader, there is no other candidate.
+/// How many TTLs without a leader to wait before concluding that no candidate will take over.
 const TTLS_WITHOUT_LEADER: u32 = 2;
-/// How long to wait until the next leader has recorded for how long nobody led.
+/// How long to wait for the next leader to record the length of the leaderless gap.
 const GAP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The switchover that an operator asks for.
@@ -29,9 +29,9 @@ const GAP_TIMEOUT: Duration = Duration::from_secs(2);
 pub struct SwitchoverOptions<'a> {
     /// The identity of the candidate that leads next.
     pub to: &'a str,
-    /// Only find out whether it could lead.
+    /// Only find out whether the candidate could lead.
     pub is_dry_run: bool,
-    /// How long to wait until its work is ready.
+    /// How long to wait until the candidate's work is ready.
     pub ready_timeout: Duration,
 }
 
@@ -42,7 +42,7 @@ pub enum SwitchoverEvent<'a> {
     LeaderIsStopping,
     /// The chosen candidate leads, and its work is not ready yet.
     WaitingForWork {
-        /// Its identity.
+        /// The candidate's identity.
         leader: &'a str,
     },
 }
@@ -53,9 +53,9 @@ pub enum SwitchoverEvent<'a> {
 pub struct SwitchoverReport {
     /// The election's name.
     pub election: String,
-    /// Nothing was changed.
+    /// Whether this was a dry run, which changes nothing.
     pub is_dry_run: bool,
-    /// The leader before.
+    /// The previous leader.
     pub from: Leader,
     /// The present leader; null in a dry run.
     pub leader: Option<Leader>,
@@ -64,7 +64,7 @@ pub struct SwitchoverReport {
     /// Whether the chosen candidate leads and its work is ready; in a dry run, whether it could lead.
     #[serde(skip)]
     pub is_done: bool,
-    /// The outcome in words, as `POST /switchover` responds.
+    /// The outcome in words, as in the response to `POST /switchover`.
     #[serde(skip)]
     pub message: String,
 }
@@ -81,7 +81,7 @@ pub enum SwitchoverFailure {
     /// The leader has stayed, or nobody leads.
     #[error("nobody has taken over from {from}: {to} has dropped out, or `quorate status` says why")]
     NotTakenOver {
-        /// The identity of the leader before.
+        /// The identity of the previous leader.
         from: String,
         /// The identity of the chosen candidate.
         to: String,
@@ -134,7 +134,8 @@ pub async fn switch_over(
     })
 }
 
-/// One silent poll does not show that nobody leads.
+/// Polls for the current leader. Retries once, because one inconclusive poll does not show that there is no
+/// leader.
 async fn present_leader(client: &AdminClient) -> Result<Option<Leader>, QuorumError> {
     let mut report = client.verify_voters().await?;
     if report.leader.is_none() && may_be_led(&report) {
@@ -146,7 +147,8 @@ async fn present_leader(client: &AdminClient) -> Result<Option<Leader>, QuorumEr
     Ok(leader(&report))
 }
 
-/// A process of `exec --limit` that holds another slot would not take this one, and the leader would stop for nothing.
+/// Refuses a target that holds another slot of `exec --limit`. That process would not take this slot, and the
+/// leader would stop for nothing.
 async fn refuse_slot_holder(
     client: &AdminClient,
     present: Option<&Leader>,
@@ -192,7 +194,7 @@ async fn outcome(
     outcome
 }
 
-/// The chosen candidate leads already. A repeated switchover waits for its work as the first one did.
+/// Handles a chosen candidate that already leads. A repeated switchover still waits until the work is ready.
 async fn confirm_leader(
     client: &AdminClient,
     leader: Leader,
@@ -218,7 +220,8 @@ async fn confirm_leader(
     }
 }
 
-/// The next leader. `None` if nobody leads for too long, or the leader stays because the chosen candidate has gone.
+/// Waits for the next leader. Returns `None` if nobody leads for too long, or the leader stays because the
+/// chosen candidate has gone.
 async fn next_leader(
     client: &AdminClient,
     last_term: Term,
@@ -234,7 +237,8 @@ async fn next_leader(
         let now = clock::now().at;
         match leader(&report) {
             Some(next) if next.term > last_term => return Some(next),
-            // The next leader removes the request, too, but leads before it does so.
+            // The request is gone and the old leader remains, so the switchover was dropped. A successor also
+            // removes the request, but only after it leads.
             Some(_) if is_over => return None,
             _ => is_over = is_read && requests.switchover(&client.election, now).is_none(),
         }
@@ -284,8 +288,8 @@ async fn work_outcome(
     outcome.await
 }
 
-/// The history, once the next leader has recorded for how long nobody led, and why its leadership has ended if it has.
-/// Or once it has had the time to.
+/// Reads the history once the next leader has recorded the leaderless gap or, if its leadership has ended,
+/// the reason. Waits at most [`GAP_TIMEOUT`].
 async fn settled_history(client: &AdminClient, next: &Leader, work: WorkOutcome) -> Vec<Tenure> {
     let begun = clock::now().at;
     loop {

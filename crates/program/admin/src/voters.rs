@@ -1,4 +1,5 @@
-//! Requests to all voters of a configuration at once, each within a limit. For commands that need no running agent.
+//! Sends requests to all configured voters concurrently, each with a timeout. Used by the commands that need
+//! no running agent.
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -16,7 +17,7 @@ use crate::status::bundled::dead_node_remedy;
 use crate::status::report::Report;
 use crate::status::voter::PollResult;
 
-/// A resolver repeats a lost request after 5 s, unless it is configured otherwise.
+/// The timeout of a DNS lookup. Allows for one retry, which a resolver sends after 5 s by default.
 const LOOK_UP_LIMIT: Duration = Duration::from_secs(6);
 /// How many elections are polled at a time: each voter gets them in a few requests, well within its timeout.
 pub(crate) const AT_ONCE: usize = 200;
@@ -26,7 +27,7 @@ pub(crate) struct VoterClients {
     all: Vec<ScopedVoter>,
     /// How long one request may take.
     pub(crate) timeout: Duration,
-    /// The ttl of a candidate with this configuration.
+    /// The TTL of a candidate with this configuration.
     pub(crate) ttl: Duration,
     /// [`Self::connect`] has not been called yet.
     is_fresh: Cell<bool>,
@@ -44,15 +45,16 @@ pub(crate) struct ConnectTimes {
 pub struct Response<T> {
     /// The voter's name.
     pub name: String,
-    /// What it responded, or why it did not.
+    /// The voter's response, or the error.
     pub result: Result<T, VoterError>,
-    /// Read before the request was sent.
+    /// The time just before the request was sent.
     pub(crate) sent: Moment,
-    /// Read after the response had arrived.
+    /// The time just after the response arrived.
     pub(crate) received: Moment,
 }
 
-/// Each voter with the election's scope there, in the order of the configuration. Connects to none of them.
+/// Pairs each configured voter with the election's scope, in the order of the configuration. Does not
+/// connect.
 fn scoped(config: &Config) -> Vec<ScopedVoter> {
     let prefix = &config.key_prefix;
     let lists = VoterLists::from_settings(&config.voters);
@@ -63,8 +65,8 @@ fn scoped(config: &Config) -> Vec<ScopedVoter> {
         .collect()
 }
 
-/// The other voters that have the same identifier as this one, such as that of the server's process: then they are two
-/// names of one server. Each voter comes with its identifier, if that is known.
+/// The other voters that share an identifier, such as the server's `run_id`, with the voter `name`. Such
+/// voters are two names for one server. `all` pairs each voter with its identifier, if known.
 pub(crate) fn duplicates<'a, Id: PartialEq>(
     name: &str,
     all: impl Iterator<Item = (&'a str, Option<Id>)> + Clone,
@@ -84,7 +86,7 @@ impl VoterClients {
         }
     }
 
-    /// The same voters, connections included, for another election.
+    /// Returns clients for another election, which share these connections.
     pub(crate) fn of(&self, election: &str) -> Self {
         let all = self.all.iter().map(|one| one.for_election(election));
         Self { all: all.collect(), timeout: self.timeout, ttl: self.ttl, is_fresh: Cell::new(false) }
@@ -94,7 +96,7 @@ impl VoterClients {
         &self.all
     }
 
-    /// The notes of operators about the election.
+    /// The store of the election's notes, such as pauses and switchover requests.
     pub(crate) fn note_store(&self) -> NoteStore {
         NoteStore::new(self.all.clone(), self.timeout)
     }
@@ -134,8 +136,8 @@ impl VoterClients {
         responses.await.into_iter().flatten().collect()
     }
 
-    /// What the Sentinels or nodes of each voter that has some and is not retired say, by the voter's name. An ordinary URL is known to lead
-    /// to a cluster only after a first request.
+    /// Queries the Sentinels or cluster nodes of each voter that has any, except retired voters. Call this
+    /// after a first request, which reveals whether an ordinary URL leads to a cluster.
     pub(crate) async fn groups(&self) -> Vec<(String, GroupSurvey)> {
         let surveys = join_all(self.all.iter().map(async |ScopedVoter { voter, scope }| {
             scope.lists().index_of(voter.name()).filter(|&index| scope.lists().asks(index))?;
@@ -177,8 +179,8 @@ impl VoterClients {
         reports
     }
 
-    /// A voter that is silent about a whole batch counts as silent about the rest, and `silence` keeps that result.
-    /// Otherwise a stopped server would cost a timeout for each batch.
+    /// Polls one voter about a batch of elections. If no poll gets a response, `silence` caches that result
+    /// for later batches. Otherwise a stopped server would cost a timeout per batch.
     async fn poll_batch(
         &self,
         one: &ScopedVoter,
@@ -217,7 +219,8 @@ fn unanswered(ScopedVoter { voter, scope }: &ScopedVoter, failure: VoterError) -
     poll_result(voter, scope, clock::now(), Reply { error: Some(failure), ..Reply::unsent() })
 }
 
-/// The response as a candidate with this ttl sees it: longer ttls than twice its own belong to other elections.
+/// Adjusts a response to the view of a candidate with this `ttl`, which attributes TTLs above twice its own
+/// to other elections.
 fn as_a_candidate_sees(response: VoterResponse, ttl: Duration) -> VoterResponse {
     let VoterResponse::Observed(observation) = response else { return response };
     let Observation { mut memory, location: place, standing, .. } = observation;

@@ -1,14 +1,14 @@
-//! How findings, errors and commands name holders, and list names.
+//! Formats holders and lists of names for findings, errors and command output.
 
 use std::error::Error;
 use std::iter;
 
 use quorate_runtime::Leader;
 
-/// How many names a line has.
+/// The maximum number of names that [`some_of`] prints.
 const NAMED: usize = 5;
 
-/// The first names, and how many more there are.
+/// Joins the first few names with commas, and appends the number of omitted names.
 #[must_use]
 pub fn some_of(names: &[&str]) -> String {
     let first = names.iter().take(NAMED).copied().collect::<Vec<_>>().join(", ");
@@ -18,7 +18,7 @@ pub fn some_of(names: &[&str]) -> String {
     }
 }
 
-/// `a, b and c`.
+/// Joins names as `a, b and c`.
 #[must_use]
 pub fn names<T: AsRef<str>>(list: &[T]) -> String {
     match list.split_last() {
@@ -31,7 +31,7 @@ pub fn names<T: AsRef<str>>(list: &[T]) -> String {
     }
 }
 
-/// `orders-1 (eu, 10.1.2.3:9797)`, from its identity, cluster and address.
+/// Formats a holder's identity, cluster and address as `orders-1 (eu, 10.1.2.3:9797)`.
 #[must_use]
 pub fn holder_name(identity: Option<&str>, place: [Option<&str>; 2]) -> String {
     let name = identity.unwrap_or("(without a name)");
@@ -39,7 +39,7 @@ pub fn holder_name(identity: Option<&str>, place: [Option<&str>; 2]) -> String {
     if place.is_empty() { name.to_owned() } else { format!("{name} ({})", place.join(", ")) }
 }
 
-/// `orders-1, term 7`.
+/// Formats a leader as `orders-1, term 7`.
 #[must_use]
 pub fn leader_with_term(leader: &Leader) -> String {
     format!("{}, term {}", leader.identity.as_deref().unwrap_or("unknown"), leader.term)

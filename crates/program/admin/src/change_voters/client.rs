@@ -1,4 +1,4 @@
-//! The requests of a change to the voters, and their latest responses.
+//! Sends the requests of `change-voters`, and keeps each voter's latest responses.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,9 +19,10 @@ use crate::format_1::LegacyRecords;
 use crate::voters::VoterClients;
 use crate::wording::owned;
 
-/// The name in requests if none is configured. Nobody asks for its lease, so it leaves no record.
+/// The election name used in requests if none is configured. Its lease is never requested, so no record is
+/// created.
 const ELECTION: &str = "quorate-change-voters";
-/// No lease depends on how soon a voter responds to these requests, so it gets at least this long.
+/// The minimum request timeout. No lease depends on these requests, so a slow voter can be given more time.
 const MIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) struct ChangeClient {
@@ -30,33 +31,33 @@ pub(super) struct ChangeClient {
     pub(super) gone: VoterSet,
     pub(super) timeout: Duration,
     pub(super) ttl: Duration,
-    /// `--max-ttl`.
+    /// The value of `--max-ttl`: the longest TTL in use, according to the operator.
     pub(super) max_ttl: Option<Duration>,
     change: VoterChange,
     randomness: SystemRandomness,
-    /// By voter.
+    /// The latest responses, by voter index.
     pub(super) seen: Vec<SeenVoter>,
 }
 
-/// What a voter has shown last.
+/// The latest responses of one voter.
 #[derive(Default)]
 pub(super) struct SeenVoter {
-    /// To the core's request.
+    /// The reply to the last request of the core's state machine.
     pub(super) reply: Option<Reply>,
-    /// What it stores, as of the last look.
+    /// The voter's stored data, as of the last poll.
     pub(super) survey: Option<Result<Survey, VoterError>>,
-    /// Listed at the first look that succeeds.
+    /// The records of format 1, listed once at the first successful poll.
     legacy: Option<LegacyRecords>,
-    /// The user lacks the right to list them.
+    /// Whether the Redis user lacks the permission to list the records of format 1.
     pub(super) hides_keys: bool,
 }
 
 impl ChangeClient {
-    /// Connects to no voter.
+    /// Creates the client without connecting to any voter.
     ///
     /// # Errors
     ///
-    /// Without former voters, and if `gone` does not fit the lists.
+    /// If no former voters are configured, or `gone` does not fit the lists.
     pub(super) fn new(
         config: &Config,
         gone: &[String],
@@ -94,13 +95,13 @@ impl ChangeClient {
         self.clients.connect().await;
     }
 
-    /// Reads the voters, and writes nothing. Only before [`Self::begin`].
+    /// Reads the voters, and writes nothing. Call this only before [`Self::begin`].
     ///
     /// # Errors
     ///
-    /// If what they store forbids the change.
+    /// If the voters' stored data forbids the change.
     pub(super) async fn look(&mut self) -> Result<(), ChangeError> {
-        // Each repetition follows a higher number.
+        // Repeat the round whenever a voter reports a newer version of the voter list.
         loop {
             let version = self.list().version();
             self.round().await;
@@ -114,7 +115,7 @@ impl ChangeClient {
         refusal::of_round(self)
     }
 
-    /// Sends the requests of the core's present step, and passes it the responses.
+    /// Sends the requests of the core's present step, and passes the responses to the core.
     pub(super) async fn round(&mut self) {
         let requests = self.change.requests(clock::now().at, &mut self.randomness);
         let replies = join_all(requests.iter().map(async |(index, request)| {
@@ -129,7 +130,8 @@ impl ChangeClient {
         }
     }
 
-    /// Copies pauses, switchovers and the history to the new voters: there may be no candidate that does.
+    /// Copies pauses, switchovers and the history to the new voters, because no candidate may be running to
+    /// copy them.
     pub(super) async fn replicate_notes(&self) {
         let note_store = self.note_store();
         // Pauses come last, so that little time passes between their copy and the end of the change.
@@ -179,12 +181,12 @@ impl ChangeClient {
         owned(self.lists.sorted(voters))
     }
 
-    /// The names of the former voters that passed this test at the last look.
+    /// The names of the former voters that passed this test at the last poll.
     pub(super) fn former_voters_where(&self, test: fn(&SeenVoter) -> bool) -> Vec<String> {
         self.names(self.list().former().iter().filter(|&voter| test(&self.seen[voter])).collect())
     }
 
-    /// The voters that could be read at the last look.
+    /// The voters that could be read at the last poll.
     pub(super) fn surveys(&self) -> impl Iterator<Item = (VoterIndex, &Survey)> + Clone {
         self.seen
             .iter()
@@ -192,20 +194,20 @@ impl ChangeClient {
             .filter_map(|(voter, seen)| Some((voter, seen.survey.as_ref()?.as_ref().ok()?)))
     }
 
-    /// The voters whose value of `:voters` passes this test, at the last look.
+    /// The voters whose value of `:voters` passes this test, at the last poll.
     pub(super) fn storing(&self, test: impl Fn(&str) -> bool) -> VoterSet {
         let passes = |survey: &Survey| survey.owners.keys().any(|owner| test(&owner.voters));
         self.surveys().filter(|(_, survey)| passes(survey)).map(|(voter, _)| voter).collect()
     }
 
-    /// Whether the new list decides, and no voter that was read has an earlier value.
+    /// Whether the new list decides, and no readable voter still stores an earlier version of the list.
     pub(super) fn is_done(&self) -> bool {
         let version = self.list().version();
         let behind = self.storing(|value| version.compare(value, self.lists.text()) == ShownList::Earlier);
         version.stage == ListStage::Present && behind.without(self.gone).is_empty()
     }
 
-    /// The ttl for which the change waits.
+    /// The TTL that the change must wait out before leases of the former list have expired.
     pub(super) fn longest_ttl(&self) -> Duration {
         self.change.longest_ttl()
     }
@@ -214,8 +216,9 @@ impl ChangeClient {
         self.change.assuming_voters()
     }
 
-    /// The longest ttl that somebody has really used, with the voter that shows it, and the name if it has a record.
-    /// An assumed `:told` hides all shorter ttls, so the records count, too.
+    /// The longest TTL that a client has actually used, the voter that reports it, and the election's name if
+    /// it comes from a record. Records are searched too, because an assumed maximum in the field `:told`
+    /// hides all shorter TTLs.
     pub(super) fn longest_used_ttl(&self) -> Option<(Duration, VoterIndex, Option<&str>)> {
         let used = self.surveys().flat_map(|(voter, survey)| {
             let told = survey.longest_ttl.filter(|&ttl| ttl < MAX_TTL).map(|ttl| (ttl, voter, None));
@@ -243,12 +246,13 @@ impl SeenVoter {
             Some(voter.survey(scope, self.legacy.as_ref().map(LegacyRecords::elections), timeout).await);
     }
 
-    /// Why it could not be read at the last look, unless only a right to list is missing.
+    /// The error of the last survey of this voter, unless the error is only a missing permission to list
+    /// names.
     pub(super) fn survey_error(&self) -> Option<&VoterError> {
         self.survey.as_ref()?.as_ref().err().filter(|error| !is_forbidden(error))
     }
 
-    /// Whether the user lacks the right to list the names in its memory.
+    /// Whether the Redis user lacks the permission to list the names that this voter stores.
     pub(super) fn hides_names(&self) -> bool {
         self.survey
             .as_ref()

@@ -1,5 +1,5 @@
-//! A candidate with both lists that never asks for a lease. It gives voters their floor and their age, which nobody
-//! else does between two locks.
+//! A helper candidate that has both voter lists and never requests a lease. New voters need a running
+//! candidate to set their term floor and count their age, and users of locks run none while no lock is held.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -13,9 +13,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::refusal::ChangeError;
 
-/// Runs until it is dropped; returns only if it cannot go on.
+/// Runs the helper candidate until the future is dropped. Returns only on a fatal error.
 pub(super) async fn run(config: &Config, voters: Vec<ScopedVoter>) -> ChangeError {
-    // Only a holder's address is shown to anybody.
+    // A placeholder address is enough, because only the address of a lease holder is published.
     let mut settings = quorate_api::from_config::settings(config, SocketAddr::from((Ipv4Addr::LOCALHOST, 0)));
     if let Some(ScopedVoter { scope, .. }) = voters.first() {
         scope.election().clone_into(&mut settings.candidate_info.election);
@@ -33,7 +33,7 @@ pub(super) async fn run(config: &Config, voters: Vec<ScopedVoter>) -> ChangeErro
     };
     match task.run(dependencies).await {
         Err(error) => ChangeError::System(error.into()),
-        // It is never shut down.
+        // Unreachable: the shutdown token is never cancelled.
         Ok(()) => std::future::pending().await,
     }
 }

@@ -1,4 +1,5 @@
-//! What a change of voters reports to its caller. All lists of voters are names, in alphabetical order.
+//! The events that a change of voters reports to its caller. Voters are listed by name, in alphabetical
+//! order.
 
 use std::time::Duration;
 use std::{fmt, io};
@@ -9,23 +10,24 @@ use super::client::ChangeClient;
 
 /// The person or program that runs a change.
 pub trait Operator {
-    /// Gets each event.
+    /// Receives each progress event.
     ///
     /// # Errors
     ///
-    /// Any error stops the change where it is.
+    /// Any error stops the change at its current step.
     fn notify(&mut self, event: ChangeEvent<'_>) -> io::Result<()>;
 
-    /// Whether the change may go on. Called once in [`ChangeMode::Confirm`](super::ChangeMode::Confirm), after
-    /// [`ChangeEvent::Planned`] and before anything is written. The time that it takes does not count for the timeout.
+    /// Whether the change may go on. Called once in [`ChangeMode::Confirm`](super::ChangeMode::Confirm),
+    /// after [`ChangeEvent::Planned`] and before anything is written. Time spent in this call does not count
+    /// towards the timeout.
     ///
     /// # Errors
     ///
-    /// As [`Self::notify`].
+    /// Any error stops the change before anything is written.
     fn confirm(&mut self) -> io::Result<bool>;
 }
 
-/// What happens during a change, roughly in this order.
+/// The progress events of a change, roughly in the order in which they occur.
 #[derive(Clone, Copy, Debug)]
 pub enum ChangeEvent<'a> {
     /// The user may not list the holders at these former voters (`HSCAN`).
@@ -34,7 +36,7 @@ pub enum ChangeEvent<'a> {
     LegacyRecordsUnchecked(&'a [String]),
     /// These candidates have only one list. They hold nothing, so the change does not wait for them.
     OutdatedCandidates(&'a [String]),
-    /// A dry run has found something to wait for.
+    /// A dry run has found a condition that a real run would wait for.
     WouldWait(&'a Wait),
     /// How far the change has come before this run.
     Planned {
@@ -43,11 +45,12 @@ pub enum ChangeEvent<'a> {
         /// For how long both lists will decide; `None` before the change if a [`Self::TtlAssumed`] follows.
         wait: Option<Duration>,
     },
-    /// The change takes minutes. Comes at most once, as soon as a voter shows it.
+    /// Voters assume the maximum TTL, so the change takes minutes. Sent at most once, as soon as a voter
+    /// reports the assumption.
     TtlAssumed(&'a AssumedTtl),
-    /// The change waits for something. Comes once for each thing.
+    /// The change is blocked. Sent once per cause.
     Waiting(&'a Wait),
-    /// The change begins, because it costs no holder its lease.
+    /// The change begins, because no holder will lose its lease.
     Ready {
         /// The voters that are only in the new list.
         joined: &'a [String],
@@ -56,16 +59,16 @@ pub enum ChangeEvent<'a> {
     },
     /// A leader needs a majority of each list from now on.
     BothListsDecide,
-    /// The change waits so long for the leases of the former list to end.
+    /// The change waits this long for the leases of the former list to expire.
     WaitingForLeases(Duration),
 }
 
-/// Something that a change waits for.
+/// A condition that blocks the change, described for the operator.
 #[derive(Clone, Debug)]
 pub struct Wait {
-    /// Stays the same while the wait lasts.
+    /// The awaited condition. The text is constant during the wait, so that the wait is reported only once.
     pub what: String,
-    /// Cause and remedy.
+    /// The cause of the wait, and the remedy.
     pub why: String,
 }
 
@@ -75,19 +78,20 @@ impl fmt::Display for Wait {
     }
 }
 
-/// Voters assume the longest possible ttl, because one lost its data while too few others could be read.
+/// Voters assume the longest possible TTL, because one voter lost its data while too few others could be
+/// read.
 #[derive(Clone, Debug)]
 pub struct AssumedTtl {
-    /// The voters that assume it.
+    /// The voters that assume the maximum TTL.
     pub voters: Vec<String>,
     /// About how long the change takes.
     pub wait: Duration,
-    /// The longest ttl that is configured, or that somebody has really used.
+    /// The longest TTL that is configured, or that a client has actually used.
     pub longest_seen: Duration,
 }
 
 impl AssumedTtl {
-    /// `None` if no assumption prolongs the change.
+    /// Returns `None` unless an assumed TTL prolongs the change.
     pub(super) fn of(client: &ChangeClient) -> Option<Self> {
         let assuming = client.assuming_voters();
         let longest_seen = client.longest_used_ttl().map_or(client.ttl, |(ttl, ..)| ttl.max(client.ttl));
@@ -98,7 +102,8 @@ impl AssumedTtl {
         {
             return None;
         }
-        // Voters drop the assumption once they are old enough for it, so the two waits seldom add up.
+        // Voters drop the assumption once they have outlived the assumed TTL. So the wait for young voters
+        // and the wait for old leases seldom add up.
         let young = client.obstacles().filter_map(|(_, obstacle)| match obstacle {
             ChangeObstacle::Young(missing) => Some(missing),
             _ => None,
@@ -108,21 +113,22 @@ impl AssumedTtl {
     }
 }
 
-/// The voters of a change, and what the operator has to do about them afterwards: a majority of the former list that has
-/// lost its data looks like a first start to a candidate with only that list.
+/// The voters of a change, grouped by what the operator must do with them afterwards. The cleanup matters: if
+/// a majority of the former list loses its data, a candidate with only that list mistakes this for a first
+/// start.
 #[derive(Clone, Debug)]
 pub struct ChangeSummary {
     /// The former list.
     pub from: Vec<String>,
     /// The new list.
     pub to: Vec<String>,
-    /// The former voters that are off for good.
+    /// The former voters that are permanently off.
     pub gone: Vec<String>,
     /// The voters that are only in the former list. They must be turned off.
     pub retired: Vec<String>,
     /// The voters that are in both lists. Former configurations must not reach them any more.
     pub staying: Vec<String>,
-    /// Whether those are a majority of the former list by themselves.
+    /// Whether the `staying` voters are a majority of the former list by themselves.
     pub are_staying_a_quorum: bool,
 }
 

@@ -1,7 +1,7 @@
-//! Which holders of elections and locks would lose their leases if the change began now.
+//! Finds the holders of elections and locks that would lose their leases if the change began now.
 //!
-//! A holder lives while a quorum of the former voters has its lease key, so a crashed one ends with its ttl. This only
-//! protects leaders: no rule of safety rests on it.
+//! A holder counts as live while a quorum of the former voters has its lease key, so a crashed holder drops
+//! out after its TTL. This check only spares leaders an interruption: no safety rule depends on it.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
@@ -22,21 +22,22 @@ use super::text;
 use crate::voters::AT_ONCE;
 use crate::wording::holder_name;
 
-/// For so long a holder without both lists still counts after it was seen. Its program may be between two locks, or
-/// hand over to another one without them.
+/// How long a holder without both voter lists keeps blocking the change after it was last seen. Its program
+/// may be between two locks, or may hand over to another process without both lists.
 const AFTER_LAST_SEEN: Duration = Duration::from_secs(2);
-/// A holder that came when all voters were ready counts once it has lacked the new ones for so long. Short locks come
-/// and go, and there may be no moment without one.
+/// Grace period for a holder that appears after all voters are ready: it blocks the change only after lacking
+/// a majority of the new list for this long. Otherwise a stream of short locks could block the change
+/// forever.
 const HOLDS_FOR_LONG: Duration = Duration::from_millis(500);
 
 pub(super) struct Holders {
-    /// Read even if the user may not list names.
+    /// The configured election names, which are polled even if the Redis user may not list names.
     configured: BTreeSet<String>,
-    /// Holders without both lists: a name that each had, and when it was last seen.
+    /// Holders without both voter lists, each with a name that it held and the time when it was last seen.
     outdated: BTreeMap<String, (String, Moment)>,
-    /// Holders without a majority of the new list, and from when each counts.
+    /// Holders without a majority of the new list, and the time from which each blocks the change.
     lacking: HashMap<Ballot, Moment>,
-    /// How many looks in a row have found no obstacle at the voters.
+    /// How many consecutive polls have found no obstacle at the voters.
     ready_polls: usize,
     count: usize,
 }
@@ -54,7 +55,8 @@ impl Holders {
         Self { configured, outdated: BTreeMap::new(), lacking: HashMap::new(), ready_polls: 0, count: 0 }
     }
 
-    /// Reads the holders of the names that the client's last look has found, and returns those to wait for.
+    /// Reads the holders of the names from the client's last poll, and returns the holders that block the
+    /// change.
     pub(super) async fn waits(&mut self, client: &ChangeClient) -> Vec<Wait> {
         let (holders, unread) = self.read(client).await;
         let now = clock::now().at;
@@ -72,7 +74,7 @@ impl Holders {
             } else if !list.at(list.version().next()).is_quorum(voters) {
                 let from = before.get(&ballot).copied().unwrap_or(counts_from);
                 self.lacking.insert(ballot, from);
-                // Until the voters are ready, the cause is theirs.
+                // While the voters are not ready, report the voters as the cause, not the holder.
                 if from.is_at_or_before(now) && self.ready_polls > 0 {
                     lacking.insert(holder, name);
                 }
@@ -85,12 +87,12 @@ impl Holders {
         outdated.chain(lacking).chain(unread.map(|voter| text::unread_holders(client, voter))).collect()
     }
 
-    /// Whether the last two looks have found the voters ready.
+    /// Whether the last two polls have found the voters ready.
     pub(super) fn has_polled_twice(&self) -> bool {
         self.ready_polls >= 2
     }
 
-    /// How many names were held at the last look.
+    /// How many names were held at the last poll.
     pub(super) fn count(&self) -> usize {
         self.count
     }
@@ -125,7 +127,8 @@ impl Holders {
     }
 }
 
-/// The voter's replies in the order of `names`, up to a batch with a request that did not get through.
+/// Polls `names` at one voter, and returns the replies in order. Stops before the first batch with a timeout
+/// or a connection error.
 async fn poll(client: &ChangeClient, voter: VoterIndex, names: &[&str]) -> Vec<Reply> {
     let request = VoterRequest { list: Some(client.list().version()), ..Operation::observe(None).into() };
     let send_request = async |name: &&str| {
@@ -135,7 +138,8 @@ async fn poll(client: &ChangeClient, voter: VoterIndex, names: &[&str]) -> Vec<R
     let mut replies = Vec::with_capacity(names.len());
     for batch in names.chunks(AT_ONCE) {
         let batch = join_all(batch.iter().map(send_request)).await;
-        // An error about one name, such as a damaged record, would not pass by waiting.
+        // Stop only for transport errors. Waiting would not fix an error about one name, such as a damaged
+        // record.
         let mut errors = batch.iter().filter_map(|reply| reply.error.as_ref());
         if errors.any(|error| matches!(error.kind, Timeout | Refused | Unreachable)) {
             break;

@@ -1,4 +1,4 @@
-//! Reports what a change waits for, each thing once, and gives up after the timeout.
+//! Reports once each condition that blocks a change, and enforces the timeout.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -11,10 +11,10 @@ use super::event::{AssumedTtl, ChangeEvent, Operator, Wait};
 use super::refusal::ChangeError;
 use super::text;
 
-/// The shortest time between two rounds of requests. After a longer round the pause is as long as that was, so that
-/// large memories are not read all the time.
+/// The minimum pause between two rounds of requests. A slower round is followed by a pause of its own length,
+/// so that voters with many records are not read continuously.
 const PAUSE: Duration = Duration::from_millis(100);
-/// The longest such pause.
+/// The maximum pause between two rounds of requests.
 const MAX_PAUSE: Duration = Duration::from_secs(1);
 /// How many waits are listed at a time: there may be thousands of holders.
 const MAX_LISTED: usize = 10;
@@ -22,7 +22,7 @@ const MAX_LISTED: usize = 10;
 pub(super) struct Progress<'a> {
     operator: &'a mut dyn Operator,
     timeout: Duration,
-    /// How much of it has passed before `counted`.
+    /// The part of `timeout` that had been used up at the moment `counted`.
     used: Duration,
     counted: Moment,
     shown: BTreeSet<String>,
@@ -41,7 +41,7 @@ impl<'a> Progress<'a> {
         }
     }
 
-    /// Pauses before the next round.
+    /// Reports any new `waits`, and sleeps until the next round.
     ///
     /// # Errors
     ///
@@ -53,7 +53,8 @@ impl<'a> Progress<'a> {
     ) -> Result<(), ChangeError> {
         let round = self.restart();
         let pause = round.clamp(PAUSE, MAX_PAUSE);
-        // New voters come of age by themselves, which takes the longest ttl in use.
+        // New voters become old enough to vote after the longest TTL in use. The timeout does not apply to
+        // that wait.
         let is_aging =
             waits.len() == 1 && client.obstacles().any(|(_, why)| matches!(why, ChangeObstacle::Young(_)));
         let used = self.used;
@@ -81,7 +82,8 @@ impl<'a> Progress<'a> {
         Ok(self.operator.notify(event)?)
     }
 
-    /// Reports why the change takes minutes, as soon as a voter shows that it will.
+    /// Reports once that an assumed TTL makes the change take minutes, as soon as a voter shows the
+    /// assumption.
     pub(super) fn explain_assumed_ttl(&mut self, client: &ChangeClient) -> Result<(), ChangeError> {
         let Some(assumed) = AssumedTtl::of(client).filter(|_| !self.is_assumed_ttl_explained) else {
             return Ok(());
@@ -90,7 +92,8 @@ impl<'a> Progress<'a> {
         self.notify(ChangeEvent::TtlAssumed(&assumed))
     }
 
-    /// The wait of rule C7, which the timeout does not limit. The core decides when it is over.
+    /// Sleeps while the leases of the former list expire (rule C7). The timeout does not apply, and the core
+    /// decides when the wait is over.
     pub(super) async fn wait_for_leases(&mut self, wait: Duration) -> Result<(), ChangeError> {
         self.notify(ChangeEvent::WaitingForLeases(wait))?;
         tokio::time::sleep(wait).await;
@@ -98,14 +101,14 @@ impl<'a> Progress<'a> {
         Ok(())
     }
 
-    /// Asks the operator, whose time does not count.
+    /// Asks the operator for confirmation. Time at the prompt does not count towards the timeout.
     pub(super) fn is_confirmed(&mut self) -> Result<bool, ChangeError> {
         let is_confirmed = self.operator.confirm()?;
         self.restart();
         Ok(is_confirmed)
     }
 
-    /// The time since the last call.
+    /// Restarts the stopwatch, and returns the time since the previous restart.
     fn restart(&mut self) -> Duration {
         let now = clock::now().at;
         now.observer_elapsed(std::mem::replace(&mut self.counted, now))

@@ -1,4 +1,4 @@
-//! Why a change does not begin, or does not go on.
+//! The errors of a change of voters, and the checks that refuse a change.
 
 use std::error::Error;
 use std::io;
@@ -14,10 +14,10 @@ use crate::format_1;
 use crate::voters::duplicates;
 use crate::wording::with_causes;
 
-/// Why a change has stopped. Elections go on, and it can be run again.
+/// Why a change has stopped. Elections continue, and the change can be run again.
 #[derive(Debug, thiserror::Error)]
 pub enum ChangeError {
-    /// The configuration has only one list.
+    /// The configuration has no `formerVoters`.
     #[error(
         "there is no formerVoters in the configuration: give the new list as voters, and the list that decides now as \
          formerVoters (--former-voter NAME=URL); see \"Change the list of voters\" in docs/voters.md"
@@ -26,7 +26,8 @@ pub enum ChangeError {
     /// The operator has not confirmed the change.
     #[error("nothing was changed")]
     Declined,
-    /// The options or the stored data forbid the change. Says how far it has come, the cause and the remedy.
+    /// The options or the stored data forbid the change. The message gives the progress so far, the cause and
+    /// the remedy.
     #[error("{0}")]
     Refused(String),
     /// The timeout has passed, or a dry run would have to wait for a voter.
@@ -37,7 +38,7 @@ pub enum ChangeError {
         /// Whether a quorum of voters responded.
         has_quorum: bool,
     },
-    /// Others have finished this change, and then the opposite one.
+    /// Meanwhile other runs have finished this change and then reversed it.
     #[error(
         "meanwhile this change was finished, and the voters were changed back; run it again if you still want it"
     )]
@@ -45,12 +46,12 @@ pub enum ChangeError {
     /// The operator could not be notified or asked.
     #[error(transparent)]
     Operator(#[from] io::Error),
-    /// The operating system gives no random numbers, or the like.
+    /// A system error, such as a failure to get random numbers.
     #[error("{}", with_causes(.0.as_ref()))]
     System(Box<dyn Error + Send + Sync>),
 }
 
-/// The voters that `--gone` names.
+/// Resolves and validates the voter names given to `--gone`.
 pub(super) fn of_gone(lists: &VoterLists, names: &[String]) -> Result<VoterSet, ChangeError> {
     let list = lists.list();
     let refused = |why| Err(ChangeError::Refused(format!("nothing was changed: {why}")));
@@ -84,7 +85,7 @@ pub(super) fn of_gone(lists: &VoterLists, names: &[String]) -> Result<VoterSet, 
     Ok(gone)
 }
 
-/// Checks what the voters store.
+/// Refuses the change if the voters' stored data forbids it.
 pub(super) fn of_surveys(client: &ChangeClient) -> Result<(), ChangeError> {
     let why = same_server(client)
         .or_else(|| gone_answers(client))
@@ -95,7 +96,7 @@ pub(super) fn of_surveys(client: &ChangeClient) -> Result<(), ChangeError> {
     why.map_or(Ok(()), |why| Err(refused(client, &why)))
 }
 
-/// Checks the obstacles that no waiting removes.
+/// Refuses the change if the last round found an obstacle that waiting cannot remove.
 pub(super) fn of_round(client: &ChangeClient) -> Result<(), ChangeError> {
     let why = client.obstacles().find_map(|(voter, obstacle)| match obstacle {
         ChangeObstacle::Odd => Some(odd(client, voter)),
@@ -121,7 +122,8 @@ fn one_server(name: &str, other: &str) -> String {
     )
 }
 
-/// A server that is left out and runs keeps the old list, and helps old candidates to a majority.
+/// Refuses `--gone` for a server that still responds. That server would keep the former list, and could give
+/// outdated candidates a majority.
 fn gone_answers(client: &ChangeClient) -> Option<String> {
     use VoterErrorKind::{
         Busy, Loading, MaxClients, Misconf, NoAuth, NoPerm, Protected, ReadOnly, Replica, WrongPass,
@@ -147,8 +149,8 @@ fn legacy_record(client: &ChangeClient) -> Option<String> {
     })
 }
 
-/// A majority of the list that does not decide stores that list as if it did. The core would move these
-/// voters on, or not ask them at all.
+/// Detects a second installation: a majority of the list that is not in force stores that list as being in
+/// force. The core would not notice, because it would overwrite these voters' list or never poll them.
 fn second_installation(client: &ChangeClient) -> Option<String> {
     let list = client.list();
     let lists = &client.lists;
@@ -176,7 +178,8 @@ fn second_installation(client: &ChangeClient) -> Option<String> {
     })
 }
 
-/// With a wrong key prefix the change would succeed, and the user would turn off voters that are in use.
+/// Refuses the change if the former voters store nothing. With a wrong key prefix the change would succeed,
+/// and the operator would turn off voters that are in use.
 fn nothing_stored(client: &ChangeClient) -> Option<String> {
     let empty = client.surveys().filter(|(_, survey)| survey.owners.is_empty()).map(|(voter, _)| voter);
     let others = client.list().former().without(client.gone).without(empty.collect());
@@ -187,7 +190,8 @@ fn nothing_stored(client: &ChangeClient) -> Option<String> {
     })
 }
 
-/// With too short a wait, a holder of the former list could lead next to one of the new list.
+/// Refuses a `--max-ttl` below a TTL in use. With too short a wait, the former and the new list could each
+/// have a leader.
 fn longer_ttl(client: &ChangeClient) -> Option<String> {
     let max_ttl = client.max_ttl.filter(|_| client.stage() != ListStage::Present)?;
     let (ttl, evidence) = match client.longest_used_ttl().filter(|&(ttl, ..)| ttl > client.ttl) {

@@ -11,7 +11,7 @@ use super::client::ChangeClient;
 use super::event::Wait;
 use crate::wording::names;
 
-/// `a, b and c`.
+/// Formats the voters' names as `a, b and c`.
 pub(super) fn listed(lists: &VoterLists, voters: VoterSet) -> String {
     names(&lists.sorted(voters))
 }
@@ -85,12 +85,12 @@ pub(super) fn unread_holders(client: &ChangeClient, voter: VoterIndex) -> Wait {
     }
 }
 
-/// What has become of a change that stops here.
+/// Describes the state in which the change is left if the command stops now.
 pub(super) fn outcome(client: &ChangeClient) -> &'static str {
     if client.stage() == ListStage::Former { "nothing was changed" } else { "the change is not finished" }
 }
 
-/// A timeout of zero is that of a dry run.
+/// Builds the message for an expired timeout. A `timeout` of zero means a dry run.
 pub(super) fn gave_up(client: &ChangeClient, timeout: Duration, waits: &[String]) -> String {
     let waits = waits.join("\n  ");
     if timeout.is_zero() {

@@ -21,7 +21,7 @@ pub(super) fn unreachable(error: &VoterError, findings: &mut Findings<'_>) {
         _ => Topic::Connection,
     };
     let (what, remedy) = error.advice();
-    // Also for servers that answer, and refuse.
+    // This wording must also fit a server that is reachable but rejects the request.
     let why = "the voter does not vote until this is fixed";
     findings.failure(topic, what, why, &remedy.unwrap_or_else(|| LOOK_INTO_LOG.to_owned()));
 }
@@ -50,7 +50,7 @@ pub(super) fn rights(voter: &Examined, inspection: &Inspection, findings: &mut F
             &grant(voter, "+hdel +hscan"),
         );
     }
-    // A replica refuses writes as it should, and has a finding of its own.
+    // Skip replicas: they are expected to refuse writes, and get a separate finding.
     let is_primary = voter.fact("role").is_none_or(|role| role == "master");
     for (command, error) in failing.iter().filter(|_| is_primary && lacking.is_empty()) {
         let (what, remedy) = error.advice();
@@ -91,7 +91,7 @@ pub(super) fn rights(voter: &Examined, inspection: &Inspection, findings: &mut F
     }
 }
 
-/// How bad it is if a command is disabled, and why: as bad as a missing right to it.
+/// The severity and the consequence of a disabled command. Both are the same as for a missing permission.
 fn without(command: &str) -> (Severity, &'static str) {
     match command {
         "PUBLISH" | "SUBSCRIBE" => (Severity::Warning, WITHOUT_NOTIFICATIONS),

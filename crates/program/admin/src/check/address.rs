@@ -1,4 +1,5 @@
-//! Findings about what is behind a voter's address: one server, and who may take its place.
+//! Findings about a voter's address: whether it leads to exactly one server, and whether a replica could
+//! replace that server.
 
 use super::examine::Examined;
 use super::finding::{Findings, Topic};

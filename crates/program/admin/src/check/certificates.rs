@@ -8,10 +8,10 @@ use quorate_redis::Inspection;
 use super::finding::{Findings, Severity, Topic};
 
 const DAY_SECONDS: u64 = 86_400;
-/// Leaves time for a renewal by hand.
+/// How early an expiry is reported. Leaves time for a manual renewal.
 const SOON: Duration = Duration::from_secs(30 * DAY_SECONDS);
-/// Only the last of so many parts of a certificate's life is worth a warning. Automatic renewals come before that, so
-/// short-lived certificates pass `--strict`.
+/// A certificate gets a warning only in the last `1 / LIFETIME_PARTS` of its lifetime. Automatic renewals
+/// happen earlier, so short-lived certificates pass `--strict`.
 const LIFETIME_PARTS: u32 = 8;
 
 pub(super) fn check(inspection: &Inspection, findings: &mut Findings<'_>) {

@@ -1,5 +1,5 @@
-//! Findings about a change of voters. Two of its limits give two leaders (docs/safety.md): former voters that have lost
-//! the mark of the change, and candidates that have only one of the lists.
+//! Findings about a change of voters. Two situations can produce two leaders (docs/safety.md): former voters
+//! that have lost the mark of the change, and candidates that have only one of the lists.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +17,7 @@ use crate::wording::some_of;
 
 const TURN_OFF: &str = "turn it off, or take away the login that former configurations have";
 
-/// The candidates of the configured elections that have responded lately.
+/// The candidates of the configured elections that have responded recently.
 pub(crate) async fn candidates(config: &Config, notes: NoteStore) -> Vec<CandidateStatus> {
     match &config.election_set {
         Some(set) => notes.for_names(&set.names).candidates().await,
@@ -25,7 +25,7 @@ pub(crate) async fn candidates(config: &Config, notes: NoteStore) -> Vec<Candida
     }
 }
 
-/// Whether a retired voter can still be used.
+/// Whether a retired voter still responds, so that outdated candidates could use it.
 fn runs(voter: &Examined) -> bool {
     voter.poll.round_trip.is_some()
 }
@@ -36,7 +36,7 @@ fn stored(voter: &Examined) -> Option<ListVersion> {
     ListVersion::parse(voter.poll.details.as_ref()?.electorate.as_ref()?, voter.poll.lists.text())
 }
 
-/// The only finding about a retired voter: nothing else matters any more.
+/// Reports a retired voter that still runs. No other check applies to retired voters.
 pub(super) fn check_retired(voter: &Examined, findings: &mut Findings<'_>) {
     if stored(voter).is_some_and(|version| version.stage == ListStage::Former) {
         findings.failure(
@@ -88,7 +88,8 @@ pub(super) fn check_all(
     without_both_lists(voters, candidates, findings);
 }
 
-/// The finding about the quorum counts only the former list, which is enough for candidates that have no other.
+/// Reports a new list of which no majority responds. The general quorum check counts only the former list,
+/// which is not enough for candidates with both lists.
 fn new_majority(report: &Report, findings: &mut Findings<'_>) {
     let present = report.list.present();
     let answering: VoterSet =
@@ -105,7 +106,7 @@ fn new_majority(report: &Report, findings: &mut Findings<'_>) {
     }
 }
 
-/// Says whether `formerVoters` can be removed.
+/// Reports whether `formerVoters` can be removed after a finished change.
 fn finished(voters: &[Examined], report: &Report, what: &str, findings: &mut Findings<'_>) {
     let list = report.list;
     let names = |is_it: &dyn Fn(&Examined, Condition) -> bool| -> Vec<&str> {
@@ -114,7 +115,7 @@ fn finished(voters: &[Examined], report: &Report, what: &str, findings: &mut Fin
             .map(|(voter, _)| voter.name.as_str())
             .collect()
     };
-    // An empty voter takes any list.
+    // An empty voter accepts any list, so it does not count as behind.
     let behind = names(&|voter, state| {
         !matches!(state, Condition::Retired | Condition::Amnesia) && stored(voter) != Some(list.version())
     });
@@ -170,7 +171,8 @@ fn without_both_lists(voters: &[Examined], candidates: &[CandidateStatus], findi
     warn("candidates without both lists", without.map(|candidate| printable(&candidate.identity)).collect());
 }
 
-/// Of all elections and locks of the key prefix, as far as the user may list them.
+/// The identities of holders that lack one of the two voter lists. Covers all elections and locks of the key
+/// prefix that the Redis user may list.
 fn holders_without_both_lists(voter: &Examined) -> impl Iterator<Item = String> {
     let survey = voter.survey.as_ref().ok().or(voter.narrow_survey.as_ref());
     let records = survey.into_iter().flat_map(|survey| survey.records().map(|(_, record)| record));

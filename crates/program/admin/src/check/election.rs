@@ -17,10 +17,11 @@ use crate::status::report::{Report, SharedNode, State};
 use crate::status::voter::{Condition, VoterReport};
 use crate::voters::duplicates;
 
-/// A leader and a candidate may differ in ttl by this factor at most.
+/// A leader and a candidate may differ in TTL by this factor at most.
 const TTL_FACTOR: u64 = 2;
 
-/// Findings about one voter; `is_first` if no voter has kept data for long enough to vote, as at a first start.
+/// Findings about one voter. `is_first` is true if no voter has kept data for long enough to vote, as at a
+/// first start.
 pub(super) fn check(
     voter: &Examined,
     report: &VoterReport,
@@ -123,7 +124,7 @@ fn mismatch(voter: &Examined, findings: &mut Findings<'_>) {
     );
 }
 
-/// Why a voter that is joining cannot be used yet by a candidate with this ttl (protocol.md §4.2).
+/// Why a voter that is joining cannot be used yet by a candidate with this TTL (protocol.md §4.2).
 fn why_joining(response: &VoterResponse, ttl: Duration) -> &'static str {
     match response {
         VoterResponse::Observed(Observation { memory, .. }) if memory.has_floor => {
@@ -139,7 +140,8 @@ fn why_joining(response: &VoterResponse, ttl: Duration) -> &'static str {
     }
 }
 
-/// Finds other lists of voters. All elections of a key prefix share one memory and so need one list.
+/// Reports stored voter lists that differ from the configured list. A voter keeps all elections of a key
+/// prefix in one hash, so they need the same list.
 fn other_lists(voter: &Examined, electorate: &str, findings: &mut Findings<'_>) {
     let why = "a voter has one memory for all elections of a key prefix, so candidates with two lists of voters cannot run side by side";
     let survey = match &voter.survey {
@@ -175,7 +177,7 @@ pub(super) fn check_all(
         }
     }
     let findings = &mut Findings::info(None, found);
-    // A new voter may be on the host of the one that it replaces.
+    // Compare only the new list: a new voter may share a host with the voter that it replaces.
     let present = voters.get(..report.list.present().len()).unwrap_or(voters);
     domain(present, findings);
     if let Some(shared) = &report.shared_node {
@@ -191,7 +193,7 @@ pub(super) fn check_all(
 /// What two voters share, why that matters, and the remedy.
 type Shared = (&'static str, &'static str, &'static str);
 
-/// Another voter that is not independent of this one.
+/// Finds another voter that shares a cluster, a server or a replication history with `voter`.
 fn same_server<'a>(voter: &Examined, voters: &'a [Examined]) -> Option<(&'a str, Shared)> {
     let other = |id: fn(&Examined) -> Option<&str>, shared: Shared| {
         let name =
@@ -215,7 +217,7 @@ fn same_server<'a>(voter: &Examined, voters: &'a [Examined]) -> Option<(&'a str,
         .or_else(|| other(|voter| voter.fact("master_replid"), history))
 }
 
-/// The id of the node that has the keys.
+/// The ID of the Redis Cluster node that owns the keys.
 fn owner_in_cluster(voter: &Examined) -> Option<&str> {
     let survey = voter.group.as_ref().filter(|survey| survey.group.primary_name.is_none())?;
     Some(&survey.verdict.as_ref().ok()?.witness_report.primary.server)
@@ -266,7 +268,8 @@ fn quorum(report: &Report, findings: &mut Findings<'_>) {
     }
 }
 
-/// A candidate whose ttl is too far from the leader's is inert.
+/// Compares the configured TTL with the leader's. A candidate whose TTL differs too much is inert (cannot be
+/// elected).
 fn leader(report: &Report, ttl: Duration, findings: &mut Findings<'_>) {
     let (State::Leading, Some(theirs)) = (report.state, report.ttl_ms) else { return };
     let ours = whole_ms(ttl);

@@ -1,4 +1,4 @@
-//! Examines all voters at once: the servers, and the election there. Proposes nothing.
+//! Inspects all voters concurrently: each server, and its state of the election. Never requests a lease.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,32 +13,35 @@ use crate::voters::{ConnectTimes, VoterClients};
 
 /// How many round trips are measured at each voter; the median counts.
 const POLLS: usize = 5;
-/// Longer than the voter timeout, because a slow voter is a finding.
+/// The minimum timeout of an inspection. Exceeds the voter timeout, so that a slow voter can be reported as
+/// slow.
 const MIN_INSPECTION_TIMEOUT: Duration = Duration::from_secs(3);
-/// An inspection takes about fifteen.
+/// The round trips that the timeout of an inspection allows for. An inspection needs about fifteen.
 const INSPECTION_ROUND_TRIPS: u32 = 20;
-/// The shortest timeout of polls that only measure, so that they may take longer than a candidate would wait.
+/// The minimum timeout of the polls that measure round trips. These polls may take longer than a candidate
+/// would wait.
 const MIN_POLL_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// What was found at one voter.
+/// The data collected from one voter.
 pub(crate) struct Examined {
     pub(crate) name: String,
-    /// The host of its server; `None` for a Unix socket.
+    /// The host of the voter's server; `None` for a Unix socket.
     pub(crate) host: Option<String>,
     pub(crate) inspection: Result<Inspection, VoterError>,
-    /// What it stores for the key prefix, other elections included.
+    /// The voter's stored data for the key prefix, other elections included.
     pub(crate) survey: Result<Survey, VoterError>,
-    /// What it stores for the configured election, if the user may not look for others.
+    /// The voter's stored data for the configured election only. Read if the Redis user may not list other
+    /// elections.
     pub(crate) narrow_survey: Option<Survey>,
-    /// The servers that its address leads to, by `run_id`.
+    /// The servers that the voter's address leads to, by `run_id`.
     pub(crate) servers: BTreeMap<String, Backend>,
-    /// What its Sentinels or nodes say.
+    /// The responses of the voter's Sentinels or cluster nodes.
     pub(crate) group: Option<GroupSurvey>,
-    /// Its response about the election.
+    /// The voter's response to a poll of the election.
     pub(crate) poll: PollResult,
-    /// The median of a few.
+    /// The median round-trip time of [`POLLS`] polls.
     pub(crate) round_trip: Option<Duration>,
-    /// How long the look-up of its host name took.
+    /// How long the look-up of the voter's host name took.
     pub(crate) look_up: Duration,
     /// The user that Quorate logs in as.
     pub(crate) username: String,
@@ -57,7 +60,7 @@ impl Examined {
     }
 }
 
-/// The result has the order of the configuration.
+/// Examines all voters, and returns the results in the order of the configuration.
 pub(crate) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
     let voter_timeout = voters.timeout;
     let connect_times = voters.connect().await;
@@ -66,7 +69,7 @@ pub(crate) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
     let timeout = MIN_INSPECTION_TIMEOUT.max(voter_timeout) + farthest * INSPECTION_ROUND_TRIPS;
     voters.timeout = timeout;
     let inspecting = voters.send_request(async |voter, scope| Some(voter.inspect(scope, timeout).await));
-    // At the same time, so that a voter that never responds costs one timeout.
+    // Inspect and poll concurrently, so that a voter that never responds costs one timeout.
     let (inspections, first) = futures_util::future::join(inspecting, voters.poll()).await;
     let surveying = voters.send_request(async |voter, scope| {
         match &inspections.iter().find(|inspected| inspected.name == voter.name())?.result {
@@ -79,7 +82,7 @@ pub(crate) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
     });
     let (surveys, groups) = futures_util::future::join(surveying, voters.groups()).await;
     let info: Vec<_> = voters.all().iter().zip(connect_times).map(info).collect();
-    // A voter that has not responded in this time is not asked again.
+    // Measure round trips only at the voters that responded to the first poll.
     let answering = first.iter().filter(|poll| poll.round_trip.is_some());
     voters.retain(&answering.map(|poll| poll.name.as_str()).collect::<Vec<_>>());
     voters.timeout = voter_timeout.max(MIN_POLL_TIMEOUT);
@@ -121,7 +124,7 @@ pub(crate) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
         .collect()
 }
 
-/// [`Examined::survey`] and [`Examined::narrow_survey`].
+/// Reads the values of [`Examined::survey`] and [`Examined::narrow_survey`].
 async fn survey(
     voter: &Voter,
     scope: &Scope,
@@ -135,7 +138,8 @@ async fn survey(
     }
 }
 
-/// [`Examined::servers`]: those that new connections reach, and the one that was inspected.
+/// Lists the servers behind a voter's address: the inspected server, and all servers that new connections
+/// reach.
 async fn servers(voter: &Voter, inspection: &Inspection, timeout: Duration) -> BTreeMap<String, Backend> {
     let Some(id) = inspection.facts.get("run_id") else { return BTreeMap::new() };
     let mut servers = voter.backends(timeout).await;
@@ -144,7 +148,7 @@ async fn servers(voter: &Voter, inspection: &Inspection, timeout: Duration) -> B
     servers
 }
 
-/// What is known of a voter without a request.
+/// The facts about a voter that need no request.
 struct About {
     host: Option<String>,
     username: String,

@@ -1,8 +1,8 @@
-//! A finding of `quorate check`: what is so, why it matters, and what to do.
+//! A finding of `quorate check`: what was found, why it matters, and what to do.
 
 use serde::Serialize;
 
-/// How bad it is; the worst one decides the exit code.
+/// The severity of a finding. The worst finding decides the exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Severity {
@@ -15,7 +15,7 @@ pub enum Severity {
 }
 
 impl Severity {
-    /// As in JSON.
+    /// The name of the severity, as in the JSON output.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -26,7 +26,7 @@ impl Severity {
     }
 }
 
-/// What a finding is about. A closed list, so that scripts can select.
+/// The subject of a finding. The list is fixed, so that scripts can filter by topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Topic {
@@ -42,13 +42,13 @@ pub enum Topic {
     Role,
     /// Whether the URL's scheme fits a Sentinel or a cluster, and whether the cluster serves the keys.
     Cluster,
-    /// What the Sentinels, or the nodes of a cluster, say.
+    /// The primary that the Sentinels or cluster nodes report.
     Witnesses,
     /// The server's version.
     Version,
     /// Whether several voters are one server, or one voter is several servers.
     Distinct,
-    /// `maxmemory-policy`.
+    /// Whether `maxmemory-policy` lets the server evict Quorate's keys.
     Eviction,
     /// Whether the server can save its data.
     Persistence,
@@ -74,7 +74,7 @@ pub enum Topic {
     Domain,
     /// Whether enough voters can be used.
     Quorum,
-    /// The leader's ttl and the longest one, compared with the configured one.
+    /// The leader's TTL and the longest TTL in use, compared with the configured TTL.
     Ttl,
     /// Warnings about the configuration itself.
     Configuration,
@@ -84,17 +84,17 @@ pub enum Topic {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Finding {
-    /// How bad it is.
+    /// Whether the finding is a note, a warning or a failure.
     pub severity: Severity,
-    /// Null for findings about the election as a whole.
+    /// The name of the affected voter; null for findings about the election as a whole.
     pub voter: Option<String>,
-    /// What it is about.
+    /// The category by which scripts can filter findings.
     pub topic: Topic,
     /// What was found. It may contain text of servers and records, so escape it before printing.
     pub what: String,
-    /// Why that matters.
+    /// The consequence for elections.
     pub why: String,
-    /// What to do.
+    /// How the operator can fix the problem.
     pub remedy: String,
 }
 

@@ -1,4 +1,4 @@
-//! The report of a check, for people and programs.
+//! The report of `quorate check`, from which its table and its JSON are printed.
 
 use quorate_config::Loaded;
 use quorate_runtime::{ForeignKey, HolderInfo, VoterChangeStatus, printable};
@@ -14,55 +14,56 @@ use crate::status::groups::GroupReport;
 use crate::status::report::{LeaderReport, Report, State};
 use crate::status::voter::Condition;
 
-/// What was measured and read at one voter. A value that it has not shown is null.
+/// The measurements and settings of one voter. A value that the voter did not report is null.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct VoterFacts {
-    /// Its configured name.
+    /// The voter's configured name.
     pub name: String,
-    /// Its part in a change of voters.
+    /// The voter's part in a change of voters.
     #[serde(skip)]
     pub part: Part,
     /// Whether the server could be inspected.
     pub reachable: bool,
-    /// Whether it can vote now.
+    /// Whether the voter can vote now.
     pub state: Condition,
-    /// Such as `Redis 7.0.15`.
+    /// The server's product and version, such as `Redis 7.0.15`.
     pub server: Option<String>,
-    /// `master` or `slave`, as the server says.
+    /// The replication role that the server reports: `master` or `slave`.
     pub role: Option<String>,
-    /// The median of a few polls.
+    /// The median round-trip time of a few polls.
     pub round_trip_ms: Option<f64>,
     /// How long it took to connect and log in.
     pub connect_ms: Option<f64>,
-    /// Its wall clock minus this host's.
+    /// The voter's wall clock minus this host's.
     pub clock_offset_ms: Option<f64>,
     /// The server's `maxmemory-policy`.
     pub eviction_policy: Option<String>,
-    /// `aof`, `rdb` or `none`, as far as the server reports it.
+    /// The persistence mode, as far as the server reports it: `aof`, `rdb` or `none`.
     pub persistence: Option<&'static str>,
     /// How many replicas are attached.
     pub replicas: Option<u64>,
     /// The permissions that the user lacks, as `ACL SETUSER` takes them.
     pub lacking_rights: Vec<String>,
-    /// The list of voters that it stores.
+    /// The list of voters that the voter stores.
     pub electorate: Option<String>,
     /// Another client's key in the place of the lease key.
     pub foreign_key: Option<ForeignKey>,
-    /// Candidates that listen for releases; null if the user may not count them.
+    /// The number of candidates subscribed to release notifications; null if the Redis user may not count
+    /// them.
     pub listening: Option<u64>,
 }
 
 /// A present or last holder, as it described itself in the voters' records.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 pub struct RecordedHolder {
-    /// Its name.
+    /// The holder's name.
     pub identity: Option<String>,
-    /// Its cluster.
+    /// The holder's cluster.
     pub cluster: Option<String>,
-    /// Where it serves HTTP.
+    /// Where the holder serves HTTP.
     pub address: Option<String>,
-    /// The voters with such a record.
+    /// The voters whose record names this holder.
     pub voters: Vec<String>,
 }
 
@@ -70,24 +71,24 @@ pub struct RecordedHolder {
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct CheckReport {
-    /// Null if none is configured.
+    /// The election's name; null if no election is configured.
     pub election: Option<String>,
     /// How many voters a leader needs.
     pub quorum: usize,
-    /// How many voters decide.
+    /// The number of voters that count towards the quorum.
     pub voters: usize,
     /// The change of voters, if `formerVoters` is configured.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub voter_change: Option<VoterChangeStatus>,
-    /// The configured mode.
+    /// The configured value of `trustServers`.
     pub trust_servers: &'static str,
-    /// How many responded as voters of this election.
+    /// How many servers responded as voters of this election.
     pub voters_answering: usize,
-    /// As in `quorate status`.
+    /// Whether the election has a leader, as `quorate status` reports it.
     pub state: State,
-    /// The leader, if it is certain that somebody leads.
+    /// The leader, if the voters show one with certainty.
     pub leader: Option<LeaderReport>,
-    /// The last holder of the lease, if it is not.
+    /// The last holder of the lease. Set only if no leader is certain.
     pub last_holder: Option<LeaderReport>,
     /// All holders that the records name.
     pub seen: Vec<RecordedHolder>,
@@ -97,9 +98,9 @@ pub struct CheckReport {
     pub warnings: usize,
     /// Each voter, in the order of the configuration.
     pub voter: Vec<VoterFacts>,
-    /// What the voters' Sentinels and nodes say.
+    /// The responses of the voters' Sentinels and cluster nodes.
     pub groups: Vec<GroupReport>,
-    /// The worst comes first.
+    /// All findings, the most severe first.
     pub findings: Vec<Finding>,
     /// The whole status of the election.
     #[serde(skip)]
@@ -139,7 +140,7 @@ impl CheckReport {
             election::check(voter, polled, electorate, is_first, config.timing.core.ttl, found);
             format_1::check_records(voter, electorate, found);
         }
-        // Retired voters come last.
+        // Leave out the retired voters, which are at the end of the list.
         let asked = voters.get(..report.list.asked().len()).unwrap_or(voters);
         election::check_all(asked, &report, config.timing.core.ttl, &mut findings);
         change::check_all(voters, candidates, &report, &mut Findings::info(None, &mut findings));
@@ -201,7 +202,8 @@ fn facts(voter: &Examined, polled: &crate::status::VoterReport) -> VoterFacts {
     }
 }
 
-/// A server does not report whether it will ever write a snapshot, only whether it has written one since its start.
+/// Infers the persistence mode. A server does not report whether it will ever write a snapshot, only whether
+/// it has written one since its start.
 fn persistence(voter: &Examined) -> Option<&'static str> {
     match (voter.fact("aof_enabled")?, voter.number("rdb_last_bgsave_time_sec")) {
         ("1", _) => Some("aof"),

@@ -14,15 +14,16 @@ use super::{access, address, certificates, witnesses};
 /// A release series, such as 7.0.
 type Series = (u32, u32);
 
-/// The oldest version with all that Quorate needs.
+/// The oldest Redis series that has all features that Quorate needs.
 const OLDEST: Series = (6, 2);
-/// The oldest and the newest series that the tests run against; docs/voters.md names those between.
+/// The oldest and the newest series that the tests run against; docs/voters.md names the series in between.
 const TESTED: [(&str, RangeInclusive<Series>); 2] = [("Redis", OLDEST..=(8, 8)), ("Valkey", (8, 1)..=(9, 1))];
-/// NTP keeps offsets well below this.
+/// The clock offset above which a voter gets a warning. NTP keeps offsets well below this.
 const CLOCK_TOLERANCE: Duration = Duration::from_secs(1);
 /// The use of memory or connections that is worth a warning, in per cent.
 const NEARLY_FULL: u64 = 90;
-/// An election takes two round trips, or three after a race, and should rarely exceed the voter timeout.
+/// How many round trips should fit into the voter timeout. An election takes two round trips, or three after
+/// a race, and should rarely exceed the voter timeout.
 const ROUND_TRIPS_IN_A_TIMEOUT: u32 = 3;
 
 pub(super) fn check(voter: &Examined, timing: &Timing, findings: &mut Findings<'_>) {
@@ -37,7 +38,7 @@ pub(super) fn check(voter: &Examined, timing: &Timing, findings: &mut Findings<'
     address::check(voter, findings);
     access::rights(voter, inspection, findings);
     role(voter, findings);
-    // The other modes do not read the replication id.
+    // Backups matter only with `trustServers: none`, because the other modes do not read the replication ID.
     if voter.poll.trust == quorate_proto::TrustServers::None {
         backups(voter, inspection, findings);
     }
@@ -61,7 +62,8 @@ fn role(voter: &Examined, findings: &mut Findings<'_>) {
     }
 }
 
-/// `redis-cli --rdb` attaches to the server as a replica.
+/// Reports if a backup could look like data loss. `redis-cli --rdb` attaches as a replica, and the
+/// replication ID changes when the backlog expires afterwards.
 fn backups(voter: &Examined, inspection: &Inspection, findings: &mut Findings<'_>) {
     let has_backlog = voter.fact("repl_backlog_active") != Some("0");
     let was_copied = voter.number("sync_full").is_some_and(|count| count > 0);
@@ -79,7 +81,7 @@ fn backups(voter: &Examined, inspection: &Inspection, findings: &mut Findings<'_
         Some(seconds) => {
             findings.note(Topic::Role, format!("repl-backlog-ttl is {seconds} s"), why, remedy);
         }
-        // The backlog ttl is unknown but not 0, because nothing else ends a backlog.
+        // The backlog TTL is unknown but not 0, because nothing else ends a backlog.
         None if was_copied && !has_backlog => {
             let what = "its replication backlog has ended after a backup or a replica";
             findings.warning(Topic::Role, what, why, remedy);
@@ -88,13 +90,13 @@ fn backups(voter: &Examined, inspection: &Inspection, findings: &mut Findings<'_
     }
 }
 
-/// `Redis 7.0.15`, as the server calls itself.
+/// The product and version that the server reports, such as `Redis 7.0.15`.
 pub(super) fn server(voter: &Examined) -> Option<String> {
     let valkey = voter.fact("valkey_version").map(|version| format!("Valkey {version}"));
     valkey.or_else(|| voter.fact("redis_version").map(|version| format!("Redis {version}")))
 }
 
-/// `Redis` and 7.0, of `Redis 7.0.15`.
+/// Parses a text such as `Redis 7.0.15` into the product and the series (7, 0).
 fn series(server: &str) -> Option<(&str, Series)> {
     let (product, version) = server.split_once(' ')?;
     let mut numbers = version.split('.').map_while(|number| number.parse().ok());

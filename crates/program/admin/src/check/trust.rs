@@ -6,7 +6,7 @@ use super::examine::Examined;
 use super::finding::{Findings, Topic};
 use crate::status::voter::Condition;
 
-/// Returns `true` if the findings explain the voter's state, which then needs no other.
+/// Adds the findings about the trust mode. Returns `true` if the voter's state needs no further finding.
 pub(super) fn check(voter: &Examined, state: Condition, findings: &mut Findings<'_>) -> bool {
     let poll = &voter.poll;
     let trust = voter.poll.trust;

@@ -8,9 +8,9 @@ use quorate_redis::{Address, GroupSurvey, MemberInfo, VoterError};
 use super::finding::{Findings, Topic};
 use crate::status::groups::agrees;
 
-/// The fewest witnesses of which one may fail.
+/// The smallest number of witnesses that tolerates one failure.
 const ENOUGH: usize = 3;
-/// Two lists may have majorities that share no witness.
+/// Part of several remedies. Two different lists of witnesses may have majorities that do not overlap.
 const AT_ALL_CANDIDATES: &str = "give all candidates the same list";
 
 pub(super) fn check(survey: &GroupSurvey, findings: &mut Findings<'_>) {
@@ -115,7 +115,7 @@ fn each(survey: &GroupSurvey, findings: &mut Findings<'_>) {
     }
 }
 
-/// One process under two addresses.
+/// Warns if two addresses lead to the same Sentinel or node.
 fn twice(survey: &GroupSurvey, findings: &mut Findings<'_>) {
     for (place, (address, answer)) in answered(survey).enumerate() {
         let is_same =
@@ -131,7 +131,8 @@ fn twice(survey: &GroupSurvey, findings: &mut Findings<'_>) {
     }
 }
 
-/// In a long partition, only `quorum` tells how many Sentinels there are (protocol.md §12, D3).
+/// Warns if the Sentinels' `quorum` setting is below a majority. In a long partition, only that setting shows
+/// how many Sentinels exist (protocol.md §12, D3).
 fn low_quorum(survey: &GroupSurvey, findings: &mut Findings<'_>) {
     let Some(name) = survey.group.primary_name.as_ref().filter(|_| survey.group.discovers_sentinels()) else {
         return;
@@ -149,7 +150,8 @@ fn low_quorum(survey: &GroupSurvey, findings: &mut Findings<'_>) {
     }
 }
 
-/// Those that have been silent for a minute are not asked.
+/// Warns about Sentinels that their peers still list after a minute of silence. Quorate does not poll such
+/// Sentinels.
 fn dead_peers(survey: &GroupSurvey, findings: &mut Findings<'_>) {
     let Some(name) = &survey.group.primary_name else { return };
     let listed = answered(survey).flat_map(|(_, answer)| answer.peers.iter().flatten());
@@ -203,10 +205,10 @@ fn is_in_front_of_all(survey: &GroupSurvey) -> bool {
     listed.len() == 1 && survey.witnesses >= ENOUGH && announced.all(|(_, address)| *address != listed[0])
 }
 
-/// A cluster of which too few nodes are listed to be witnesses.
+/// Warns about a cluster whose URL lists too few nodes to serve as witnesses.
 fn single_endpoint(survey: &GroupSurvey, findings: &mut Findings<'_>) {
     let Some((asked, answer)) = answered(survey).next() else { return };
-    // As it is written, because a certificate is for a name.
+    // Keep the host as written, because a certificate is valid for a name.
     let host = |address: &Address| address.to_string().rsplit('/').next().unwrap_or_default().to_owned();
     let mut others: Vec<String> = answer.nodes.iter().map(host).collect();
     others.sort_unstable();

@@ -16,11 +16,12 @@ use crate::status::report::{Report, State};
 use crate::voters::AT_ONCE;
 use crate::wording::{leader_with_term, some_of};
 
-/// How often the elections are listed. A candidate of an earlier version may win one that was free, and so may any while
-/// a voter has lost the pause. So they are listed again when none is left. Locks go on, so further lists might never be empty.
+/// How many times the held elections are listed. A second listing follows once all elections of the first are
+/// free: a candidate of an earlier version may have won a free election, as may any candidate while a voter
+/// has lost the pause. Locks ignore pauses, so further listings might never be empty.
 const LISTS: usize = 2;
 
-/// The slots of one name, or the elections of the key prefix that somebody holds.
+/// The elections that a pause waits for: the slots of one name, or all held elections of the key prefix.
 pub(super) struct Awaited {
     is_all: bool,
     elections: BTreeMap<String, Seen>,
@@ -33,15 +34,15 @@ pub(super) struct Awaited {
 /// The user may not list the elections.
 pub(super) struct Forbidden;
 
-/// What the last poll has shown of an election.
+/// The state of an election at the last poll.
 #[derive(PartialEq, Eq)]
 enum Seen {
     Free,
-    /// By this leader.
+    /// The election has a leader, given by name and term.
     Led(String),
-    /// Its record has a holder at some voter, but no leader is known.
+    /// The election's record has a holder at some voter, but no leader is known.
     Held,
-    /// Too few voters have responded, or know enough.
+    /// Too few voters have responded or have complete data.
     Unknown,
 }
 
@@ -61,7 +62,7 @@ impl Awaited {
         self.elections.is_empty() && self.lists_left == 0
     }
 
-    /// Whether the last poll has left open that somebody leads.
+    /// Whether the last poll could not rule out a leader.
     pub(super) fn may_be_led(&self) -> bool {
         self.is_list_missing || self.elections.values().any(|seen| *seen != Seen::Free)
     }
@@ -89,7 +90,7 @@ impl Awaited {
         let sent = clock::now().at;
         let mut reports: Vec<Report> = client.voters.reports(first).await;
         if reports.iter().any(|report| report.leader.is_some()) {
-            // Polls of thousands would delay the releases that they wait for.
+            // Assume that the rest are held. Polling thousands of elections would delay their releases.
             self.elections.extend(rest.iter().map(|&name| (name.to_owned(), Seen::Held)));
         } else {
             reports.extend(client.voters.reports::<Report>(rest).await);
@@ -103,7 +104,7 @@ impl Awaited {
         Ok(())
     }
 
-    /// Awaits the elections of a new list, and returns them.
+    /// Lists the elections to wait for, stores them, and returns their names.
     async fn list(&mut self, client: &AdminClient) -> Result<Vec<String>, Forbidden> {
         let names =
             if self.is_all { held(client, &mut self.vacancy).await? } else { Some(client.slots().collect()) };
@@ -115,7 +116,8 @@ impl Awaited {
         Ok(self.elections.keys().cloned().collect())
     }
 
-    /// The elections that need a poll. For many, a list shows much faster which have been released.
+    /// Returns the elections that still need a poll. With many elections, one listing finds the released ones
+    /// much faster than polls.
     async fn unreleased(&mut self, client: &AdminClient) -> Result<Vec<String>, Forbidden> {
         let mut names: Vec<String> = self.elections.keys().cloned().collect();
         if names.len() > AT_ONCE
@@ -128,7 +130,8 @@ impl Awaited {
         Ok(names)
     }
 
-    /// A candidate that does not know of the pause yet may take over from one that does, so one poll is not enough.
+    /// Records a poll result, and drops an election that was free twice in a row. One poll is not enough,
+    /// because a candidate that has not seen the pause yet may take over.
     fn record(&mut self, election: &str, seen: Seen) {
         let Some(before) = self.elections.get_mut(election) else { return };
         if *before == Seen::Free && seen == Seen::Free {
@@ -153,7 +156,7 @@ impl Seen {
 /// The elections of the key prefix whose record has a holder at some voter; `None` if no quorum shows them all.
 async fn held(client: &AdminClient, vacancy: &mut Vacancy) -> Result<Option<BTreeSet<String>>, Forbidden> {
     let timeout = client.voters.timeout;
-    // The memory lists the elections of legacy records, too.
+    // No key scan is needed: the voter's memory hash also lists the elections of legacy records.
     let none = LegacyRecords::default();
     let voters = client.voters.all();
     let surveying =

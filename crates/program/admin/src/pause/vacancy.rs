@@ -1,7 +1,8 @@
 //! Decides from polls whether a name can have a holder. Pure.
 //!
-//! Promise: a name counts as free only at a quorum of voters that a candidate could take. So a grant counts as held even
-//! without a confirmation or a lease key, and an emptied voter proves nothing until the leases that it forgot are over.
+//! Promise: a name counts as free only at a quorum of voters that a candidate could take. So a grant counts
+//! as held even without a confirmation or a lease key, and an emptied voter proves nothing until the leases
+//! that it lost have expired.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -11,15 +12,15 @@ use quorate_proto::{Moment, RecordVersion, VoterIndex, VoterSet, observer_wait, 
 
 use crate::status::report::Report;
 
-/// From before a poll was sent until after its responses had arrived.
+/// The interval from just before a poll was sent until its responses had arrived.
 pub(super) type PollTime = Range<Moment>;
 
-/// What has stayed the same from poll to poll.
+/// Tracks across polls how long voters and held records have stayed unchanged.
 pub(super) struct Vacancy {
     ttl: Duration,
-    /// Since when each voter has responded without a memory that is old enough.
+    /// For each voter whose data is missing or too young, when it was first seen in that state.
     young: BTreeMap<VoterIndex, Moment>,
-    /// Since when each held record has had its version.
+    /// The version of each held record, and when that version was first seen.
     held: BTreeMap<(String, VoterIndex), (RecordVersion, Moment)>,
 }
 
@@ -32,7 +33,8 @@ impl Vacancy {
         let complete = self.complete_voters(report, polled);
         let is_free = |&voter: &VoterIndex| {
             let Some((version, ttl)) = report.voter[voter].held_record else {
-                // A member without a record has outlasted only the ttls that this command's election may have.
+                // A member without a record has waited out only TTLs of up to twice this command's TTL. A
+                // longer lease that it lost may still be valid.
                 let knows_name = report.voter[voter].has_record || lost_ttl(report, voter) <= 2 * self.ttl;
                 return complete.contains(voter) || report.members.contains(voter) && knows_name;
             };
@@ -40,7 +42,8 @@ impl Vacancy {
             if watched.0 != version {
                 *watched = (version, polled.end);
             }
-            // Else the record of a long lock that crashed yesterday would defeat every pause of all.
+            // Cap the wait for a record without a lease key. Otherwise a lock with a long TTL whose holder
+            // crashed yesterday would make every `pause --all` fail.
             let has_key = report.voter[voter].lease_remaining_ms.is_some();
             let ttl = if ttl.is_zero() { self.ttl } else { ttl };
             let ttl = if has_key { ttl } else { ttl.min(2 * self.ttl) };
@@ -70,7 +73,8 @@ impl Vacancy {
     }
 }
 
-/// The longest ttl of a lease that the voter may have forgotten. The paused elections need not have this command's ttl.
+/// The longest TTL of a lease that the voter may have lost. The paused elections need not have this command's
+/// TTL.
 fn lost_ttl(report: &Report, voter: VoterIndex) -> Duration {
     report.voter[voter].lost_ttl.unwrap_or(report.longest_ttl)
 }

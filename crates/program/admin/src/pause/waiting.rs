@@ -1,4 +1,4 @@
-//! Waiting until nobody leads, and until somebody leads again.
+//! Waits for the leaders to stop after `pause`, and for a new leader after `resume`.
 
 use std::time::Duration;
 
@@ -14,8 +14,8 @@ use crate::client::{AdminClient, POLL_INTERVAL, leader};
 
 const MAX_POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Returns how long it took until nobody led the configured name, or `all` elections, in the pause of `note`, which
-/// `lasts` so long from `begun`.
+/// Waits until the configured name, or `all` elections, have no leader, and returns the time since `begun`.
+/// `note` holds the pause, which ends at `begun` plus `lasts`.
 ///
 /// # Errors
 ///
@@ -32,7 +32,8 @@ pub(super) async fn nobody_leads(
     let mut requests = OperatorRequests::default();
     loop {
         let polled = clock::now().at;
-        // The pause first: a candidate whose grants the poll misses has to read it.
+        // Store the pause before polling, so that a candidate whose grants the poll misses is sure to read
+        // the pause.
         let stored = client.note_store.keep_pause(note, &mut requests).await;
         if stored != StoredPause::AtFewer && awaited.poll(client).await.is_err() {
             return Err(PauseError::Unlisted);
@@ -56,19 +57,20 @@ pub(super) async fn nobody_leads(
                 (false, false) => PauseError::StillLed { led },
             });
         }
-        // All names include locks, and a busy one is free only for moments.
+        // Do not back off with `all`: that includes locks, and a busy lock is free only briefly.
         rest_after(polled, if all { Duration::ZERO } else { took }).await;
     }
 }
 
-/// Leaves the voters alone for as long as the poll took that began then. The longer the command has `waited`, the less
-/// often it polls.
+/// Sleeps at least as long as the poll that began at `polled` took. The interval grows with the time that the
+/// command has `waited`.
 async fn rest_after(polled: Moment, waited: Duration) {
     let interval = (waited / 10).clamp(POLL_INTERVAL, MAX_POLL_INTERVAL);
     tokio::time::sleep(interval.max(clock::now().at.observer_elapsed(polled))).await;
 }
 
-/// The leader of the lowest slot that has one after a pause, and how long that took; `None` if it takes too long.
+/// Waits for a leader after a pause. Returns the leader of the lowest held slot and the time since `begun`,
+/// or `None` on timeout.
 pub(super) async fn next_leader(client: &AdminClient, begun: Moment) -> Option<(Leader, Duration)> {
     loop {
         let polled = clock::now().at;

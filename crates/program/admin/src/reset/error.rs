@@ -1,4 +1,4 @@
-//! Why a reset removes nothing, or not everything.
+//! The errors of a refused or incomplete reset.
 
 use std::io;
 
@@ -10,7 +10,7 @@ use crate::wording::names;
 /// Why a reset has stopped.
 #[derive(Debug, thiserror::Error)]
 pub enum ResetError {
-    /// It is not known to be safe.
+    /// The reset is not known to be safe.
     #[error("nothing was removed: {0}")]
     Refused(#[from] ResetRefusal),
     /// The caller could not handle an event.
@@ -18,7 +18,7 @@ pub enum ResetError {
     Progress(#[from] io::Error),
 }
 
-/// Why nothing may be removed. Text that comes from a voter is printable.
+/// Why nothing may be removed. Text that comes from a voter has been made safe to print.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the message of each variant shows what its fields mean")]
 pub enum ResetRefusal {
@@ -57,10 +57,10 @@ pub enum ResetRefusal {
          know; reset with the version that wrote it"
     )]
     UnknownList { voter: String, stored: String },
-    /// A voter that is said to be gone responds.
+    /// A voter named by `--gone` still responds.
     #[error("--gone {voter}: it is there and answers; leave it out")]
     GoneResponds { voter: String },
-    /// A voter that is said to be gone is in no list.
+    /// A voter named by `--gone` is in no voter list.
     #[error("--gone {voter}: no voter stores such a name")]
     GoneUnknown { voter: String },
     /// A quorum of a stored list is neither readable nor gone.
@@ -80,7 +80,7 @@ pub enum ResetRefusal {
         hidden: Vec<String>,
         configuration: String,
     },
-    /// The terms of the next epoch would be smaller than a stored one.
+    /// The terms of the next epoch would be smaller than a stored term.
     #[error(
         "the largest term, {term} at {}, is beyond the voters' clocks ({clocks_ms} ms since 1970), at which the terms of the next \
          epoch begin, so that they would fall; set the clocks right. If somebody wrote that term by hand and no resource has \
@@ -133,14 +133,14 @@ pub enum Leftover {
     /// The removal has failed at a voter.
     #[error("{0}; reset again when it answers")]
     Failed(VoterFailure),
-    /// These voters could not be read before.
+    /// These voters could not be read when the reset was planned.
     #[error(
         "not removed from {}, which could not be read: if its data belongs to other voters, candidates become inert \
          as soon as they read it. Reset again when it answers, before you start them",
         names(.0)
     )]
     Unread(Vec<String>),
-    /// This voter has new data.
+    /// A running candidate has written new data to this voter since the removal.
     #[error(
         "a candidate still runs and has begun the election anew at {0}; stop all candidates and reset again before you \
          start any with other voters"
@@ -148,7 +148,7 @@ pub enum Leftover {
     BegunAnew(String),
 }
 
-/// A further line for each voter.
+/// Formats each failure on a new line, for appending to a message.
 fn lines(failures: &[VoterFailure]) -> String {
     failures.iter().flat_map(|failure| ["\n".to_owned(), failure.to_string()]).collect()
 }

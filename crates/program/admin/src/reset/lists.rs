@@ -1,4 +1,4 @@
-//! The lists of voters that a reset meets, configured or stored, and whether one of them may hide a leader. Pure.
+//! Checks whether a configured or stored voter list could have a leader that the reset cannot see. No I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,9 +13,9 @@ use crate::wording::owned;
 /// A list of voters that may have a leader, and where it is stored.
 #[derive(Debug, Default)]
 pub struct StoredList {
-    /// The voters that store it.
+    /// The voters that store this list.
     pub at: Vec<String>,
-    /// The configuration that reads its voters, for people.
+    /// Describes the configuration that is needed to read this list's voters, for error messages.
     pub(super) configuration: String,
 }
 
@@ -26,8 +26,9 @@ fn stored<'a>(read: &'a [(&'a str, &'a Survey)]) -> impl Iterator<Item = (&'a st
     values.filter(|(_, value)| !value.is_empty())
 }
 
-/// After a reset the former voters decide. So with `formerVoters` a majority of each list must be read, and the change must
-/// not have finished: candidates that have dropped `formerVoters` already would elect a leader of their own.
+/// Refuses the reset unless enough configured voters are readable. After a reset the former voters decide. So
+/// with `formerVoters` a majority of each list must be read, and the change must not have finished:
+/// candidates that have dropped `formerVoters` already would elect a leader of their own.
 pub(super) fn refuse_configured(
     lists: &VoterLists,
     read: &[(&str, &Survey)],
@@ -58,7 +59,8 @@ pub(super) fn refuse_configured(
     Ok(())
 }
 
-/// The lists in memories and records, by their names. A change that is under way has two, and each may have a leader.
+/// Collects the stored voter lists, keyed by their voters' names. An unfinished change has two lists, and
+/// each may have a leader.
 pub(super) fn remembered(
     read: &[(&str, &Survey)],
 ) -> Result<BTreeMap<Vec<String>, StoredList>, ResetRefusal> {
@@ -70,7 +72,7 @@ pub(super) fn remembered(
             return Err(ResetRefusal::UnknownList { voter: name.to_owned(), stored: printable(value) });
         };
         let (lists, configuration) = match lists.split_once('>') {
-            // Another voter has seen the end of that change.
+            // Another voter shows that this change has finished, so only the new list counts.
             Some((_, to)) if values.contains(&(number + 1, to)) => {
                 (vec![to], "that list of voters".to_owned())
             }
@@ -92,15 +94,15 @@ pub(super) fn remembered(
     Ok(remembered)
 }
 
-/// A leader needs a quorum of the voters in its own list. So enough of *those* must be read, or be gone for good, that
-/// the others are not a quorum.
+/// Refuses the reset if a stored list could have an unseen leader. A leader needs a quorum of its own list,
+/// so the voters of that list that are neither readable nor gone must not form a quorum.
 pub(super) fn refuse_hidden_leader(
     electorate: &[String],
     stored: &StoredList,
     gone: &[String],
     read: &[(&str, &Survey)],
 ) -> Result<(), ResetRefusal> {
-    // By the names in the stored data, because a leader with this list of voters uses them.
+    // Identify voters by the names in the stored data, because a leader with this list of voters uses them.
     let known_as = |(name, survey): &(&str, &Survey)| {
         let names: Vec<String> = survey.owners.keys().map(|owner| owner.voter.clone()).collect();
         let names = names.into_iter().filter(|name| !name.is_empty());

@@ -18,28 +18,28 @@ use crate::wording::owned;
 /// What a reset will remove, and what it has found.
 #[derive(Debug)]
 pub struct Plan {
-    /// The voters where something is to be removed.
+    /// The voters that have data to remove.
     pub removable: Vec<String>,
     /// Configured voters that cannot be read, and why.
     pub unread: Vec<VoterFailure>,
-    /// How long all data must stay unchanged: O of the longest known ttl.
+    /// How long all data must stay unchanged: the observer wait for the longest known TTL.
     pub wait: Duration,
-    /// Whether that is the ttl which voters assume after a loss of data, and which an operator can replace.
+    /// Whether `wait` is based on the TTL that voters assume after data loss, which `--max-ttl` can replace.
     pub is_ttl_assumed: bool,
     /// The lists of voters in memories and records, and the voters that have them.
     pub remembered: BTreeMap<Vec<String>, StoredList>,
     /// The largest term stored anywhere.
     pub largest_term: Term,
-    /// The elections that somebody holds, or held and did not release.
+    /// The elections whose lease has not been released, whether or not it has expired.
     pub held: BTreeSet<String>,
 }
 
-/// Makes the plan, which removes nothing if nothing is stored. `own_ttl` counts if the voters know no longer one.
-/// `max_ttl` replaces the one that they assume.
+/// Builds the plan, which removes nothing if nothing is stored. `own_ttl` applies unless the voters know a
+/// longer TTL. `max_ttl` replaces the TTL that voters assume after data loss.
 ///
 /// # Errors
 ///
-/// Why nothing may be removed.
+/// If the removal is not known to be safe.
 pub(super) fn validate(
     lists: &VoterLists,
     gone: &[String],
@@ -139,15 +139,17 @@ fn refuse_wrong_gone(
     Ok(())
 }
 
-/// How far the floor of a new memory is ahead of the clock with `trustServers: all`.
+/// How far ahead of its clock an empty voter sets its term floor with `trustServers: all`.
 const AHEAD_WITH_ALL_MS: u64 = 500;
 
-/// The terms of the next epoch begin at the voters' clocks, and must be larger than all earlier ones.
+/// Refuses the reset if a stored term is ahead of the voters' clocks. The next epoch's terms start from those
+/// clocks, and must exceed all earlier terms.
 fn refuse_terms_ahead_of_clocks(largest: Term, read: &[(&str, &Survey)]) -> Result<(), ResetRefusal> {
     let mut times: Vec<u64> = read.iter().map(|(_, survey)| survey.time_us / 1000).collect();
     times.sort_unstable();
     let median = times.get(times.len() / 2).copied().unwrap_or_default();
-    // The clocks catch up with that while the reset looks for candidates that begin anew.
+    // Tolerate the head start of `trustServers: all`. The clocks catch up while the reset watches for running
+    // candidates.
     let mut owners = read.iter().flat_map(|(_, survey)| survey.owners.keys());
     let is_ahead = owners.any(|owner| trust_of_format(&owner.format) == Some(TrustServers::All));
     if largest < median + if is_ahead { AHEAD_WITH_ALL_MS } else { 0 } {

@@ -12,15 +12,16 @@ use crate::voters::{Response, VoterClients};
 /// How many of a voter's elections are checked for listeners.
 const ELECTIONS_LISTENED_TO: usize = 1000;
 
-/// How long to look for running candidates after a removal, in observe intervals: at its next poll, each finds a voter
-/// without a record. Several, because the candidates' interval may be longer than the one configured here.
+/// How many observe intervals to watch for running candidates after a removal. Such a candidate writes new
+/// data after its next poll. Several intervals are needed, because its interval may be longer than the one
+/// configured here.
 const INTERVALS_TO_LOOK_BACK: u32 = 4;
-/// The least time to look for them, if the intervals are short.
+/// The minimum time to watch for running candidates after a removal.
 const MIN_LOOK_BACK: Duration = Duration::from_millis(500);
-/// The limits of the time between two polls.
+/// The minimum and maximum time between two polls.
 const POLLS: (Duration, Duration) = (Duration::from_millis(20), Duration::from_secs(1));
 
-/// No lease depends on how soon a voter responds to these requests, so it gets at least this long.
+/// The minimum request timeout. No lease depends on these requests, so a slow voter can be given more time.
 const MIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What one voter stores, or why it cannot be read.
@@ -60,7 +61,8 @@ impl ResetClient {
         asking.await
     }
 
-    /// How many candidates listen at each readable voter: for the elections that it names, and for the configured one.
+    /// Counts the subscribers at each readable voter, for the elections that the voter stores and for the
+    /// configured election.
     pub(super) async fn listeners(&self, surveyed: &[Surveyed]) -> Vec<Response<Listeners>> {
         let asking = self.voters.send_request(async |voter, scope| {
             let named = response_of(surveyed, voter)?.records().map(|(election, _)| election);
@@ -80,7 +82,8 @@ impl ResetClient {
         asking.await
     }
 
-    /// Looks for a while whether a candidate writes a new record, and returns the voter that has it.
+    /// Polls briefly for new data from a candidate that still runs, and returns the first voter with such
+    /// data.
     pub(super) async fn first_to_begin_anew(&self, at: &[&str]) -> Option<String> {
         let begun = clock::now().at;
         let long = (self.observe_interval * INTERVALS_TO_LOOK_BACK).max(MIN_LOOK_BACK);

@@ -1,4 +1,4 @@
-//! Watches that nothing changes, for as long as an unseen leader may believe that it leads.
+//! Checks that the voters' data stays unchanged for as long as an unseen leader's lease could be valid.
 
 use std::io;
 use std::time::Duration;
@@ -40,7 +40,8 @@ pub(super) async fn stays_unchanged(
         tokio::time::sleep(pause).await;
         let asked = quorate_host::clock::now().at;
         let surveys = client.survey().await;
-        // The next pause is at least as long, so that large memories are not read all the time.
+        // The next pause is at least as long as this survey, so that voters with many records are not read
+        // continuously.
         took = quorate_host::clock::now().at.observer_elapsed(asked);
         for before in &begun {
             let Some(now) = surveys.iter().find(|surveyed| surveyed.name == before.name) else { continue };

@@ -1,4 +1,4 @@
-//! Requests to an agent: one connection for each request, everything bounded.
+//! An HTTP client for an agent, with one connection per request, and limits on time and response size.
 
 use std::error::Error;
 use std::io::ErrorKind;
@@ -16,14 +16,14 @@ use super::error::ResignError;
 use super::status::AgentStatus;
 use crate::wording::with_causes;
 
-/// Longer than an agent waits for its work to stop before it says that it is still waiting.
+/// The timeout of `/resign`. Exceeds the time after which an agent responds that its work is still stopping.
 const RESIGN_LIMIT: Duration = Duration::from_secs(70);
-/// Enough for three attempts of TCP, and the look-up of the name.
+/// The connect timeout: enough for the DNS lookup and three TCP attempts.
 const CONNECT_LIMIT: Duration = Duration::from_secs(8);
-/// An agent responds at once, but a busy one takes seconds to write the status of 10,000 elections.
+/// The timeout of `/status`. A busy agent takes seconds to write the status of 10,000 elections.
 const STATUS_LIMIT: Duration = Duration::from_secs(5);
-/// A status has up to 2 KiB for each of 10,000 elections, if all names in it are as long as they may be. Another server
-/// may send more.
+/// The maximum response size. With names of maximum length, a status has up to 2 KiB for each of 10,000
+/// elections. A server that is not an agent may send more.
 const BODY_LIMIT: usize = 32 * 1024 * 1024;
 
 /// An agent's response to a request to resign.
@@ -31,14 +31,14 @@ pub(super) struct Answer {
     pub(super) outcome: Outcome,
     /// The agent's own explanation.
     pub(super) explanation: String,
-    /// The term that it led when it was asked.
+    /// The term that the agent led when it was asked.
     pub(super) term: Option<u64>,
 }
 
 pub(super) enum Outcome {
-    /// It does not lead any more.
+    /// The agent does not lead any more.
     Done,
-    /// It has asked its work to stop, which takes long.
+    /// The agent has asked its work to stop, which takes long.
     Stopping,
     Refused,
 }
@@ -56,12 +56,13 @@ struct AgentResponse {
 }
 
 impl Agent {
-    /// `bearer` is the value of the header with the token.
+    /// `bearer` is the value of the `Authorization` header.
     pub(super) fn new(address: String, bearer: Option<HeaderValue>) -> Self {
         Self { address, token: bearer }
     }
 
-    /// `named` are the elections to hand over, if the agent takes part in several; empty for all.
+    /// Sends `POST /resign`. `named` are the elections to hand over, if the agent takes part in several;
+    /// empty for all.
     ///
     /// # Errors
     ///
@@ -86,16 +87,17 @@ impl Agent {
 
     /// # Errors
     ///
-    /// As [`Self::resign`].
+    /// If there is no response, or the response is not an agent's status.
     pub(super) async fn status(&self) -> Result<AgentStatus, ResignError> {
         let AgentResponse { body, .. } = self.send_request(Method::GET, "/status", STATUS_LIMIT).await?;
         AgentStatus::parse(&body).ok_or_else(|| ResignError::NotAnAgent { address: self.address.clone() })
     }
 
-    /// Whether its process has ended, or never ran: a suspended one still accepts connections.
+    /// Whether the agent's process has exited or never ran. A suspended process still accepts connections.
     pub(super) async fn is_gone(&self) -> bool {
         let connected = tokio::time::timeout(CONNECT_LIMIT, TcpStream::connect(&self.address)).await;
-        // Any other error, such as a lost route, says nothing about the process. The second is for a host without IPv6.
+        // Only these two errors show that no process listens; a lost route, for example, does not.
+        // `AddrNotAvailable` occurs on a host without IPv6.
         let nobody_listens = [ErrorKind::ConnectionRefused, ErrorKind::AddrNotAvailable];
         connected.is_ok_and(|stream| stream.is_err_and(|error| nobody_listens.contains(&error.kind())))
     }

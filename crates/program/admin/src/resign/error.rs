@@ -1,4 +1,4 @@
-//! Why no agent is asked to resign, or the agent does not.
+//! The errors of `quorate resign`.
 
 use std::io;
 use std::path::PathBuf;
@@ -9,7 +9,7 @@ use quorate_http::agent_discovery::SOCKET_TABLE;
 
 const TOKEN_REMEDY: &str = "give the path of a file that holds the agent's token";
 
-/// Why the options and the configuration name no agent. No message has the token in it.
+/// Why the options and the configuration name no agent. No message contains the token.
 #[derive(Debug, thiserror::Error)]
 pub enum TargetError {
     /// The name of an election is invalid, for this reason.
@@ -18,33 +18,33 @@ pub enum TargetError {
     /// The configuration is invalid.
     #[error(transparent)]
     Config(#[from] ConfigError),
-    /// The kernel chooses the agent's port.
+    /// The configured port is 0, so the agent's actual port is unknown.
     #[error("http.listen has port 0, so that only the agent's log tells where it answers; give --address")]
     UnknownPort,
     /// The token file cannot be read.
     #[error("the token file {} {source}; {TOKEN_REMEDY}", file.display())]
     TokenFile {
-        /// Its path.
+        /// The token file's path.
         file: PathBuf,
-        /// Why it cannot be read.
+        /// Why the token file cannot be read.
         source: FileError,
     },
-    /// The token does not fit into a header.
+    /// The token is not a valid HTTP header value.
     #[error("the token file {} has more than a line of text; {TOKEN_REMEDY}", .0.display())]
     InvalidToken(PathBuf),
 }
 
-/// Why an agent has not resigned. Text that comes from an agent is printable.
+/// Why an agent has not resigned. Text that comes from an agent has been made safe to print.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the message of each variant shows what its fields mean")]
 pub enum ResignError {
-    /// There is no response in HTTP.
+    /// The address gives no HTTP response.
     #[error("no agent answers at {address} ({cause}); start one there, or give its --address")]
     Unreachable { address: String, cause: String },
-    /// The response to `/status` is not that of an agent.
+    /// The response to `/status` does not come from an agent.
     #[error("the server at {address} is not an agent")]
     NotAnAgent { address: String },
-    /// The response to `/resign` is not that of an agent.
+    /// The response to `/resign` does not come from an agent.
     #[error(
         "the server at {address} is not an agent that can resign (HTTP {code}); give the --address of one"
     )]
@@ -58,7 +58,7 @@ pub enum ResignError {
     /// The agent lacks one of the named elections.
     #[error("the agent at {address} takes no part in the election {election}, so it was not asked to resign")]
     UnknownElection { address: String, election: String },
-    /// More than one agent fits.
+    /// More than one agent matches the target.
     #[error(
         "several agents run on this host ({}); name one by {}, or give --all",
         agents.join(", "),
@@ -71,7 +71,7 @@ pub enum ResignError {
     /// The agent does not accept the request.
     #[error("{address} refuses: {explanation}")]
     Refused { address: String, explanation: String },
-    /// The agent still leads after the longest time that work has to stop.
+    /// The agent still leads after the longest time allowed for stopping work.
     #[error("its work has still not stopped; look at it there")]
     NotStopped,
     /// The agent has stopped responding before it has shown that its work has stopped.

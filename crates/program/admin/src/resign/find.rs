@@ -1,4 +1,4 @@
-//! Finds the agent to ask: of several on a host, only one has the default port.
+//! Finds the agent that should resign. If a host runs several agents, only one has the default port.
 
 use std::collections::BTreeSet;
 use std::iter;
@@ -15,12 +15,12 @@ use crate::wording::some_of;
 
 pub(super) struct Found {
     pub(super) agent: Agent,
-    /// Its response to `/status`.
+    /// The agent's response to `/status`.
     pub(super) status: AgentStatus,
 }
 
 impl Found {
-    /// Its elections and its address, for people.
+    /// The agent's elections and address, for messages.
     pub(super) fn label(&self) -> String {
         let elections = Some(what(&self.status)).filter(|names| !names.is_empty());
         format!("{} at {}", elections.as_deref().unwrap_or("the agent"), self.agent.address)
@@ -38,14 +38,14 @@ impl AgentFilter {
 
 /// # Errors
 ///
-/// If there is no such agent, or more than one.
+/// If no agent matches the target, or more than one does.
 pub(super) async fn find(target: ResignTarget) -> Result<Found, ResignError> {
     let ResignTarget { agent, wanted, named, may_have_moved } = target;
     let expected = identify(agent, &wanted).await;
     let mut others = Vec::new();
     if may_have_moved {
         others = discover(PortChoice::Moved, &wanted).await;
-        // The unit of a service may give it a port that the common file does not have.
+        // A systemd unit may set a port that is not in the shared configuration file.
         if expected.is_err() && others.is_empty() && !wanted.elections.is_empty() {
             others = discover(PortChoice::Configured, &wanted).await;
         }
@@ -64,15 +64,15 @@ pub(super) async fn find(target: ResignTarget) -> Result<Found, ResignError> {
     }
 }
 
-/// The wanted ones among the agents that show their address.
+/// Returns the agents of this host that advertise their address and match `wanted`.
 async fn discover(choice: PortChoice, wanted: &AgentFilter) -> Vec<Found> {
     let addresses = agent_discovery::agents(choice).unwrap_or_default();
-    // The token is for the configured address alone, because any process can show another one.
+    // Send the token only to the configured address, because any process can advertise an address.
     let asked = addresses.iter().map(|address| identify(Agent::new(address.to_string(), None), wanted));
     join_all(asked).await.into_iter().flatten().collect()
 }
 
-/// Reads the status of an agent, and returns it if it is a wanted one.
+/// Reads the status of an agent, and fails unless the agent matches `wanted`.
 async fn identify(agent: Agent, wanted: &AgentFilter) -> Result<Found, ResignError> {
     let status = agent.status().await?;
     if wanted.accepts(&status) { Ok(Found { agent, status }) } else { Err(other(agent, &status, wanted)) }
@@ -107,7 +107,7 @@ fn other(agent: Agent, status: &AgentStatus, wanted: &AgentFilter) -> ResignErro
     }
 }
 
-/// The names of an agent's elections, for people.
+/// The names of an agent's elections, for messages.
 fn what(status: &AgentStatus) -> String {
     let names: Vec<_> = status.names().map(printable).collect();
     some_of(&names.iter().map(String::as_str).collect::<Vec<_>>())

@@ -26,9 +26,9 @@ pub struct SingleResignReport {
     pub released: Option<u64>,
     /// For how long the agent does not campaign.
     pub stand_back_ms: u64,
-    /// Null if nobody leads yet, as far as the agent sees.
+    /// The next leader; null if the agent has not seen one yet.
     pub leader: Option<SeenLeader>,
-    /// From the request until that leader was seen.
+    /// The time from the request until the next leader was seen.
     pub took_ms: Option<u64>,
 }
 

@@ -1,4 +1,4 @@
-//! Asks all agents of this host to hand over, and reads what still leads here.
+//! Asks all agents of this host to hand over, and reports the agents that still lead.
 //!
 //! A host is a network namespace. An agent that fails or does not respond keeps no other agent from being asked.
 
@@ -21,14 +21,14 @@ use super::{ResignEvent, ResignReport, resign_found};
 /// The handovers of all agents of a host.
 #[derive(Debug, Serialize)]
 pub struct HostReport {
-    /// Those that have resigned.
+    /// The reports of the agents that have resigned.
     pub agents: Vec<ResignReport>,
     /// The state of the host afterwards, with the agents that have not resigned.
     #[serde(flatten)]
     pub left: HostSurvey,
 }
 
-/// What leads on a host, or may.
+/// The agents of a host that still lead, or may still lead.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct HostSurvey {
@@ -41,18 +41,18 @@ pub struct HostSurvey {
 /// An agent that leads.
 #[derive(Debug, Serialize)]
 pub struct StillLeading {
-    /// Its address.
+    /// The agent's address.
     pub agent: String,
-    /// The names of the elections that it leads, printable.
+    /// The names of the elections that the agent leads, printable.
     pub elections: Vec<String>,
 }
 
 /// An agent that did not respond, or refused.
 #[derive(Debug, Serialize)]
 pub struct AgentFailure {
-    /// Its address.
+    /// The agent's address.
     pub agent: String,
-    /// The cause, for people.
+    /// The error message.
     pub error: String,
 }
 
@@ -68,7 +68,7 @@ impl HostSurvey {
 ///
 /// # Errors
 ///
-/// If the agents cannot be listed. What goes wrong with one of them is in the report.
+/// If the agents cannot be listed. Errors of individual agents are in the report.
 pub async fn resign_all(
     host: &Host,
     stand_back: Duration,
@@ -85,7 +85,8 @@ pub async fn resign_all(
     let (leaders, standbys): (Vec<_>, Vec<_>) =
         found.iter().partition(|one| one.status.led().next().is_some());
     let mut agents = Vec::new();
-    // Otherwise a standby of this host could take over, and start its work for a moment.
+    // Ask the standbys first. Otherwise a standby of this host could take over, and start its work for a
+    // moment.
     for group in [standbys, leaders] {
         for outcome in join_all(group.into_iter().map(&ask)).await.into_iter().flatten() {
             match outcome {
@@ -94,7 +95,7 @@ pub async fn resign_all(
             }
         }
     }
-    // A service may have been restarted meanwhile, and a short time to stand back may be over.
+    // Check again: a service may have restarted meanwhile, or a short `stand_back` may have expired.
     let failed: Vec<_> = failures.iter().map(|failure| failure.agent.as_str()).collect();
     let mut left = survey(host, &failed).await?;
     left.failures.append(&mut failures);
@@ -139,7 +140,8 @@ async fn read_agents(host: &Host, skipped: &[&str]) -> Result<(Vec<Found>, Vec<A
     Ok((found, failures))
 }
 
-/// `None` if the error shows that no agent is there, or none any more: a job may end at any time.
+/// Converts an error to an [`AgentFailure`]. Returns `None` if no agent is at the address, which is normal
+/// because a job may exit at any time.
 async fn outcome<T>(agent: &Agent, result: Result<T, ResignError>) -> Option<Result<T, AgentFailure>> {
     let address = &agent.address;
     let error = match result {

@@ -15,7 +15,8 @@ use super::error::ResignError;
 use super::status::{AgentStatus, SeenLeader};
 use super::waiting::{Terms, next_leaders, stopped, with_progress_notice};
 
-/// How many names go into one request: its first line has room for the longest ones, encoded.
+/// How many election names go into one request. The request line fits this many URL-encoded names of maximum
+/// length.
 const MAX_CONCURRENT_NAMES: usize = 20;
 
 /// The handover of elections of a set.
@@ -24,9 +25,10 @@ const MAX_CONCURRENT_NAMES: usize = 20;
 pub struct SetResignReport {
     /// The agent's address.
     pub agent: String,
-    /// Those that it led.
+    /// The elections that the agent led.
     pub elections: Vec<Handover>,
-    /// From the request until the last of those leaders was seen; null if an election has none.
+    /// The time from the request until every election had a new leader; null if an election has no leader
+    /// yet.
     pub took_ms: Option<u64>,
 }
 
@@ -37,7 +39,7 @@ pub struct Handover {
     pub election: String,
     /// The term that was released.
     pub released: u64,
-    /// Null if nobody leads yet, as far as the agent sees.
+    /// The next leader; null if the agent has not seen one yet.
     pub leader: Option<SeenLeader>,
 }
 
@@ -50,7 +52,7 @@ pub(super) async fn resign(
 ) -> Result<SetResignReport, ResignError> {
     let led = led(status, named);
     let asked = clock::now().at;
-    // Without a name all are meant, in one request.
+    // A single request without names resigns from all elections.
     let requests = if named.is_empty() { vec![named] } else { named.chunks(MAX_CONCURRENT_NAMES).collect() };
     let responses = requests.into_iter().map(|names| agent.resign(stand_back, names));
     for Answer { outcome, explanation, .. } in with_progress_notice(try_join_all(responses), progress).await?
@@ -76,7 +78,7 @@ pub(super) async fn resign(
     Ok(SetResignReport { agent: agent.address.clone(), elections, took_ms })
 }
 
-/// Which of these elections, or of all, an agent leads, and in which terms.
+/// The terms of the elections that the agent leads, limited to `named` unless that is empty.
 fn led<'a>(status: &'a AgentStatus, named: &[String]) -> Terms<'a> {
     let named: BTreeSet<&str> = named.iter().map(String::as_str).collect();
     let meant = status.elections().filter(|(name, _)| named.is_empty() || named.contains(name));

@@ -1,4 +1,5 @@
-//! What `quorate resign` reads of an agent's `/status`. The agent may be of another version, so every field may be missing.
+//! The fields of an agent's `/status` that `quorate resign` reads. The agent may be of another version, so
+//! every field may be missing.
 
 use quorate_proto::Term;
 use quorate_runtime::printable;
@@ -8,9 +9,9 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(super) struct AgentStatus {
-    /// `None` for a set.
+    /// The election's name; `None` for a set.
     pub(super) election: Option<String>,
-    /// `None` unless it is a set.
+    /// The elections of a set; `None` for a single election.
     elections: Option<Vec<AgentStatus>>,
     pub(super) identity: String,
     pub(super) ttl_ms: u64,
@@ -19,18 +20,18 @@ pub(super) struct AgentStatus {
     pub(super) leader: Option<SeenLeader>,
 }
 
-/// Who leads, as far as the agent sees.
+/// The leader that the agent has observed.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct SeenLeader {
     identity: Option<String>,
-    /// Its term.
+    /// The leader's term.
     pub term: Term,
 }
 
 impl AgentStatus {
-    /// `None` if this is not the status of an agent.
+    /// Parses a response to `/status`. Returns `None` if `body` is not an agent's status.
     pub(super) fn parse(body: &str) -> Option<Self> {
-        // serde would also read the fields from an array.
+        // Require a JSON object, because serde would also read the fields from an array.
         let status: Self = serde_json::from_str(body).ok().filter(|_| body.starts_with('{'))?;
         (status.election.is_some() || status.is_set()).then_some(status)
     }
@@ -56,7 +57,7 @@ impl AgentStatus {
 }
 
 impl SeenLeader {
-    /// Its identity, for people.
+    /// The leader's identity, safe to print; `somebody` if unknown.
     #[must_use]
     pub fn name(&self) -> String {
         self.identity.as_deref().map_or_else(|| "somebody".to_owned(), printable)

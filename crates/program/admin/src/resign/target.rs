@@ -1,4 +1,4 @@
-//! Which agent is to resign: one at a given address, or the one of this host's configuration.
+//! Selects the agent that should resign, by an explicit address or by this host's configuration.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -11,9 +11,9 @@ use quorate_http::agent_discovery::reachable;
 use super::agent::Agent;
 use super::error::TargetError;
 
-/// What the agent must be. Empty fields accept any.
+/// The conditions that an agent must match. An empty field matches any agent.
 pub(super) struct AgentFilter {
-    /// It takes part in one of these.
+    /// The agent must take part in at least one of these elections.
     pub(super) elections: BTreeSet<String>,
     pub(super) identity: Option<String>,
 }
@@ -25,18 +25,19 @@ pub struct ResignTarget {
     pub(super) wanted: AgentFilter,
     /// The elections that the command line names.
     pub(super) named: BTreeSet<String>,
-    /// No port is configured, so the agent may have taken another one.
+    /// No port is configured, so the agent may have fallen back from the default port to a free port.
     pub(super) may_have_moved: bool,
 }
 
 /// All agents of this host.
 pub struct Host {
-    /// The one at the configured address. It alone gets the token, and an earlier release does not show that address.
+    /// The agent at the configured address. Only this agent gets the token, and discovery would miss it if it
+    /// runs an earlier release.
     pub(super) configured: Option<Agent>,
 }
 
 impl Host {
-    /// `token_file` replaces the configured one.
+    /// Reads this host's configuration. `token_file` overrides the configured token file.
     ///
     /// # Errors
     ///
@@ -51,7 +52,7 @@ impl Host {
 }
 
 impl ResignTarget {
-    /// This host, for a target that is [local](Self::local).
+    /// Widens a [local](Self::local) target to all agents of this host.
     #[must_use]
     pub fn host(&self) -> Host {
         Host { configured: Some(self.agent.clone()) }
@@ -75,8 +76,8 @@ impl ResignTarget {
         Ok(Self { agent, wanted, named, may_have_moved: false })
     }
 
-    /// The agent of this host, as the configuration file and the environment describe it. `elections` and `token_file`
-    /// replace the configured ones.
+    /// The agent of this host, as the configuration file and the environment describe it. `elections` and
+    /// `token_file` override the configuration.
     ///
     /// # Errors
     ///
@@ -99,7 +100,7 @@ impl ResignTarget {
     }
 }
 
-/// The names that these patterns stand for.
+/// Expands name patterns to election names.
 fn named(patterns: &[String]) -> Result<BTreeSet<String>, TargetError> {
     if patterns.is_empty() {
         return Ok(BTreeSet::new());
@@ -108,7 +109,7 @@ fn named(patterns: &[String]) -> Result<BTreeSet<String>, TargetError> {
         .map_err(|invalid| TargetError::Election(invalid.to_string()))
 }
 
-/// The value of the header with the token of this file.
+/// Builds the `Authorization` header from the token in `file`.
 fn bearer(file: &Path) -> Result<HeaderValue, TargetError> {
     let token = files::read_password(file)
         .map_err(|source| TargetError::TokenFile { file: file.to_owned(), source })?;

@@ -20,17 +20,19 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How long to wait for the next leader. The handover takes a few round trips; the agent sees its result when it next
 /// polls the voters.
 const NEXT_LEADER_LIMIT: Duration = Duration::from_secs(2);
-/// An agent with the default `timing.observeInterval` polls the voters twice in this part of its ttl.
+/// The wait for the next leader is extended by `ttl / OBSERVATIONS`. In that time an agent with the default
+/// `timing.observeInterval` polls the voters twice.
 const OBSERVATIONS: u32 = 10;
-/// The longest `timing.drainTimeout` plus a ttl.
+/// How long to wait for work to stop: the maximum `timing.drainTimeout` plus a TTL.
 const STOP_LIMIT: Duration = Duration::from_mins(70);
-/// One failed poll proves little: the agent may be busy, or about to close its port.
+/// Consecutive failed polls before giving up. One failed poll proves little: the agent may be busy, or about
+/// to close its port.
 const MAX_FAILED_POLLS: u32 = 3;
 
 /// The terms that the agent hands over, by election.
 pub(super) type Terms<'a> = BTreeMap<&'a str, Term>;
 
-/// Awaits the agent's response, and reports it if that takes long.
+/// Awaits the agent's response, and sends [`ResignEvent::Waiting`] if the response is slow.
 pub(super) async fn with_progress_notice<T>(
     response: impl Future<Output = Result<T, ResignError>>,
     progress: &mut impl FnMut(ResignEvent<'_>) -> io::Result<()>,
@@ -47,7 +49,7 @@ pub(super) async fn with_progress_notice<T>(
 ///
 /// # Errors
 ///
-/// If that takes longer than work may take to stop, or the agent runs and does not respond.
+/// If the work does not stop within [`STOP_LIMIT`], or the agent runs but does not respond.
 pub(super) async fn stopped(agent: &Agent, terms: &Terms<'_>) -> Result<(), ResignError> {
     let is_led = |(name, status): (&str, &AgentStatus)| {
         status.term.is_some() && status.term.as_ref() == terms.get(name)
@@ -67,11 +69,11 @@ pub(super) async fn stopped(agent: &Agent, terms: &Terms<'_>) -> Result<(), Resi
     timeout(STOP_LIMIT, polling).await.map_err(|_| ResignError::NotStopped)?
 }
 
-/// The leaders of later terms, by election, as far as the agent sees them in time.
+/// Polls the agent for a limited time, and returns the successors that it has seen, by election.
 pub(super) async fn next_leaders(agent: &Agent, terms: &Terms<'_>) -> BTreeMap<String, SeenLeader> {
     let begun = clock::now().at;
     let mut leaders = BTreeMap::new();
-    // An agent that does not respond has ended with its leadership.
+    // Stop polling if the agent does not respond: it has exited at the end of its leadership.
     while let Ok(status) = agent.status().await {
         for (name, election) in status.elections() {
             let is_later = |leader: &&SeenLeader| terms.get(name).is_some_and(|&term| leader.term > term);

@@ -1,7 +1,8 @@
 //! Lists all elections and locks of a key prefix.
 //!
-//! Voters keep no list of names, so `inventory` collects them from records and notes. Each name is then polled as
-//! `quorate status` polls a single one: what one voter stores only suggests a name, and a quorum decides what is shown.
+//! Voters keep no list of names, so `inventory` collects them from records and notes. Each name is then
+//! polled as `quorate status` polls a single election: what one voter stores only suggests a name, and a
+//! quorum decides what is shown.
 
 mod inventory;
 mod listing;
@@ -25,7 +26,8 @@ impl Listing {
         let inventory = Inventory::read(&client, &first, SCAN_LIMIT).await;
         let elections: Vec<ElectionSummary> = client.voters.reports(&inventory.elections()).await;
         let locks = client.voters.reports(&inventory.locks()).await;
-        // New voters vote for a name that they hold before they vote for free ones, such as that of the first poll.
+        // Report the voters' state from an election with a leader, if there is one. New voters can vote for a
+        // held name earlier than for a free name, which the first poll may have used.
         let voters = match elections.iter().find(|election| election.leader.is_some()) {
             Some(led) => Report::new(&led.election, &client.voters.of(&led.election).poll().await),
             None => first,
@@ -36,7 +38,8 @@ impl Listing {
 
 /// The Kubernetes namespaces that have a leader or a candidate of any election, in alphabetical order. Locks do not count.
 pub(crate) async fn namespaces(client: &AdminClient, voters: &Report) -> Vec<String> {
-    // Records and the history name each election that is led. A scan for others could delay a pause by seconds.
+    // Skip the key scan, which could delay a pause by seconds. Records and the history already name every
+    // election that has a leader.
     let inventory = Inventory::read(client, voters, Duration::ZERO).await;
     let elections: Vec<ElectionSummary> = client.voters.reports(&inventory.elections()).await;
     let of_leaders = elections.iter().filter_map(|one| one.leader.as_ref()?.leader.namespace.as_deref());

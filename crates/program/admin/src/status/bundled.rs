@@ -1,4 +1,4 @@
-//! What to do about a voter of the chart that cannot be reached.
+//! The remedy for an unreachable bundled voter (one that the Helm chart installs).
 //!
 //! Kubernetes never replaces the pod of a `StatefulSet` on a dead node, and the usual remedy, a forced deletion, is unsafe.
 

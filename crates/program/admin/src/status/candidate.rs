@@ -9,18 +9,18 @@ use serde::Serialize;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct CandidateReport {
-    /// Its name.
+    /// The candidate's name.
     pub identity: String,
-    /// Where it serves HTTP.
+    /// Where the candidate serves HTTP.
     pub address: Option<String>,
-    /// Its workload or namespace, unless it shares the election with others on purpose.
+    /// The candidate's workload or namespace, unless it shares the election with others on purpose.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub owner: Option<String>,
-    /// The candidate with the highest one should lead.
+    /// The candidate's priority. The candidate with the highest priority should lead.
     pub priority: u16,
-    /// Why it could not lead now.
+    /// Why the candidate could not lead now.
     pub unable: Option<String>,
-    /// The revision of its work, if it has one.
+    /// The revision of the candidate's work, if it has one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub revision: Option<RevisionStatus>,
     #[serde(skip)]
@@ -35,11 +35,12 @@ impl CandidateReport {
         marks().any(|one| marks().any(|other| one.is_ambiguous(other))).then_some(AMBIGUOUS_CLUSTERS)
     }
 
-    /// The workloads or namespaces of these candidates, if there are several that have not declared that they share.
+    /// The workloads or namespaces of these candidates, if there are several that have not declared that they
+    /// share the election.
     #[must_use]
     pub fn undeclared_owners(candidates: &[Self]) -> Vec<&str> {
         let all: BTreeSet<&str> = candidates.iter().filter_map(|one| one.owner.as_deref()).collect();
-        // A pod that knows only its namespace may be of any workload in it.
+        // A pod that knows only its namespace may belong to any workload in that namespace.
         let namespaces: BTreeSet<&str> =
             all.iter().filter_map(|owner| Some(owner.split_once('/')?.0)).collect();
         let owners: Vec<&str> = all.difference(&namespaces).copied().collect();
@@ -55,7 +56,7 @@ impl From<CandidateStatus> for CandidateReport {
     }
 }
 
-/// The revisions that have been tried in vain, and that none of these candidates has.
+/// The revisions that have failed a trial, and that no current candidate runs.
 pub(super) fn absent_revisions(candidates: &[CandidateReport]) -> Vec<RevisionStatus> {
     RevisionStatus::absent(candidates.iter().filter_map(|candidate| candidate.revision.as_ref()))
 }

@@ -6,16 +6,16 @@ use quorate_runtime::{VoterChangeStage, VoterChangeStatus, printable};
 use super::report::Report;
 use super::voter::PollResult;
 
-/// The part that a voter has in a change.
+/// The role of a voter in a change of voters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Part {
-    /// It is in both lists, or there is no change.
+    /// The voter is in both lists, or there is no change.
     Stays,
-    /// It is not among the former voters.
+    /// The voter is not among the former voters.
     New,
-    /// It is only a former voter, and still counts.
+    /// The voter is only a former voter, and still counts.
     Retiring,
-    /// It is only a former voter, and the change has finished.
+    /// The voter is only a former voter, and the change has finished.
     Retired,
 }
 
@@ -30,7 +30,7 @@ impl Part {
     }
 }
 
-/// `from a,b,c to d,e,f`.
+/// Formats a change as `from a,b,c to d,e,f`.
 #[must_use]
 pub fn from_to(change: &VoterChangeStatus) -> String {
     format!("from {} to {}", change.from.join(","), change.to.join(","))
@@ -48,7 +48,8 @@ pub fn needed(report: &Report) -> String {
     }
 }
 
-/// Whether the only voter stores a list of one, which has another name. The voter's error has the remedy.
+/// Whether the only configured voter stores a single-voter list with a different name. The voter's error
+/// message already has the remedy.
 pub(crate) fn is_lone_and_misnamed(poll: &PollResult) -> bool {
     let details = poll.details.as_ref().filter(|details| details.foreign_format.is_none());
     let stored = details.and_then(|details| ListVersion::split(details.electorate.as_ref()?));
@@ -56,7 +57,7 @@ pub(crate) fn is_lone_and_misnamed(poll: &PollResult) -> bool {
     is_one(poll.lists.text()) && stored.is_some_and(|(number, list)| number == 1 && is_one(list))
 }
 
-/// What `formerVoters` can do about this voter, if it stores another list than the configured ones.
+/// The remedy for a voter whose stored voter list differs from the configured lists.
 pub(crate) fn remedy_for_other_list(poll: &PollResult) -> Option<String> {
     let VoterResponse::Mismatch { electorate_differs: true, .. } = poll.response else { return None };
     let details = poll.details.as_ref().filter(|details| details.foreign_format.is_none())?;

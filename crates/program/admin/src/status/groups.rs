@@ -1,4 +1,4 @@
-//! What the Sentinels or the nodes of a voter say, for `quorate status` and `quorate check`.
+//! The responses of a voter's Sentinels or cluster nodes, for `quorate status` and `quorate check`.
 
 use quorate_redis::{GroupSurvey, MemberInfo};
 use quorate_runtime::printable;
@@ -10,32 +10,32 @@ use serde::Serialize;
 pub struct GroupReport {
     /// The voter's name.
     pub voter: String,
-    /// `sentinel` or `cluster`.
+    /// The kind of group: `sentinel` or `cluster`.
     pub kind: &'static str,
     /// Whether the primary counts only if a majority of the members names it.
     pub has_witnesses: bool,
-    /// `HOST:PORT`; null if no majority names one.
+    /// The primary's `HOST:PORT`; null if no majority agrees on a primary.
     pub primary: Option<String>,
-    /// Its Sentinels or nodes.
+    /// The voter's Sentinels or nodes.
     pub members: Vec<MemberReport>,
 }
 
 /// A configured Sentinel or node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct MemberReport {
-    /// `HOST:PORT`.
+    /// The member's `HOST:PORT`.
     pub address: String,
-    /// The primary that it names.
+    /// The primary that this member reports.
     pub primary: Option<String>,
-    /// The configuration epoch of that primary.
+    /// The configuration epoch of the reported primary.
     pub epoch: Option<u64>,
-    /// Whether it names the primary that counts.
+    /// Whether this member reports the primary that Quorate accepts.
     pub agrees: bool,
-    /// Why it names none.
+    /// Why this member reported no primary.
     pub error: Option<String>,
 }
 
-/// Whether this response names the primary that counts.
+/// Whether this response names the primary that Quorate accepts.
 pub(crate) fn agrees(survey: &GroupSurvey, answer: &MemberInfo) -> bool {
     survey
         .verdict

@@ -1,4 +1,4 @@
-//! Which ballots hold the members, and the remaining time of their lease keys.
+//! Groups the voters' records by ballot, with the remaining time of each lease key.
 
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -9,15 +9,16 @@ use quorate_runtime::HolderInfo;
 use super::report::{LeaderReport, State};
 use super::voter::PollResult;
 
-/// A ballot, and what it holds.
+/// A ballot (one attempt to be elected), and the voters that have granted it the lease.
 pub(super) struct LeaseHolder {
     pub(super) ballot: Ballot,
     pub(super) ttl: Option<Duration>,
-    /// The voters that have it in their record, and the term that each stores.
+    /// The voters that have the ballot in their record, and the term that each stores.
     terms: Vec<(VoterIndex, Term)>,
-    /// The remaining time of its lease keys.
+    /// The remaining time of the ballot's lease keys.
     left: Vec<(VoterIndex, Duration)>,
-    /// Its voters that have another client's key in place of the lease key, which hides whether it holds them.
+    /// The voters that record the ballot, but have another client's key in place of the lease key. Whether
+    /// the ballot still holds these voters is unknown.
     pub(super) hidden: VoterSet,
     is_released: bool,
     who: HolderInfo,
@@ -28,12 +29,12 @@ impl LeaseHolder {
         self.terms.iter().map(|(voter, _)| *voter).collect()
     }
 
-    /// The voters at which its lease key is alive.
+    /// The voters at which the ballot's lease key is alive.
     pub(super) fn held(&self) -> VoterSet {
         self.left.iter().map(|(voter, _)| *voter).collect()
     }
 
-    /// For how long it holds a quorum.
+    /// For how long the ballot holds a quorum.
     pub(super) fn validity(&self, list: VoterList) -> Option<Duration> {
         let mut left = self.left.clone();
         left.sort_unstable_by_key(|(_, left)| Reverse(*left));
@@ -42,7 +43,8 @@ impl LeaseHolder {
 
     /// The largest term that a quorum has reached, as candidates see it; without a quorum, the smallest.
     ///
-    /// A grant that came too late for the election may have an earlier term, and an adopted voter a later one.
+    /// A grant that came too late for the election may have an earlier term, and an adopted voter a later
+    /// term.
     pub(super) fn term(&self, list: VoterList) -> Term {
         let terms = self.terms.iter().copied();
         let reached = list.at_quorum_by_key(terms.clone(), |&term| Reverse(term));
@@ -96,7 +98,8 @@ pub(super) fn holdings(polls: &[PollResult], members: VoterSet) -> Vec<LeaseHold
     holdings
 }
 
-/// What the strongest holding means. `unread` voters may hold it, too.
+/// Derives the election's state from its strongest holder. The `unread` voters may also have that holder's
+/// lease.
 pub(super) fn state(
     holding: Option<&LeaseHolder>,
     list: VoterList,
@@ -120,7 +123,7 @@ pub(super) fn state(
     } else if list.is_quorum(holding.voters().with(unread)) {
         State::Expired
     } else {
-        // A minority that missed a release.
+        // Only a minority still records the holder: those voters missed the release.
         State::Vacant
     }
 }

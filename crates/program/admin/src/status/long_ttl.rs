@@ -1,13 +1,13 @@
-//! Explains why restarts of voters take minutes after one use of a long ttl. Pure.
+//! Explains why restarts of voters take minutes after one use of a long TTL. Pure.
 
 use std::time::Duration;
 
 use quorate_config::duration;
 
-/// A shorter wait is hardly noticed next to the restart itself.
+/// The shortest TTL that is reported. A shorter wait is negligible compared with a voter's restart.
 const MIN_REPORTED: Duration = Duration::from_mins(1);
 
-/// The longest ttl of the key prefix (`:told`), if it is far above that of this election.
+/// The longest TTL of the key prefix (`:told`), if it is far above this election's TTL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct LongTtl(Duration);
 
@@ -18,7 +18,8 @@ impl LongTtl {
                                      clients of the key prefix and run `quorate reset`, which erases all its elections \
                                      (docs/voters.md#long-ttls)";
 
-    /// Candidates of one election may differ in ttl by a factor of two.
+    /// Returns `None` unless `longest` is worth reporting. Up to twice `own` is normal, because the TTLs of
+    /// one election's candidates may differ that much.
     pub(super) fn new(longest: Duration, own: Duration) -> Option<Self> {
         (longest >= MIN_REPORTED && longest > 2 * own).then_some(Self(longest))
     }

@@ -5,12 +5,12 @@ use quorate_proto::{Ballot, LeaseKey, ListStage, TrustServers, whole_ms};
 use super::change::{Part, remedy_for_other_list};
 use super::voter::{Condition, PollResult, same_server, why_not_back};
 
-/// Each message begins with the voter's name.
+/// Builds the messages about all voters. Each message begins with the voter's name.
 pub(super) fn notes(polls: &[PollResult], conditions: &[Condition]) -> Vec<String> {
     notes_with(polls, conditions, |index| standing(&polls[index], conditions[index], polls))
 }
 
-/// The same for people: a voter that is expected to have no data needs no attention.
+/// Like [`notes`], but for the table: a voter that is expected to have no data is not reported as a problem.
 pub(super) fn for_people(
     polls: &[PollResult],
     conditions: &[Condition],
@@ -33,7 +33,7 @@ pub(super) fn for_people(
     first_start.into_iter().chain(notes_with(polls, conditions, standing)).collect()
 }
 
-/// A message for each member that could not stand in for another voter.
+/// A message for each member that has not fully recovered, so that restarting another voter is not safe yet.
 pub(super) fn not_back(
     polls: &[PollResult],
     conditions: &[Condition],
@@ -68,7 +68,7 @@ fn notes_with(
     polls.iter().zip(conditions).enumerate().flat_map(notes_of).collect()
 }
 
-/// The limits of a single voter, which the configuration has allowed.
+/// Warns about the limits of running with a single voter.
 fn single_voter_warning(poll: &PollResult) -> Option<String> {
     let warning = "is the only voter: nobody leads while it is down, and for about one ttl after it restarts, is \
                 flushed or fails over. Terms still grow if the clocks are right";
@@ -117,7 +117,7 @@ fn foreign_key(poll: &PollResult) -> Option<String> {
     })
 }
 
-/// An empty policy is unknown, and gets no note.
+/// Warns if `maxmemory-policy` may evict Quorate's keys. An empty policy means unknown, and gets no warning.
 fn eviction(poll: &PollResult) -> Option<String> {
     let policy = poll.details.as_ref().map(|details| details.eviction_policy.as_str())?;
     let risk = match policy.split('-').next()? {

@@ -1,4 +1,4 @@
-//! The state of one election or of several, from the voters.
+//! Polls the voters for the state of one election or of a set.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use super::groups::GroupReport;
 use super::report::{LeaderReport, Report};
 use crate::voters::VoterClients;
 
-/// The elections of a configuration, at its voters.
+/// Polls the configured elections at the configured voters.
 pub struct ElectionPoller<'a> {
     config: &'a Config,
     voters: VoterClients,
@@ -31,25 +31,25 @@ pub enum StatusReport {
     Several(SetReport),
 }
 
-/// Several elections, for people and programs.
+/// The status of a set of elections.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SetReport {
-    /// The mode in which the voters were asked.
+    /// The `trustServers` mode that the poll used.
     #[serde(serialize_with = "super::serialize_trust")]
     pub trust_servers: TrustServers,
     /// The change of voters, if `formerVoters` is configured.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub voter_change: Option<VoterChangeStatus>,
-    /// The candidates that lead something, ordered by name.
+    /// The candidates that lead at least one election, ordered by name.
     pub leaders: Vec<Share>,
     /// The elections whose leader is absent or unknown.
     pub without_leader: Vec<String>,
     /// Each election, in the order of the set.
     pub elections: Vec<Report>,
-    /// The processes that have this set.
+    /// The processes that are configured with this set.
     pub candidates: Vec<CandidateReport>,
-    /// The revisions that have been tried in vain, and have no candidate now.
+    /// The revisions that have failed a trial, and that no current candidate runs.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub absent_revisions: Vec<RevisionStatus>,
     /// Whether a quorum of voters responded to every poll.
@@ -60,49 +60,50 @@ pub struct SetReport {
 /// The elections that one candidate leads.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Share {
-    /// The candidate's name, for people.
+    /// The candidate's display name.
     #[serde(skip)]
     pub named: String,
-    /// Its identity, as it wrote that to the voters.
+    /// The identity that the candidate wrote to the voters.
     pub identity: Option<String>,
-    /// Its cluster.
+    /// The candidate's cluster.
     pub cluster: Option<String>,
-    /// Where it serves HTTP.
+    /// Where the candidate serves HTTP.
     pub address: Option<String>,
     /// The names of the elections.
     pub elections: Vec<String>,
 }
 
 impl<'a> ElectionPoller<'a> {
-    /// Connects to no voter.
+    /// Creates the poller without connecting to any voter.
     #[must_use]
     pub fn new(config: &'a Config) -> Self {
         Self { config, voters: VoterClients::new(config) }
     }
 
-    /// What the voters' Sentinels and nodes say. To be called after [`Self::poll`].
+    /// Queries the voters' Sentinels and cluster nodes. Call this after [`Self::poll`].
     pub(super) async fn groups(&self) -> Vec<GroupReport> {
         self.voters.groups().await.iter().map(|(voter, survey)| GroupReport::new(voter, survey)).collect()
     }
 
-    /// Polls the first of them, for what that shows of the voters.
+    /// Polls only the first configured election, to learn the state of the voters.
     pub async fn poll_voters(&self) -> Report {
         Report::new(&self.config.election, &self.voters.poll().await)
     }
 
-    /// Polls all of them.
+    /// Polls all configured elections.
     pub async fn poll(&self) -> StatusReport {
         self.read(false).await
     }
 
-    /// The same, with the last failure of a single election. That reads the history, which costs the voters more.
+    /// Like [`Self::poll`], but adds the last failure of a single election. Reading the history for that puts
+    /// more load on the voters.
     pub(super) async fn poll_with_failure(&self) -> StatusReport {
         self.read(true).await
     }
 
     async fn read(&self, with_failure: bool) -> StatusReport {
         let Self { config, voters } = self;
-        // The first poll connects to the voters. It also shows whether they respond if a set has no names.
+        // The first poll connects to the voters, and shows whether they respond even if a set has no names.
         let mut first = self.poll_voters().await;
         let notes = voters.note_store();
         let mut requests = OperatorRequests::default();
@@ -141,7 +142,7 @@ fn with_work(mut report: Report, candidates: &[CandidateStatus]) -> Report {
     report
 }
 
-/// The state of the leader's work, as it has published it among these candidates.
+/// The work state that the leader has published in its entry among `candidates`.
 pub(super) fn work_of<'a>(
     election: &str,
     leader: Option<&LeaderReport>,

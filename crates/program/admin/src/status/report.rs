@@ -1,7 +1,7 @@
 //! Concludes from the voters' responses who leads, until when, and how many voters may fail. Pure.
 //!
-//! The document is that of an agent's `GET /status`. Only voters are polled, so what belongs to one agent (identity,
-//! role, phase, transitions) is null, and what only the voters know is added.
+//! The report has the JSON shape of an agent's `GET /status`. Only voters are polled, so the fields of an
+//! agent (identity, role, phase, transitions) are null, and fields about the voters are added.
 
 use std::time::Duration;
 
@@ -18,13 +18,14 @@ use super::notes;
 use super::voter::{Condition, PollResult, VoterReport, condition, unless_assumed, voter};
 use crate::wording::holder_name;
 
-/// What the voters' records say together.
+/// The state of an election, derived from all voters' records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum State {
     /// One ballot holds a quorum whose lease keys are alive.
     Leading,
-    /// One ballot visibly holds fewer than a quorum, but voters that could not be read may complete it.
+    /// One ballot visibly holds fewer than a quorum, but voters that could not be read may complete the
+    /// quorum.
     Unclear,
     /// One ballot holds fewer than a quorum: an election is under way, or was given up.
     Electing,
@@ -38,18 +39,18 @@ pub enum State {
     NoQuorum,
 }
 
-/// What the holder wrote about itself, and its term.
+/// A holder's description of itself, and its term.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct LeaderReport {
-    /// Its identity, address and term.
+    /// The holder's identity, address and term.
     #[serde(flatten)]
     pub leader: Leader,
-    /// When it was elected, by its own clock, as in RFC 3339.
+    /// When the holder was elected, by its own clock, as in RFC 3339.
     pub since: Option<String>,
 }
 
 impl LeaderReport {
-    /// Its identity, with cluster and address if it has given them.
+    /// The holder's identity, with cluster and address if it has given them.
     #[must_use]
     pub fn name(&self) -> String {
         let Leader { identity, cluster, address, .. } = &self.leader;
@@ -61,18 +62,19 @@ impl LeaderReport {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Margin {
-    /// Voters that may fail before those that are back are not a quorum; null if the members already are not one.
+    /// How many more voters may fail before the fully recovered voters are no longer a quorum; null if the
+    /// voting members already are not a quorum.
     pub may_fail: Option<usize>,
-    /// Voters that hold the leader beyond the quorum; null without a leader.
+    /// How many voters beyond the quorum have the leader's lease; null without a leader.
     pub spare: Option<usize>,
 }
 
 /// A node whose loss would end the quorum.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct SharedNode {
-    /// Its name in Kubernetes.
+    /// The node's name in Kubernetes.
     pub node: String,
-    /// The voters that run there.
+    /// The voters that run on the node.
     pub voters: Vec<String>,
 }
 
@@ -96,7 +98,7 @@ impl SharedNode {
     }
 }
 
-/// The whole report, for people and programs.
+/// The status of one election, from which the table and the JSON are printed.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Report {
@@ -105,7 +107,7 @@ pub struct Report {
     identity: (),
     role: (),
     phase: (),
-    /// Whether somebody leads.
+    /// Whether there is a leader, and if not, why.
     pub state: State,
     /// The leader's term.
     pub term: Option<Term>,
@@ -113,17 +115,17 @@ pub struct Report {
     pub since: Option<String>,
     /// For how long a quorum still has the lease key; 0 without a leader.
     pub validity_remaining_ms: u64,
-    /// The ttl of the present or last holder.
+    /// The TTL of the present or last holder.
     pub ttl_ms: Option<u64>,
-    /// The longest ttl of any name that a voter knows of.
+    /// The longest TTL of any name that a voter knows of.
     #[serde(skip)]
     pub(crate) longest_ttl: Duration,
-    /// The longest ttl, if it is worth a note.
+    /// The longest TTL, if it is long enough to slow down restarts of voters.
     #[serde(skip)]
     pub(crate) long_ttl: Option<LongTtl>,
     /// How many voters a leader needs.
     pub quorum: usize,
-    /// Those that decide. No count includes others.
+    /// The number of voters that count towards the quorum. The other counts cover only these voters.
     pub voters: usize,
     /// The change of voters, if `formerVoters` is configured.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -135,42 +137,42 @@ pub struct Report {
     /// The voters that can vote.
     #[serde(skip)]
     pub members: VoterSet,
-    /// The mode in which the voters were asked.
+    /// The `trustServers` mode that the poll used.
     #[serde(serialize_with = "super::serialize_trust")]
     pub trust_servers: TrustServers,
-    /// How many responded as voters of this election.
+    /// How many servers responded as voters of this election.
     pub voters_answering: usize,
-    /// How many have the lease key of the present or last holder.
+    /// How many voters have the lease key of the present or last holder.
     pub voters_held: usize,
-    /// How many may fail.
+    /// How many voters may fail.
     pub margin: Margin,
     /// The node whose loss would end the quorum, however many voters may fail.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub shared_node: Option<SharedNode>,
-    /// The leader, if it is certain that somebody leads.
+    /// The leader, if the voters show one with certainty.
     pub leader: Option<LeaderReport>,
-    /// The state of the leader's work, if it publishes one.
+    /// The state of the leader's work, if the leader publishes it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub work: Option<WorkState>,
-    /// The last leadership whose work has failed, if that was lately or nobody has led since.
+    /// The last leadership whose work has failed, if the failure is recent or nobody has led since.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_failure: Option<Box<Tenure>>,
-    /// The last holder of the lease, if it is not certain that somebody leads.
+    /// The last holder of the lease. Set only if no leader is certain.
     pub last_holder: Option<LeaderReport>,
     /// Each voter, in the order of the configuration.
     pub voter: Vec<VoterReport>,
     /// A line for each voter that needs attention, with the remedy.
     pub notes: Vec<String>,
-    /// The same for a table, without those about voters that are expected to have no data.
+    /// The `notes` to print under a table. Leaves out voters that are expected to have no data.
     #[serde(skip)]
     pub notes_for_people: Vec<String>,
-    /// Whether all voters are empty, or only wait until their first data is old enough. So it is at the first start, and
-    /// after all of them have lost their data.
+    /// Whether all voters are empty, or only wait until their first data is old enough. This is the case at
+    /// the first start, and after all of them have lost their data.
     #[serde(skip)]
     pub are_voters_new: bool,
-    /// Those that have responded lately, of a single election.
+    /// The candidates that have responded recently. Filled only for a single election.
     pub candidates: Vec<CandidateReport>,
-    /// The revisions that have been tried in vain, and have no candidate now.
+    /// The revisions that have failed a trial, and that no current candidate runs.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub absent_revisions: Vec<RevisionStatus>,
     /// The pause in force.
@@ -180,7 +182,7 @@ pub struct Report {
 }
 
 impl Report {
-    /// From the voters' responses, in the order of the configuration.
+    /// Builds the report from the voters' responses, which must be in the order of the configuration.
     pub(crate) fn new(election: &str, polls: &[PollResult]) -> Self {
         let list = polls.first().map_or(VoterList::of(0), |poll| poll.lists.list());
         let conditions: Vec<_> = (0..polls.len()).map(|voter| condition(voter, polls, list)).collect();
@@ -257,7 +259,7 @@ impl Report {
         self.work.filter(|state| *state != WorkState::Ready).map(WorkState::word)
     }
 
-    /// The voters that decide, and are not back.
+    /// The voters that count towards the quorum and have not fully recovered (see [`VoterReport::is_back`]).
     #[must_use]
     pub fn awaited_voters(&self) -> Vec<&str> {
         let deciding = self.list.deciding().iter().map(|voter| &self.voter[voter]);
@@ -299,7 +301,8 @@ impl Report {
 fn is_new(condition: Condition, poll: &PollResult) -> bool {
     match condition {
         Condition::Amnesia => true,
-        // Without a floor it waits for candidates that may be halted.
+        // A voter without a term floor is waiting for candidates, which may be halted, and not only for time
+        // to pass.
         Condition::Joining => poll.observation().is_some_and(|seen| seen.memory.has_floor),
         _ => false,
     }
@@ -311,7 +314,7 @@ fn longest_ttl(polls: &[PollResult]) -> Duration {
 }
 
 fn long_ttl(polls: &[PollResult]) -> Option<LongTtl> {
-    // A command may run without the configuration of the election's holder.
+    // Include the holder's TTL, because this command may run with a different configuration.
     let of_holder = polls.iter().filter_map(|poll| poll.observation()?.ttl);
     LongTtl::new(longest_ttl(polls), of_holder.chain(polls.iter().map(|poll| poll.configured_ttl)).max()?)
 }

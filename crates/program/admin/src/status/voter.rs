@@ -20,25 +20,26 @@ pub(crate) struct PollResult {
     pub(crate) name: String,
     /// The voters that were polled.
     pub(crate) lists: Arc<VoterLists>,
-    /// The mode in which it was asked.
+    /// The `trustServers` mode that the poll used.
     pub(crate) trust: TrustServers,
     pub(crate) response: VoterResponse,
-    /// The longest ttl of any name whose record it may have lost. The response has only what counts for this election.
+    /// The longest TTL of any name whose record the voter may have lost. `response` has only the TTL that
+    /// applies to this election.
     pub(crate) lost_ttl: Duration,
-    /// The ttl of the configuration that has polled; zero if no request was sent.
+    /// The TTL of the configuration that has polled; zero if no request was sent.
     pub(crate) configured_ttl: Duration,
     pub(crate) details: Option<Details>,
-    /// Why it did not respond as a voter, as a message.
+    /// Why the voter did not respond as a voter, as a message.
     pub(crate) error: Option<String>,
-    /// The same in two parts: what is wrong, and what to do.
+    /// The error split into its cause and its remedy.
     pub(crate) advice: Option<(String, Option<String>)>,
     /// What to do if a bundled voter is silent because its node is dead.
     pub(crate) dead_node_remedy: Option<String>,
     /// Whether the error is that the server refuses `INFO` to scripts.
     pub(crate) is_info_hidden: bool,
-    /// `None` if it was silent.
+    /// The duration of the poll; `None` if the voter did not respond.
     pub(crate) round_trip: Option<Duration>,
-    /// Its wall clock minus this host's.
+    /// The voter's wall clock minus this host's.
     pub(crate) clock_offset_us: Option<i64>,
 }
 
@@ -52,26 +53,26 @@ impl PollResult {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Condition {
-    /// It may vote.
+    /// The voter may vote.
     Member,
-    /// It is new or lost its data, and may not vote yet.
+    /// The voter is new or lost its data, and may not vote yet.
     Joining,
-    /// It stores nothing for this key prefix, or what it stores is from before it lost data.
+    /// The voter stores nothing for this key prefix, or only data from before a data loss.
     Amnesia,
-    /// What it stores belongs to other voters.
+    /// The voter's stored data belongs to a different voter configuration.
     Mismatch,
-    /// It is not a primary.
+    /// The voter is not a primary.
     Replica,
-    /// It is the same server as another voter: neither counts.
+    /// The voter is the same server as another voter: neither counts.
     Duplicate,
-    /// It did not respond.
+    /// The voter did not respond.
     Silent,
-    /// It is only a former voter, and the change has finished.
+    /// The voter is only a former voter, and the change has finished.
     Retired,
 }
 
 impl Condition {
-    /// Whether it responded as a voter of this election, able to vote now or later.
+    /// Whether the voter responded as a voter of this election, able to vote now or later.
     pub(crate) fn is_answering(self) -> bool {
         match self {
             Self::Member | Self::Joining | Self::Amnesia => true,
@@ -79,7 +80,8 @@ impl Condition {
         }
     }
 
-    /// For tables. JSON has `amnesia` in place of `empty`, although a new server is in that state, too.
+    /// The condition's name in tables. JSON has `amnesia` in place of `empty`, although a new server is in
+    /// that state, too.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -95,66 +97,67 @@ impl Condition {
     }
 }
 
-/// What decides whether a name that nobody holds can be taken at a voter.
+/// The state of a voter's stored data, which decides whether the voter can grant a name that has no holder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct MemoryReport {
-    /// Whether it has a floor, a term that all later ones exceed.
+    /// Whether the voter has a floor: a term that all later terms exceed.
     pub has_floor: bool,
-    /// Its least age, as candidates counted it.
+    /// A lower bound on the age of the voter's data, as counted by candidates.
     pub age_ms: u64,
-    /// The age at which no leader can rely on an earlier memory.
+    /// The age from which no leader can still rely on data that the voter has lost.
     pub needed_age_ms: u64,
 }
 
 impl MemoryReport {
-    /// Whether it has reached the needed age.
+    /// Whether the voter's data has reached the needed age.
     #[must_use]
     pub fn is_old_enough(&self) -> bool {
         self.age_ms >= self.needed_age_ms
     }
 }
 
-/// One voter in a report. A value that it has not shown is null.
+/// One voter in a report. A value that the voter did not report is null.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 #[expect(clippy::struct_excessive_bools, reason = "they are fields of the JSON")]
 pub struct VoterReport {
-    /// Its configured name.
+    /// The voter's configured name.
     pub name: String,
-    /// Its part in a change of voters.
+    /// The voter's part in a change of voters.
     #[serde(skip)]
     pub part: Part,
-    /// Whether it responded, and is not the same server as another voter.
+    /// Whether the voter responded, and is not the same server as another voter.
     pub reachable: bool,
-    /// `member` or `joining`, as it stores that.
+    /// The standing that the voter stores: `member` or `joining`.
     pub standing: Option<&'static str>,
-    /// Whether it can vote now.
+    /// Whether the voter can vote now.
     pub state: Condition,
-    /// Whether it can vote for every name, so that another voter may go. A member may have only the leader's record.
+    /// Whether the voter can vote for every name, so that another voter may be restarted. Being a member is
+    /// not enough: a member may have only the leader's record.
     pub is_back: bool,
-    /// Whether it has the leader's lease key.
+    /// Whether the voter has the leader's lease key.
     pub holds_leader: bool,
-    /// The remaining time of its lease key.
+    /// The remaining time of the voter's lease key.
     pub lease_remaining_ms: Option<u64>,
-    /// The term in its record.
+    /// The term in the voter's record.
     pub term: Option<Term>,
-    /// The version of its record.
+    /// The version of the voter's record.
     pub record_version: Option<u64>,
     /// Whether there is a record of this name. Without one, the version is that of the record that was removed last.
     #[serde(skip)]
     pub has_record: bool,
-    /// The record and its ttl, unless it is released.
+    /// The record and its TTL, unless it is released.
     #[serde(skip)]
     pub(crate) held_record: Option<(RecordVersion, Duration)>,
-    /// The longest ttl of any name whose record it may have lost, if it knows that.
+    /// The longest TTL of any name whose record the voter may have lost, if known.
     #[serde(skip)]
     pub(crate) lost_ttl: Option<Duration>,
-    /// Whether it can grant a name that nobody holds.
+    /// Whether the voter can grant a name that nobody holds.
     pub memory: Option<MemoryReport>,
     /// How long the poll took.
     pub round_trip_ms: Option<f64>,
-    /// Its wall clock minus this host's.
+    /// The voter's wall clock minus this host's.
     pub clock_offset_ms: Option<f64>,
     /// The server's version.
     pub version: Option<String>,
@@ -165,7 +168,7 @@ pub struct VoterReport {
     pub eviction_policy: Option<String>,
     /// Another client's key in the place of the lease key.
     pub foreign_key: Option<ForeignKey>,
-    /// Why it did not respond as a voter.
+    /// Why the voter did not respond as a voter.
     pub error: Option<String>,
 }
 
@@ -198,12 +201,12 @@ pub(super) fn same_server<'a>(poll: &PollResult, polls: &'a [PollResult]) -> Vec
     )
 }
 
-/// After a double fault, voters assume the longest ttl there is.
+/// Returns `None` for the maximum TTL, which voters assume when a double fault has erased the real value.
 pub(super) fn unless_assumed(ttl: Duration) -> Option<Duration> {
     (ttl < MAX_TTL).then_some(ttl)
 }
 
-/// Why a member could not stand in for another voter.
+/// Why a member has not fully recovered; `None` if another voter may be restarted.
 pub(super) fn why_not_back(poll: &PollResult, leader: Option<Ballot>) -> Option<&'static str> {
     let shown = poll.observation()?;
     let is_young = unless_assumed(poll.lost_ttl).is_some_and(|ttl| shown.memory.age < observer_wait(ttl));
@@ -269,7 +272,7 @@ pub(super) fn voter(
     }
 }
 
-/// More digits would be noise.
+/// Rounds to two decimals, because more digits would be noise.
 fn hundredths(ms: f64) -> f64 {
     (ms * 100.0).round() / 100.0
 }

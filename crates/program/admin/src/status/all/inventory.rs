@@ -1,7 +1,7 @@
-//! The names of a key prefix, with their candidates and pauses.
+//! Collects the election and lock names of a key prefix, with their candidates and pauses.
 //!
-//! A held name has a record at a quorum of voters, so any quorum shows it. A released name has none. It is found by the
-//! key of its candidates if the user may `SCAN`, and by the history and the pauses.
+//! A held name has a record at a quorum of voters, so any quorum shows it. A released name has no record, and
+//! is found by the key of its candidates if the user may `SCAN`, and by the history and the pauses.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -16,15 +16,16 @@ use quorate_steering::{BulkReader, CandidateStatus, ListedSet, OperatorRequests}
 use crate::client::AdminClient;
 use crate::status::Report;
 
-/// How long the keys of a server are gone through. A page of 1000 takes a round trip, and a shared server may have millions.
+/// The time limit for scanning a server's keys. Each page of 1000 keys takes a round trip, and a shared
+/// server may have millions of keys.
 pub(super) const SCAN_LIMIT: Duration = Duration::from_secs(3);
-/// How many locks are polled. More would make the elections wait for seconds.
+/// The maximum number of locks to poll. Polling more would delay the list of elections by seconds.
 const MAX_LOCKS: usize = 10_000;
 
-/// What the voters have that names an election or a lock.
+/// The records, keys and notes at the voters that name an election or a lock.
 pub(super) struct Inventory {
     stored: Stored,
-    /// The candidates that name an election alone, by election.
+    /// The candidates of single elections (not of sets), by election.
     pub(super) candidates: BTreeMap<String, Vec<CandidateStatus>>,
     pub(super) sets: Vec<ListedSet>,
     pub(super) requests: OperatorRequests,
@@ -50,7 +51,8 @@ struct Stored {
 }
 
 impl Inventory {
-    /// Asks the voters that have responded to the poll `voters`, and goes through their keys for at most `scan_limit`.
+    /// Asks the voters that have responded to the poll `voters`, and scans their keys for at most
+    /// `scan_limit`.
     pub(super) async fn read(client: &AdminClient, voters: &Report, scan_limit: Duration) -> Self {
         let mut reader = BulkReader::new(&client.note_store, voters.answering);
         let of_prefix = async { (reader.requests().await, reader.last_tenures().await, reader.sets().await) };
@@ -89,7 +91,7 @@ impl Inventory {
         self.stored.records.keys().map(String::as_str).filter(|name| self.is_lock(name))
     }
 
-    /// Locks and elections have the same records. Only elections have notes.
+    /// Whether `name` is a lock. Locks and elections have the same records, but only elections have notes.
     fn is_lock(&self, name: &str) -> bool {
         let is_election = self.stored.records.get(name) == Some(&true)
             || self.stored.keyed.contains(name)
@@ -116,7 +118,7 @@ impl Inventory {
         self.stored.has_records
     }
 
-    /// What could not be read, and what follows from that.
+    /// Messages about data that could not be read, and what the listing may therefore lack.
     pub(super) fn notes(&self) -> Vec<String> {
         let mut notes = self.stored.failures.clone();
         if self.has_quorum() && !self.has_notes {

@@ -1,4 +1,4 @@
-//! Concludes from the names that were found, and from their polls, which elections and locks there are.
+//! Builds the list of elections and locks from the discovered names and their poll results.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ use crate::status::poller::work_of;
 use crate::status::{CandidateReport, LeaderReport, Report, State};
 use crate::wording::some_of;
 
-/// All that `quorate status --all` shows.
+/// Everything that `quorate status --all` shows.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Listing {
@@ -37,48 +37,48 @@ pub struct Listing {
     pub has_quorum: bool,
 }
 
-/// One election or lock. Fields that [`Report`] has, too, mean the same.
+/// One election or lock. Fields shared with [`Report`] have the same meaning.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ElectionSummary {
-    /// Its name.
+    /// The name of the election or lock.
     pub election: String,
-    /// Whether somebody leads.
+    /// Whether there is a leader, and if not, why.
     pub state: State,
     /// The leader's term.
     pub term: Option<Term>,
     /// When the leader was elected.
     pub since: Option<String>,
-    /// The leader, if it is certain that somebody leads.
+    /// The leader, if the voters show one with certainty.
     pub leader: Option<LeaderReport>,
-    /// The last holder of the lease, if it is not certain that somebody leads.
+    /// The last holder of the lease. Set only if no leader is certain.
     pub last_holder: Option<LeaderReport>,
-    /// The state of the leader's work, if it publishes one.
+    /// The state of the leader's work, if the leader publishes it.
     pub work: Option<WorkState>,
-    /// How many candidates it has, those of its set included.
+    /// The number of candidates, including the candidates of the election's set.
     pub candidate_count: usize,
-    /// The candidates that name this election alone.
+    /// The candidates that run for this election individually, not as part of a set.
     pub candidates: Vec<CandidateReport>,
-    /// The number of its set, which has the other candidates.
+    /// The ID of the election's set, under which the remaining candidates are listed.
     pub set: Option<String>,
     /// The pause in force.
     pub pause: Option<Pause>,
 }
 
-/// The processes that have the same set of names.
+/// A set of elections, and the processes that are configured with it.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SetSummary {
-    /// Its number.
+    /// The ID by which [`ElectionSummary::set`] refers to this set.
     pub id: String,
-    /// Whether the elections with this number are exactly its names.
+    /// Whether the elections listed with this ID are exactly the set's elections.
     pub complete: bool,
-    /// Its processes.
+    /// The processes that are configured with this set.
     pub candidates: Vec<CandidateReport>,
 }
 
 impl Listing {
-    /// Like `notes`, without those about voters that are expected to have no data.
+    /// The `notes` to print under a table. Leaves out voters that are expected to have no data.
     #[must_use]
     pub fn notes_for_people(&self) -> Vec<&str> {
         let about_list = self.notes.iter().filter(|note| !self.voters.notes.contains(note));
@@ -155,8 +155,9 @@ impl SetSummary {
     }
 }
 
-/// The set of each election: that of its holder, or else that of its last leader in the history. The history also has
-/// names that a set has given up, so it is not used for a set whose holders show all of its names.
+/// Finds each election's set through its holder, or else through its last leader in the history. The history
+/// also has names that a set has dropped, so it is not used for a set whose holders already account for all
+/// of its names.
 fn sets_of<'a>(reports: &[ElectionSummary], inventory: &'a Inventory) -> Vec<Option<&'a ListedSet>> {
     let sets = &inventory.sets;
     let of_holder = |report: &ElectionSummary| {
@@ -176,7 +177,7 @@ fn sets_of<'a>(reports: &[ElectionSummary], inventory: &'a Inventory) -> Vec<Opt
     reports.iter().zip(&known).map(set).collect()
 }
 
-/// Adds what the notes say to the result of a poll.
+/// Adds the candidates, the work state and the pause to the result of a poll.
 fn with_notes(report: ElectionSummary, set: Option<&ListedSet>, inventory: &Inventory) -> ElectionSummary {
     let own = inventory.candidates.get(&report.election).map_or(&[][..], Vec::as_slice);
     let all = || own.iter().chain(set.into_iter().flat_map(|set| &set.candidates));
@@ -190,7 +191,8 @@ fn with_notes(report: ElectionSummary, set: Option<&ListedSet>, inventory: &Inve
     }
 }
 
-/// An election whose candidates have all ended in order is over, whatever a voter that was away still stores.
+/// Whether to list the election. An election whose candidates have all exited cleanly is left out, even if a
+/// voter that was down still stores it.
 fn is_in_use(election: &ElectionSummary, inventory: &Inventory) -> bool {
     !matches!(election.state, State::Released | State::Vacant)
         || election.candidate_count > 0
