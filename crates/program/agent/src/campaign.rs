@@ -1,5 +1,5 @@
-//! What `quorate run` and `quorate exec` have in common, for one election or a set: bind the port, connect, campaign,
-//! serve HTTP; then hand over and end.
+//! The lifecycle that `quorate run` and `quorate exec` share, for one election or a set: bind the port,
+//! connect, campaign and serve HTTP, then hand over and exit.
 //!
 //! The elections and their voters run on one thread, HTTP and each gate on threads with a runtime of their own. So a
 //! thousand HTTP requests do not queue before a renewal: the host's scheduler shares the processor. If a part ends
@@ -50,7 +50,7 @@ pub fn begin(loaded: Loaded) -> anyhow::Result<(Config, impl Drop)> {
     Ok((config, written_at_the_end))
 }
 
-/// Like [`begin`], but leaves the settings that reduce safety to the caller.
+/// Like [`begin`], but leaves the warnings about settings that reduce safety to the caller.
 pub(crate) fn begin_log(loaded: Loaded) -> anyhow::Result<(Config, impl Drop)> {
     let Loaded { config, file, warnings, shows_password } = loaded;
     let written_at_the_end = telemetry::begin(config.log)?;
@@ -85,38 +85,41 @@ pub(crate) fn begin_log(loaded: Loaded) -> anyhow::Result<(Config, impl Drop)> {
     Ok((config, written_at_the_end))
 }
 
-/// What a command needs to extend the agent.
+/// The running agent's state, from which a subcommand builds its [`AgentExtension`].
 pub struct AgentContext {
     /// The address on which HTTP listens.
     pub address: SocketAddr,
-    /// The elections of this process. A single election is there already.
+    /// The elections of this process. A single election is already registered; the elections of a set follow
+    /// later.
     pub directory: Directory,
-    /// Cancelled to end the process; the command may do so, too.
+    /// Cancelled to shut the process down. The subcommand may cancel this token too.
     pub shutdown: CancellationToken,
 }
 
-/// Runs on the main thread. The process ends with it: after a handover if it returns `Ok`, else at once.
+/// A task that runs on the main thread alongside the elections. When it completes, the process exits: after a
+/// handover on `Ok`, and at once on an error.
 pub type CompanionTask = Pin<Box<dyn Future<Output = anyhow::Result<Exit>>>>;
 
-/// Makes the gates of an election, on the main thread. They have to close before its lease is released.
+/// Creates the gates of an election, on the main thread. The gates must close before the election's lease is
+/// released.
 pub type GateMaker<'a> = Box<dyn FnMut(LocalElection) -> anyhow::Result<Vec<Box<dyn Gate>>> + 'a>;
 
-/// What a command adds to the agent.
+/// The gates and the task that a subcommand (`run` or `exec`) adds to the agent.
 pub struct AgentExtension<'a> {
-    /// Called for each election.
+    /// Called once per election to create its gates.
     pub gates: GateMaker<'a>,
-    /// Runs next to the elections.
+    /// The task that runs alongside the elections.
     pub companion: CompanionTask,
     /// Whether `companion` ends by itself after the elections, and then decides the exit code.
     pub outlasts: bool,
 }
 
-/// What kind of candidate a command makes of the agent.
+/// The subcommand's options for how the agent campaigns.
 #[derive(Clone, Debug, Default)]
 pub struct CampaignOptions {
-    /// Whether it behaves as an election or as a lock.
+    /// Whether the lease behaves as an election or as a lock.
     pub policy: LeasePolicy,
-    /// `None` unless the process runs a command.
+    /// The rules for readiness and rollouts of the supervised command; `None` if the process runs no command.
     pub work_policy: Option<WorkPolicy>,
 }
 
@@ -189,7 +192,7 @@ async fn run<'a>(
         let preference = Preference { priority: config.priority, failback: config.failback };
         node.join_set(names.clone(), settings, preference, directory.clone())?
     };
-    // Requests about a single election find it from the first one on.
+    // Register a single election before HTTP starts, so that even the first request finds it.
     let only = if several.is_none() { Some(set.next().await) } else { None };
     let http = server.begin(config, port, None, None)?;
     let cluster = Cluster::start(config, &directory).context("cannot start the thread for Kubernetes")?;
@@ -209,7 +212,7 @@ async fn run<'a>(
 }
 
 struct Agent<'a> {
-    /// Where the elections run.
+    /// The runtime that runs the election tasks.
     runtime: Handle,
     shutdown: CancellationToken,
     gates: GateMaker<'a>,
@@ -240,7 +243,8 @@ impl Agent<'_> {
         all.extend(self.file.gate(&handle.candidate_info().election));
         all.extend(self.cluster.as_mut().and_then(Cluster::take_gate));
         let gates = Gates { all, handle, drain_timeout: self.drain_timeout };
-        // A task of its own, because each wake-up of the future that the runtime blocks on costs a system call.
+        // Spawn a separate task, because each wake-up of the future that the runtime blocks on costs a system
+        // call.
         self.running.spawn_on(async move { joined.run(gates, removed).await }, &self.runtime);
         Ok(())
     }
@@ -276,7 +280,8 @@ impl Agent<'_> {
                 names = name_file.changed() => set.set_names(names),
                 (joined, removed) = set.next() => {
                     failure = self.start(joined, removed).err();
-                    // Thousands start in a row, and the commands of the first ones need this thread.
+                    // Yield: thousands of elections may start in a row, and the commands already started need
+                    // this thread.
                     tokio::task::consume_budget().await;
                 }
             }
@@ -299,7 +304,7 @@ impl Agent<'_> {
         if outlasts && exit.is_none() {
             exit = Some(companion.await?);
         }
-        // It has a limit of its own, and the process does not fail if the last notes cannot be written.
+        // This wait has its own timeout. The process does not fail if the last notes cannot be written.
         has_left.await;
         http.end().await?;
         file_removed.await;
@@ -317,7 +322,8 @@ fn election_failure(
     ended.context("the election's task failed").and_then(|ended| Ok(ended?)).err()
 }
 
-/// The first signal asks for a clean end. The second ends the process at once, with 128 + its number.
+/// Installs the signal handler. The first signal begins a graceful shutdown. A second signal exits at once,
+/// with 128 plus the signal's number.
 pub(crate) fn end_on_signals(shutdown: CancellationToken, stops: Stops, log: Log) -> anyhow::Result<()> {
     let mut stops = stops.listen().context("cannot listen for signals")?;
     tokio::spawn(async move {

@@ -29,15 +29,15 @@ pub struct LocalElection {
     pub(crate) resigner: Resigner,
     pub(crate) control: CandidateControl,
     pub(crate) node: Node,
-    /// Has the connections to the voters.
+    /// The runtime that owns the connections to the voters.
     pub(crate) runtime: Handle,
     pub(crate) metrics_sink: Arc<dyn MetricsSink>,
 }
 
-/// The claim of such an election, as the supervisor's [`Leadership`].
+/// The claim of a [`LocalElection`], as the supervisor's [`Leadership`].
 pub(crate) struct LocalLeadership {
     pub(crate) handle: WorkHandle,
-    /// 0 without `--limit`.
+    /// The index of the slot; 0 without `--limit`.
     pub(crate) slot: usize,
 }
 

@@ -84,8 +84,8 @@ pub fn run(loaded: Loaded, settings: &ExecSettings, supervision: Supervision) ->
     exit
 }
 
-/// The signals that ask for a clean end. SIGHUP is forwarded to the command. SIGINT stays ignored if it was ignored
-/// before, as in the background jobs of scripts.
+/// The signals that request a graceful shutdown. SIGHUP is forwarded to the command instead. SIGINT stays
+/// ignored if it was ignored at startup, as in the background jobs of scripts.
 fn stop_signals() -> Vec<Signal> {
     let interrupts = (!processes::is_ignored(Signal::SIGINT)).then_some(Signal::SIGINT);
     [Signal::SIGTERM].into_iter().chain(interrupts).collect()
@@ -94,7 +94,8 @@ fn stop_signals() -> Vec<Signal> {
 /// The signals by which a container runtime may stop a pod. If such a signal were only forwarded, the work would stop
 /// without its hook, and the kubelet might kill the container before the lease is released.
 fn container_stop_signals(settings: &ExecSettings, is_set: bool) -> Vec<Signal> {
-    /// Those of nginx and php-fpm, of haproxy, and of httpd.
+    /// The stop signals of common images: SIGQUIT for nginx and php-fpm, SIGUSR1 for haproxy, SIGWINCH for
+    /// httpd.
     const OF_IMAGES: [Signal; 3] = [Signal::SIGQUIT, Signal::SIGUSR1, Signal::SIGWINCH];
     // The commands of a set, and those with roles, get the image's signal only if it is forwarded.
     let gets_its_signal = settings.stop_signal.is_some() || !is_set && settings.roles.is_none();

@@ -21,11 +21,11 @@ pub enum Exit {
     Bug,
     /// Not elected in time, or leadership lost: 75.
     NotElected,
-    /// The code of the command that `exec` ran.
+    /// The exit code of the command that `exec` ran.
     Command(u8),
 }
 
-/// Why a command does not start with its options.
+/// An invalid option or command that prevents startup.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StartError {
     /// The exit code.

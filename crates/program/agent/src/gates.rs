@@ -4,7 +4,8 @@
 //! that is still open then is *stuck*: the lease is neither renewed nor released, so it expires (protocol.md rule 10).
 //! Until the gate has closed, the candidate does not campaign and `/livez` fails.
 //!
-//! Processes that may not be killed are still working. The lease is kept for them.
+//! Processes that Quorate lacks the permission to kill may still be working, so the lease is kept while they
+//! run.
 
 use std::future::poll_fn;
 use std::task::Poll;
@@ -19,11 +20,10 @@ use tokio::time::timeout;
 
 /// All gates of a candidate, as the work of its election.
 pub(crate) struct Gates {
-    /// The gates.
     pub(crate) all: Vec<Box<dyn Gate>>,
-    /// The leadership that they follow.
+    /// The leadership that the gates follow.
     pub(crate) handle: WorkHandle,
-    /// How long they may take to close.
+    /// How long the gates may take to close.
     pub(crate) drain_timeout: Duration,
 }
 
@@ -42,19 +42,21 @@ impl Work for Gates {
 struct Closing(Vec<(GateKind, BoxFuture<()>)>);
 
 impl Closing {
-    /// Returns when all gates have closed. Marks the leadership as stuck for as long as they are late.
+    /// Returns when all gates have closed. Marks the leadership as stuck for as long as a gate is overdue.
     async fn wait(mut self, handle: WorkHandle, reason: EndReason, drain_timeout: Duration) {
         let begun = clock::now().at;
         let info = handle.candidate_info();
         let waited = || clock::now().at.observer_elapsed(begun);
-        // After a loss the command has until `hard`, however short the drain timeout is.
+        // After losing the lease, the command has until the hard deadline, however short the drain timeout
+        // is.
         let to_stop = if reason == EndReason::Resigned { drain_timeout } else { drain_timeout.max(info.ttl) };
-        // The command has ended after this, or is being killed.
+        // After this wait, the command has exited or is being killed.
         let _ = timeout(to_stop, self.closed(|kind| kind == GateKind::Command)).await;
         loop {
             let left = drain_timeout.saturating_sub(waited()).max(SETTLE_TIME);
             if timeout(left, self.closed(|kind| kind != GateKind::LapsedStatusFile)).await.is_ok() {
-                // A lapsed file gets no drain timeout: its worker has stopped already.
+                // A status file whose deadline has passed gets no drain timeout: its worker has stopped
+                // already.
                 if timeout(SETTLE_TIME, self.closed(|_| true)).await.is_ok() {
                     return;
                 }
@@ -92,7 +94,7 @@ impl Closing {
     }
 }
 
-/// Why such a gate does not close, and what to do.
+/// The likely cause and the remedy if a gate of this kind does not close.
 fn cause(kind: GateKind) -> &'static str {
     match kind {
         GateKind::Command => {

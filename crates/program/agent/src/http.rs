@@ -30,13 +30,13 @@ use tokio_util::sync::CancellationToken;
 pub(crate) use leases::LeaseRoutes;
 use resign::Refusals;
 
-/// The most watchers at a time; each keeps a connection open.
+/// The maximum number of concurrent `/watch` clients. Each keeps a connection open.
 const WATCHERS_LIMIT: usize = 128;
 
 /// Writes all series of `/metrics` as of now, in the text format of Prometheus.
 pub type Scrape = Arc<dyn Fn() -> Result<String, String> + Send + Sync>;
 
-/// What the endpoints need to answer requests.
+/// The shared state of the HTTP handlers.
 #[derive(Clone)]
 pub struct Endpoints {
     directory: Directory,
@@ -73,7 +73,7 @@ impl Endpoints {
         }
     }
 
-    /// All routes, without a socket and its limits.
+    /// Builds the router with all routes, without a listener or connection limits.
     pub fn into_router(self) -> axum::Router {
         answers::router(self)
     }
@@ -95,21 +95,22 @@ pub struct BindError {
 }
 
 impl BindError {
-    /// The cause alone, for an address that does not come from `http.listen`.
+    /// Returns the underlying I/O error. Use this if the address does not come from `http.listen`, which the
+    /// full message names.
     #[must_use]
     pub fn into_source(self) -> io::Error {
         self.source
     }
 
-    /// Whether another process listens there.
+    /// Whether another process listens on the address.
     #[must_use]
     pub fn is_taken(&self) -> bool {
         self.source.kind() == io::ErrorKind::AddrInUse
     }
 }
 
-/// Binds the address before anything else begins, and returns the one that was bound. On a host without IPv6, `[::]`
-/// means all addresses of IPv4.
+/// Binds the address before anything else begins, and returns the listener with its actual address. On a host
+/// without IPv6, `[::]` means all addresses of IPv4.
 ///
 /// # Errors
 ///
@@ -128,7 +129,8 @@ pub fn bind(address: SocketAddr) -> Result<(TcpListener, SocketAddr), BindError>
     Ok((listener, bound))
 }
 
-/// No IPv6 in the kernel (`EAFNOSUPPORT`), or none on any interface (`EADDRNOTAVAIL`).
+/// Whether the error means that there is no IPv6 in the kernel (`EAFNOSUPPORT`), or none on any interface
+/// (`EADDRNOTAVAIL`).
 fn lacks_family(error: &io::Error) -> bool {
     error.kind() == io::ErrorKind::AddrNotAvailable
         || error.raw_os_error() == Some(nix::errno::Errno::EAFNOSUPPORT as i32)

@@ -19,17 +19,19 @@ use tokio_util::sync::CancellationToken;
 
 use crate::http::{self, Endpoints, LeaseRoutes};
 
-/// How long to wait for the end of HTTP. Its own limit is shorter, unless a token file is on a file system that hangs.
+/// How long to wait for the HTTP server to stop. The server's own timeout is shorter, so this applies only if
+/// reading a token file hangs.
 const HTTP_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// What to do if no port is configured and another process has the default one.
+/// What to do if no port is configured and another process has the default port.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TakenPort {
-    /// The process ends, because others expect it on this port.
+    /// Exit with an error, because clients expect this process on the default port.
     Refuse,
-    /// The kernel chooses another port, and nobody misses the default one.
+    /// Use a free port without a warning, because no client relies on the default port.
     Replace,
-    /// The same, but a load balancer or a monitor may expect this process on the default port.
+    /// Use a free port and log a warning, because a load balancer or a monitor may expect this process on the
+    /// default port.
     ReplaceAndWarn,
 }
 
@@ -67,14 +69,14 @@ impl Port {
     }
 }
 
-/// The elections of this process and their metrics.
+/// An HTTP server that has not started yet, with the elections and metrics that it will serve.
 pub(crate) struct HttpServer {
     pub(crate) directory: Directory,
     pub(crate) metrics: Metrics,
 }
 
 impl HttpServer {
-    /// `info` is what all elections have in common.
+    /// `info` holds the candidate's details that all elections share.
     pub(crate) fn new(
         config: &Config,
         info: CandidateInfo,
@@ -87,7 +89,6 @@ impl HttpServer {
         Ok(Self { directory: Directory::new(info, mode, metrics.metrics_sink()), metrics })
     }
 
-    /// Starts the server.
     pub(crate) fn begin(
         self,
         config: &Config,
@@ -131,7 +132,7 @@ pub(crate) struct RunningHttpServer {
 }
 
 impl RunningHttpServer {
-    /// Returns when the server has ended by itself, which it never should. Dropping the future changes nothing.
+    /// Returns when the server has ended by itself, which it never should. Cancel-safe.
     pub(crate) async fn broken(&mut self) -> anyhow::Error {
         match (&mut self.ended).await {
             Ok(Ok(())) => anyhow::anyhow!("the HTTP server ended by itself"),
@@ -140,7 +141,7 @@ impl RunningHttpServer {
         }
     }
 
-    /// Answers the open requests, within a limit, and ends the server.
+    /// Stops the server after open requests have finished, or after [`HTTP_TIMEOUT`].
     pub(crate) async fn end(self) -> anyhow::Result<()> {
         self.closing.cancel();
         match tokio::time::timeout(HTTP_TIMEOUT, self.ended).await {

@@ -1,9 +1,10 @@
 //! Shows the leader in a Kubernetes cluster: by the pod's label, an endpoint slice, the deletion cost, Events, and a
 //! Lease for people to look at. The only module of a candidate that uses kube.
 //!
-//! Promise: these objects are hints for routing and for people, never fences. They are written after leadership has
-//! begun, and withdrawn at `soft` and before the lease is released; failed writes are repeated. An object of a newer
-//! term is left alone. The election waits for the API server only to close this gate, and not for long (ADR 0011).
+//! Promise: these objects are hints for routing and for people, never fences. They are written after
+//! leadership has begun, and withdrawn at the soft deadline and before the lease is released; failed writes
+//! are repeated. An object of a newer term is left alone. The election waits for the API server only to close
+//! this gate, and not for long (ADR 0011).
 //!
 //! A set of elections has only Events. Assumes that no two candidates of one election share a pod.
 
@@ -36,14 +37,14 @@ use events::{EventRecorder, write_events};
 use publishers::publish;
 use server::ApiClient;
 
-/// How long closing waits for the API server: this part of the ttl, and at most [`MAX_CLOSE_TIME`]. That is ten times
-/// what a healthy API server takes, and little compared to a ttl.
+/// Closing the gate waits for the API server for `ttl / CLOSE_SHARE`, and at most [`MAX_CLOSE_TIME`]. The
+/// wait is ten times what a healthy API server needs, and short compared with a TTL.
 const CLOSE_SHARE: u32 = 10;
 const MAX_CLOSE_TIME: Duration = Duration::from_secs(1);
-/// How long the end of the process waits for the last Events.
+/// How long shutdown waits for the last Events.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(900);
 
-/// The thread that writes to the cluster. It ends when this value is dropped.
+/// The thread that writes to the Kubernetes API server. Dropping this value stops the thread.
 pub struct Cluster {
     recorder: EventRecorder,
     /// All publishers as one gate, until the single election has taken it.
@@ -53,7 +54,7 @@ pub struct Cluster {
     ended: oneshot::Receiver<()>,
 }
 
-/// What all publishers share.
+/// The API client and the candidate's details, shared by all publishers.
 struct GateContext {
     server: ApiClient,
     pod: PodInfo,
@@ -69,7 +70,7 @@ impl Cluster {
     ///
     /// # Errors
     ///
-    /// The system gives no thread or timer. An API server that cannot be reached is not an error.
+    /// If a thread or a timer cannot be created. An API server that cannot be reached is not an error.
     pub fn start(config: &Config, directory: &Directory) -> io::Result<Option<Self>> {
         let gates = config.gates.clone();
         let Some(pod) = config.pod.clone().filter(|_| gates.is_any()) else { return Ok(None) };
@@ -78,7 +79,7 @@ impl Cluster {
         let single = directory.all().pop().filter(|_| !directory.is_set()).map(|entry| entry.handle.clone());
         let (recorder, queue) = EventRecorder::new(Arc::clone(&metrics_sink), gates.events);
         let (commands, received) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
-        // The objects are hints: an outdated one is not a reason to keep the lease.
+        // The objects are hints: an outdated object is not a reason to keep the lease.
         let close_limit = Some((info.ttl / CLOSE_SHARE).min(MAX_CLOSE_TIME));
         let send = move |command| drop(commands.try_send(command));
         let gate = single.is_some().then(|| threaded(GateKind::Kubernetes, send, close_limit));
@@ -93,12 +94,12 @@ impl Cluster {
             let context = Rc::new(GateContext { server, pod, election, identity, ttl: info.ttl, recorder });
             let publishing =
                 single.map(|handle| publish(Rc::clone(&context), gates, handle, received, alarm));
-            // No part is a task of its own, so a panic in any of them ends the thread.
+            // The futures are joined, not spawned, so that a panic in any of them ends the thread.
             LocalSet::new().block_on(&runtime, async {
                 let publishing = end.run_until_cancelled(OptionFuture::from(publishing));
                 tokio::join!(publishing, write_events(&context, queue, revision, &end));
             });
-            // Does not wait for a file that takes for ever to read.
+            // Do not wait for a file read that hangs.
             runtime.shutdown_background();
             // The receiver may be gone.
             let _ = has_ended.send(());
@@ -106,7 +107,7 @@ impl Cluster {
         Ok(Some(cluster))
     }
 
-    /// To be used in place of the election's `metrics_sink`, to which it passes everything on.
+    /// Wraps the election's `metrics_sink` in a sink that also records Kubernetes Events.
     #[must_use]
     pub fn metrics_sink(
         &self,
@@ -116,12 +117,12 @@ impl Cluster {
         self.recorder.observe(election, metrics_sink)
     }
 
-    /// The gate of a single election, once; `None` for a set.
+    /// Takes the gate of a single election. Returns `None` on later calls, and for a set.
     pub fn take_gate(&mut self) -> Option<Box<dyn Gate>> {
         self.gate.take()
     }
 
-    /// Returns when the thread has ended by itself, which it never should. Dropping the future changes nothing.
+    /// Returns when the thread has ended by itself, which it never should. Cancel-safe.
     pub async fn broken(&mut self) {
         if !self.ended.is_terminated() {
             let _ = (&mut self.ended).await;

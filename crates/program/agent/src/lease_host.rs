@@ -1,7 +1,7 @@
 //! The process of `quorate agent`: the endpoints of `run`, on a Unix socket too, and no election of its own.
 //!
-//! [`quorate_leases`] has the routes of leases. As in `run`, elections are on the main thread and HTTP is on another one, so
-//! that no number of requests delays a renewal.
+//! [`quorate_leases`] has the routes of leases. As in `run`, elections are on the main thread and HTTP is on
+//! another thread, so that no number of requests delays a renewal.
 
 use std::sync::Arc;
 
@@ -26,15 +26,15 @@ use crate::http::{CONNECTIONS_LIMIT, LeaseRoutes};
 use crate::http_thread::{HttpServer, Port, TakenPort};
 use crate::{Exit, socket};
 
-/// The descriptors for voters, files and runtimes.
+/// The file descriptors reserved for voters, files and runtimes.
 const OWN_DESCRIPTORS: usize = 128;
-/// The connections of a listener that are left for probes and refusals if each lease has one.
+/// The connections per listener that remain for probes and refusals when every lease keeps a connection open.
 const SPARE_CONNECTIONS: usize = 64;
-/// The bytes that an agent needs without leases, those of refused connections included.
+/// The memory in bytes that an agent needs without leases, including memory for refused connections.
 const OWN_MEMORY: u64 = 20 << 20;
-/// The bytes of a lease whose client keeps a connection open.
+/// The memory in bytes for a lease whose client keeps a connection open.
 const MEMORY_PER_LEASE: u64 = 40_000;
-/// However little memory there is, the agent is not of less use than this.
+/// The memory limit never lowers `--max-leases` below this number.
 const MIN_LEASES: u16 = 100;
 
 /// Serves leases until the process ends.
@@ -91,7 +91,7 @@ pub fn serve_leases(config: &Config, stops: Stops, limits: LeaseLimits) -> anyho
         let leases = LeaseRoutes { routes, max_connections, voters_seen: seen };
         let mut http = server.begin(config, port, socket, Some(leases))?;
         let failure = shutdown.run_until_cancelled(http.broken()).await;
-        // Even without HTTP, what was promised has to pass.
+        // Even if HTTP has failed, wait out the validity that clients were promised.
         shutdown.cancel();
         released.await;
         if let Some(failure) = failure {
@@ -106,7 +106,8 @@ pub fn serve_leases(config: &Config, stops: Stops, limits: LeaseLimits) -> anyho
     exit
 }
 
-/// The limits that fit into the memory of its container or unit: the kernel would end the agent, and all leases with it.
+/// Lowers `--max-leases` to fit the memory limit of the container or unit. An OOM kill of the agent would end
+/// all leases.
 fn within_memory(wanted: LeaseLimits) -> LeaseLimits {
     let Some(bytes) = memory::limit() else { return wanted };
     let fitting = u16::try_from(bytes.saturating_sub(OWN_MEMORY) / MEMORY_PER_LEASE).unwrap_or(u16::MAX);
@@ -121,8 +122,8 @@ fn within_memory(wanted: LeaseLimits) -> LeaseLimits {
     LeaseLimits { leases, ..wanted }
 }
 
-/// The limits for which the process has descriptors, and how many connections each listener may have. Each lease may
-/// keep a connection open, and a process without descriptors answers no probe.
+/// Lowers `--max-leases` to fit the file descriptor limit, and returns the connection limit per listener.
+/// Each lease may keep a connection open, and a process without free descriptors cannot respond to probes.
 fn within_descriptors(wanted: LeaseLimits, has_socket: bool) -> (LeaseLimits, usize) {
     // The agent starts no command that would need the former limit.
     let _ = replace_open_files_limit(None);

@@ -16,13 +16,14 @@ const READ_INTERVAL: Duration = Duration::from_secs(2);
 type NamesRead = Result<(BTreeSet<String>, Vec<String>), String>;
 
 pub(crate) struct NameFile {
-    /// `None`: the names never change.
+    /// The file's path; `None` if the names are fixed.
     path: Option<PathBuf>,
     names: BTreeSet<String>,
-    /// Why it could not be read the last time.
+    /// The error of the last read, if that read failed.
     error: Option<String>,
     interval: Interval,
-    /// On another thread: a file system that hangs must not stop this one, on which the work depends.
+    /// The read in progress. Runs on a blocking thread, so that a hung file system cannot stall the thread
+    /// that the work depends on.
     reading: Option<JoinHandle<NamesRead>>,
 }
 
@@ -33,7 +34,7 @@ impl NameFile {
         Self { path, names, error: None, interval, reading: None }
     }
 
-    /// Returns the names when they have changed. Dropping the future loses nothing.
+    /// Returns the names when they have changed. Cancel-safe.
     pub(crate) async fn changed(&mut self) -> BTreeSet<String> {
         let Some(path) = self.path.clone() else { return pending().await };
         loop {
@@ -56,7 +57,8 @@ impl NameFile {
         }
     }
 
-    /// Returns whether the names have changed. The same error is logged once, and the former names stay in force.
+    /// Applies the result of a read, and returns whether the names have changed. On an error the previous
+    /// names stay in force, and a repeated error is logged only once.
     fn ingest(&mut self, file: &str, read: NamesRead) -> bool {
         let before = std::mem::replace(&mut self.error, read.as_ref().err().cloned());
         let (names, warnings) = match read {

@@ -1,4 +1,5 @@
-//! Stands in for `kubernetes::Cluster` in a build without it, whose configuration refuses all gates.
+//! Stands in for `kubernetes::Cluster` in a build without the `kubernetes` feature, whose configuration
+//! refuses all gates.
 #![expect(
     clippy::unnecessary_wraps,
     clippy::unused_async,
@@ -13,7 +14,7 @@ use quorate_runtime::{ElectionHandle, MetricsSink};
 use quorate_steering::Directory;
 use quorate_supervisor::gate::Gate;
 
-/// There is never one.
+/// An uninhabited type: this build never connects to Kubernetes.
 pub(crate) enum Cluster {}
 
 impl Cluster {

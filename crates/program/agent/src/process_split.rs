@@ -29,8 +29,9 @@ impl Supervision {
         self == Self::Alone
     }
 
-    /// Returns the way to report deadlines to the guardian, and the stop signals. Under a guardian, the signals `held`
-    /// stay blocked until a thread unblocks them. Must be called before there is a second thread.
+    /// Returns the sender that reports deadlines to the guardian, and the stop signals. Under a guardian, the
+    /// signals `held` stay blocked until a thread unblocks them. Must be called before there is a second
+    /// thread.
     ///
     /// # Errors
     ///
@@ -46,15 +47,16 @@ impl Supervision {
     }
 }
 
-/// The signals that ask a process without a command for a clean end. SIGHUP stays ignored if it was ignored before (`nohup`).
+/// The signals that request a graceful shutdown of a process that runs no command. SIGHUP stays ignored if it
+/// was ignored before (`nohup`).
 #[must_use]
 pub fn stop_signals() -> Vec<Signal> {
     let hangs_up = (!processes::is_ignored(Signal::SIGHUP)).then_some(Signal::SIGHUP);
     [Signal::SIGTERM, Signal::SIGINT].into_iter().chain(hangs_up).collect()
 }
 
-/// Runs the same command line in a child, which these signals end cleanly. Returns its exit code, when nothing of it is
-/// left.
+/// Runs the same command line in a child process, which the signals `stops` shut down gracefully. Returns the
+/// child's exit code once the child and its descendants have exited.
 pub(crate) fn guard(config: &Config, stops: StopSignals<'_>) -> anyhow::Result<Exit> {
     let ended = guard_elector(config.log, &config.election, stops, Scope::Program)?;
     if let (None, Some(path)) = (ended, &config.status_file) {
@@ -83,11 +85,12 @@ pub(crate) fn guard_elector(
     Ok(None)
 }
 
-/// Removes the file of a killed elector, which would say "leader" for ever. The file of another process stays.
+/// Removes the status file of a killed elector, which would say "leader" for ever. The file of another
+/// process stays.
 fn take_back(path: &Path, config: &Config) {
     let document: Value =
         files::read(path).ok().and_then(|text| serde_json::from_slice(&text).ok()).unwrap_or_default();
-    // A file about several elections has a list of them.
+    // The status file of a set has an `elections` array instead of one name.
     let is_ours = document["election"] == config.election.as_str() || document["elections"].is_array();
     if !is_ours || document["identity"] != config.identity.as_str() {
         return;

@@ -1,7 +1,7 @@
 //! Logs a warning for each setting that turns off a protection which is on by default.
 //!
-//! docs/safety.md lists these settings. They are not warnings of the configuration, because `quorate check --strict` must
-//! accept what was chosen on purpose.
+//! docs/safety.md lists these settings. The configuration loader does not warn about them, because
+//! `quorate check --strict` must accept what was chosen on purpose.
 
 use quorate_config::{Config, RISK_OF_ONE_VOTER, Watchdog, risk_of_trust};
 use quorate_redis::Listed;
@@ -10,7 +10,7 @@ use quorate_supervisor::isolation::PidNamespace;
 
 use crate::exec::ExecSettings;
 
-/// The settings that `run`, `exec` and `agent` share.
+/// Logs the risky settings that `run`, `exec` and `agent` share.
 pub(crate) fn log_for_voters(config: &Config, log: fn(&str, &str, &str)) {
     if let Some(risk) = risk_of_trust(config.trust_servers) {
         log("trustServers", config.trust_servers.word(), risk);
@@ -20,7 +20,7 @@ pub(crate) fn log_for_voters(config: &Config, log: fn(&str, &str, &str)) {
     }
 }
 
-/// Those settings, and the ones that only `exec` has.
+/// Logs the risky settings of [`log_for_voters`], and those specific to `exec`.
 pub(crate) fn log_for_exec(config: &Config, settings: &ExecSettings) {
     // Cron would mail a warning after each healthy run.
     let log = if settings.is_once { inform } else { warn };

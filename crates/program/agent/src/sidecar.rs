@@ -26,13 +26,13 @@ use crate::{
 pub struct SidecarSettings {
     /// The health check of the worker.
     pub health: Option<Check>,
-    /// The host of a health check that names none.
+    /// The default host for a health check that specifies no host.
     pub probe_host: String,
-    /// The first pause after failed health checks.
+    /// The initial backoff after a handover for failed health checks.
     pub health_backoff: Duration,
 }
 
-/// To be called before [`run`].
+/// Checks that the options are consistent and the health check can be run. Call this before [`run`].
 ///
 /// # Errors
 ///
@@ -101,7 +101,8 @@ pub fn run(loaded: Loaded, settings: &SidecarSettings, supervision: Supervision)
                     }
                 }
             });
-            // Programs that ask before each action have stopped when a leadership ends.
+            // No gates are needed: a worker that checks leadership before each action stops by itself when
+            // the leadership ends.
             Ok(AgentExtension { gates: Box::new(|_| Ok(Vec::new())), companion, outlasts: false })
         },
     )

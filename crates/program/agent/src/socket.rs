@@ -1,7 +1,7 @@
-//! The Unix socket of an agent: its file has the configured mode from the first instant, and is gone at the end.
+//! The Unix socket of an agent. The socket file is created with the configured mode, and removed at shutdown.
 //!
-//! The socket of a process that was killed is replaced. One on which a process listens, even a stopped one, is not, nor
-//! is any other kind of file.
+//! The stale socket of a killed process is replaced. A socket with a listener, even a suspended one, is never
+//! replaced, nor is any other kind of file.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
@@ -13,7 +13,8 @@ use std::time::Duration;
 use nix::sys::stat::{Mode, umask};
 use quorate_config::Socket;
 
-/// How often, and at which interval, to try for the lock of the directory. Another agent has it for a moment.
+/// The number of attempts to lock the socket's directory, and their interval. Another agent holds the lock
+/// only briefly.
 const LOCK_TRIES: (u32, Duration) = (100, Duration::from_millis(10));
 
 /// The socket cannot be bound.
@@ -27,10 +28,11 @@ pub(crate) enum SocketError {
     Refused(PathBuf, #[source] io::Error),
 }
 
-/// Removes the file when it is dropped, unless another one has taken its place.
+/// Removes the socket file on drop, unless another file has replaced it.
 pub(crate) struct SocketFile {
     path: PathBuf,
-    /// Device and inode. The listener keeps the inode in use, so no later file has the same.
+    /// The socket file's device and inode. The listener keeps the inode in use, so no later file can reuse
+    /// the number.
     identity: (u64, u64),
     _listener: UnixListener,
 }
@@ -71,7 +73,8 @@ fn remove_stale(path: &Path) -> Result<(), SocketError> {
     if !present.file_type().is_socket() {
         return Err(SocketError::OtherFile(path.to_owned()));
     }
-    // A datagram socket never waits for a listener that hangs: the kernel says at once that it has another type.
+    // Probe with a datagram socket, which cannot block on a hung listener: the kernel reports the type
+    // mismatch at once.
     match UnixDatagram::unbound().map_err(refused)?.connect(path) {
         Err(error) if error.kind() == ErrorKind::ConnectionRefused => fs::remove_file(path).map_err(refused),
         Err(error) if error.kind() == ErrorKind::PermissionDenied => Err(refused(error)),
@@ -86,7 +89,7 @@ fn identity(path: &Path) -> io::Result<(u64, u64)> {
 impl Drop for SocketFile {
     fn drop(&mut self) {
         if identity(&self.path).is_ok_and(|present| present == self.identity) {
-            // If that fails, the next agent replaces it.
+            // If the removal fails, the next agent replaces the stale socket.
             let _ = fs::remove_file(&self.path);
         }
     }

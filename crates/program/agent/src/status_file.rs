@@ -25,16 +25,17 @@ use tokio::sync::{broadcast, mpsc, oneshot, watch};
 
 use self::lapse::{Shown, WatchedGate};
 
-/// Between two attempts to write the file after a failure.
+/// The interval between attempts to write the file after a failure.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
-/// Between two looks whether a file that does not change is still there.
+/// The interval between checks that an unchanged status file still exists.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
-/// After renewals, the file of a large set is written again only after this time per election, …
+/// The delay between rewrites after renewals, per election. Limits how often the file of a large set is
+/// written.
 const PAUSE_PER_ELECTION: Duration = Duration::from_micros(250);
-/// … but at the latest after this part of the ttl.
+/// The delay between rewrites is at most `ttl / MAX_PAUSE_OF_TTL`.
 const MAX_PAUSE_OF_TTL: u32 = 10;
 
-/// What the file says about an election.
+/// The status file's JSON for one election.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct StatusDocument {
@@ -47,14 +48,15 @@ struct StatusDocument {
     leader: Option<Leader>,
 }
 
-/// What the file says about several elections.
+/// The status file's JSON for a set of elections.
 #[derive(Serialize)]
 struct StatusDocuments {
     identity: String,
     elections: Vec<StatusDocument>,
 }
 
-/// The file. A thread of its own keeps it up to date until this and all its gates are dropped, and then removes it.
+/// The status file. A dedicated thread updates the file until this value and all its gates are dropped, and
+/// then removes the file.
 pub struct StatusFile {
     gate_commands: mpsc::UnboundedSender<(String, GateCommand)>,
     directory: Directory,
@@ -62,11 +64,11 @@ pub struct StatusFile {
 }
 
 impl StatusFile {
-    /// Writes the file. The receiver completes when the file has been removed.
+    /// Writes the file and starts its thread. The receiver completes when the file has been removed.
     ///
     /// # Errors
     ///
-    /// The file cannot be written, or the system gives no thread.
+    /// If the file cannot be written, or the thread cannot be started.
     pub fn start(path: PathBuf, directory: Directory) -> io::Result<(Self, oneshot::Receiver<()>)> {
         // Each election waits for "closed" before it opens again, so at most two commands of each are queued.
         let (gate_commands, receiver) = mpsc::unbounded_channel();
@@ -86,7 +88,7 @@ impl StatusFile {
         Ok((Self { gate_commands, directory, shown }, is_removed))
     }
 
-    /// The gate that shows the leadership of this election. It must be opened within a runtime.
+    /// The gate that shows the leadership of this election. The gate must be opened within a runtime.
     #[must_use]
     pub fn gate(&self, election: &str) -> Box<dyn Gate> {
         let name = election.to_owned();
@@ -100,7 +102,7 @@ impl StatusFile {
     }
 }
 
-/// Set by a test, for a thread that ends as after a panic.
+/// Whether a test has requested that the writer thread end as if it had panicked.
 fn is_planted_to_break() -> bool {
     cfg!(feature = "planted-bugs") && std::env::var_os("PLANTED_STATUS_FILE_BREAKS").is_some()
 }
@@ -144,7 +146,7 @@ impl Writer {
         self.shown.borrow().is_broken
     }
 
-    /// Records whether the last write has failed. Returns whether that is a change.
+    /// Records whether the last write has failed. Returns whether the state has changed.
     fn set_broken(&self, is_broken: bool) -> bool {
         self.shown.send_if_modified(|shown| std::mem::replace(&mut shown.is_broken, is_broken) != is_broken)
     }
@@ -188,7 +190,7 @@ impl Writer {
         }
     }
 
-    /// When the next of the shown leaderships reaches `soft`.
+    /// When the next of the shown leaderships reaches the soft deadline.
     fn next_soft(&self, now: Moment) -> Option<Moment> {
         let soft = |election: &String| self.directory.find(election)?.handle.claim().map(|claim| claim.soft);
         self.open.keys().filter_map(soft).filter(|&soft| now.is_before(soft)).reduce(Moment::earliest)
@@ -200,7 +202,8 @@ impl Writer {
         PAUSE_PER_ELECTION.saturating_mul(elections).min(longest)
     }
 
-    /// Carries out a command. `Close` returns the latest deadline that was shown, and where to report "closed".
+    /// Applies a gate command. For `Close`, returns the latest published deadline and the sender that
+    /// acknowledges the close.
     fn apply_command(
         &mut self,
         (election, order): (String, GateCommand),
@@ -231,7 +234,8 @@ impl Writer {
         }
     }
 
-    /// Returns when no reader can find a deadline any more that has not passed.
+    /// Withdraws the closing leaderships from the file, then acknowledges each close. If the file can be
+    /// neither written nor removed, first waits until the published deadlines have passed.
     async fn take_back(&mut self, closing: Vec<(Option<Moment>, oneshot::Sender<()>)>, alarm: &mut Alarm) {
         self.update();
         let is_gone = |error: &io::Error| error.kind() == io::ErrorKind::NotFound;
@@ -291,7 +295,7 @@ impl StatusDocument {
                 phase => phase,
             },
             term: claim.map(|claim| claim.term),
-            // By the clock that leaves less time.
+            // `remaining` uses whichever of the two clocks leaves less time.
             boot_deadline_ns: claim.map(|claim| now.at.plus(claim.remaining(now.at)).boot_ns()),
             leader: handle.leader(now.at),
         }

@@ -36,7 +36,8 @@ impl StatusFileHandle {
         self.0.as_ref().map(|(file, _)| file.gate(election))
     }
 
-    /// Returns if the file's thread has ended, which it must not before [`leave`](Self::leave). Cancel-safe.
+    /// Returns if the file's thread has ended, which must not happen before [`leave`](Self::leave).
+    /// Cancel-safe.
     pub(crate) async fn broken(&mut self) {
         let Some((_, ended)) = &mut self.0 else { return std::future::pending().await };
         // A thread that has panicked sends nothing.
@@ -44,7 +45,8 @@ impl StatusFileHandle {
         self.0 = None;
     }
 
-    /// Waits until the file is removed, which happens with its last gate. No gate can be added any more.
+    /// Waits until the file is removed, which happens when its last gate is dropped. No gate can be added any
+    /// more.
     pub(crate) fn leave(self) -> impl Future<Output = ()> {
         let removed = self.0.map(|(_, removed)| removed);
         async move {

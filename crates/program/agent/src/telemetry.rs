@@ -25,7 +25,8 @@ use tracing_subscriber::util::{SubscriberInitExt, TryInitError};
 /// memory is allocated at once, 32 bytes each; the crate's default would take half of the process's memory.
 const LINE_QUEUE_CAPACITY: usize = 4096;
 
-/// The start of the targets of all crates of Quorate, such as `quorate::cli` and `quorate_runtime::driver`.
+/// The common prefix of the log targets of all crates of Quorate, such as `quorate::cli` and
+/// `quorate_runtime::driver`.
 const OUR_TARGETS: &str = "quorate";
 
 /// Starts logging, for the rest of the process. Dropping the guard writes the last lines.
@@ -49,8 +50,8 @@ pub fn begin_without_threads(log: Log) -> Result<(), TryInitError> {
     begin_with(log, || WhatIsTakenAtOnce)
 }
 
-/// Logs what `tell` reports, and returns when it is written; drops a line if standard error is blocked. For a process
-/// that is about to end without waiting for the thread that writes.
+/// Runs `tell`, and writes its log lines synchronously. Drops a line if standard error is blocked. For a
+/// process that is about to exit without waiting for the logging thread.
 pub fn log_at_once(log: Log, tell: impl FnOnce()) {
     tracing::subscriber::with_default(subscriber(log, || WhatIsTakenAtOnce), tell);
 }

@@ -1,4 +1,4 @@
-//! Waits to be elected for a limited time, and says why this candidate was not.
+//! Limits how long `exec` waits to be elected, and logs why the candidate was not elected.
 
 use std::iter::zip;
 use std::time::Duration;
@@ -16,41 +16,43 @@ use tokio::runtime::Handle;
 
 use super::other_runs::OtherRuns;
 
-/// Between two checks whether an outer `exec` holds the lease.
+/// The interval between checks whether an outer `exec` holds the lease.
 const NESTING_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Between two checks whether another candidate leads. An election takes less than a millisecond.
+/// The interval between checks whether another candidate leads. An election takes less than a millisecond.
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
-/// How long past its limit a candidate waits to learn when it can try again. That takes one poll.
+/// How long past its timeout a candidate waits to learn when a retry could succeed. Learning that takes one
+/// poll.
 const TIME_TO_LEARN: Duration = Duration::from_millis(250);
 
-/// After this many ttls, new voters can vote, and the lease of a crashed leader of any version has expired.
+/// After this many TTLs, new voters can vote, and the lease of a crashed leader of any version has expired.
 const TTLS_TO_DECIDE: u32 = 5;
 
 /// A term that is older than this belongs to an earlier run, however long the hold is: cron starts a job at most once a
 /// minute, and a host may be some seconds late.
 const MAX_TERM_AGE_IN_RUN: Duration = Duration::from_secs(50);
 
-/// How long `--once` waits for a quorum, unless that is more than two ttls: as long as for new voters, and well within the
-/// default hold.
+/// How long `--once` waits for a quorum, capped at two TTLs. Matches the wait for new voters, and is well
+/// below the default `--hold-at-least`.
 const MAX_OUTAGE: Duration = Duration::from_secs(20);
 
 /// An election that a command waits for.
 #[derive(Clone)]
 pub struct Contender {
-    /// Its state.
+    /// The election's state.
     pub handle: ElectionHandle,
-    /// Suspends its campaign.
+    /// Suspends and resumes the campaign for the election.
     pub control: CandidateControl,
-    /// Its voters.
+    /// The election's voters.
     pub node: Node,
     /// The runtime that has the connections to the voters.
     pub runtime: Handle,
 }
 
-/// Returns when waiting is over, but never while this candidate leads. `hold` is `--hold-at-least`. `contenders` has the
-/// election, or each of those of which any one will do.
+/// Completes when this candidate gives up waiting, and returns the reason. Never completes while the
+/// candidate leads. `hold` is `--hold-at-least`. `contenders` has the single election, or one election per
+/// slot.
 pub async fn given_up(acquire: Acquire, hold: Duration, contenders: Vec<Contender>) -> Obstacle {
     let begun = clock::now();
     let outer = OuterLeases::inherited();
@@ -66,7 +68,8 @@ pub async fn given_up(acquire: Acquire, hold: Duration, contenders: Vec<Contende
             if !zip(&slots, &others).all(|(handle, others)| is_decided(handle, others, acquire, waited())) {
                 continue;
             }
-            // A lock whose turn in the queue has come polls again, and knows no wait meanwhile.
+            // A lock that has reached the front of the queue polls again, and has no wait estimate until that
+            // poll returns.
             let waits: Vec<_> = slots.iter().map(ElectionHandle::wait).collect();
             let is_polling = zip(&slots, &waits)
                 .any(|(handle, wait)| wait.is_none() && handle.leader(clock::now().at).is_some());
@@ -81,7 +84,7 @@ pub async fn given_up(acquire: Acquire, hold: Duration, contenders: Vec<Contende
     };
     if let Some(first) = slots.first().filter(|_| is_nested) {
         OuterLeases::log_refusal(&first.candidate_info().election);
-        // With a limit the wait would have ended in the same way, only later.
+        // With a timeout, report the result that the timeout would have given later.
         return if acquire == Acquire::Forever { Obstacle::Itself } else { Obstacle::Holder };
     }
     let mut obstacles = zip(&slots, zip(waits, &others))
@@ -98,7 +101,8 @@ pub(super) fn limit_of(acquire: Acquire) -> Duration {
     }
 }
 
-/// Returns when the voters show that the outer leases hold all slots. Costs nothing if they are of other names.
+/// Completes when the voters show that enclosing `exec` processes hold all slots. Does not poll if their
+/// leases are for other names.
 async fn until_held_by(outer: &OuterLeases, slots: &[ElectionHandle]) {
     if !slots.iter().all(|handle| outer.has_label(&object_name(&handle.candidate_info().election))) {
         return std::future::pending().await;
@@ -108,7 +112,7 @@ async fn until_held_by(outer: &OuterLeases, slots: &[ElectionHandle]) {
     }
 }
 
-/// Whether the voters show that now.
+/// Whether the voters currently show that enclosing `exec` processes hold all slots.
 fn are_held_by(outer: &OuterLeases, slots: &[ElectionHandle]) -> bool {
     slots.iter().all(|handle| {
         let label = object_name(&handle.candidate_info().election);
@@ -130,7 +134,7 @@ fn is_decided(handle: &ElectionHandle, others: &OtherRuns, acquire: Acquire, wai
     let has_waited_long = waited > ttl / 2;
     let is_heard =
         has_waited_long || snapshot.voter.iter().all(|voter| voter.reachable || voter.error.is_some());
-    // If only the leader's ttl does not fit, keep waiting: that leader may have crashed.
+    // If only the leader's TTL does not fit, keep waiting: that leader may have crashed.
     let may_pass = handle.inert_reason().is_none_or(|inert_reason| inert_reason == InertReason::Ttl);
     // Voters report that they are held a moment before the holder is known.
     let is_taken = handle.is_taken()
@@ -147,8 +151,8 @@ fn is_decided(handle: &ElectionHandle, others: &OtherRuns, acquire: Acquire, wai
     is_standing && is_decided
 }
 
-/// Whether the leader is a pod of this candidate's own Job. Kubernetes has replaced that pod because it has crashed or
-/// is being stopped, so standing back would turn a failure into a success.
+/// Whether the leader is a pod of this candidate's own Job. Kubernetes has replaced that pod because it has
+/// crashed or is being stopped, so skipping the run would turn a failure into a success.
 pub(super) fn is_earlier_attempt(handle: &ElectionHandle, leader: Option<&str>) -> bool {
     leader.is_some_and(|leader| once::is_same_job(&handle.candidate_info().identity, leader))
 }
@@ -178,13 +182,14 @@ fn explain(
     if handle.has_quorum() || of_others.is_some() { obstacle } else { Obstacle::NoQuorum }
 }
 
-/// How long before this process the leader was elected, if that is too long for the same run of a job.
+/// How long before this process started the leader was elected; `None` if both may belong to the same
+/// scheduled run of a job.
 ///
 /// A term is about its leader's Unix time in milliseconds. Each host starts a job by its own clock, so a difference
 /// between the clocks cancels out. Without a hold the command is not a periodic job, and a long holder is nothing special.
 fn age_of_earlier_run(term: Term, begun_wall_us: u64, hold: Duration) -> Option<Duration> {
     let age = Duration::from_micros(begun_wall_us).checked_sub(Duration::from_millis(term))?;
-    // With the hold of `--once`, a host may be late by all of it, and still has to be silent.
+    // With the default hold of `--once`, a host may start late by the whole hold without causing a warning.
     let max_age = if hold == once::DEFAULT_HOLD { hold } else { (hold / 2).min(MAX_TERM_AGE_IN_RUN) };
     (!hold.is_zero() && age > max_age).then_some(age)
 }

@@ -17,7 +17,8 @@ use crate::{Exit, Supervision, process_split, telemetry};
 /// The hidden subcommand of a child.
 const SUBCOMMAND: &str = "__command";
 
-/// The command line of a child: what its guardian needs, which does not read the connection.
+/// The command line of a child. Carries the settings that the child's guardian needs, because the guardian
+/// does not read the connection to the parent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChildArguments {
     pub(super) election: String,
@@ -25,7 +26,7 @@ pub struct ChildArguments {
 }
 
 impl ChildArguments {
-    /// `None` for every other command line. The first word is the program's name.
+    /// Parses a child's command line, including the program name. Returns `None` for any other command line.
     #[must_use]
     pub fn parse(line: &[OsString]) -> Option<Self> {
         let [_, subcommand, election, format, level] = line else { return None };
@@ -35,14 +36,15 @@ impl ChildArguments {
         (subcommand == SUBCOMMAND).then_some(Self { election, log: Log { format, level } })
     }
 
-    /// The child, ready to start. Its standard input must be its end of the connection.
+    /// Builds the command that starts the child. The caller must set standard input to the child's end of the
+    /// connection.
     pub(super) fn command(&self) -> Command {
         let mut command = guardian::current_exe_command();
         command.args([SUBCOMMAND, &self.election, self.log.format.word(), self.log.level.word()]);
         command
     }
 
-    /// Runs the child: its guardian, or the elector below that.
+    /// Runs this process as the child's guardian, or as the elector that the guardian has started.
     ///
     /// # Errors
     ///

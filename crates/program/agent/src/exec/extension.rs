@@ -54,7 +54,7 @@ impl SingleCommand {
         Self { plan, policy, shutdown, deadline_sender }
     }
 
-    /// The runner starts with the election.
+    /// Builds the extension for a single election. The runner starts when the election is added.
     pub(super) fn for_election(self) -> AgentExtension<'static> {
         let Self { plan, policy, shutdown, deadline_sender } = self;
         let (started, is_started) = oneshot::channel();
@@ -76,7 +76,7 @@ impl SingleCommand {
         AgentExtension { gates, companion, outlasts: true }
     }
 
-    /// The runner starts with the election of the last slot.
+    /// Builds the extension for `--limit`. The runner starts when the last slot's election is added.
     pub(super) fn for_slots(self, name: &str, limit: usize) -> AgentExtension<'static> {
         let Self { plan, policy, shutdown, deadline_sender } = self;
         let mut builder = Slots::builder(name, limit);
@@ -111,7 +111,8 @@ impl SingleCommand {
     }
 }
 
-/// Each command runs in a child process. Must be called within the main runtime.
+/// Builds the extension for a set, in which each command runs in a child process. Must be called within the
+/// main runtime.
 pub(super) fn for_set(
     plan: CommandPlan,
     config: &Config,

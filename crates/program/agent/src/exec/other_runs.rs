@@ -19,12 +19,12 @@ use tokio::task::JoinHandle;
 
 use super::acquire::{Contender, is_earlier_attempt, limit_of};
 
-/// A shorter time without a quorum is an ordinary start.
+/// The time without a quorum that counts as an outage. Shorter delays are normal at startup.
 const MIN_OUTAGE: Duration = Duration::from_secs(1);
-/// Between two reads of the history. A leader writes its entry 300 ms after its election.
+/// The interval between reads of the history. A leader writes its entry 300 ms after its election.
 const READ_INTERVAL: Duration = Duration::from_millis(200);
 
-/// What one try knows about the runs of other hosts.
+/// Tracks whether another host has taken the current run of the job.
 pub(super) struct OtherRuns {
     contender: Contender,
     acquire: Acquire,
@@ -37,11 +37,11 @@ pub(super) struct OtherRuns {
 
 enum State {
     Campaigning,
-    /// Until the history shows that no other host has this run.
+    /// The campaign is suspended until the history shows that no other host has taken this run.
     Suspended {
         is_history_unreadable: bool,
     },
-    /// This holder has the run.
+    /// Another candidate, `holder`, has taken this run.
     Found {
         holder: Box<Leader>,
         may_be_cut_off: bool,
@@ -51,7 +51,7 @@ enum State {
 enum History {
     Read(Vec<Tenure>),
     NoQuorum,
-    /// The Redis user has no right to the notes.
+    /// The Redis user lacks the permission to read the history.
     Forbidden,
 }
 
@@ -77,7 +77,8 @@ impl OtherRuns {
         matches!(self.state, State::Suspended { is_history_unreadable: true })
     }
 
-    /// Takes in what the voters show now. Does nothing for a candidate that is meant to wait for other holders.
+    /// Updates the state from the voters' latest responses. Does nothing for a candidate that is meant to
+    /// wait for other holders.
     pub(super) fn update(&mut self) {
         let now = clock::now().at;
         let handle = self.contender.handle.clone();
@@ -89,7 +90,8 @@ impl OtherRuns {
         let mut rivals = handle.rivals();
         rivals.retain(|rival| !is_earlier_attempt(&handle, rival.holder.identity.as_deref()));
         let mut live = rivals.iter().filter(|rival| !rival.has_expired);
-        // Not at once for a minority: hosts that start together see each other's attempts.
+        // A rival seen at only a minority counts after a delay, because hosts that start together see each
+        // other's attempts.
         let may_be_led = handle.leader(now).is_some_and(|leader| self.needs_proof(&leader))
             || waited >= MIN_OUTAGE
                 && live.clone().any(|rival| rival.may_have_led && self.needs_proof(&rival.holder));
@@ -150,7 +152,7 @@ impl OtherRuns {
     fn resume_or_stand_back(&mut self, history: History, rivals: &[Rival], waited: Duration) {
         let last = match history {
             History::Read(tenures) => tenures.into_iter().max_by_key(|tenure| tenure.term),
-            // Any try may start so late.
+            // After so short an outage, continue without the history: any host may start this late.
             History::Forbidden if waited <= self.contender.handle.candidate_info().ttl / 2 => None,
             History::Forbidden | History::NoQuorum => {
                 self.state = State::Suspended { is_history_unreadable: true };
@@ -165,7 +167,7 @@ impl OtherRuns {
         };
         let unlisted = rivals.iter().filter(is_unlisted).min_by_key(|rival| rival.has_expired);
         match (unlisted, last.filter(|last| self.is_this_run(last))) {
-            // That rival will renew, release or expire.
+            // Stay suspended until the rival's lease is renewed, released or expired.
             (Some(rival), _) if !rival.has_expired => {
                 self.state = State::Suspended { is_history_unreadable: false }
             }
@@ -185,12 +187,13 @@ impl OtherRuns {
         self.state = State::Found { holder: Box::new(holder), may_be_cut_off };
     }
 
-    /// The Unix time one hold before this process began.
+    /// The start of this process minus `--hold-at-least`, in Unix milliseconds.
     fn hold_ago_ms(&self) -> u64 {
         (self.begun.wall_us / 1000).saturating_sub(whole_ms(self.hold))
     }
 
-    /// Whether this leadership began within one hold before this process, or lasted until the process began.
+    /// Whether `tenure` belongs to the current run of the job: it began at most `--hold-at-least` before this
+    /// process started, or lasted until that start.
     fn is_this_run(&self, tenure: &Tenure) -> bool {
         let is_retry = is_earlier_attempt(&self.contender.handle, Some(&tenure.identity))
             || tenure.has_failed() && matches!(self.acquire, Acquire::Once { retries_failures: true, .. });
@@ -199,11 +202,11 @@ impl OtherRuns {
                 || tenure.to >= Some(rfc3339(self.begun.wall_us)))
     }
 
-    /// Logs why this try does not run the job. `None` if other runs are not the reason.
+    /// Logs why this process does not run the job. `None` if other runs are not the reason.
     pub(super) fn log_obstacle(&self, has_leader: bool) -> Option<Obstacle> {
         let election = &self.contender.handle.candidate_info().election;
         match &self.state {
-            // The caller has more to say about a leader.
+            // The caller logs a current leader in more detail.
             State::Found { may_be_cut_off: false, .. } if has_leader => None,
             State::Found { holder, may_be_cut_off: false } => {
                 tracing::info!(%election, leader = holder.identity, term = holder.term,

@@ -7,19 +7,19 @@ use crate::Exit;
 
 /// What the exit code depends on, besides the outcome.
 pub(super) struct ExitPolicy {
-    /// For a process that was asked to end, and has no exit code of a command.
+    /// The exit code after a requested shutdown, if the command has provided none.
     pub(super) on_shutdown: Exit,
     pub(super) conflict_code: Option<u8>,
     pub(super) crash_loop: Option<CrashLoop>,
 }
 
 impl ExitPolicy {
-    /// Without `--conflict-exit-code` and without a count of crashes.
+    /// Creates a policy without `--conflict-exit-code` and without a count of crashes.
     pub(super) fn on_shutdown(on_shutdown: Exit) -> Self {
         Self { on_shutdown, conflict_code: None, crash_loop: None }
     }
 
-    /// Also notes the outcome for the next process of the pod.
+    /// Maps the outcome to an exit code, and updates the crash count for the pod's next process.
     pub(super) fn exit(&self, outcome: ExecOutcome) -> Exit {
         if let Some(crash_loop) = &self.crash_loop {
             crash_loop.save(matches!(outcome, ExecOutcome::Failed(_)));

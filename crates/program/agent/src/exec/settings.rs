@@ -15,7 +15,7 @@ use quorate_supervisor::gate::runner::{Acquire, Backoffs, CommandPlan, OnExit, O
 use quorate_supervisor::guardian::{self, Isolation, Task};
 use quorate_supervisor::isolation::PidNamespace;
 
-/// Work without a startup probe may take a while, too.
+/// Added to the default trial timeout, because work without a startup probe also needs time to start.
 const TRIAL_MARGIN: Duration = Duration::from_mins(2);
 
 /// The options of `exec` that are not keys of the configuration. docs/exec.md explains them.
@@ -23,21 +23,21 @@ const TRIAL_MARGIN: Duration = Duration::from_mins(2);
 pub struct ExecSettings {
     /// The command with its arguments.
     pub command: Vec<OsString>,
-    /// Whether `--once` was given. The other fields have its defaults already.
+    /// Whether `--once` was given. The other fields already include the defaults that the flag implies.
     pub is_once: bool,
     /// The signal that asks the command to stop, if the user has named one.
     pub stop_signal: Option<Signal>,
     /// What happens after the command has ended by itself.
     pub on_exit: OnExit,
-    /// Whether a failure of the work ends the process. A set ignores it.
+    /// Whether a failure of the work ends the process. A set ignores this option.
     pub exits_on_failure: bool,
     /// What happens after leadership was lost; `None`: a job ends, and other commands campaign again.
     pub on_lost: Option<OnLost>,
-    /// A directory that outlives this process.
+    /// A directory for state that must survive a restart of this process.
     pub state_dir: Option<PathBuf>,
     /// How long to wait to be elected.
     pub acquire: Acquire,
-    /// The exit code if another candidate leads after that time.
+    /// The exit code if another candidate leads when the wait to be elected ends.
     pub conflict_exit_code: Option<u8>,
     /// How long to keep the lease at least, from the start of the command.
     pub hold_at_least: Duration,
@@ -49,15 +49,15 @@ pub struct ExecSettings {
     pub limit: usize,
     /// Whether the command gets a PID namespace.
     pub pid_namespace: PidNamespace,
-    /// If given, the command runs on every candidate, and the leader's is promoted.
+    /// If given, the command runs on every candidate, and the leader's command is promoted.
     pub roles: Option<Roles>,
-    /// The health check.
+    /// The command's health check. Repeated failures cause a handover.
     pub health: Option<Check>,
-    /// The first pause after failed health checks.
+    /// The initial backoff after a handover for failed health checks.
     pub health_backoff: Duration,
     /// The probes and hooks.
     pub lifecycle: Lifecycle,
-    /// Trials of a new revision, and work that stays unready.
+    /// The options for trials of new revisions, and for work that stays unready.
     pub rollout: RolloutSettings,
 }
 
@@ -66,17 +66,17 @@ pub struct ExecSettings {
 pub struct RolloutSettings {
     /// The revision of this pod. If it is missing or empty, there are no trials.
     pub revision: Option<String>,
-    /// What all its revisions have in common.
+    /// The workload's name, which all of its revisions share.
     pub workload: Option<String>,
     /// How long work must be ready to prove its revision.
     pub min_ready: Duration,
-    /// How often a revision may interrupt ready work by itself.
+    /// How many automatic trials a revision gets that interrupt ready work.
     pub trials: u32,
     /// How long work on trial may take to become ready; `None`: what its probes allow, and a margin.
     pub trial_timeout: Option<Duration>,
     /// How long work may fail its readiness probe before its leader hands over.
     pub unready_timeout: Duration,
-    /// The file for the verdict on a failed revision; `None`: that of the container's termination message.
+    /// The file for the verdict on a failed revision; `None`: the container's termination message file.
     pub termination_log: Option<PathBuf>,
 }
 
@@ -90,7 +90,7 @@ impl ExecSettings {
         self.acquire != Acquire::Forever
     }
 
-    /// For the supervisor. `address` is where the HTTP server listens.
+    /// Builds the supervisor's plan for the command. `address` is where the HTTP server listens.
     pub(super) fn command_plan(
         &self,
         config: &Config,
@@ -104,7 +104,7 @@ impl ExecSettings {
             // Removes the variable of an outer `quorate exec` if this one writes no file.
             ("QUORATE_STATUS_FILE".to_owned(), config.status_file.clone().map(PathBuf::into_os_string)),
         ];
-        // An `exec` inside the command must not take over the health check or the limit of this one.
+        // An `exec` inside the command must not take over the health check or the limit of this `exec`.
         environment.extend(service_flags::variables().map(|name| (name, None)));
         CommandPlan {
             task: Task {
@@ -118,7 +118,7 @@ impl ExecSettings {
             is_stop_signal_given: self.stop_signal.is_some(),
             environment,
             on_exit: self.on_exit,
-            // Set unless there are several commands.
+            // `SingleCommand::new` sets this field. The commands of a set never exit the process on failure.
             exits_on_failure: false,
             first_pause: Duration::ZERO,
             on_lost: match self.on_lost {
@@ -131,7 +131,7 @@ impl ExecSettings {
             is_process_one: guardian::is_process_one(),
             watchdog: watchdog(config),
             hold_at_least: self.hold_at_least,
-            // A hold would use up the time that a Job has for its retries.
+            // Holding the lease after a failure would use up the time that a Job has for its retries.
             holds_after_failure: !(self.is_once && self.exits_on_failure),
             hold_at_most: self.hold_at_most,
             children_timeout: self.children_timeout,
@@ -141,7 +141,7 @@ impl ExecSettings {
         }
     }
 
-    /// For steering.
+    /// Builds the rules for readiness and revision trials that `quorate_steering` applies.
     pub(super) fn work_policy(&self, config: &Config) -> WorkPolicy {
         let Self { rollout, lifecycle, .. } = self;
         // A command with roles runs in every pod, and a job is not a rollout.

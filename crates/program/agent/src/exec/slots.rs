@@ -1,9 +1,9 @@
 //! One command for any one of several elections: the slots of `exec --limit`.
 //!
-//! Promise: the runner's gate is open for at most one slot, whose lease is released only after that gate has closed. A
-//! second slot that is won meanwhile is released at once. The rest only decides for which slots to campaign: for one
-//! more whenever all that were tried are held. A process that asked for all at once would hold every free slot for a
-//! moment, and other processes would give up.
+//! Promise: the runner's gate is open for at most one slot, whose lease is released only after that gate has
+//! closed. A second slot that is won meanwhile is released at once. The process campaigns for one more slot
+//! whenever all slots that it has tried are held. A process that campaigned for all slots at once would hold
+//! every free slot for a moment, and other processes would give up.
 
 use std::convert::Infallible;
 use std::io;
@@ -25,13 +25,14 @@ use tokio_util::sync::CancellationToken;
 use super::acquire;
 use crate::election_adapter::{LocalElection, LocalLeadership};
 
-/// Between two checks whether to campaign for another slot. Not while the command runs, or all slots are awaited.
+/// The interval between checks whether to campaign for another slot. Polling stops while the command runs, or
+/// once the process campaigns for all slots.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// The elections of all slots. Clones share them.
 #[derive(Clone)]
 pub(super) struct Slots {
-    /// In the order of the slots.
+    /// The elections, indexed by slot.
     all: Arc<[LocalElection]>,
     choice: Arc<Choice>,
 }
@@ -41,7 +42,8 @@ pub(super) struct SlotsBuilder {
     name: String,
     elections: Vec<Option<LocalElection>>,
     choice: Arc<Choice>,
-    /// The runner ends when its gate is dropped, so [`Slots`], which the runner has, must not keep it.
+    /// The runner's gate. The runner ends when this gate is dropped, so the gate cannot be stored in
+    /// [`Slots`], which the runner owns.
     running: Arc<Mutex<Option<Running>>>,
 }
 
@@ -60,7 +62,7 @@ struct State {
     is_wanted: Vec<bool>,
     /// The slot for which the runner's gate was opened last.
     won: usize,
-    /// That gate has not closed yet.
+    /// Whether the runner's gate is open or still closing.
     is_open: bool,
 }
 
@@ -76,7 +78,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Slots {
-    /// For the slots 0 to `limit` − 1 of this name.
+    /// Creates a builder for the slots 0 to `limit` − 1 of this name.
     pub(super) fn builder(name: &str, limit: usize) -> SlotsBuilder {
         let state = Mutex::new(State { is_wanted: vec![false; limit], won: 0, is_open: false });
         SlotsBuilder {
@@ -99,13 +101,14 @@ impl Slots {
         std::future::pending().await
     }
 
-    /// Campaigns for further slots if others hold all that are wanted. Returns whether that may have to be repeated.
+    /// Campaigns for further slots if other processes hold all slots tried so far. Returns whether the caller
+    /// should keep polling.
     fn want_more(&self, now: Moment) -> bool {
         let mut state = lock(&self.choice.state);
         if state.is_open {
             return false;
         }
-        // After a handover the pause of that slot applies to all.
+        // After a handover, the cooldown of the resigned slot applies to all slots.
         let cannot_succeed =
             |handle: &ElectionHandle| is_held(handle, now) && handle.phase(now) != Phase::Resigned;
         if self
@@ -180,13 +183,14 @@ impl Election for Slots {
     }
 }
 
-/// The elections of the slots, which are not spread: [`Slots`] decides for which of them the process campaigns.
+/// The set with one election per slot. The set is not balanced, because [`Slots`] decides which slots to
+/// campaign for.
 pub(super) fn elections(name: &str, limit: usize) -> ElectionSet {
     let names = (0..limit).map(|slot| slot_name(name, slot)).collect();
     ElectionSet { names, file: None, is_balanced: false, weight: 1 }
 }
 
-/// Whether another process has this slot, or has crashed with it.
+/// Whether another process holds this slot, or crashed while holding it.
 fn is_held(handle: &ElectionHandle, now: Moment) -> bool {
     let has_holder =
         || handle.leader(now).is_some() || handle.wait().is_some_and(|wait| wait.holder.is_some());
@@ -194,7 +198,8 @@ fn is_held(handle: &ElectionHandle, now: Moment) -> bool {
 }
 
 impl SlotsBuilder {
-    /// Adds the election of a slot before it begins, and returns its gate. `None`: it is not a slot of this name.
+    /// Adds the election of a slot before it begins, and returns its gate. Returns `None` if the election is
+    /// not a slot of this name.
     pub(super) fn add(&mut self, election: LocalElection) -> Option<Box<dyn Gate>> {
         let name = &election.handle.candidate_info().election;
         let slot = (0..self.elections.len()).find(|slot| slot_name(&self.name, *slot) == *name)?;
@@ -204,7 +209,7 @@ impl SlotsBuilder {
         Some(Box::new(SlotGate { slot, running: Arc::clone(&self.running), has_opened: false }))
     }
 
-    /// The slots, once: when all have been added.
+    /// Takes the slots once all their elections have been added. Returns `Some` only once.
     pub(super) fn complete(&mut self) -> Option<Slots> {
         self.elections.iter().all(Option::is_some).then(|| Slots {
             all: self.elections.iter_mut().filter_map(Option::take).collect(),

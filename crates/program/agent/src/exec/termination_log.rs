@@ -1,7 +1,7 @@
 //! Puts the verdict on a failed revision into the container's termination message, which `kubectl describe pod` shows.
 //!
-//! The kubelet mounts that file into every container, so no manifest has to name it. It is never created here, and what
-//! the work has written to it stays.
+//! The kubelet mounts that file into every container, so no manifest has to name it. Quorate never creates
+//! the file, and appends to whatever the work has written.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
@@ -13,10 +13,11 @@ use quorate_steering::Directory;
 
 /// The default of `terminationMessagePath`.
 const DEFAULT_PATH: &str = "/dev/termination-log";
-/// The kubelet cuts off the beginning of a longer message.
+/// The size limit of a termination message. The kubelet cuts off the beginning of a longer message.
 const MAX_BYTES: u64 = 4096;
 
-/// To be called after the elections have ended. `given` is `--termination-log`.
+/// Appends the verdict on a failed revision to the termination message. Call this after the elections have
+/// ended. `given` is `--termination-log`.
 pub(super) fn write_verdict(directory: &Directory, given: Option<&Path>) {
     let revision = directory.revision().borrow().clone();
     let Some(revision) = revision.filter(|revision| revision.has_failed() || revision.cause.is_some()) else {

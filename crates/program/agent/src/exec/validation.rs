@@ -10,7 +10,7 @@ use quorate_supervisor::gate::runner::OnExit;
 use super::ExecSettings;
 use crate::{StartError, Supervision};
 
-/// To be called before [`run`](super::run).
+/// Checks that the options are consistent and the commands can be run. Call this before [`run`](super::run).
 ///
 /// # Errors
 ///
@@ -28,7 +28,8 @@ pub fn validate(
     if let Some(message) = conflict {
         return Err(StartError::conflict(message));
     }
-    // A leadership without a command would be useless. The guardian has checked that for its elector.
+    // Check that the commands exist before campaigning. An elector skips this, because its guardian has
+    // already checked.
     if supervision.is_alone() {
         executable::check_command(settings.command.first().map_or(OsStr::new(""), |name| name))?;
         let roles = settings.roles.iter().flat_map(|roles| [roles.promote.as_str(), roles.demote.as_str()]);
@@ -39,7 +40,8 @@ pub fn validate(
     Ok(())
 }
 
-/// Comes first, because the other messages would name flags that `--once` only implies.
+/// Finds an option that conflicts with `--once`. Checked first, because the other messages would name flags
+/// that `--once` only implies.
 fn once_conflict(settings: &ExecSettings, config: &Config) -> Option<&'static str> {
     let is_given = [
         (
@@ -55,7 +57,7 @@ fn once_conflict(settings: &ExecSettings, config: &Config) -> Option<&'static st
     is_given.into_iter().find_map(|(is_given, message)| (is_given && settings.is_once).then_some(message))
 }
 
-/// What has no meaning for a set.
+/// Finds an option that does not apply to a set of elections.
 fn set_conflict(settings: &ExecSettings, config: &Config) -> Option<&'static str> {
     (config.election_set.is_some() && settings.gives_up()).then_some(
         "--acquire-timeout: it is for one election, and several are given. A process of a set leaves the elections \
@@ -63,7 +65,7 @@ fn set_conflict(settings: &ExecSettings, config: &Config) -> Option<&'static str
     )
 }
 
-/// What is impossible with roles.
+/// Finds an option that conflicts with a command that is promoted and demoted.
 fn roles_conflict(settings: &ExecSettings) -> Option<&'static str> {
     settings.roles.as_ref()?;
     let is_given = [
@@ -93,7 +95,7 @@ fn roles_conflict(settings: &ExecSettings) -> Option<&'static str> {
     is_given.into_iter().find_map(|(is_given, message)| is_given.then_some(message))
 }
 
-/// What contradicts `--hold-at-least` or `--hold-at-most`.
+/// Finds an option that conflicts with `--hold-at-least` or `--hold-at-most`.
 fn hold_conflict(settings: &ExecSettings) -> Option<&'static str> {
     if settings.on_exit == OnExit::Restart && !settings.hold_at_least.is_zero() {
         return Some(
@@ -108,7 +110,7 @@ fn hold_conflict(settings: &ExecSettings) -> Option<&'static str> {
         .then_some("--hold-at-most is shorter than --hold-at-least: raise the first, or lower the second")
 }
 
-/// What is impossible with several slots.
+/// Finds an option that conflicts with a `--limit` above 1.
 fn slots_conflict(settings: &ExecSettings, config: &Config) -> Option<&'static str> {
     let gates = &config.gates;
     let shows_leader = gates.pod_label.is_some()

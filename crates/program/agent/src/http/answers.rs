@@ -1,7 +1,7 @@
-//! One function for each path.
+//! The router, and the handlers of `/livez`, `/leaderz`, `/status` and `/metrics`.
 //!
-//! Load balancers check in many ways, and each gets the response of GET: by OPTIONS (`haproxy`, Apache httpd), by HEAD,
-//! by HTTP/1.0 without a Host, and mostly at `/` unless another path is configured.
+//! Load balancers probe in many ways: with OPTIONS (`haproxy`, Apache httpd), with HEAD, with HTTP/1.0 and no
+//! `Host`, and mostly at `/` by default. All of these get the same response as GET.
 
 use axum::extract::{RawQuery, Request, State};
 use axum::http::header::{ALLOW, CACHE_CONTROL, CONTENT_TYPE};
@@ -28,7 +28,7 @@ pub(super) const TERM: HeaderName = HeaderName::from_static("quorate-term");
 pub(super) const VALIDITY: HeaderName = HeaderName::from_static("quorate-validity-ms");
 const LEADER: HeaderName = HeaderName::from_static("quorate-leader");
 
-/// GET includes HEAD.
+/// The methods of read-only routes. In axum, a GET route also serves HEAD.
 const READS: MethodFilter = MethodFilter::GET.or(MethodFilter::OPTIONS);
 const READ_METHODS: HeaderValue = HeaderValue::from_static("GET, HEAD, OPTIONS");
 
@@ -42,7 +42,7 @@ pub(super) fn router(endpoints: Endpoints) -> Router {
         .route("/page.css", only(on(READS, root::style)))
         .route("/page.js", only(on(READS, root::script)))
         .route("/livez", only(on(READS, livez)))
-        // The usual name in programs for Kubernetes.
+        // An alias of `/livez`, under the name that is customary in Kubernetes.
         .route("/healthz", only(on(READS, livez)))
         .route("/readyz", only(on(READS, readyz::readyz)))
         .route("/leaderz", only(on(READS, leaderz)))
@@ -84,7 +84,7 @@ async fn name_methods(request: Request, next: Next) -> Response {
     response
 }
 
-/// A response with a message for people.
+/// A plain-text response that must not be cached.
 pub(super) fn text_response(code: StatusCode, message: impl Into<String>) -> Response {
     (code, [(CACHE_CONTROL, "no-store")], message.into() + "\n").into_response()
 }
@@ -133,7 +133,7 @@ async fn leaderz(
     }
     let other = leader.as_ref().and_then(|leader| leader.identity.as_deref());
     let (code, message) = match (&claim, other) {
-        // Anyone may ask, also through a Service that leads to any candidate: the response is about this one.
+        // Name the leader: a client that asks through a Service does not know which candidate has responded.
         (Some(claim), name) if claim.leads_before_soft(now) => {
             let name = name.unwrap_or("unknown");
             let term = claim.term;
@@ -160,7 +160,7 @@ async fn leaderz(
 struct Status<T> {
     #[serde(flatten)]
     own: T,
-    /// The state of the leader's work, of a single election.
+    /// The state of the leader's work. Set only for a single election.
     #[serde(skip_serializing_if = "Option::is_none")]
     work: Option<WorkState>,
     candidates: Vec<Candidate>,
@@ -176,7 +176,7 @@ impl<T> Status<T> {
     }
 }
 
-/// With the fields that `quorate status` shows.
+/// A candidate in `/status`, with the fields that `quorate status` shows.
 #[derive(Serialize)]
 struct Candidate {
     identity: String,

@@ -32,7 +32,8 @@ impl Endpoints {
         self.directory.is_set() && parameter(query, "election").next().is_none()
     }
 
-    /// The elections that a request names, or all if it names none. An error if one of them is not here.
+    /// The elections that a request names, or all if it names none. Fails if this process does not take part
+    /// in a named election.
     pub(super) fn named(&self, query: Option<&str>) -> Result<Vec<Arc<ElectionEntry>>, ErrorResponse> {
         let names: Vec<_> = parameter(query, "election").collect();
         if names.is_empty() {
@@ -59,7 +60,8 @@ impl Endpoints {
         Ok(entries)
     }
 
-    /// The election that a request is about. An error if there is none, or several and it does not name one.
+    /// The single election that a request is about. Fails unless the request identifies exactly one election
+    /// of this process.
     pub(super) fn one(&self, query: Option<&str>) -> Result<Arc<ElectionEntry>, ErrorResponse> {
         let several = || {
             let message = if self.leases.is_some() {

@@ -1,7 +1,8 @@
-//! Who may use the routes of leases: as for `POST /resign`, and on loopback only under a name of loopback.
+//! Access control for the lease routes. The rules of `POST /resign` apply, and a TCP request without a token
+//! must also have a loopback `Host`.
 //!
-//! A page whose own name was made to point to 127.0.0.1 (DNS rebinding) reaches this host as its own origin. Browsers
-//! send `Origin` with each POST and DELETE even then; the `Host` shows it if one does not.
+//! The `Host` check prevents DNS rebinding, in which a web page points its own name at 127.0.0.1. Browsers
+//! send `Origin` with each POST and DELETE even then, and `Host` catches a request without that header.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -24,20 +25,20 @@ use super::resign::{BROWSERS, PROXIES, allowed, log_refusal};
 #[derive(Clone)]
 pub(crate) struct LeaseRoutes {
     pub(crate) routes: Router,
-    /// Of each listener.
+    /// The connection limit of each listener.
     pub(crate) max_connections: usize,
-    /// Knows whether the voters respond, also while there is no election.
+    /// Tracks whether the voters respond, even while the agent has no election.
     pub(crate) voters_seen: ElectionHandle,
 }
 
 impl Endpoints {
-    /// Only in `quorate agent`.
+    /// The handle that tracks whether the voters respond; `None` except in `quorate agent`.
     pub(super) fn voters_seen(&self) -> Option<&ElectionHandle> {
         self.leases.as_ref().map(|leases| &leases.voters_seen)
     }
 }
 
-/// The routes of leases, for those who may ask.
+/// The lease routes wrapped in access control; `None` except in `quorate agent`.
 pub(super) fn guarded(endpoints: &Endpoints) -> Option<Router> {
     let routes = endpoints.leases.as_ref()?.routes.clone();
     Some(routes.route_layer(middleware::from_fn_with_state(endpoints.clone(), guard)))
@@ -67,7 +68,8 @@ async fn guard(
     (StatusCode::FORBIDDEN, [(CACHE_CONTROL, "no-store")], body).into_response()
 }
 
-/// A request without a `Host` is not from a browser.
+/// Whether each `Host` header is `localhost` or a loopback address. A request without `Host` passes, because
+/// browsers always send that header.
 fn names_loopback(headers: &HeaderMap) -> bool {
     headers.get_all(HOST).iter().all(|host| {
         Authority::try_from(host.as_bytes()).is_ok_and(|authority| {

@@ -88,12 +88,13 @@ impl<'a> Probe<'a> {
         self.entries.iter().map(|entry| &entry.handle)
     }
 
-    /// False without elections.
+    /// Whether `fact` holds for every election of the request. False if there are no elections.
     fn is_true_of_each(&self, fact: fn(&ElectionHandle, Moment) -> bool) -> bool {
         !self.entries.is_empty() && self.handles().all(|handle| fact(handle, self.now))
     }
 
-    /// Clients of an agent come and go, and it is ready without them.
+    /// Whether this process can take part in an election. `quorate agent` can be ready without any election,
+    /// because its clients come and go.
     fn is_able(&self) -> bool {
         self.handles().chain(self.endpoints.voters_seen()).any(ElectionHandle::is_able)
     }
@@ -137,7 +138,8 @@ impl<'a> Probe<'a> {
         format!("{cause} ({summary})")
     }
 
-    /// Adds what a change of voters lacks, if that keeps the candidate from taking part.
+    /// Appends the problem with the new voter list to `cause`, if that problem keeps the candidate from
+    /// taking part.
     fn with_obstacle(&self, cause: &str) -> String {
         let mut handles = self.handles().chain(self.endpoints.voters_seen());
         let obstacle =

@@ -1,8 +1,8 @@
 //! `POST /resign`: hands leadership over, and does not campaign for a while.
 //!
-//! Processes of this host may ask, because they could also end this one, and everybody who has the token of
-//! `http.resignTokenFile`. Browsers may not: any web page can make them send requests, also to this host, without the
-//! user's knowledge. Such requests have an `Origin` header.
+//! Allowed clients are the processes of this host, which could also kill the agent, and any client with the
+//! token of `http.resignTokenFile`. Browsers are refused, because any web page can make them send requests to
+//! this host without the user's knowledge. Such requests have an `Origin` header.
 
 use std::net::{Ipv4Addr, Ipv6Addr};
 use std::path::PathBuf;
@@ -25,19 +25,20 @@ use super::Endpoints;
 use super::answers::{TERM, number, text_response};
 use super::choice::ErrorResponse;
 
-/// How long this candidate does not campaign if the request does not say.
+/// The default of `forMs`: how long this candidate does not campaign after resigning.
 const STAND_BACK: Duration = Duration::from_secs(30);
-/// With less, this candidate would be the first to be elected again; for longer, it should be stopped.
+/// The allowed range of `forMs`. After a shorter time this candidate would be re-elected first. For a longer
+/// time, stop the candidate instead.
 const STAND_BACK_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(1));
 /// How long a request waits for the work to stop, before the response says that it is still running.
 const HANDOVER_TIMEOUT: Duration = Duration::from_mins(1);
 /// Time between two checks whether the lease of a stuck candidate has expired.
 const STUCK_PAUSE: Duration = Duration::from_millis(100);
-/// The limit for reading the token's file: the file system may hang.
+/// The timeout for reading the token's file: the file system may hang.
 const READING_LIMIT: Duration = Duration::from_secs(5);
-/// The time between two refusals that are logged.
+/// The minimum interval between log lines about refused requests.
 const REFUSAL_INTERVAL: Duration = Duration::from_secs(10);
-/// The scheme before a token.
+/// The prefix of a token in the `Authorization` header.
 const BEARER: &[u8] = b"Bearer ";
 pub(super) const BROWSERS: &str = "requests of browsers are refused, because any web page could send them";
 pub(super) const PROXIES: &str =
@@ -99,7 +100,8 @@ pub(super) async fn resign(
     Ok(text_response(StatusCode::OK, format!("{who}; it does not campaign for {seconds} s")))
 }
 
-/// How long this candidate is not to campaign, or a message about what is wrong with the query.
+/// Parses `forMs`, the time for which this candidate must not campaign. The error is a message for the
+/// client.
 fn stand_back(query: Option<&str>) -> Result<Duration, String> {
     let pairs = || query.into_iter().flat_map(|query| query.split('&')).filter(|pair| !pair.is_empty());
     let times = || pairs().filter_map(|pair| pair.strip_prefix("forMs="));
@@ -124,9 +126,9 @@ fn stand_back(query: Option<&str>) -> Result<Duration, String> {
 #[derive(PartialEq, Eq)]
 enum Ending {
     Released,
-    /// This candidate is stuck.
+    /// The lease expired, because this candidate is stuck and could not release it.
     Expired,
-    /// The election's task is gone.
+    /// The election's task has ended, because the agent is shutting down.
     WithAgent,
 }
 
@@ -178,7 +180,7 @@ async fn hand_over(led: Vec<(Arc<ElectionEntry>, Term)>, term: Option<Term>, sec
     }
 }
 
-/// The response to clients that may not take leadership away.
+/// Returns a 403 response if the client may not request a handover.
 pub(super) async fn refusal(
     endpoints: &Endpoints,
     connection: &Connection,
@@ -196,7 +198,7 @@ pub(super) fn log_refusal(endpoints: &Endpoints, connection: &Connection, wanted
     }
 }
 
-/// An error is a message that says why the request is not allowed.
+/// Authorizes a request. The error is a message that explains the refusal.
 pub(super) async fn allowed(
     endpoints: &Endpoints,
     connection: &Connection,

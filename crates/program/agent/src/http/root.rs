@@ -1,7 +1,8 @@
 //! `GET /`: a page for browsers. Programs get the leader's name, as from the leader-elector sidecar of Kubernetes.
 //!
-//! Load balancers without a configured path also use `/`, so the status code is that of `/readyz`. But it does not
-//! wait for the command of `exec` to have worked, because that may ask here as it starts.
+//! Load balancers without a configured path also use `/`, so the status code is that of `/readyz`. Unlike
+//! `/readyz`, `/` does not wait for the command of `exec` to be ready, because the command may request `/`
+//! during its startup.
 
 use axum::Json;
 use axum::extract::{RawQuery, State};
@@ -21,11 +22,12 @@ const PAGE: &str = include_str!("page/page.html");
 const STYLE: &str = include_str!("page/page.css");
 const SCRIPT: &str = include_str!("page/page.js");
 
-/// The page loads its own style and script, sends requests to this agent, and can do nothing else.
+/// The content security policy: the page loads its own style and script, sends requests to this agent, and
+/// can do nothing else.
 const POLICY: &str = "default-src 'none'; connect-src 'self'; img-src data:; script-src 'self'; style-src 'self'; \
                       base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-/// The response of the sidecar.
+/// The JSON response, in the format of Kubernetes' leader-elector sidecar.
 #[derive(Serialize)]
 struct LeaderName {
     name: String,
@@ -61,7 +63,7 @@ pub(super) async fn script() -> Response {
 fn file(kind: &'static str, text: &'static str) -> Response {
     let headers = [
         (CONTENT_TYPE, kind),
-        // The next response may come from another version of this program.
+        // Do not cache: the next response may come from another version of Quorate.
         (CACHE_CONTROL, "no-store"),
         (HeaderName::from_static("content-security-policy"), POLICY),
         (HeaderName::from_static("x-content-type-options"), "nosniff"),
@@ -70,15 +72,16 @@ fn file(kind: &'static str, text: &'static str) -> Response {
     (headers, text).into_response()
 }
 
-/// Java's HTTP client accepts HTML unless it is configured otherwise.
+/// Whether to serve HTML. Java's HTTP client is excluded, because it accepts HTML by default.
 fn is_browser(headers: &HeaderMap) -> bool {
     let text =
         |name| headers.get(name).and_then(|value: &HeaderValue| value.to_str().ok()).unwrap_or_default();
     text(ACCEPT).contains("text/html") && !text(USER_AGENT).starts_with("Java/")
 }
 
-/// The leader's name, empty if none is known. Programs act if it is their own. So this candidate's name is given only
-/// while `/leaderz` says yes, not for an earlier run of it, nor for a candidate of the same name in another cluster.
+/// The leader's name, or an empty string if unknown. Clients act as leader when they see their own name. So
+/// this candidate's name is returned only while `/leaderz` succeeds, never for an earlier process or a
+/// candidate of the same name in another cluster.
 fn leader_name(handle: &ElectionHandle, now: Moment) -> String {
     let own = &handle.candidate_info().identity;
     if handle.leads_before_soft(now) {

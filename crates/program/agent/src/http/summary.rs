@@ -8,7 +8,7 @@ use quorate_steering::ElectionEntry;
 
 use super::Endpoints;
 
-/// `entries` are the elections that the request is about.
+/// Summarizes role and quorum for `entries`, the elections that the request is about.
 pub(super) fn summary(endpoints: &Endpoints, entries: &[Arc<ElectionEntry>], now: Moment) -> String {
     let mut handles = entries.iter().map(|entry| &entry.handle);
     let role = match entries {

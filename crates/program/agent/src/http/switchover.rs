@@ -1,4 +1,5 @@
-//! `POST /switchover?to=NAME`, at any candidate: hands over to NAME. `&election=` names one of a set. Allowed to the same clients as `POST /resign`.
+//! `POST /switchover?to=NAME`, at any candidate: hands over to NAME. `&election=` names an election of a set.
+//! Allowed to the same clients as `POST /resign`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,9 +24,9 @@ use super::resign::refusal;
 
 /// How long a request waits for the next leader, and then for its work, before the response says what is missing.
 const HANDOVER_TIMEOUT: Duration = Duration::from_mins(1);
-/// How long the next leader may take to note how long there was no leader.
+/// How long to wait for the next leader to record the length of the leaderless gap.
 const GAP_TIMEOUT: Duration = Duration::from_millis(2500);
-/// The time between two checks.
+/// The interval between checks of the switchover's progress.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 pub(super) async fn switchover(
@@ -113,7 +114,7 @@ fn status_code(is_done: bool, work: WorkOutcome) -> StatusCode {
     }
 }
 
-/// Waits for the work of the present leader, as a repeated switchover has to.
+/// Waits until the current leader's work is ready. Used if the chosen candidate already leads.
 async fn present_work(entry: &ElectionEntry) -> WorkOutcome {
     let Some(leader) = entry.handle.leader(clock::now().at) else { return WorkOutcome::Ended };
     let Some(note_store) = entry.switchovers.note_store() else { return WorkOutcome::Ready };
@@ -143,7 +144,7 @@ async fn work_outcome(
     awaited.outcome(HANDOVER_TIMEOUT, still_leads).await
 }
 
-/// The next leader, and whether this is a dry run.
+/// Parses the query into the next leader's identity and the dry-run flag; `None` if the query is invalid.
 fn asked(query: &str) -> Option<(String, bool)> {
     let mut to = None;
     let mut is_rehearsal = false;

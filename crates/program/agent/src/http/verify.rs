@@ -1,6 +1,6 @@
 //! `GET /verify?term=N`: asks the voters, and promises that nobody else leads for the time that the response names.
 //!
-//! Anybody may ask, because a promise delays a handover by less than a ttl (protocol.md §4.12).
+//! Anybody may ask, because a promise delays a handover by less than a TTL (protocol.md §4.12).
 
 use std::time::Duration;
 
@@ -42,7 +42,7 @@ pub(super) async fn verify(
     })
 }
 
-/// The term, and the most time that the caller wants.
+/// Parses the query into the term to verify and the maximum validity that the caller wants.
 fn parse(query: Option<&str>) -> Result<(Term, Duration), &'static str> {
     let term = parameter(query, "term").next().and_then(|text| text.parse().ok());
     let term = term.ok_or("say which term is to be verified: /verify?term=N, N a whole number")?;

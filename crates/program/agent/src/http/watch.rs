@@ -25,16 +25,16 @@ use super::Endpoints;
 use super::answers::text_response;
 use super::choice::ErrorResponse;
 
-/// How many events may wait for the connection. Further ones wait at their elections, each of which keeps a few.
+/// How many events are buffered per watcher. Further events wait in each election's own small buffer.
 const EVENT_QUEUE_CAPACITY: usize = 16;
-/// A watcher that takes no event for this long is cut off. The kernel accepts more only when a third of the socket's
-/// buffer is free, which takes a slow reader seconds.
+/// A watcher that accepts no event for this long is disconnected. The kernel accepts more only when a third
+/// of the socket's buffer is free, which takes a slow reader seconds.
 const STALL_LIMIT: Duration = Duration::from_secs(15);
-/// A comment at this interval lets both sides notice a broken connection.
+/// An SSE comment at this interval lets both sides notice a broken connection.
 const KEEP_ALIVE: Duration = Duration::from_secs(15);
 
-/// How often per ttl to check for new leaderships, whose deadlines pass without an event. Each lasts longer than this
-/// interval before its work must stop.
+/// How often per TTL to check for new leaderships, whose deadlines pass without an event. A leadership lasts
+/// longer than this interval before its work must stop.
 const POLLS_PER_TTL: u32 = 8;
 
 /// An event of an election, with its name if there are several; `None` if the watcher missed events.
@@ -83,7 +83,8 @@ fn events_of(entry: &ElectionEntry, is_set: bool) -> BoxStream<'static, NamedEve
     all.map(move |events| Some((name.clone(), events?))).boxed()
 }
 
-/// Forwards events until the watcher leaves, falls behind or the server closes. If it fell behind, ends its connection.
+/// Forwards events until the watcher leaves, falls behind or the server closes. Disconnects a watcher that
+/// falls behind.
 async fn forward(
     mut events: BoxStream<'static, NamedEvent>,
     watcher: mpsc::Sender<Event>,
@@ -100,7 +101,8 @@ async fn forward(
         };
         let Some(next) = next else { return };
         let Some((election, next)) = next else { return cut_off.cancel() };
-        // Thousands of elections may have an event at the same instant, which says nothing about the watcher.
+        // Wait for room in the queue. A full queue need not mean a slow watcher, because thousands of
+        // elections may have an event at once.
         if watcher.send_timeout(event(election.as_deref(), &next), STALL_LIMIT).await.is_err() {
             return cut_off.cancel();
         }
@@ -139,7 +141,7 @@ pub(super) fn notices(directory: Directory) -> io::Result<impl Future<Output = i
             let mut soon: Vec<_> = directory.all().iter().filter_map(if_soon).collect();
             soon.sort_by_key(|(soft, _)| soft.boot_ns());
             for (soft, handle) in soon {
-                // Most have been renewed while this has waited for an earlier one.
+                // Check again: most leases have been renewed during the wait for an earlier deadline.
                 while handle.next_jeopardy(next_scan).is_some() && clock::now().at.is_before(soft) {
                     alarm.wait(soft, clock::now().at).await?;
                 }

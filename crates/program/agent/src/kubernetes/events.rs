@@ -1,6 +1,7 @@
 //! Events about this pod: what `kubectl describe pod` shows of its elections.
 //!
-//! Each is written once, in order, and given up after a while: an Event that comes an hour late helps nobody.
+//! Each Event is written once, in order. Retries are limited, because an Event that arrives an hour late is
+//! useless.
 
 mod kinds;
 mod recorder;
@@ -26,12 +27,13 @@ use super::object::{ELECTION, reference};
 use super::pace::Pace;
 use super::server::RequestError;
 
-/// With pauses that double up to ten seconds, this takes a minute and a half.
+/// The maximum attempts to write an Event. With a backoff that doubles up to 10 s, these take a minute and a
+/// half.
 const ATTEMPTS: usize = 12;
-/// The least time between two Events that count those beyond the limit.
+/// The minimum interval between summaries of rate-limited Events.
 const SUMMARY_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Runs until `end` is cancelled. Then it tries once to write each Event that still waits.
+/// Writes queued Events until `end` is cancelled, then makes one attempt for each remaining Event.
 pub(super) async fn write_events(
     context: &GateContext,
     mut recorded: mpsc::Receiver<RecordedEvent>,
@@ -65,7 +67,7 @@ pub(super) async fn write_events(
     }
 }
 
-/// Set by the test of what happens when this thread dies.
+/// Whether a test has requested a panic of this thread.
 fn is_planted_to_panic() -> bool {
     cfg!(feature = "planted-bugs") && std::env::var_os("PLANTED_PANIC_AT_EVENT").is_some()
 }
@@ -107,7 +109,7 @@ impl EventWriter<'_> {
             Api::<Event>::namespaced(client, &pod.namespace).create(&PostParams::default(), event).await
         };
         match server.change(GateName::Events, create).await {
-            // An earlier attempt has written it, and only the response was lost.
+            // An earlier attempt has written the Event, and only the response was lost.
             Err(error) if error.kind == GateErrorKind::Conflict => Ok(()),
             created => created.map(drop),
         }
@@ -115,7 +117,7 @@ impl EventWriter<'_> {
 
     fn event(&mut self, RecordedEvent { at, election, event }: &RecordedEvent) -> Event {
         let pod = &self.context.pod;
-        // Two Events of one microsecond need two names.
+        // Keep names unique even if two Events have the same timestamp.
         self.last_name = at.as_nanosecond().max(self.last_name + 1);
         let (reason, action, is_normal) = event.words();
         Event {

@@ -1,4 +1,4 @@
-//! One publisher: writes an object of the cluster until it says what it should.
+//! The reconcile loop of one publisher: updates a Kubernetes object until it matches the desired state.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,51 +11,52 @@ use tokio::sync::watch;
 use super::pace::Pace;
 use super::server::RequestError;
 
-/// Requests that were sent before the wanted state changed have arrived by then, or never will.
+/// The delay before a withdrawn object is checked again. By then, requests sent before the withdrawal have
+/// arrived or never will.
 const LATE_LIMIT: Duration = REQUEST_LIMIT.saturating_mul(2);
 /// Work without a probe is ready within this time after the election.
 const QUICK_START: Duration = Duration::from_millis(200);
 
-/// What an object should say.
+/// The desired state of a published object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum DesiredObject {
     /// This candidate leads with this term.
     Leader(Term),
-    /// It does not lead. The term is its latest one, if it ever led.
+    /// This candidate does not lead. Holds its latest term, if it has ever led.
     NotLeader(Option<Term>),
 }
 
-/// The result of the latest attempt.
+/// The result of a publisher's latest attempt to reconcile its object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Tried {
     goal: DesiredObject,
-    /// The object says what it should.
+    /// Whether the object matches `goal`.
     is_settled: bool,
 }
 
 /// Receives the result of each attempt of one publisher.
 pub(super) type Tries = watch::Receiver<Option<Tried>>;
 
-/// An object of the cluster that may say who leads.
+/// Maintains one Kubernetes object that shows the leader.
 pub(super) trait Publisher {
     fn gate(&self) -> GateName;
 
-    /// Returns once the object says so, or says nothing that misleads anybody. The future may be dropped.
+    /// Updates the object until it matches `wanted`, or at least shows nothing misleading. Cancel-safe.
     async fn reconcile(&mut self, wanted: DesiredObject) -> Result<(), RequestError>;
 
-    /// The object may have changed: what is known of it does not count any more.
+    /// Drops the cached copy of the object, which may have changed.
     fn forget(&mut self);
 
-    /// Time between two checks of an object that says what it should.
+    /// The interval between checks of an object that already matches the desired state.
     fn resync_interval(&self) -> Duration;
 
-    /// This time has passed.
+    /// Called before each resync or retry. Drops the cached object by default.
     fn begin_resync(&mut self) {
         self.forget();
     }
 }
 
-/// Runs until the sender of `wanted` is dropped.
+/// Reconciles the publisher's object, with retries, until the sender of `wanted` is dropped.
 pub(super) async fn follow<M: Publisher>(
     mut publisher: M,
     election: String,
@@ -69,7 +70,7 @@ pub(super) async fn follow<M: Publisher>(
     loop {
         let goal = *wanted.borrow_and_update();
         if tries.borrow().is_some_and(|tried| tried.goal != goal) {
-            // The earlier result does not count any more, as soon as anything else is sent.
+            // Invalidate the previous result before sending a request for a different goal.
             tries.send_replace(None);
         }
         let made = tokio::select! {
@@ -115,17 +116,17 @@ pub(super) async fn follow<M: Publisher>(
     }
 }
 
-/// Returns when the object of this publisher says what is wanted, or when the publisher has ended.
+/// Returns when the object of this publisher matches `wanted`, or when the publisher has ended.
 pub(super) async fn until_settled(tries: &mut Tries, wanted: DesiredObject) {
     let settled = Some(Tried { goal: wanted, is_settled: true });
-    // An error means that the process ends.
+    // An error means that the process is shutting down.
     let _ = tries.wait_for(|tried| *tried == settled).await;
 }
 
-/// Passes on what is wanted to the second group of publishers, once every publisher of the first group has tried to
-/// show it. Routing is more urgent than what people look at, and two writers of one pod would cause a conflict. A
-/// withdrawal is passed on at once, because closing waits only for a short time. The first group follows `routed`, and is
-/// not waited for while the work is not ready.
+/// Forwards `wanted` to the informational publishers (`later`) once each routing publisher (`first`) has
+/// tried to publish it. Routing is more urgent, and two concurrent writes to one pod would conflict. A
+/// withdrawal is forwarded at once, because closing the gate waits only briefly. The routing publishers
+/// follow `routed`, and are not awaited while the work is not ready.
 pub(super) async fn hold_back(
     mut first: Vec<Tries>,
     mut routed: watch::Receiver<DesiredObject>,
@@ -170,7 +171,7 @@ async fn until(rest: Option<Duration>) {
     }
 }
 
-/// Counts every failure, and logs each change once.
+/// Tracks a publisher's errors: counts every failure, and logs only a new kind of error or a recovery.
 pub(super) struct Health {
     gate: GateName,
     election: String,

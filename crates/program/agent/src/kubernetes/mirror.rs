@@ -1,7 +1,7 @@
 //! A Lease that shows who leads, for `kubectl get lease` and tools that count Leases. No election depends on it.
 //!
-//! Written at transitions and once per ttl. Term and version are compared as for endpoint slices. A Lease without the
-//! label of a mirror is somebody's lock, and is left alone.
+//! Written at transitions and once per TTL. Term and version are compared as for endpoint slices. A Lease
+//! without the label of a mirror is another program's lock, and is left alone.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -22,7 +22,7 @@ pub(super) struct Mirror {
     context: Rc<GateContext>,
     name: String,
     seen: Option<Lease>,
-    /// What was wanted when it was read.
+    /// The desired state at the time when `seen` was cached.
     made: Option<DesiredObject>,
 }
 
@@ -31,8 +31,8 @@ impl Mirror {
         Self { context, name, seen: None, made: None }
     }
 
-    /// A Lease without a holder. Its time makes most locks that others create at the same moment a conflict. A lock
-    /// that names a holder is recognised as somebody else's.
+    /// A Lease without a holder. Setting `acquireTime` makes the write conflict with most locks that another
+    /// program creates concurrently. A lock that names a holder is recognised as foreign.
     fn lease(&self) -> Lease {
         let metadata = ObjectMeta {
             name: Some(self.name.clone()),
@@ -44,7 +44,7 @@ impl Mirror {
         Lease { metadata, spec: Some(LeaseSpec { acquire_time, ..LeaseSpec::default() }) }
     }
 
-    /// What must be written, if anything.
+    /// The Lease to write; `None` if no write is needed.
     fn change(&self, seen: &Lease, wanted: DesiredObject) -> Result<Option<Lease>, RequestError> {
         let GateContext { election, identity, pod, ttl, .. } = &*self.context;
         let what = format!("the Lease {}", self.name);
@@ -87,7 +87,7 @@ impl Publisher for Mirror {
     }
 
     async fn reconcile(&mut self, wanted: DesiredObject) -> Result<(), RequestError> {
-        // Others have led meanwhile.
+        // Drop the cache in a new term, because other leaders may have written meanwhile.
         if self.made.replace(wanted) != Some(wanted) && matches!(wanted, DesiredObject::Leader(_)) {
             self.seen = None;
         }
@@ -108,6 +108,6 @@ impl Publisher for Mirror {
     }
 
     fn begin_resync(&mut self) {
-        // The version of the last write is enough: if anybody has written since, the next write is a conflict.
+        // Keep the cached Lease: if another client has written since, the next write fails with a conflict.
     }
 }

@@ -1,4 +1,4 @@
-//! What the objects have in common: the election that they belong to, and the term that wrote them.
+//! Helpers for all published objects, each of which records its election and the term that wrote it.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -21,7 +21,7 @@ use super::GateContext;
 use super::follow::DesiredObject;
 use super::server::RequestError;
 
-/// Annotations with the election and the term of an object, and its holder, for people.
+/// The annotation keys for an object's election, term and holder. The holder is only informational.
 pub(super) const ELECTION: &str = "quorate.dev/election";
 pub(super) const TERM: &str = "quorate.dev/term";
 const HOLDER: &str = "quorate.dev/holder";
@@ -29,15 +29,15 @@ const HOLDER: &str = "quorate.dev/holder";
 /// After this many conflicts in a row, each followed by reading and comparing again, a conflict counts as an error.
 const MAX_IMMEDIATE_RETRIES: usize = 4;
 
-/// Shortest time between two checks of what is shown, so that a short ttl causes no more requests than the default one.
+/// The minimum resync interval, so that a short TTL causes no more requests than the default TTL.
 pub(super) const MIN_RESYNC_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Makes an object say what it should, and returns it. `change` returns what must be written, if anything. If `read` or
-/// `write` fails because somebody else has written meanwhile, this starts again.
+/// Reads, compares and updates an object, and returns its final state. `change` returns the update, if one is
+/// needed. Retries if `read` or `write` fails with a conflict.
 ///
 /// # Errors
 ///
-/// The first one of the three. Repeated conflicts are an error, too.
+/// If reading, comparing or writing the object fails, or conflicts persist.
 pub(super) async fn settle<Seen, Change>(
     mut known: Option<Seen>,
     read: impl AsyncFn() -> Result<Seen, RequestError>,
@@ -73,13 +73,13 @@ pub(super) fn annotations(context: &GateContext, term: Term) -> BTreeMap<String,
         .into()
 }
 
-/// Like [`settle`], for an object that is written by server-side apply with the version that was read. If it does not
-/// exist and there is something to write, it is created as `blank`, which names nobody: so all that it will say is
-/// compared by its version, and nothing is overwritten that somebody else has created meanwhile.
+/// Like [`settle`], but writes by server-side apply with the resource version that was read. A leader first
+/// creates a missing object as `blank`, which names no holder. So every write of a holder is guarded by a
+/// version, and cannot overwrite an object that another client has just created.
 ///
 /// # Errors
 ///
-/// As [`settle`].
+/// If reading, comparing or writing the object fails, or conflicts persist.
 pub(super) async fn publish<K>(
     (context, gate, name): (&GateContext, GateName, &str),
     known: Option<K>,
@@ -107,7 +107,7 @@ where
             (found, _) => Ok(found),
         }
     };
-    // One name for all terms: the server keeps names for ever.
+    // Use one field manager for all terms, because the API server keeps manager names forever.
     let write = async |_: &_, object| apply(object, &PatchParams::apply("quorate").force()).await;
     let change = |seen: &Option<K>| seen.as_ref().map_or(Ok(None), &change);
     settle(known.map(Some), read, change, write).await

@@ -4,9 +4,11 @@ use std::time::Duration;
 
 use quorate_supervisor::gate::Backoff;
 
-/// By then a conflict or a short interruption is over, and requests at this pace are not a load for an API server.
+/// The initial backoff: long enough for a conflict or a brief outage to pass, and no burden on the API
+/// server.
 const MIN_PAUSE: Duration = Duration::from_millis(200);
-/// The longest delay of an update after the API server is back. Three candidates that try so often are not a load either.
+/// The maximum backoff, which bounds the delay of an update after the API server recovers. Three candidates
+/// retrying at this rate add little load.
 const MAX_PAUSE: Duration = Duration::from_secs(10);
 
 /// A pause that doubles with each failure in a row.
@@ -19,7 +21,8 @@ impl Default for Pace {
 }
 
 impl Pace {
-    /// Between half of the pause and all of it, so that candidates do not try together; at least what the server wants.
+    /// The next delay: a random 50 to 100 % of the backoff, so that candidates do not retry together. Never
+    /// below `min`, the delay that the server requested.
     pub(super) fn next(&mut self, min: Option<Duration>) -> Duration {
         let whole = self.0.after(Duration::ZERO);
         // Without randomness, a candidate waits for the whole pause.

@@ -1,8 +1,9 @@
 //! Marks on this pod: the label that Services select, and the annotation that rollouts respect.
 //!
-//! Both go through `pods/status`, which takes labels and annotations but no spec, so that this right cannot change what
-//! runs. Two annotations next to the label name its election and term. A leader removes the label from every pod that
-//! has it with an older term, and writes its own term there, which a deposed leader in that pod finds when it wakes up.
+//! Both go through `pods/status`, which takes labels and annotations but no spec, so that this permission
+//! cannot change what runs. Two annotations next to the label name its election and term. A leader removes
+//! the label from every pod that has it with an older term, and writes its own term there, which a deposed
+//! leader in that pod finds when it wakes up.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -22,10 +23,11 @@ use super::server::RequestError;
 
 const LEADER: &str = "leader";
 const DELETION_COST: &str = "controller.kubernetes.io/pod-deletion-cost";
-/// More than the 0 of a pod without the annotation, and less than any value that a person chooses.
+/// The leader's deletion cost: more than the 0 of a pod without the annotation, and less than any value that
+/// a person chooses.
 const LEADER_COST: &str = "1";
-/// How often in a row the API server must refuse to list pods before the right counts as missing. One that starts
-/// refuses everybody until it has read the roles.
+/// Consecutive refusals to list pods before the permission counts as missing. A starting API server refuses
+/// all clients until it has loaded the roles.
 const REFUSALS: u32 = 3;
 
 /// A pod without its spec and status.
@@ -40,9 +42,10 @@ pub(super) struct PodPublisher {
     context: Rc<GateContext>,
     kind: PodField,
     seen: Option<ObjectMeta>,
-    /// How often in a row listing the other pods was refused.
+    /// The number of consecutive refusals to list pods.
     refusals: u32,
-    /// For the label: whether this candidate has the lease, whatever its work does.
+    /// Whether this candidate holds the lease, even if its work is not ready. Set only for the label
+    /// publisher.
     lease: Option<watch::Receiver<DesiredObject>>,
 }
 
@@ -69,7 +72,7 @@ impl PodPublisher {
         Ok(server.send_request(read).await?.metadata)
     }
 
-    /// Fails if anybody has written since `seen` was read.
+    /// Patches a pod's metadata. Fails with a conflict if the pod has changed since `seen` was read.
     async fn write(
         &self,
         name: &str,
@@ -89,7 +92,7 @@ impl PodPublisher {
     async fn make_own(&mut self, wanted: DesiredObject) -> Result<(), RequestError> {
         let known = match self.kind {
             PodField::Label { .. } => self.seen.take(),
-            // The label has been written since, which changed the version.
+            // Read the pod again, because writing the label has changed its resource version.
             PodField::DeletionCost => None,
         };
         let change = |seen: &ObjectMeta| self.kind.change(seen, &self.context.election, wanted);
@@ -143,12 +146,13 @@ impl Publisher for PodPublisher {
         let lease = self.lease.as_ref().map(|lease| *lease.borrow());
         if let (DesiredObject::NotLeader(_), Some(DesiredObject::Leader(term))) = (wanted, lease) {
             self.make_own(wanted).await?;
-            // A deposed leader loses its label although this work is not ready. A failure must not hold up a handover:
-            // the repair is repeated, and its error reported, when the work is ready.
+            // Remove a deposed leader's label even while this pod's work is not ready. A failure must not
+            // hold up a handover: the repair is repeated, and its error reported, when the work is ready.
             let _ = self.repair(term).await;
             return Ok(());
         }
-        // The other pods first: two labels are worse than none. Without the right to list pods, this one still gets it.
+        // Unlabel other pods first, because two labelled pods are worse than none. Without the permission to
+        // list pods, this pod still gets the label.
         let repaired = match wanted {
             DesiredObject::Leader(term) => self.repair(term).await,
             DesiredObject::NotLeader(_) => Ok(()),
@@ -177,7 +181,7 @@ impl Publisher for PodPublisher {
 }
 
 impl PodField {
-    /// What must be changed on this pod, if anything.
+    /// The metadata patch for this pod; `None` if no write is needed.
     fn change(
         &self,
         seen: &ObjectMeta,

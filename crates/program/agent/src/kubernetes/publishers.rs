@@ -1,4 +1,4 @@
-//! The publishers of a single election: tells each what its object should say, as the gate opens and closes.
+//! Runs the publishers of a single election, and sets their desired state as the gate opens and closes.
 
 use std::rc::Rc;
 
@@ -18,7 +18,7 @@ use super::slice::Slices;
 
 type Task = LocalBoxFuture<'static, ()>;
 
-/// Runs until the gate is dropped.
+/// Runs all configured publishers until the gate is dropped.
 pub(super) async fn publish(
     context: Rc<GateContext>,
     gates: GateSettings,
@@ -39,16 +39,16 @@ pub(super) async fn publish(
 
 struct Publishers {
     context: Rc<GateContext>,
-    /// What the objects should say that show the lease.
+    /// The desired state of the objects that show the lease holder.
     wanted: watch::Sender<DesiredObject>,
-    /// The same for those that route traffic, which name a leader only while its work is ready.
+    /// The desired state of the objects that route traffic. These name a leader only while its work is ready.
     routed: watch::Sender<DesiredObject>,
     /// The latest attempt of each publisher.
     tries: Vec<Tries>,
 }
 
 impl Publishers {
-    /// The tasks run for as long as this value lives.
+    /// Creates the tasks of the configured publishers. The tasks run until `self` is dropped.
     fn begin(&mut self, gates: GateSettings) -> Vec<Task> {
         let context = || Rc::clone(&self.context);
         let label = gates.pod_label.map(|key| PodPublisher::label(context(), key, self.wanted.subscribe()));
@@ -80,14 +80,15 @@ impl Publishers {
         follow(publisher, election, metrics_sink, wanted, sender).boxed_local()
     }
 
-    /// Wants the leader to be shown while the gate is open and `soft` has not passed.
+    /// Handles gate commands. Publishes this candidate as leader while the gate is open and the soft deadline
+    /// has not passed.
     async fn obey(
         &self,
         election: &ElectionHandle,
         mut commands: mpsc::Receiver<GateCommand>,
         mut alarm: Alarm,
     ) {
-        // The term between `Open` and `Close`, and the latest one that was open.
+        // `open` is the term between `Open` and `Close`. `last` is the most recently opened term.
         let mut open = None;
         let mut last = None;
         let mut deadline_changes = election.deadline_changes();
@@ -123,7 +124,8 @@ impl Publishers {
         self.wanted.send_if_modified(|now| std::mem::replace(now, wanted) != wanted);
     }
 
-    /// Reports "closed" when every object says what is wanted now, unless the receiver has given up by then.
+    /// Signals `done` once every object matches the current desired state, unless the receiver is dropped
+    /// first.
     fn acknowledge(&self, mut done: oneshot::Sender<()>) {
         let tries = self.tries.clone();
         let wanted = *self.wanted.borrow();

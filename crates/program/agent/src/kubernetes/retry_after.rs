@@ -1,7 +1,8 @@
 //! The pause that the API server asks for in the header `Retry-After`.
 //!
-//! An overloaded API server says it only there, next to a body of plain text, and kube drops the headers of errors. So a
-//! layer of the client notes it. It holds for every request that fails before the pause is over.
+//! An overloaded API server gives the delay only in that header, with a plain-text body, and kube drops the
+//! headers of errors. So a client layer records the delay, which applies to every request that fails before
+//! it is over.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -15,12 +16,12 @@ use quorate_proto::Moment;
 
 use super::object::wall_time;
 
-/// Until when the API server wants no retries. Clones are the same.
+/// The time before which the API server wants no retries. Clones share this state.
 #[derive(Clone, Default)]
 pub(super) struct RetryAfter(Arc<Mutex<Option<Moment>>>);
 
-/// An API server asks for seconds. A proxy that asks for hours must not keep routing on a former leader for longer than
-/// the alert `GateFailing` waits.
+/// The cap on `Retry-After`. An API server asks for seconds. A proxy that asks for hours must not keep
+/// routing on a former leader for longer than the alert `GateFailing` waits.
 pub(super) const MAX_WAIT: Duration = Duration::from_mins(5);
 
 impl RetryAfter {
@@ -33,14 +34,14 @@ impl RetryAfter {
         }
     }
 
-    /// What is left of the pause.
+    /// The remaining time of the requested delay.
     pub(super) fn left(&self) -> Option<Duration> {
         let until = (*self.0.lock().unwrap_or_else(PoisonError::into_inner))?;
         Some(until.observer_elapsed(clock::now().at)).filter(|left| !left.is_zero())
     }
 }
 
-/// Seconds, or a date (RFC 9110 §10.2.3).
+/// Parses a `Retry-After` value: a number of seconds, or a date (RFC 9110 §10.2.3).
 fn parse(text: &str, now: Timestamp) -> Option<Duration> {
     let date = || DateTimeParser::new().parse_timestamp(text).ok()?.duration_since(now).try_into().ok();
     text.parse().ok().map(Duration::from_secs).or_else(date)

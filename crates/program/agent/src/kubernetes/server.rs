@@ -1,8 +1,8 @@
-//! Requests to the API server, with limits of their own.
+//! A client for the Kubernetes API server, with timeouts and credential reloading.
 //!
-//! A client reads address, token and authorities when it is made, on a thread of its own: a file on a network file system
-//! that is gone takes for ever to read. There is a new client before kube would read the files again, and after an error
-//! that they may have caused, so that a rotation costs one failed request at most.
+//! A client is created on a blocking thread, because reading its address, token and CA certificates can hang
+//! on an unavailable network file system. The client is replaced before kube would reread those files, and
+//! after an error that stale files may have caused. So a rotation costs at most one failed request.
 
 use std::cell::RefCell;
 use std::error::Error;
@@ -22,7 +22,7 @@ use tower::util::MapResponseLayer;
 
 use super::retry_after::{MAX_WAIT, RetryAfter};
 
-/// The pause after a response with status 429 that asks for none.
+/// The backoff after a 429 response that specifies no delay.
 const THROTTLED_PAUSE: Duration = Duration::from_secs(1);
 /// How long a client is used. After 50 s kube would read its files again, on the thread of all publishers.
 const CLIENT_AGE: Duration = Duration::from_secs(45);
@@ -30,7 +30,7 @@ const CLIENT_AGE: Duration = Duration::from_secs(45);
 #[derive(Debug)]
 pub(super) struct RequestError {
     pub(super) kind: GateErrorKind,
-    /// For people, with a remedy.
+    /// The error message, including a remedy.
     pub(super) text: String,
     /// How long the server asks to wait.
     pub(super) wait: Option<Duration>,
@@ -53,14 +53,15 @@ impl From<ConfigError> for RequestError {
     }
 }
 
-/// A client, and whether it reads the token's file again by itself. It runs a credential plugin only when a token ends.
+/// A client, and whether kube would reread its token file. kube runs a credential plugin only when a token
+/// expires.
 type Connected = Result<(Client, bool), RequestError>;
 
 pub(super) struct ApiClient {
     metrics_sink: Arc<dyn MetricsSink>,
-    /// The present client, and when it was made if it would read a token's file again.
+    /// The current client, with its creation time if kube would reread its token file.
     client: RefCell<Option<(Client, Option<Moment>)>>,
-    /// The one attempt to make the next client. It goes on if the request that began it is given up.
+    /// The task that creates the next client. The task continues if the request that started it is cancelled.
     making: Mutex<Option<JoinHandle<Connected>>>,
     retry_after: RetryAfter,
 }
@@ -109,13 +110,13 @@ impl ApiClient {
                 GateErrorKind::Timeout | GateErrorKind::Unreachable | GateErrorKind::Unauthorized
             )
         {
-            // Connections, token and authorities of this client may be outdated.
+            // Connections, token and CA certificates of this client may be outdated.
             self.client.replace(None);
         }
         response
     }
 
-    /// The same for a change, which is counted.
+    /// Like [`Self::send_request`], and counts the request in the metric of writes.
     pub(super) async fn change<T>(
         &self,
         gate: GateName,
@@ -125,9 +126,9 @@ impl ApiClient {
         self.send_request(request).await
     }
 
-    /// Why a request had no response in time.
+    /// Builds the error for a timeout, which either the server or the loading of credentials has caused.
     fn late(&self) -> RequestError {
-        // Another publisher holds the lock while it waits for the client.
+        // A held lock means that another publisher is still waiting for the client to be created.
         if self.making.try_lock().is_ok_and(|making| making.is_none()) {
             return RequestError::new(GateErrorKind::Timeout, format!("no answer within {REQUEST_LIMIT:?}"));
         }
@@ -152,7 +153,8 @@ impl ApiClient {
         *making = None;
         let made = made
             .unwrap_or_else(|error| Err(RequestError::new(GateErrorKind::Credentials, error_chain(&error))));
-        // Some remove the token once the process has read it.
+        // Fall back to the previous client, because some setups delete the token file once the process has
+        // read it.
         let former = self.client.take().map(|(client, made)| (client, made.is_some()));
         let (client, reads_token) = made.or_else(|error| former.ok_or(error))?;
         self.client.replace(Some((client.clone(), reads_token.then(|| clock::now().at))));
@@ -171,7 +173,7 @@ async fn connect(retry_after: RetryAfter) -> Connected {
     Ok((builder.with_layer(&noting).build(), reads_token))
 }
 
-/// `retry_after`: what is left of the pause that a header asked for.
+/// Classifies a kube error. `retry_after` is the remaining delay from a `Retry-After` header.
 fn failure(error: &kube::Error, retry_after: Option<Duration>) -> RequestError {
     use kube::Error as E;
     match error {
@@ -197,7 +199,7 @@ fn failure(error: &kube::Error, retry_after: Option<Duration>) -> RequestError {
         _ if is_not_http(error) => RequestError::new(GateErrorKind::Garbage, error_chain(error)),
         _ => {
             let text = error_chain(error);
-            // webpki says this if a server presents the certificate of an authority.
+            // webpki reports this error if a server presents a CA certificate as its own.
             let remedy = if text.contains("CaUsedAsEndEntity") {
                 "; the server shows the certificate of an authority (CA:TRUE): make one for it with CA:FALSE"
             } else {

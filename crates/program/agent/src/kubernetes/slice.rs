@@ -1,7 +1,7 @@
 //! The endpoints of a Service without selector: one object per address family, which names one leader or none.
 //!
-//! A slice is written by server-side apply with the version that was read, so the write fails if anybody has written
-//! since. The term in the slice is compared before.
+//! A slice is written by server-side apply with the version that was read, so the write fails if anybody has
+//! written since. The term in the slice is checked before each write.
 
 use std::net::IpAddr;
 use std::rc::Rc;
@@ -50,11 +50,11 @@ pub(super) struct Slices {
     service: String,
     /// The Service's ports and families, while they are known.
     shape: Option<(Vec<EndpointPort>, Vec<Family>)>,
-    /// The Service, once it was read.
+    /// The owner reference to the Service, once the Service has been read.
     owner: Option<Vec<OwnerReference>>,
-    /// In the order of [`Family::BOTH`].
+    /// The cached slices, in the order of [`Family::BOTH`].
     seen: [Option<EndpointSlice>; 2],
-    /// What was wanted when they were read.
+    /// The desired state at the time when `seen` was cached.
     made: Option<DesiredObject>,
 }
 
@@ -106,7 +106,7 @@ impl Slices {
         EndpointSlice { address_type: family.word().to_owned(), endpoints: Vec::new(), metadata, ports: None }
     }
 
-    /// What must be written, if anything.
+    /// The slice to write; `None` if no write is needed.
     fn change(
         &self,
         name: &str,
@@ -121,7 +121,8 @@ impl Slices {
         let names_us = names_pod(seen, &pod.name);
         let (term, endpoints) = match wanted {
             DesiredObject::Leader(term) => (term, self.endpoints(family)),
-            // A new leader has written its term here. What an earlier process in this pod has left names this pod.
+            // Leave a slice alone once a new leader has written its term. Clear a slice that names this pod,
+            // even if an earlier process in the pod wrote it.
             DesiredObject::NotLeader(Some(term)) if names_us || written < Some(term) => (term, Vec::new()),
             DesiredObject::NotLeader(None) if names_us => (written.unwrap_or_default(), Vec::new()),
             DesiredObject::NotLeader(_) => return Ok(None),
@@ -167,7 +168,7 @@ impl Publisher for Slices {
     }
 
     async fn reconcile(&mut self, wanted: DesiredObject) -> Result<(), RequestError> {
-        // Others have led meanwhile.
+        // Drop the cache in a new term, because other leaders may have written meanwhile.
         if self.made.replace(wanted) != Some(wanted) && matches!(wanted, DesiredObject::Leader(_)) {
             self.seen = [None, None];
         }

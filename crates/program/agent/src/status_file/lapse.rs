@@ -1,7 +1,7 @@
 //! Notices that the deadline in the status file has passed although the lease is renewed.
 //!
-//! A worker that reads the file has stopped then, so the leader hands over. Writing may hang or keep failing: this runs
-//! outside of the file's thread, and never touches the file system.
+//! A worker that reads the file has stopped then, so the leader hands over. Writing may hang or keep failing:
+//! the check therefore runs outside of the file's thread, and never touches the file system.
 //!
 //! Promise: a gate whose file has lapsed closes only once the file can be written again. Until then the candidate is
 //! stuck (`closing`), and does not campaign for a leadership that it could not show.
@@ -20,7 +20,7 @@ use tokio::task::JoinSet;
 
 use super::{MAX_PAUSE_OF_TTL, RETRY_PAUSE};
 
-/// What the file's thread has achieved.
+/// The state of the status file, as reported by the writer thread.
 #[derive(Default)]
 pub(super) struct Shown {
     /// The deadlines in the file, by election.
@@ -36,7 +36,7 @@ pub(super) struct WatchedGate {
     directory: Directory,
     shown: watch::Receiver<Shown>,
     has_lapsed: Arc<AtomicBool>,
-    /// At most one task, which ends with this.
+    /// The task that watches the file, if any. Dropping the set aborts the task.
     watching: JoinSet<()>,
 }
 
@@ -68,7 +68,8 @@ impl Gate for WatchedGate {
             tracing::error!(election = %entry.handle.candidate_info().election, term,
                 "handing over: the deadline in the status file has passed, because writing statusFile hangs or fails");
             has_lapsed.store(true, Ordering::Relaxed);
-            // If the next write succeeds by chance, another candidate still gets its turn.
+            // Do not campaign for a TTL, so that another candidate can take over even if the next write
+            // happens to succeed.
             let _ = directory.resign(&[entry], true, directory.candidate_info().ttl);
         });
     }
@@ -88,7 +89,7 @@ impl Gate for WatchedGate {
     }
 }
 
-/// Returns when the leadership goes on, and the file does not show it.
+/// Completes when this candidate still leads, but the deadline in the status file has passed.
 async fn lapsed(entry: &ElectionEntry, shown: &watch::Receiver<Shown>) {
     let handle = &entry.handle;
     let info = entry.handle.candidate_info();
@@ -106,7 +107,7 @@ async fn lapsed(entry: &ElectionEntry, shown: &watch::Receiver<Shown>) {
         } else if handle.leads_before_soft(now) {
             return;
         } else {
-            // Renewals are missing, too, which the election handles.
+            // The lease is not being renewed either. The election task handles that case.
             tokio::time::sleep(grace).await;
         }
     }

@@ -16,7 +16,8 @@ const put = (element, text, kind = '') => {
   if (element.className !== kind) element.className = kind;
 };
 
-// Rows of cells: text or [text, class]. The first one heads its row and may be a link: [text, class, address].
+// Fills a table. A cell is text or [text, class]. The first cell heads its row and may be a link: [text,
+// class, address].
 const fill = (id, rows) => {
   const section = find(id);
   const body = section.querySelector('tbody');
@@ -47,12 +48,12 @@ const list = (facts) => {
   });
 };
 
-// In the browser's time zone, and with the date only if it is not today.
+// Formats a time in the browser's time zone, and with the date only if it is not today.
 const time = (text) => {
   const at = new Date(text);
   return at.toDateString() === new Date().toDateString() ? at.toLocaleTimeString() : at.toLocaleString();
 };
-// "shard-2" comes before "shard-10".
+// Natural sort order: "shard-2" comes before "shard-10".
 const order = new Intl.Collator(undefined, { numeric: true });
 const called = (leader) => leader.identity ?? 'a candidate without a name';
 const whole = (place) => (place.cluster ? `${called(place)} in ${place.cluster}` : called(place));
@@ -103,7 +104,7 @@ const showChange = (change) => {
   }[change?.stage] ?? '');
 };
 
-// Says what is missing if too few voters of a list that decides answer.
+// Describes the missing quorum if too few voters of a required list respond.
 const lackOfQuorum = ({ voter: voters, voterChange: change }) => {
   const all = voters.map((voter) => voter.name);
   const lists = { prepared: [change?.from, change?.to], joint: [change?.from, change?.to] }[change?.stage] ?? [all];
@@ -114,7 +115,7 @@ const lackOfQuorum = ({ voter: voters, voterChange: change }) => {
   }).find(Boolean) ?? '';
 };
 
-// Without a state of the work the lease counts.
+// A leader that publishes no work state counts as working.
 const isWorking = ({ work }) => work == null || work === 'ready';
 
 const describeRevision = ({ name, standing, attempts }) => ({
@@ -161,7 +162,7 @@ const detail = (change) => {
   return [`to ${change.term == null ? 'nobody' : called({ identity: change.leader })}`, 'name'];
 };
 
-// One election.
+// Renders the status of a single election.
 const showOne = (status) => {
   const { leader, voter: voters } = status;
   headline(leader ? `${called(leader)} leads` : 'Nobody leads', status.election);
@@ -202,7 +203,7 @@ const showOne = (status) => {
   ]));
 };
 
-// All elections of a process that takes part in several.
+// Renders the status of a set of elections.
 const showSet = (status) => {
   const { identity, elections } = status;
   const led = elections.filter((election) => election.role === 'leader').length;
@@ -213,7 +214,7 @@ const showSet = (status) => {
   put(find('candidate'), `as ${identity} sees it, which leads ${led} of ${elections.length}`);
   const unready = elections.filter((election) => !isWorking(election));
   put(find('problem'), unready.length ? `Work that is not ready: ${unready.length} of ${elections.length}` : '');
-  // Removes what another program showed here before.
+  // Clear the single-election view, which an earlier process at this address may have filled.
   list([]);
   find('lease').hidden = true;
   ['voters', 'history', 'changes'].forEach((id) => fill(id, []));

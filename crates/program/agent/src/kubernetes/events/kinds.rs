@@ -6,7 +6,7 @@ use quorate_proto::{ResetKind, Term};
 use quorate_runtime::reset_word;
 use quorate_steering::RevisionStanding;
 
-/// What is worth an Event.
+/// An occurrence that is reported as a Kubernetes Event on this pod.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::kubernetes) enum PodEvent {
     Elected {
@@ -35,12 +35,12 @@ pub(in crate::kubernetes) enum PodEvent {
         standing: RevisionStanding,
         message: String,
     },
-    /// How many Events of each reason were beyond the limit.
+    /// How many Events of each reason the rate limit has dropped.
     Suppressed(BTreeMap<&'static str, u64>),
 }
 
 impl PodEvent {
-    /// Reason, action, and whether the type is `Normal`.
+    /// The Event's `reason` and `action`, and whether its type is `Normal`.
     pub(super) fn words(&self) -> (&'static str, &'static str, bool) {
         match self {
             Self::Elected { .. } => ("LeaderElected", "Elect", true),

@@ -1,4 +1,4 @@
-//! Makes Events of what elections report, at a limited rate.
+//! Converts the elections' metric events to Kubernetes Events, with a rate limit.
 //!
 //! Each reason has a limit of its own, so that a thousand elections that are won do not hide one command that fails.
 //! Events beyond the limit are counted.
@@ -21,7 +21,7 @@ use crate::kubernetes::object::wall_time;
 /// describe`.
 const MAX_PER_REASON: u32 = 30;
 const PERIOD: Duration = Duration::from_mins(1);
-/// How many may wait: room for the most of four reasons at once.
+/// The capacity of the Event queue: enough for four reasons that each reach [`MAX_PER_REASON`] at once.
 const WAITING: usize = 128;
 
 /// An Event that waits to be written.
@@ -40,7 +40,8 @@ struct Shared {
     is_on: bool,
     sender: mpsc::Sender<RecordedEvent>,
     limit: Mutex<RateLimit>,
-    /// How many elections have no quorum of voters. They share the voters, so only the first and the last make an Event.
+    /// How many elections have no quorum of voters. All elections share the voters, so only the first loss
+    /// and the last recovery cause an Event.
     without_quorum: AtomicUsize,
 }
 
@@ -70,7 +71,7 @@ impl EventRecorder {
         }
     }
 
-    /// Records one Event about those that were beyond the limit since the last call, if there are any.
+    /// Queues one summary of the Events that the rate limit has dropped since the last call, if any.
     pub(super) fn record_suppressed(&self, set: &str) {
         let counts = std::mem::take(&mut lock(&self.0.limit).suppressed);
         if !counts.is_empty() {
@@ -119,7 +120,8 @@ struct ElectionObserver {
     recorder: EventRecorder,
     election: ElectionHandle,
     next: Arc<dyn MetricsSink>,
-    /// The latest term. The election has none any more when it reports the end.
+    /// The latest term, saved because the election has already cleared its term when it reports the end of a
+    /// leadership.
     term: Mutex<Option<Term>>,
     lacks_quorum: AtomicBool,
 }
@@ -164,7 +166,8 @@ impl ElectionObserver {
 }
 
 impl Drop for ElectionObserver {
-    /// An election that was removed does not count any more. That says nothing about the voters.
+    /// Removes this election from the count of elections without a quorum. Records no Event, because the
+    /// voters have not changed.
     fn drop(&mut self) {
         self.set_quorum(true);
     }
