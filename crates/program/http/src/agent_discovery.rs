@@ -1,7 +1,8 @@
 //! How `quorate resign` finds the agents of this host.
 //!
-//! Each has a socket in the abstract namespace, named after its address. The kernel shows these names to all processes
-//! in the same network namespace, and removes them with the process. Nothing is ever sent there.
+//! Each agent binds a socket in the abstract namespace, named after its address. The kernel shows these names
+//! to all processes in the same network namespace, and removes them with the process. Nothing is ever sent
+//! there.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 use std::os::linux::net::SocketAddrExt;
@@ -11,17 +12,18 @@ use std::{fs, io};
 /// The kernel's list of Unix sockets.
 pub const SOCKET_TABLE: &str = "/proc/net/unix";
 
-/// How an agent came by its port.
+/// Whether an agent listens on its configured port or on a fallback port.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PortChoice {
-    /// It is the default one, or that of `http.listen`.
+    /// The agent uses the default port, or the port of `http.listen`.
     Configured,
-    /// The default one was taken.
+    /// The default port was taken, so the agent uses a port that the kernel chose.
     Moved,
 }
 
 impl PortChoice {
-    /// Earlier releases of `quorate resign` take every name below `quorate/` for an agent that has moved.
+    /// The prefix of the socket's name. The prefixes differ, because `quorate resign` of earlier releases
+    /// treats every name under `quorate/` as an agent on a fallback port.
     fn prefix(self) -> &'static str {
         match self {
             Self::Configured => "quorate-configured/",
@@ -30,14 +32,16 @@ impl PortChoice {
     }
 }
 
-/// Shows where this agent listens, until the value is dropped. If it fails, only the log has the address.
+/// Advertises this agent's address until the returned socket is dropped. On failure, only the log has the
+/// address.
 #[must_use]
 pub fn show(address: SocketAddr, choice: PortChoice) -> Option<UnixDatagram> {
     let name = Name::from_abstract_name(format!("{}{address}", choice.prefix())).ok()?;
     UnixDatagram::bind_addr(&name).ok()
 }
 
-/// Where such agents can be reached. Any process can show an address of this host, so do not trust them.
+/// The advertised addresses of this host's agents with the given port choice. Do not trust the result: any
+/// local process can advertise an address.
 ///
 /// # Errors
 ///
@@ -51,7 +55,7 @@ pub fn agents(choice: PortChoice) -> io::Result<Vec<SocketAddr>> {
     Ok(shown.map(reachable).filter(|&address| is_of_this_host(address)).collect())
 }
 
-/// Only an address of this host can be bound.
+/// Whether the address belongs to this host, tested by binding to it.
 fn is_of_this_host(mut address: SocketAddr) -> bool {
     address.set_port(0);
     !UdpSocket::bind(address).is_err_and(|error| error.kind() == io::ErrorKind::AddrNotAvailable)
@@ -62,7 +66,7 @@ fn is_of_this_host(mut address: SocketAddr) -> bool {
 pub fn reachable(bound: SocketAddr) -> SocketAddr {
     let ip = match bound.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => IpAddr::V4(Ipv4Addr::LOCALHOST),
-        // The socket takes IPv4, too, and more hosts have a loopback of IPv4 than one of IPv6.
+        // The socket also accepts IPv4, and more hosts have an IPv4 loopback than an IPv6 loopback.
         IpAddr::V6(ip) if ip.is_unspecified() => IpAddr::V4(Ipv4Addr::LOCALHOST),
         ip => ip,
     };

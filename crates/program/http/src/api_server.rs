@@ -13,7 +13,8 @@ use kube::config::KubeConfigOptions;
 pub const REQUEST_LIMIT: Duration = Duration::from_secs(2);
 /// The variable that names a file with the address and the credentials, for a process outside of a pod.
 const KUBECONFIG: &str = "KUBECONFIG";
-/// A cause may quote a file, and a message should fit in three lines of a terminal.
+/// The length at which a cause is truncated. A cause may quote a file, and a message should fit in three
+/// lines of a terminal.
 const MAX_CAUSE_CHARS: usize = 253;
 
 /// No request can be sent to the API server.
@@ -22,7 +23,7 @@ pub enum ConfigError {
     /// The address or the credentials cannot be read.
     #[error("{}: {remedy}", one_line(.cause))]
     Unreadable {
-        /// What kube reports. It may have any length and any characters.
+        /// The error text from kube, which may have any length and any characters.
         cause: String,
         /// What the operator should check.
         remedy: &'static str,
@@ -32,11 +33,11 @@ pub enum ConfigError {
     Proxy(String),
 }
 
-/// The address of the API server and the credentials for it: those of `KUBECONFIG`, or else those of the pod.
+/// Loads the API server's address and credentials from `KUBECONFIG`, or else from the pod's service account.
 ///
 /// # Errors
 ///
-/// They cannot be read, or requests would have to go through a proxy.
+/// The address or the credentials cannot be read, or requests would have to go through a proxy.
 pub async fn config() -> Result<Config, ConfigError> {
     let mut config = if has_kubeconfig() {
         Config::from_kubeconfig(&KubeConfigOptions::default()).await.map_err(|error| unreadable(&error))?
@@ -95,7 +96,7 @@ fn one_line(cause: &str) -> String {
     cause.replace(char::is_control, " ").chars().take(MAX_CAUSE_CHARS).collect()
 }
 
-/// An error with its causes.
+/// Formats an error and its causes, separated by colons.
 pub fn error_chain(error: &dyn Error) -> String {
     let mut text = error.to_string();
     let mut next = error.source();

@@ -21,10 +21,10 @@ pub async fn send(
     request: Builder,
 ) -> io::Result<Response<Incoming>> {
     let request = request.body(String::new()).map_err(io::Error::other)?;
-    // Simple servers compare the names of headers as most clients write them.
+    // Send header names in title case, because some simple servers compare them case-sensitively.
     let handshake = http1::Builder::new().title_case_headers(true).handshake(TokioIo::new(stream));
     let (mut sender, connection) = handshake.await.map_err(io::Error::other)?;
-    // It ends with the request, which reports its errors.
+    // The connection task ends with the request, and its errors surface through the request.
     tokio::spawn(connection);
     sender.send_request(request).await.map_err(io::Error::other)
 }

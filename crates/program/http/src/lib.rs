@@ -1,5 +1,5 @@
-//! HTTP as the parts of the program share it: a small client, a server with limits, and the addresses of this host's agents
-//! and of the Kubernetes API server.
+//! The program's shared HTTP code: a small client, a server with limits, and the addresses of this host's
+//! agents and of the Kubernetes API server.
 //!
 //! This crate has no routes, and knows nothing about elections.
 

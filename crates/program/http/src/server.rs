@@ -1,8 +1,9 @@
-//! Accepts connections, within limits.
+//! An HTTP server with limits on connections, headers and idle time.
 //!
-//! A process usually has 1,024 descriptors, and the voters need some of them. So connections are limited: when all are
-//! in use, a new one closes the oldest that is idle. Thousands of idle clients neither lock out a probe nor cost a
-//! voter its connection. A Unix socket has a limit of its own, so that no other host can lock out its clients.
+//! A process usually has 1,024 descriptors, and the voters need some of them. So connections are limited:
+//! when all are in use, a new connection replaces the oldest idle connection. Thousands of idle clients
+//! neither lock out a probe nor cost a voter its connection. A Unix socket has a limit of its own, so that no
+//! other host can lock out its clients.
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
@@ -30,39 +31,40 @@ use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-/// Half of the descriptors that a process usually has.
+/// The default connection limit per listener: half of the file descriptors that a process usually has.
 pub const CONNECTIONS_LIMIT: usize = 512;
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long a client may be idle, until the end of its next headers. A request that meets the close fails, so this is not a period
-/// at which people poll.
+/// How long a connection may be idle until its next request's headers are complete. A request that races with
+/// the close fails, so the value avoids common polling intervals.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(103);
-/// Quorate's own requests have three headers; a browser sends about fifteen.
+/// The maximum number of request headers. Quorate's own requests have three headers; a browser sends about
+/// fifteen.
 const HEADERS_LIMIT: usize = 64;
-/// For the headers of a request, and for a response; hyper needs at least 8 KiB.
+/// The buffer size for the headers of a request, and for a response; hyper needs at least 8 KiB.
 const BUFFER_LIMIT: usize = 16 * 1024;
 /// How long open requests may take when the server closes.
 const CLOSING_LIMIT: Duration = Duration::from_secs(1);
-/// The time until the next attempt if the process has no descriptor left.
+/// The delay before `accept` is retried after an error, such as running out of file descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 type Answer = Result<axum::response::Response, Infallible>;
 type Answering = Pin<Box<dyn Future<Output = Answer> + Send>>;
 
-/// What the code that may close a connection needs to know. Each request has it as an extension, in an [`Arc`].
+/// The state of one client connection. Handlers get it as a request extension, in an [`Arc`].
 pub struct Connection {
     is_busy: AtomicBool,
-    /// Cancelling it closes the connection.
+    /// Cancelling this token closes the connection.
     pub end: CancellationToken,
-    /// Where its client is.
+    /// The client's TCP address, or the Unix socket.
     pub peer: Peer,
 }
 
-/// Where a client is.
+/// The origin of a client connection.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Peer {
-    /// At this address.
+    /// A TCP client with this address.
     Tcp(SocketAddr),
-    /// On the Unix socket.
+    /// A client of the Unix socket.
     Socket,
 }
 
@@ -111,7 +113,7 @@ pub async fn serve(
     Ok(())
 }
 
-/// Like [`serve`], for a port alone. Each connection begins with `handshake`, such as that of TLS.
+/// Like [`serve`], without a Unix socket. Each connection begins with `handshake`, such as a TLS handshake.
 ///
 /// # Errors
 ///
@@ -141,7 +143,7 @@ async fn accept_tcp(listener: &tokio::net::TcpListener) -> io::Result<(TcpStream
     Ok((stream, Peer::Tcp(peer)))
 }
 
-/// Gives the stream of a new connection, when it is ready for HTTP.
+/// A future that yields a new connection's stream once the stream is ready for HTTP.
 trait Handshake<S>: Future<Output = io::Result<S>> + Send + 'static {}
 
 impl<S, H: Future<Output = io::Result<S>> + Send + 'static> Handshake<S> for H {}
@@ -220,7 +222,8 @@ async fn converse<S: Stream>(
         if request.uri().path() == "*" {
             *request.uri_mut() = Uri::from_static("/");
         }
-        // hyper drops the future when the client hangs up, even before its first poll. A lease must end all the same.
+        // hyper drops the future when the client hangs up, even before its first poll. A `DELETE` must end
+        // its lease anyway.
         let outlasts_client = request.method() == Method::DELETE;
         let answering = answers.call(request);
         let answering: Answering = if outlasts_client { detached(answering) } else { Box::pin(answering) };

@@ -1,8 +1,9 @@
 //! Whether requests go directly to the API server although the environment names a proxy.
 //!
-//! kube uses `HTTPS_PROXY` for every API server of a kubeconfig and ignores `NO_PROXY`; this build does not support
-//! proxies. The rules are those of `kubectl` (golang.org/x/net/http/httpproxy): a name covers its subdomains, with a
-//! leading dot only these, and requests to this host never go through a proxy.
+//! kube uses `HTTPS_PROXY` for every API server of a kubeconfig and ignores `NO_PROXY`; this build does not
+//! support proxies. The rules are those of `kubectl` (golang.org/x/net/http/httpproxy): a name covers its
+//! subdomains, a name with a leading dot covers only its subdomains, and requests to this host never go
+//! through a proxy.
 
 use std::net::IpAddr;
 
@@ -35,7 +36,8 @@ fn covers_name(rule: &str, host: &str, port: u16) -> bool {
     is_covered && rule_port == Some(port)
 }
 
-/// An address, with a port or without, or a range such as `10.0.0.0/8`.
+/// Whether a `NO_PROXY` rule matches `ip`. The rule is an address with an optional port, or a range such as
+/// `10.0.0.0/8`.
 fn covers_address(rule: &str, ip: IpAddr, port: u16) -> bool {
     if let Some((network, length)) = rule.split_once('/') {
         let (Ok(network), Ok(length)) = (network.parse::<IpAddr>(), length.parse::<u32>()) else {
