@@ -29,12 +29,13 @@ use super::refusal::Refusal;
 use super::request::{Named, Wanted};
 use super::{LeaseContext, LeaseLimits};
 
-/// At the end of the process, the time for a lock that was waited for to leave its queue. No task can be awaited for that.
+/// How long shutdown waits for a cancelled lock request to leave its queue at the voters. A fixed time,
+/// because there is no task to await.
 const LEAVING_TIME: Duration = Duration::from_millis(50);
 /// How many slots the voters are polled for at a time, to find holders. More would delay renewals. At least `MAX_SLOTS`.
 const MAX_POLLED_SLOTS: usize = 256;
 
-/// Clones are the same leases.
+/// All leases of the agent. Clones share the same state.
 #[derive(Clone)]
 pub(super) struct Leases(Arc<Shared>);
 
@@ -53,19 +54,19 @@ struct Shared {
     planted: Mutation,
     metrics: LeaseMetrics,
     shutdown: CancellationToken,
-    /// Where the elections run, and all of `tasks`.
+    /// The runtime of the elections and of `tasks`.
     runtime: Handle,
     tasks: TaskTracker,
 }
 
-/// The leases that may not be released yet.
+/// The leases that the agent still holds, by ID and by name.
 #[derive(Default)]
 struct Table {
     by_id: HashMap<LeaseId, Arc<Held>>,
     by_name: HashMap<String, Arc<Held>>,
 }
 
-/// A leadership of which no client knows yet.
+/// A leadership that has been won, but not yet granted to a client.
 struct Won {
     leadership: Leadership,
     slot: usize,
@@ -79,7 +80,7 @@ pub(super) struct Grant {
     is_delivered: bool,
 }
 
-/// Counts a request while it waits, and its failure when it is dropped.
+/// A guard that counts a waiting request in the metrics, and records the request's failure on drop.
 struct Waiting<'a> {
     metrics: &'a LeaseMetrics,
     kind: LeaseKind,
@@ -128,7 +129,8 @@ impl Leases {
         self.0.table().by_id.get(&id).cloned()
     }
 
-    /// Waits for a lease, for a request that was `received` then. Dropping the future gives up.
+    /// Waits for a lease. `received` is the arrival time of the request. Dropping the future cancels the
+    /// request.
     pub(super) async fn take(
         &self,
         wanted: Wanted,
@@ -147,10 +149,11 @@ impl Leases {
         taken.ok_or_else(|| Refusal::over("this lease was deleted before it was granted"))?
     }
 
-    /// Ends the lease with this id, or the request for it. Returns when others can take the name of a lease, or at once
-    /// if that is held for longer.
+    /// Ends the lease with this ID, or cancels the pending request for it. Waits until the name is released,
+    /// unless `holdAtLeastMs` still keeps the name.
     pub(super) async fn delete(&self, id: LeaseId, ends_hold: bool) {
-        // In this order: a request lists its lease first, and then checks whether its id was deleted.
+        // Mark the ID as deleted before the lookup. A concurrent request registers its lease first and then
+        // checks the mark, so one side sees the other.
         self.0.chosen_ids.delete(id);
         let Some(held) = self.find(id) else { return };
         if ends_hold {
@@ -198,7 +201,7 @@ impl Leases {
             );
             Refusal::failed(LeaseFailure::TooManyLeases, message)
         })?;
-        // A request waits for each slot.
+        // A request counts as one waiter per slot.
         let _waiting = waiting_places.take(&wanted.name, wanted.slots().into()).map_err(|full| {
             let is_of_name = matches!(full, Full::Name(_));
             let which = if is_of_name { " for this name" } else { "" };
@@ -235,7 +238,8 @@ impl Shared {
         let mut wait = wanted.wait;
         loop {
             let won = self.win_or_warn(wanted, ttl, wait).await?;
-            // The voters may have lost a lease whose client is still within its promise.
+            // The voters may have lost an earlier lease on this name, whose client may still work until its
+            // promised deadline.
             let earlier = self.table().by_name.get(won.leadership.election()).cloned();
             if let Some((held, promise)) =
                 self.begin(id, &won, wanted, received).filter(|_| earlier.is_none())
@@ -297,7 +301,8 @@ impl Shared {
         Ok(Won { slot: lock.slot(), leadership: hosting::into_leadership(lock), turn: None })
     }
 
-    /// The lease and its first promise; `None` if the leadership is ending already.
+    /// Creates the lease and the first deadlines that its client is promised; `None` if the leadership is
+    /// already ending.
     fn begin(
         &self,
         id: LeaseId,
@@ -313,8 +318,8 @@ impl Shared {
         Some((held, promise))
     }
 
-    /// Lists the lease, and starts the task that releases it. The elections have one thread, so nobody has listed the
-    /// name since the caller's look.
+    /// Registers the lease, and spawns the task that releases it. The elections run on one thread, so no
+    /// other request has registered the name since the caller checked.
     fn hold(self: &Arc<Self>, held: &Arc<Held>, won: Won, kind: LeaseKind, place: OwnedSemaphorePermit) {
         let mut table = self.table();
         table.by_id.insert(held.id, Arc::clone(held));
@@ -331,7 +336,8 @@ impl Shared {
             shared.report(&held, &lease, kind);
             held.release(leadership).await;
             drop(turn);
-            // An agent that ends has to outlast a short outage, or the name stays blocked for a ttl.
+            // Keep a stopping agent alive through a short outage of the voters. Otherwise the name stays
+            // blocked for a TTL.
             if kind == LeaseKind::Lock {
                 held.ended().await;
             }
@@ -344,7 +350,7 @@ impl Shared {
         table.by_name.remove(&held.name);
     }
 
-    /// Logs and counts an end that nobody had asked for.
+    /// Logs and counts a lease that was lost, or that expired without a release by its client.
     fn report(&self, held: &Held, lease: &Lease, kind: LeaseKind) {
         let election = &held.name;
         let term = held.term;
@@ -364,7 +370,7 @@ impl Shared {
 }
 
 impl Grant {
-    /// From here on the client may know the lease.
+    /// Marks the lease as sent to the client, so that dropping the grant no longer deletes the lease.
     pub(super) fn deliver(mut self) -> (Arc<Held>, Promise) {
         self.is_delivered = true;
         (Arc::clone(&self.held), self.promise)

@@ -1,5 +1,6 @@
-//! The elections for which clients campaign. All clients of one name are one candidate, and take turns in the order of
-//! their arrival. It campaigns only while one of them waits, and ends with the last.
+//! The elections for which clients campaign. All clients of one name are one candidate, and take turns in the
+//! order of their arrival. The candidate campaigns only while a client waits, and ends when the last client
+//! leaves.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -19,8 +20,8 @@ use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 
 use super::refusal::Refusal;
 
-/// How long a candidate goes on watching after a limited wait, for its client to ask again. A new one would begin anew to wait
-/// for the lease of a crashed leader.
+/// How long a candidate stays alive after a request timed out, so that its client can retry. A new candidate
+/// would restart the wait for a crashed leader's lease.
 const TIME_TO_ASK_AGAIN: Duration = Duration::from_secs(2);
 
 pub(super) struct Campaigns {
@@ -30,27 +31,28 @@ pub(super) struct Campaigns {
     lease_places: Arc<Semaphore>,
     shutdown: CancellationToken,
     rooms: Mutex<HashMap<String, Weak<Room>>>,
-    /// Until when `resign` keeps this agent from campaigning for a name. That outlasts the client that was told to stop.
+    /// Until when `resign` keeps this agent from campaigning for a name. An entry outlives the client that
+    /// had to stop.
     away: Mutex<HashMap<String, Moment>>,
 }
 
-/// The candidate of a name, which the client whose turn it is has locked. The lock is fair.
+/// The candidate of a name, behind a fair mutex by which the name's clients take turns.
 type Room = tokio::sync::Mutex<Option<Candidate>>;
 
-/// Keeps the other clients of the name waiting, until it is dropped.
+/// A guard that keeps the other clients of the name waiting.
 pub(super) type Turn = OwnedMutexGuard<Option<Candidate>>;
 
 pub(super) struct Candidate {
-    /// `None` only while this is dropped.
+    /// The running election; `None` only during `drop`.
     election: Option<Election>,
     entry: Arc<ElectionEntry>,
     campaigns: Arc<Campaigns>,
-    /// Keeps it between two limited waits.
+    /// The task that keeps this candidate alive between a timed-out request and its retry.
     keeper: Option<AbortOnDropHandle<()>>,
 }
 
 impl Campaigns {
-    /// Must be called within the runtime of the elections. `tasks` gets the ends of candidates.
+    /// Must be called within the runtime of the elections. `tasks` tracks the shutdown of each candidate.
     pub(super) fn new(
         directory: Directory,
         tasks: TaskTracker,
@@ -96,7 +98,7 @@ impl Campaigns {
                 Err(Refusal::failed(LeaseFailure::Paused, message))
             }
             Some(left) => {
-                // Who tries once does not mean to be a standby.
+                // A client that tries once, without waiting, does not count as a standby.
                 candidate.entry.set_repeats_campaigns(!left.is_zero());
                 election.campaign_explained(left).await.map_err(Refusal::from)
             }
@@ -109,16 +111,17 @@ impl Campaigns {
         Ok((won?, turn))
     }
 
-    /// Returns when the agent may campaign.
+    /// Waits until no `resign` request keeps the agent from campaigning for this election.
     async fn stay_away(&self, entry: &ElectionEntry) {
-        // A request to resign all elections is also about those that no client had named yet.
+        // A request to resign all elections also covers elections that no client had named yet.
         while let Some(left) = self.away_for(entry).or_else(|| self.directory.away_for(clock::now().at)) {
             entry.set_repeats_campaigns(false);
             tokio::time::sleep(left).await;
         }
     }
 
-    /// Keeps a candidate without a client. It needs as much memory as a lease, so it counts as one.
+    /// Keeps a candidate without a client alive for [`TIME_TO_ASK_AGAIN`]. The candidate needs as much memory
+    /// as a lease, so it counts against `--max-leases`.
     fn keep(&self, room: Arc<Room>) -> Option<AbortOnDropHandle<()>> {
         let place = Arc::clone(&self.lease_places).try_acquire_owned().ok()?;
         let shutdown = self.shutdown.clone();
@@ -142,7 +145,8 @@ impl Campaigns {
         Ok(Candidate { election: Some(election), entry, campaigns: Arc::clone(self), keeper: None })
     }
 
-    /// How long the agent must not campaign for this election, by a request to this candidate or an earlier one.
+    /// How long the agent must not campaign for this election, because of a `resign` request to the current
+    /// or an earlier candidate.
     fn away_for(&self, entry: &ElectionEntry) -> Option<Duration> {
         let name = &entry.handle.candidate_info().election;
         let now = clock::now().at;
@@ -166,7 +170,7 @@ impl Drop for Candidate {
     }
 }
 
-/// `None` if the limit passes first.
+/// Awaits `future` with an optional timeout. Returns `None` on timeout.
 async fn within<T>(limit: Option<Duration>, future: impl Future<Output = T>) -> Option<T> {
     match limit {
         Some(limit) => timeout(limit, future).await.ok(),

@@ -1,7 +1,9 @@
-//! The ids that clients choose for their leases, so that they can delete one whose response they never got.
+//! The ids that clients choose for their leases, so that they can delete a lease whose response they never
+//! got.
 //!
-//! Promise: a `DELETE` ends the request with its id, whichever of the two arrives first. An id serves one request, so a
-//! late `DELETE` does not end the lease of another. Both hold for the latest [`MAX_REMEMBERED`] ids.
+//! Promise: a `DELETE` ends the request with its id, whichever of the two arrives first. An id serves one
+//! request, so a late `DELETE` does not end the lease of another request. Both guarantees hold for the latest
+//! [`MAX_REMEMBERED`] ids.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -10,7 +12,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::held::LeaseId;
 
-/// Seconds of the fastest clients, in 200 KiB. Two requests that were sent one after the other arrive closer than that.
+/// How many used IDs are remembered: several seconds' worth for the fastest clients, in 200 KiB. A request
+/// and its `DELETE` that were sent back to back arrive within that time.
 const MAX_REMEMBERED: usize = 4096;
 
 #[derive(Default)]
@@ -24,7 +27,7 @@ struct State {
     oldest_first: VecDeque<LeaseId>,
 }
 
-/// A request with a chosen id, until it is dropped.
+/// A guard that registers a pending request under its client-chosen ID.
 pub(super) struct OpenRequest<'a> {
     ids: &'a ChosenIds,
     id: LeaseId,
@@ -32,7 +35,7 @@ pub(super) struct OpenRequest<'a> {
 }
 
 impl ChosenIds {
-    /// `None` if a request or a `DELETE` has had this id.
+    /// Registers a pending request. Returns `None` if an earlier request or `DELETE` has used this ID.
     pub(super) fn open(&self, id: LeaseId) -> Option<OpenRequest<'_>> {
         let mut state = self.state();
         if state.open.contains_key(&id) || !state.remember(id) {
@@ -74,8 +77,8 @@ impl State {
 }
 
 impl OpenRequest<'_> {
-    /// `None` if the id is deleted first. A result is dropped then, because the `DELETE` may have looked for the lease
-    /// just before it was listed.
+    /// Awaits `taking`, and returns `None` if the ID is deleted meanwhile. Even a completed result is then
+    /// dropped, because the `DELETE` may have looked for the lease just before it was registered.
     pub(super) async fn unless_deleted<T>(self, taking: impl Future<Output = T>) -> Option<T> {
         self.deleted.run_until_cancelled(taking).await.filter(|_| !self.deleted.is_cancelled())
     }

@@ -16,17 +16,19 @@ use tokio_util::sync::CancellationToken;
 
 use super::min_hold::MinHold;
 
-/// The shortest sleep between two readings of the host's clocks, which decide. tokio's clock may be ahead of them.
+/// The minimum sleep between deadline checks. Deadlines use the host's clocks, and tokio's timer may fire
+/// before those clocks reach the deadline.
 const MIN_SLEEP: Duration = Duration::from_millis(1);
 const ID_DIGITS: usize = 32;
 
-/// Who has it can end the lease, so it has no `Debug` and no `Display`.
+/// The secret ID of a lease. Anyone who knows the ID can end the lease, so the type has no `Debug` and no
+/// `Display`.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct LeaseId(u128);
 
 pub(super) struct Held {
     pub(super) id: LeaseId,
-    /// With the slot.
+    /// The election's name, including the slot.
     pub(super) name: String,
     pub(super) slot: usize,
     pub(super) term: Term,
@@ -35,9 +37,10 @@ pub(super) struct Held {
     view: LeadershipView,
     lease: Mutex<Lease>,
     deleted: Notify,
-    /// The number of the latest `keep`. Notified also when there may be news.
+    /// The sequence number of the latest `keep` request. Also notified whenever the lease's state may have
+    /// changed.
     keeps: watch::Sender<u64>,
-    /// Cancelled when others can take the name.
+    /// Cancelled when other clients can take the name.
     released: CancellationToken,
 }
 
@@ -48,14 +51,14 @@ impl LeaseId {
         Ok(Self(u128::from_ne_bytes(bits)))
     }
 
-    /// Takes hexadecimal digits in any case, also with the dashes of a UUID.
+    /// Parses 32 hexadecimal digits in either case. Dashes, as in a UUID, are ignored.
     pub(super) fn parse(text: &str) -> Option<Self> {
         let digits = text.replace('-', "");
         let is_id = digits.len() == ID_DIGITS && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
         u128::from_str_radix(&digits, 16).ok().filter(|_| is_id).map(Self)
     }
 
-    /// For the client alone.
+    /// Formats the secret ID. Send the result only to the lease's client.
     pub(super) fn reveal(self) -> String {
         format!("{:0ID_DIGITS$x}", self.0)
     }
@@ -85,12 +88,13 @@ impl Held {
         }
     }
 
-    /// The response to a request that was `received` then; `None` if the lease is over.
+    /// The deadlines to promise to a request that arrived at `received`; `None` if the lease is over.
     pub(super) fn promise(&self, received: Moment) -> Option<Promise> {
         self.decide(|lease, now, claim| lease.keep(received, now, claim))
     }
 
-    /// The same, as soon as there is news, or a newer `keep`, or after `timeout`.
+    /// Like [`Self::promise`], but first waits for an update of the lease, a newer `keep` request, or
+    /// `timeout` (at most half the TTL).
     pub(super) async fn keep(&self, received: Moment, timeout: Duration) -> Option<Promise> {
         let mut own = 0;
         self.keeps.send_modify(|latest| {
@@ -117,12 +121,12 @@ impl Held {
         self.deleted.notify_one();
     }
 
-    /// Returns when others can take the name.
+    /// Returns when other clients can take the name.
     pub(super) async fn released(&self) {
         self.released.cancelled().await;
     }
 
-    /// Returns the last state of the lease when the name may be released.
+    /// Holds the lease until the name may be released, and returns the lease's final state.
     pub(super) async fn hold(&self, leadership: &Leadership, shutdown: &CancellationToken) -> Lease {
         let mut renewals = self.view.deadline_changes();
         let mut is_given_up = false;
@@ -144,7 +148,8 @@ impl Held {
                 self.view.give_up(reason == StopReason::Shutdown);
                 is_given_up = true;
             }
-            // Work stops by the clock that is ahead, and the name is released by the one that is behind.
+            // Of the two clocks, the faster one decides when work must stop, and the slower one when the name
+            // is released.
             let deadline = lease.next_deadline();
             let left =
                 if is_given_up { deadline.leader_elapsed(now) } else { deadline.observer_elapsed(now) };
@@ -166,7 +171,8 @@ impl Held {
         self.view.settled().await;
     }
 
-    /// Returns when the candidate has ended, as that of a lock does once nothing refers to its lease.
+    /// Waits until the candidate has ended. A lock's candidate ends when the last reference to its lease is
+    /// dropped.
     pub(super) async fn ended(self: Arc<Self>) {
         let ended = self.view.ended();
         drop(self);

@@ -1,8 +1,8 @@
 //! The leases of `quorate agent`: the library's locks and leaderships, held for other programs, which ask over HTTP.
 //!
-//! The library takes and renews them, and [`quorate_proto::lease`] decides what a client is promised and when a name may
-//! be released. Nothing is stored: a restarted agent is a new candidate, which waits for the old one's leases to expire.
-//! The caller listens, and checks who may ask.
+//! The library takes and renews them, and [`quorate_proto::lease`] decides what a client is promised and when
+//! a name may be released. Nothing is stored: a restarted agent is a new candidate, which waits for the old
+//! one's leases to expire. The caller provides the listener and the access control.
 
 mod broker;
 mod campaigns;
@@ -26,44 +26,44 @@ use tokio_util::sync::CancellationToken;
 
 use self::broker::Leases;
 
-/// How much the clients of an agent may ask for at a time.
+/// The limits on an agent's concurrent leases and waiting requests.
 #[derive(Clone, Copy, Debug)]
 pub struct LeaseLimits {
-    /// Leases that are held or waited for. Each may keep a connection open.
+    /// The maximum number of leases that are held or waited for. Each may keep a connection open.
     pub leases: u16,
-    /// Requests that wait.
+    /// The maximum number of requests that wait for a lease.
     pub waiting: u16,
 }
 
 impl LeaseLimits {
-    /// How many requests may wait for one name. A quarter of the places is left to other names.
+    /// How many requests may wait for one name. A quarter of the capacity is reserved for other names.
     fn waiting_for_name(self) -> u16 {
         let places = self.waiting.min(self.leases);
         places - places / 4
     }
 }
 
-/// What the leases of an agent are made of.
+/// The dependencies and settings that [`start`] needs to serve leases.
 pub struct LeaseContext {
-    /// The agent at its voters.
+    /// The agent's access to the voters, shared by all its elections.
     pub node: Node,
-    /// The same voters.
+    /// The voters that `node` uses.
     pub voters: Arc<[Voter]>,
     /// The key prefix of the node.
     pub key_prefix: String,
-    /// The configured settings, for any name.
+    /// The configured election settings, used as the template for every name.
     pub settings: ElectionSettings,
     /// The agent's priority in the elections for which clients campaign.
     pub preference: Preference,
     /// Lists the elections for which clients campaign.
     pub directory: Directory,
-    /// Counts the leases.
+    /// The metrics of granted, waiting and failed leases.
     pub metrics: LeaseMetrics,
-    /// Limits them.
+    /// The limits on concurrent leases and waiting requests.
     pub limits: LeaseLimits,
     /// Cancelled when the process has to end.
     pub shutdown: CancellationToken,
-    /// The rule that is left out: none, in a product build.
+    /// The safety rule that a test has disabled on purpose; none in a production build.
     pub planted: Mutation,
 }
 

@@ -13,7 +13,7 @@ pub(super) struct MinHold {
 }
 
 impl MinHold {
-    /// Begins now, and ends early at `shutdown`.
+    /// Starts a hold of `duration`, which `shutdown` ends early.
     pub(super) fn begin(duration: Duration, shutdown: &CancellationToken) -> Self {
         Self { until: clock::now().at.plus(duration), ended: shutdown.child_token() }
     }

@@ -1,7 +1,7 @@
 //! Warns if a pod of another Kubernetes namespace holds a name that a client asks for.
 //!
-//! Each namespace has its own Kubernetes Leases, but all share the names at the voters. So the copy of a program in `staging`
-//! can keep the one in production waiting, which then looks like any standby.
+//! Each namespace has its own Kubernetes Leases, but all share the names at the voters. So the copy of a
+//! program in `staging` can keep the production copy waiting, which then looks like any standby.
 
 use std::collections::HashSet;
 use std::sync::{Mutex, PoisonError};
@@ -11,13 +11,14 @@ use quorate_api::LockBuilder;
 use quorate_runtime::{CandidateInfo, Leader};
 use tokio::time::sleep;
 
-/// A shorter wait is ordinary contention, and causes no poll.
+/// How long a request waits before the holder's namespace is checked. A shorter wait is ordinary contention.
 const FIRST_POLL_AFTER: Duration = Duration::from_secs(5);
-/// The time between the polls for one request, whose name may pass to another holder.
+/// The interval between polls for one request. Polls repeat because the name may pass to another holder.
 const POLL_INTERVAL: Duration = Duration::from_mins(1);
 /// The time between any two polls, however many requests wait.
 const POLL_SPACING: Duration = Duration::from_millis(100);
-/// Limits the log and the memory, because a program may have a lock for each of its objects.
+/// The maximum number of warnings. Bounds the log and the memory use, because a program may have a lock for
+/// each of its objects.
 const MAX_WARNINGS: usize = 100;
 
 pub(super) struct OtherNamespaces {
@@ -28,7 +29,7 @@ pub(super) struct OtherNamespaces {
 }
 
 impl OtherNamespaces {
-    /// `None` outside Kubernetes, and with `sharedElection`: such a candidate has no owner.
+    /// Returns `None` outside Kubernetes, and with `sharedElection`, where the candidate has no `owner`.
     pub(super) fn new(info: &CandidateInfo) -> Option<Self> {
         let own = info.namespace.clone().filter(|_| info.owner.is_some())?;
         Some(Self { own, warned: Mutex::default(), poll_turn: tokio::sync::Mutex::default() })

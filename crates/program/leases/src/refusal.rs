@@ -13,7 +13,7 @@ use serde_json::{Map, Value, json};
 #[derive(Debug)]
 pub(super) struct Refusal {
     status: StatusCode,
-    /// What the metrics count.
+    /// The kind of failure to count in the metrics, if any.
     pub(super) failure: Option<LeaseFailure>,
     /// The holder of each slot, if the name is taken.
     pub(super) holders: Vec<Option<Leader>>,

@@ -15,11 +15,12 @@ use serde_json::{Map, Value};
 use super::held::LeaseId;
 use super::refusal::Refusal;
 
-/// Room for the longest name with every byte escaped.
+/// The maximum body size: enough for the longest name with every byte escaped.
 const BODY_LIMIT: usize = 4096;
-/// As for the headers.
+/// How long a client may take to send a request's body.
 const BODY_TIMEOUT: Duration = Duration::from_secs(10);
-/// A day. More is usually a duration in another unit.
+/// The allowed range of `waitMs` and `holdAtLeastMs`: up to a day. A larger value is usually in the wrong
+/// unit.
 const WAIT_MS: RangeInclusive<u64> = 0..=86_400_000;
 /// How much of an unknown field's name a response repeats.
 const SHOWN_CHARACTERS: usize = 40;
@@ -27,7 +28,7 @@ const SHOWN_CHARACTERS: usize = 40;
 /// The lease that a client asks for.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Wanted {
-    /// In NFC.
+    /// The lease's name, normalized to Unicode NFC.
     pub(super) name: String,
     pub(super) wait: Option<Duration>,
     pub(super) ttl: Option<Duration>,
@@ -39,15 +40,16 @@ pub(super) struct Wanted {
 
 /// The name whose holders a client asks for.
 pub(super) struct Named {
-    /// In NFC.
+    /// The lease's name, normalized to Unicode NFC.
     pub(super) name: String,
     pub(super) slots: u16,
 }
 
-/// The fields of a JSON object or of a query; none if that is empty.
+/// The fields of a JSON object or of a query. An empty body or query has no fields.
 pub(super) struct Fields(Map<String, Value>);
 
-/// The id that the client has chosen for its lease. It is in a header, because earlier agents refuse unknown fields.
+/// The id that the client has chosen for its lease. The id travels in a header, because earlier agents refuse
+/// unknown fields.
 pub(super) fn chosen_id(headers: &HeaderMap) -> Result<Option<LeaseId>, Refusal> {
     let Some(text) = headers.get("quorate-lease-id") else { return Ok(None) };
     text.to_str().ok().and_then(LeaseId::parse).map(Some).ok_or_else(|| {
@@ -86,7 +88,7 @@ impl Fields {
         if body.is_empty() {
             return Ok(Self(Map::new()));
         }
-        // A form of a web page cannot send this type.
+        // Require the JSON content type, which an HTML form on a web page cannot send.
         if !is_json {
             let message = "send the body as JSON, with the header Content-Type: application/json";
             return Err(Refusal::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "unsupported-media-type", message));
@@ -102,7 +104,7 @@ impl Fields {
         }
     }
 
-    /// The query of `GET /holder`.
+    /// Parses the query of `GET /holder`.
     pub(super) fn named(uri: &Uri) -> Result<Named, Refusal> {
         let Query(pairs) = Query::<Vec<(String, String)>>::try_from_uri(uri)
             .map_err(|error| Refusal::bad_request(error.body_text()))?;
@@ -120,7 +122,7 @@ impl Fields {
         Ok(Named { name: fields.name("/holder?name=invoice-42")?, slots: fields.limit()?.unwrap_or(1) })
     }
 
-    /// The body of `POST /leases`.
+    /// Parses the body of `POST /leases`.
     pub(super) fn wanted(self) -> Result<Wanted, Refusal> {
         self.check_known(&["name", "waitMs", "ttlMs", "onlyIfFree", "limit", "campaign", "holdAtLeastMs"])?;
         let name = self.name(r#"{"name": "invoice-42"}"#)?;
@@ -145,13 +147,13 @@ impl Fields {
         })
     }
 
-    /// The body of a `keep`: how long it may be held open.
+    /// Parses the body of a `keep` request: how long the agent may delay its response.
     pub(super) fn timeout(self) -> Result<Duration, Refusal> {
         self.check_known(&["waitMs"])?;
         Ok(Duration::from_millis(self.number("waitMs", WAIT_MS)?.unwrap_or(0)))
     }
 
-    /// A misspelt `waitMs` would turn a lock into a campaign.
+    /// Rejects unknown fields, because a misspelt `waitMs` would turn a lock into a campaign.
     fn check_known(&self, known: &[&str]) -> Result<(), Refusal> {
         let Some(unknown) = self.0.keys().find(|key| !known.contains(&key.as_str())) else { return Ok(()) };
         let shown: String = unknown.chars().take(SHOWN_CHARACTERS).collect();

@@ -1,6 +1,7 @@
-//! `POST /leases`, `POST /leases/ID/keep`, `DELETE /leases/ID` and `GET /holder`. The caller checks who may ask.
+//! `POST /leases`, `POST /leases/ID/keep`, `DELETE /leases/ID` and `GET /holder`. The caller provides the
+//! access control.
 //!
-//! A handler that promises time reads the clock first: the durations of its response count from there.
+//! A handler that promises time reads the clock first: the durations of its response count from that instant.
 
 use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, Request, State};
@@ -41,7 +42,7 @@ struct Times {
     reason: Option<&'static str>,
 }
 
-/// An id that cannot be read is that of no lease.
+/// The lease ID in the path. A malformed ID is treated as an unknown lease.
 type IdInPath = Result<Path<String>, PathRejection>;
 
 impl From<Promise> for Times {
