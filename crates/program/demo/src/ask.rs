@@ -1,4 +1,5 @@
-//! A small HTTP client for candidates on loopback: GET, one connection that is kept, everything bounded.
+//! A small HTTP client for candidates on loopback: GET only, over one persistent connection, with limits on
+//! time and size.
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -8,7 +9,7 @@ use quorate_proto::Term;
 
 use super::times::ASK_LIMIT;
 
-/// The limit of a response. The longest one read here, `/status`, has about 2 KiB.
+/// The maximum response size. The largest expected response, `/status`, has about 2 KiB.
 const MAX_RESPONSE_BYTES: u64 = 64 * 1024;
 
 /// A candidate's response.
@@ -17,7 +18,8 @@ pub(super) struct LeaderzResponse {
     pub(super) code: u16,
     /// The term of the leader that the candidate knows, possibly itself.
     pub(super) term: Option<Term>,
-    /// How long its own leadership is still valid; zero if it does not lead. Whole milliseconds, rounded down.
+    /// How long the candidate's own leadership is still valid; zero if it does not lead. Whole milliseconds,
+    /// rounded down.
     pub(super) validity: Duration,
 }
 
@@ -40,7 +42,7 @@ impl HttpConnection {
         self.send_request(path).map(|(response, _)| response)
     }
 
-    /// The body of the response.
+    /// Sends a GET request, and returns the response body.
     ///
     /// # Errors
     ///

@@ -22,7 +22,8 @@ pub(super) struct Candidate {
 }
 
 impl Candidate {
-    /// Starts it and waits until it listens. The kernel chooses the port, and the log has it.
+    /// Starts a candidate and waits until it listens. The kernel chooses the port, which is read from the
+    /// log.
     ///
     /// # Errors
     ///
@@ -34,7 +35,7 @@ impl Candidate {
         interrupt: &Interrupt,
     ) -> anyhow::Result<Self> {
         let program = std::env::current_exe().context("cannot find this program's own file")?;
-        // All processes of a candidate write to one log; this one's part begins here.
+        // All processes of a candidate write to one log; the new process's lines begin at this offset.
         let begin = fs::metadata(log).map_or(0, |file| file.len());
         let reported = File::options().create(true).append(true).open(log);
         let reported = reported.with_context(|| format!("cannot write {}", log.display()))?;
@@ -64,14 +65,14 @@ impl Candidate {
         }
     }
 
-    /// Whether a quorum of voters has responded to it.
+    /// Whether a quorum of voters has responded to the candidate.
     pub(super) fn is_ready(&self) -> bool {
         HttpConnection::new(self.address).get("/readyz").is_ok_and(|response| response.code == 200)
     }
 
     /// # Errors
     ///
-    /// It has ended.
+    /// The candidate has ended.
     pub(super) fn signal(&self, signal: Signal) -> anyhow::Result<()> {
         Ok(self.process.signal(signal)?)
     }
@@ -81,7 +82,7 @@ impl Candidate {
     }
 }
 
-/// From `… INFO listening address=127.0.0.1:43415`.
+/// Reads the candidate's address from a log line such as `… INFO listening address=127.0.0.1:43415`.
 fn listening_at(log: &Path, begin: u64) -> Option<SocketAddr> {
     let text = fs::read_to_string(log).ok()?;
     let (_, rest) = text.get(usize::try_from(begin).ok()?..)?.split_once(" listening address=")?;

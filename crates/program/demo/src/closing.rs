@@ -9,13 +9,13 @@ use super::cluster::NAMES;
 use super::leadership_log::{Incarnation, LeadershipLog, ObservedTerm};
 use super::printer::{Printer, Row, WIDTH};
 
-/// What the names leave of a line.
+/// The width of a timeline bar: the line width minus the name column.
 const BAR_WIDTH: usize = WIDTH - 10;
 const WHAT_WIDTH: usize = 38;
 const PROMISED_WIDTH: usize = 24;
 
-/// Who led when. A cell is full if its candidate was seen leading in any part of it, a dot if only its process was
-/// running, and empty otherwise.
+/// Prints a timeline of the leaders. A cell is full if its candidate was seen leading in any part of it, a
+/// dot if only its process was running, and empty otherwise.
 pub(super) fn timeline(printer: &mut Printer, leaderships: &LeadershipLog) -> io::Result<()> {
     let begun = leaderships.incarnations.iter().map(|incarnation| incarnation.from).min().unwrap_or_default();
     let end = leaderships.incarnations.iter().map(|incarnation| incarnation.to).max().unwrap_or_default();
@@ -53,7 +53,7 @@ fn bar_width() -> f64 {
     f64::from(u32::try_from(BAR_WIDTH).unwrap_or_default())
 }
 
-/// The table, with a tick at each row.
+/// Prints the table of promised and observed results, with a check mark on each row.
 pub(super) fn table(printer: &mut Printer, rows: &[Row]) -> io::Result<()> {
     let head = format!("     {:<WHAT_WIDTH$} {:<PROMISED_WIDTH$} seen", "", "promised");
     printer.line(&format!("\n{}", printer.paint.on(&head, Mark::Faint)))?;

@@ -15,14 +15,14 @@ use super::interrupt::Interrupt;
 use super::poller::Poller;
 use super::times::{TTL, VOTER_TIMEOUT};
 
-/// The candidates.
+/// The names of the candidates.
 pub(super) const NAMES: [&str; 3] = ["ann", "ben", "cat"];
 pub(super) const VOTERS: [&str; 5] = ["v1", "v2", "v3", "v4", "v5"];
 pub(super) const QUORUM: usize = quorate_proto::quorum_of(VOTERS.len());
 const ELECTION: &str = "demo";
-/// The key of a voter's memory.
+/// The key of the hash in which a voter stores its records.
 pub(super) const MEMORY: &str = "quorate:memory";
-/// The field of [`MEMORY`] with the election's record: version, released, term, ttl, holder and its details.
+/// The field of [`MEMORY`] with the election's record: version, released, term, TTL, holder and its details.
 pub(super) const RECORD: &str = "=demo";
 
 /// The election's lease key.
@@ -31,7 +31,7 @@ pub(super) const LEASE: &str = "quorate:{demo}:lease";
 /// Why a demo ends early.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Stop {
-    /// Something was not as the protocol promises.
+    /// A guarantee of the protocol was violated.
     #[error("{0}")]
     Broken(String),
     #[error("interrupted")]
@@ -53,7 +53,7 @@ impl From<quorate_local_redis::LocalError> for Stop {
     }
 }
 
-/// One of the processes.
+/// A process of the demo, by its index among the candidates or the voters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Actor {
     Candidate(usize),
@@ -72,19 +72,19 @@ impl Actor {
 /// What can be done to a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Act {
-    /// SIGKILL.
+    /// Kill the process with SIGKILL.
     Kill,
-    /// SIGSTOP.
+    /// Suspend the process with SIGSTOP.
     Stop,
-    /// SIGCONT.
+    /// Resume the process with SIGCONT.
     Resume,
-    /// SIGTERM, to a candidate.
+    /// Shut a candidate down gracefully with SIGTERM.
     End,
-    /// A new process for a candidate.
+    /// Start a new process for a candidate.
     Start,
-    /// A new process for a voter, without its data.
+    /// Start a new process for a voter, without its data.
     StartEmpty,
-    /// A new process for a voter, with all data that it had written to disk.
+    /// Start a new process for a voter, with all data that it had written to disk.
     StartWithData,
 }
 
@@ -100,7 +100,8 @@ pub(super) type StartPollers = Box<dyn Fn(usize, SocketAddr) -> anyhow::Result<V
 
 struct PolledCandidate {
     process: Candidate,
-    /// Dropped after the process, so that it is polled to its end and no poller waits for a response.
+    /// Dropped after `process`, so that the process is polled until it exits and no poller is left waiting
+    /// for a response.
     _pollers: Vec<Poller>,
 }
 
@@ -178,7 +179,8 @@ impl Cluster {
             Act::Stop => voter.suspend()?,
             Act::Resume => voter.resume()?,
             Act::StartEmpty | Act::StartWithData => {
-                // Killed first: it must write nothing more, and a stopped process cannot save, as `restart` would ask.
+                // Kill the server first. It must not write any more, and `restart` would ask it to save,
+                // which a suspended process cannot do.
                 voter.kill();
                 voter.restart(if act == Act::StartEmpty {
                     RestartData::Empty
@@ -213,7 +215,7 @@ impl Cluster {
         Some(status)
     }
 
-    /// The end of a candidate's log.
+    /// The last `count` lines of a candidate's log.
     pub(super) fn last_words(&self, name: &str, count: usize) -> Vec<String> {
         tail(&log_in(self.directory.path(), name), count)
     }

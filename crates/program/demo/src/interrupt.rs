@@ -1,4 +1,5 @@
-//! Signals such as Ctrl-C: the first lets the demo end what it started, a second one ends it at once.
+//! Handles signals such as Ctrl-C. The first signal lets the demo stop its processes, and a second exits at
+//! once.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -17,7 +18,7 @@ impl Interrupt {
     ///
     /// # Errors
     ///
-    /// Errors of the system.
+    /// If the runtime, a signal handler or the thread cannot be created.
     pub(super) fn listen(stop_signal: fn()) -> anyhow::Result<Self> {
         let runtime = runtime::Builder::new_current_thread().enable_io().build().context("no runtime")?;
         let heard = {
@@ -46,7 +47,8 @@ async fn follow([mut int, mut term, mut hangup]: [Signal; 3], reported: &AtomicB
             _ = term.recv() => SignalKind::terminate().as_raw_value(),
             _ = hangup.recv() => SignalKind::hangup().as_raw_value(),
         };
-        // A terminal that closes may send two hangups, the shell's and the kernel's: nobody has signalled twice.
+        // A closing terminal may send SIGHUP twice, from the shell and from the kernel. Do not count that as
+        // a second signal.
         if reported.swap(true, Ordering::Relaxed) && number != SignalKind::hangup().as_raw_value() {
             stop_signal();
             // Servers and candidates are killed by their watchers.

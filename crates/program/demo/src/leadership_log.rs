@@ -1,8 +1,8 @@
 //! Records the responses of the candidates' `/leaderz`, and compares them with what the protocol promises.
 //!
-//! A candidate computes a response at some instant between the sending of the request and its receipt. So a leadership
-//! *certainly* lasted from the receipt of its first response to the sending of its last request. Only such spans are
-//! compared, so that a reported violation is one, however busy the machine is.
+//! A candidate computes a response at some instant between the sending of the request and its receipt. So a
+//! leadership *certainly* lasted from the receipt of its first response to the sending of its last request.
+//! Only such spans are compared, so that a reported violation is real, however busy the machine is.
 
 use std::time::Duration;
 
@@ -25,15 +25,17 @@ pub(super) struct Sample {
 pub(super) struct ObservedTerm {
     pub(super) candidate: usize,
     pub(super) term: Term,
-    /// When the first request was sent whose response had validity.
+    /// The send time of the first request whose response showed a valid lease.
     asked: Duration,
-    /// When that response was received: the leadership had begun by then.
+    /// When the first response with a valid lease arrived. The leadership had begun by then.
     pub(super) begun: Duration,
-    /// When the last request was sent whose response had validity: the leadership had not ended then.
+    /// The send time of the last request whose response showed a valid lease. The leadership had not ended
+    /// then.
     claimed: Duration,
     /// When the last request with the response "I lead" (200) was sent, and when the response was received.
     pub(super) last_yes: (Duration, Duration),
-    /// The validity ends then or later: the latest instant of sending plus the validity in its response.
+    /// A lower bound on the end of the lease: the maximum of send time plus reported validity over all
+    /// samples.
     pub(super) until: Duration,
     /// How many responses said "I lead".
     pub(super) yes: u64,
@@ -61,7 +63,7 @@ impl LeadershipLog {
         self.incarnations.push(Incarnation { candidate, from: now, to: now });
     }
 
-    /// The candidate's process does not respond any more.
+    /// Records that the candidate's process no longer responds.
     pub(super) fn close(&mut self, candidate: usize) {
         self.latest[candidate] = None;
     }
@@ -75,7 +77,8 @@ impl LeadershipLog {
         {
             incarnation.to = received;
         }
-        // With validity the term is the candidate's own, without it that of another leader.
+        // The term is the candidate's own only if the validity is above zero. Otherwise the term belongs to
+        // another leader.
         let Some(term) = response.term.filter(|_| response.validity > Duration::ZERO) else { return };
         let is_it = |reign: &&mut ObservedTerm| reign.candidate == candidate && reign.term == term;
         let known = self.reigns.iter_mut().find(is_it);
@@ -110,7 +113,8 @@ impl LeadershipLog {
         self.reigns.iter().find(is_leading).copied()
     }
 
-    /// What is known of the leadership now, and whether its candidate's latest response still claimed it.
+    /// Returns the updated record of `reign`, and whether its candidate's latest response still claimed that
+    /// term.
     pub(super) fn again(&self, reign: ObservedTerm) -> (ObservedTerm, bool) {
         let is_it = |known: &&ObservedTerm| known.candidate == reign.candidate && known.term == reign.term;
         let known = self.reigns.iter().find(is_it).copied().unwrap_or(reign);
@@ -144,7 +148,6 @@ impl LeadershipLog {
         None
     }
 
-    /// The number of all responses.
     pub(super) fn total(&self) -> u64 {
         self.responses.iter().sum()
     }

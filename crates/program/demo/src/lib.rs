@@ -29,7 +29,7 @@ const SERVERS: [&str; 2] = ["redis-server", "valkey-server"];
 pub enum Outcome {
     /// Everything was as the protocol promises.
     Passed,
-    /// Something was not, or the demo was interrupted. It has said which.
+    /// A guarantee was violated, or the demo was interrupted. The reason has been printed.
     Failed,
 }
 
@@ -49,7 +49,7 @@ pub fn play_live() -> anyhow::Result<Outcome> {
     live::execute(&server_program()?)
 }
 
-/// Plays and measures the eight scenes.
+/// Runs the eight steps of the scripted demo, and measures each.
 ///
 /// # Errors
 ///

@@ -36,10 +36,11 @@ use super::printer::is_dumb;
 use super::times::{Times, now};
 use crate::Outcome;
 
-/// Short enough for bars that move smoothly. Keys do not wait for it.
+/// The redraw interval, short enough for smooth bars. Key presses are handled without waiting for the next
+/// frame.
 const FRAME: Duration = Duration::from_millis(50);
 
-/// Whether there is a terminal with a screen and keys.
+/// Whether standard input and output are an interactive terminal.
 pub(super) fn is_possible() -> bool {
     stdin().is_terminal() && stdout().is_terminal() && !is_dumb()
 }
@@ -49,7 +50,7 @@ pub(super) fn execute(binary: &Path) -> anyhow::Result<Outcome> {
     let (sender, events) = channel();
     let of_candidates = sender.clone();
     let pollers = Box::new(move |candidate, address| poll_candidate(candidate, address, &of_candidates));
-    // Data on disk survives SIGKILL, so that a voter's restart *with its data* finds it.
+    // The append-only file survives SIGKILL, so a killed voter can be restarted with its data.
     let options = ServerOptions::new(binary).line("appendonly yes");
     let cluster = Cluster::start(&options, interrupt.clone(), pollers)?;
     let mut model = Model::new(cluster.server_name()?, Times::derived());

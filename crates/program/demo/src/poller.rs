@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 
-/// Dropping this stops the thread and waits for it, which takes as long as one response.
+/// A polling thread. Dropping the poller stops and joins the thread, which may wait for one response.
 #[derive(Debug)]
 pub(super) struct Poller {
     stop: Arc<AtomicBool>,
@@ -46,7 +46,7 @@ impl Drop for Poller {
     fn drop(&mut self) {
         self.stop.store(true, Ordering::Relaxed);
         if let Some(connection) = &self.connection {
-            // It fails if the other side has closed the connection, and then nothing waits on it.
+            // The shutdown fails only if the peer has closed the connection, and then no poll is blocked.
             let _ = connection.shutdown(Shutdown::Both);
         }
         if let Some(thread) = self.thread.take() {

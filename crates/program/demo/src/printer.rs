@@ -1,6 +1,6 @@
-//! The output of the scripted demo: headings, messages, ticks, and a line that moves during a wait.
+//! The output of the scripted demo: headings, messages, check marks, and a progress line during a wait.
 //!
-//! The moving line needs a terminal. So do colours, unless `NO_COLOR` is set (<https://no-color.org>).
+//! The progress line and colours need a terminal. `NO_COLOR` turns colours off (<https://no-color.org>).
 
 use std::io::{self, IsTerminal};
 use std::time::Duration;
@@ -10,23 +10,24 @@ use quorate_host::style::{Mark, Paint};
 
 use super::times::shown;
 
-/// Fits the narrowest common terminal.
+/// The output width, which fits the narrowest common terminal.
 pub(super) const WIDTH: usize = 80;
 const INDENT: &str = "     ";
-/// A space at which no line is broken, as between a number and its unit; printed as an ordinary one.
+/// A no-break space, as between a number and its unit. Printed as an ordinary space.
 pub(super) const UNBROKEN: char = '\u{a0}';
-/// The frame depends on the time waited, so that it moves only while the demo does.
+/// The spinner's frames. The frame is chosen by the elapsed time, so the spinner moves only while the demo
+/// makes progress.
 const SPINNER: [&str; 4] = ["◐", "◓", "◑", "◒"];
 const SPINNER_FRAME: Duration = Duration::from_millis(120);
 
-/// Standard output.
+/// Writes the scripted demo's output to standard output.
 #[derive(Debug)]
 pub(super) struct Printer {
     is_terminal: bool,
     pub(super) paint: Paint,
-    /// What is waited for.
+    /// The description of the current wait, for the progress line.
     waiting: Option<String>,
-    /// The present text of the moving line.
+    /// The present text of the progress line.
     moving: String,
 }
 
@@ -51,12 +52,12 @@ impl Printer {
         Ok(())
     }
 
-    /// Prints something that was seen as promised.
+    /// Prints a passed check.
     pub(super) fn good(&mut self, text: &str) -> io::Result<()> {
         self.marked(Mark::Good, "✔", text)
     }
 
-    /// Prints something that was not as promised.
+    /// Prints a failed check.
     pub(super) fn bad(&mut self, text: &str) -> io::Result<()> {
         self.marked(Mark::Bad, "✘", text)
     }
@@ -75,7 +76,7 @@ impl Printer {
         self.waiting = Some(what.to_owned());
     }
 
-    /// Updates the moving line.
+    /// Updates the progress line.
     pub(super) fn tick(&mut self, waited: Duration) -> io::Result<()> {
         let Some(what) = self.waiting.as_ref().filter(|_| self.is_terminal) else { return Ok(()) };
         let frame = waited.as_millis() / SPINNER_FRAME.as_millis();
@@ -90,14 +91,14 @@ impl Printer {
         output::print(&format!("\r{INDENT}{drawn}\x1b[K"))
     }
 
-    /// Removes the moving line.
+    /// Removes the progress line.
     fn settle(&mut self) -> io::Result<()> {
         self.moving.clear();
         if self.waiting.take().is_some() && self.is_terminal { output::print("\r\x1b[K") } else { Ok(()) }
     }
 }
 
-/// Whether the terminal can only print.
+/// Whether `TERM` is `dumb`, which means that the terminal has no cursor control.
 pub(super) fn is_dumb() -> bool {
     std::env::var_os("TERM").is_some_and(|term| term == "dumb")
 }
@@ -111,13 +112,13 @@ pub(super) struct Row {
 }
 
 impl Row {
-    /// Something that had to happen within a time.
+    /// A row for an event that had to happen within `limit`, and took `seen`.
     pub(super) fn within(what: &'static str, limit: Duration, seen: Duration) -> Self {
         Self { what, promised: format!("within {}", shown(limit)), seen: shown(seen) }
     }
 }
 
-/// Splits a text between words into lines of at most so many characters.
+/// Splits a text between words into lines of at most `width` characters.
 pub(super) fn wrapped(text: &str, width: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for word in text.split(' ').filter(|word| !word.is_empty()) {

@@ -1,7 +1,8 @@
 //! The eight steps: what is done, what the protocol promises (docs/protocol.md), and whether that was seen.
 //!
-//! Each step gets the present leadership and returns the one at its end. [`super::scripted::ScriptedDemo`] checks all
-//! the time that there is never more than one leader, and that terms grow.
+//! Each step gets the present leadership and returns the leadership at the end of the step.
+//! [`super::scripted::ScriptedDemo`] checks all the time that there is never more than one leader, and that
+//! terms grow.
 
 use std::time::Duration;
 
@@ -20,7 +21,7 @@ const V3: usize = 2;
 const V4: usize = 3;
 const V5: usize = 4;
 
-/// Runs all steps. `rows` gets those that were completed, also if a later one fails.
+/// Runs all steps. `rows` gets the result of each completed step, even if a later step fails.
 pub(super) fn play(demo: &mut ScriptedDemo, rows: &mut Vec<Row>) -> Result<(), Stop> {
     let steps = [
         hand_over,
@@ -110,7 +111,8 @@ fn crash(demo: &mut ScriptedDemo, old: ObservedTerm) -> Result<StepResult, Stop>
     calm(demo, old)?;
     let killed = demo.candidate(old.candidate, Act::Kill)?;
     let (old, _) = demo.leaderships().again(old);
-    // When the renewal was sent that its last response relied on. It may have sent another one since.
+    // The send time of the renewal behind the old leader's last response. The leader may have renewed once
+    // more since.
     let renewed = old.until.saturating_sub(times.validity);
     let limit = (times.election_limit + times.renew).saturating_sub(now().saturating_sub(renewed));
     let new = demo.next_leader(old.term, limit)?;
@@ -262,7 +264,8 @@ fn rejoins(demo: &mut ScriptedDemo, reign: ObservedTerm, voter: usize) -> Result
     Ok(back.saturating_sub(up))
 }
 
-/// Checks that the leadership goes on for [`super::times::Times::hold`]. Counts the responses that said so, and all.
+/// Checks that the leadership goes on for [`super::times::Times::hold`]. Returns the number of "I lead"
+/// responses, and the number of all responses.
 fn stays(demo: &mut ScriptedDemo, reign: ObservedTerm) -> Result<(u64, u64), Stop> {
     let counts = |demo: &ScriptedDemo| {
         let leaderships = demo.leaderships();

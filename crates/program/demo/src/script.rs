@@ -15,7 +15,7 @@ use super::scripted::ScriptedDemo;
 use super::times::{SAMPLE_INTERVAL, TTL, Times, now, shown};
 use crate::Outcome;
 
-/// Ends with 0 only if everything that was seen is as the protocol promises.
+/// Runs the scripted demo, which passes only if every observation matches the protocol's guarantees.
 pub(super) fn execute(binary: &Path) -> anyhow::Result<Outcome> {
     // No setting of the terminal is changed, so there is nothing to restore.
     let interrupt = Interrupt::listen(|| ())?;

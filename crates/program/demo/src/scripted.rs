@@ -24,7 +24,7 @@ const TAIL_LINES: usize = 12;
 #[derive(Clone, Default)]
 struct SharedLog(Arc<Mutex<LeadershipLog>>);
 
-/// Everything that was started. Dropping it ends the processes and removes the files.
+/// The state of a running scripted demo. Dropping this value ends the processes and removes the files.
 pub(super) struct ScriptedDemo {
     pub(super) printer: Printer,
     pub(super) times: Times,
@@ -68,7 +68,7 @@ impl ScriptedDemo {
         self.log.lock()
     }
 
-    /// Signals or starts a candidate, and returns when it began to.
+    /// Signals or starts a candidate, and returns the time just before the action.
     pub(super) fn candidate(&mut self, candidate: usize, act: Act) -> Result<Duration, Stop> {
         let at = now();
         self.cluster.apply(Actor::Candidate(candidate), act)?;
@@ -100,8 +100,8 @@ impl ScriptedDemo {
         Ok(status)
     }
 
-    /// Waits until something is seen. A promise is broken if that takes longer than the limit, or if there are two
-    /// leaders meanwhile.
+    /// Polls `seen` until it returns a value. Fails with [`Stop::Broken`] if that takes longer than `limit`,
+    /// or if two leaders are observed meanwhile.
     pub(super) fn until<T>(
         &mut self,
         what: &str,
@@ -123,7 +123,7 @@ impl ScriptedDemo {
         }
     }
 
-    /// Checks for a while that something stays as it is.
+    /// Checks that the condition `stays` holds for the whole `duration`.
     pub(super) fn hold(
         &mut self,
         what: &str,

@@ -1,4 +1,4 @@
-//! The clock of the demo and its limits, all derived from the ttl.
+//! The clock of the demo and its limits, all derived from the TTL.
 
 use std::time::Duration;
 
@@ -9,10 +9,11 @@ use quorate_proto::{leader_validity, observer_wait};
 
 use super::printer::UNBROKEN;
 
-/// The shortest ttl in whole seconds that was stable on two cores with four busy loops next to the demo. At 2 s one run
-/// of four lost a leader because no voter got the processor in time.
+/// The shortest TTL in whole seconds that was stable on two cores with four busy loops next to the demo. At
+/// 2 s one run of four lost a leader because no voter got CPU time in time.
 pub(super) const TTL: Duration = Duration::from_secs(3);
-/// L/10 and not the default L/20, for the same reason: here all voters and candidates share one processor or two.
+/// A tenth of the TTL instead of the default twentieth, because all voters and candidates may share one or
+/// two CPUs.
 pub(super) const VOTER_TIMEOUT: Duration = Duration::from_millis(300);
 /// Time between two requests to one candidate's `/leaderz`: about as long as a clean handover, so that the measured
 /// time is not mostly the wait for the next request. More requests would disturb what they measure.
@@ -31,26 +32,27 @@ pub(super) fn now() -> Duration {
         .map_or(Duration::MAX, Duration::from_nanos)
 }
 
-/// What the protocol promises about times, for [`TTL`].
+/// The protocol's time limits for [`TTL`].
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Times {
     /// D: how long a leader may rely on a renewal after sending it.
     pub(super) validity: Duration,
     /// O: how long others must see a record unchanged before they may take the lease.
     pub(super) watch: Duration,
-    /// L/5: time between two renewals.
+    /// The interval between renewals: a fifth of the TTL.
     pub(super) renew: Duration,
     /// How long before the end of its validity a leader stops saying that it leads: its work gets that time to stop.
     pub(super) head_start: Duration,
-    /// The limit for a first leader, counted from when candidates can campaign: O, two round trips, and what a busy
-    /// machine adds. Also for the next leader after a crash, counted from the last renewal.
+    /// The time limit for a first leader, counted from when candidates can campaign: `watch`, two round
+    /// trips, and a margin for a busy machine. Also applies to the next leader after a crash, counted from
+    /// the last renewal.
     pub(super) election_limit: Duration,
-    /// The limit from SIGTERM at the leader to the next leader. Waiting for the lease to expire would take longer: that
-    /// is O after the last renewal, which is at most L/5 older than the signal.
+    /// The time limit from SIGTERM at the leader until the next leader. Shorter than an expiry of the lease,
+    /// which takes `watch` from the last renewal, at most `renew` before the signal.
     pub(super) hand_over_limit: Duration,
     /// The limit from a restarted voter's first response until it is a member with the lease: two renewals.
     pub(super) rejoin_limit: Duration,
-    /// How long a leader leads before something is done to it, so that it has renewed its lease.
+    /// How long a leader runs undisturbed before a step signals it, so that it has renewed its lease.
     pub(super) calm: Duration,
     /// How long a leader is watched to see that nothing changes: longer than any lease that was granted before.
     pub(super) hold: Duration,
@@ -75,12 +77,12 @@ impl Times {
     }
 }
 
-/// A limit with its name, in one piece that no line break splits.
+/// Formats a limit as `NAME = VALUE`, with no-break spaces.
 pub(super) fn named(name: &str, limit: Duration) -> String {
     format!("{name}{UNBROKEN}={UNBROKEN}{}", precise(limit))
 }
 
-/// A duration for people: two or three digits and a unit.
+/// Formats a duration with two or three digits and a unit.
 pub(super) fn shown(duration: Duration) -> String {
     let ms = duration.as_secs_f64() * 1e3;
     match ms {
@@ -90,7 +92,7 @@ pub(super) fn shown(duration: Duration) -> String {
     }
 }
 
-/// A duration, to the millisecond.
+/// Formats a duration in seconds, to the millisecond.
 pub(super) fn precise(duration: Duration) -> String {
     format!("{:.3}{UNBROKEN}s", duration.as_secs_f64())
 }

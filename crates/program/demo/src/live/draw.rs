@@ -24,7 +24,7 @@ use crate::printer::{UNBROKEN, wrapped};
 pub(super) const SMALLEST: (u16, u16) = (80, 22);
 /// The text after the program's name.
 const TITLE: &str = "elects one leader by a majority of independent Redis servers";
-/// The lines of a headline, at the smallest width.
+/// The number of lines that a headline needs at the smallest width.
 const HEADLINE_HEIGHT: u16 = 2;
 /// The width of the time before each entry of the log.
 const LOG_INDENT: usize = 8;
@@ -83,7 +83,7 @@ fn draw_title(frame: &mut Frame, area: Rect, model: &Model, now: Duration, palet
     frame.render_widget(Paragraph::new(clock).alignment(Alignment::Right), padded(area));
 }
 
-/// A section: a rule with a title, and lines below it.
+/// Draws a section: a horizontal rule with a title, and lines below it.
 fn section(frame: &mut Frame, area: Rect, name: &str, info: &str, lines: Vec<Line>, palette: Palette) {
     let title = Line::from(vec![
         Span::styled(format!(" {name} "), strong()),
@@ -95,7 +95,7 @@ fn section(frame: &mut Frame, area: Rect, name: &str, info: &str, lines: Vec<Lin
     frame.render_widget(Paragraph::new(lines), inside);
 }
 
-/// The latest entries that fit. Only the newest one may be cut off.
+/// The latest log entries that fit into `area`. Only the newest entry may be truncated.
 fn log_lines(model: &Model, area: Rect, palette: Palette) -> Vec<Line<'static>> {
     let room = usize::from(area.height.saturating_sub(1));
     let width = usize::from(area.width) - LOG_INDENT - 1;

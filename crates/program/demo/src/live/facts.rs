@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 pub(super) use crate::cluster::{Act, Actor, ProcessCommand};
 
-/// Something that happened; the instant is on `CLOCK_MONOTONIC`.
+/// An input of the live demo's model, with its time on `CLOCK_MONOTONIC`.
 #[derive(Clone, Debug)]
 pub(super) struct DemoEvent {
     pub(super) at: Duration,
@@ -20,7 +20,7 @@ pub(super) enum DemoEventKind {
     Done(ProcessCommand),
     /// A command failed, and why.
     Failed(ProcessCommand, String),
-    /// A candidate's process ended without being killed: how.
+    /// A candidate's process exited without being killed. The text describes the exit status.
     Ended(usize, String),
     /// A candidate's response, and when the request was sent.
     Status { candidate: usize, sent: Duration, status: Status },
@@ -40,7 +40,7 @@ pub(super) struct Status {
     pub(super) term: Option<Term>,
     pub(super) validity_remaining_ms: u64,
     pub(super) leader: Option<SeenLeader>,
-    /// In the order of the configuration.
+    /// The voters, in the order of the configuration.
     pub(super) voter: Vec<SeenVoter>,
 }
 
@@ -83,15 +83,15 @@ pub(super) struct NewsData {
     pub(super) reason: Option<String>,
 }
 
-/// What a voter's memory and lease key contain.
+/// A snapshot of a voter's stored data and lease key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Recollection {
     pub(super) standing: SeenStanding,
-    /// Changes whenever the voter loses its data.
+    /// An ID that changes whenever the voter loses its data.
     pub(super) instance: String,
     /// The largest term stored for the election.
     pub(super) term: Option<Term>,
-    /// Who holds the lease here, or held it last.
+    /// The current or last holder of the lease at this voter.
     pub(super) holder: Option<String>,
     pub(super) is_released: bool,
     /// When the lease key expires; `None` if there is none.
@@ -100,7 +100,7 @@ pub(super) struct Recollection {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SeenStanding {
-    /// It stores nothing.
+    /// The voter stores nothing.
     Blank,
     Joining,
     Member,

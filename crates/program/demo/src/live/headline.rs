@@ -47,7 +47,7 @@ fn led(model: &Model, name: &str) -> (Tone, String) {
     }
 }
 
-/// No candidate says that it leads, but this one may still believe it.
+/// The headline if no candidate reports that it leads, but the lease of `candidate` is still valid.
 fn fading(model: &Model, candidate: usize, left: Duration) -> (Tone, String) {
     let name = NAMES[candidate];
     let watch = named("O", model.times.watch);
@@ -79,7 +79,7 @@ fn starting(model: &Model) -> String {
     )
 }
 
-/// No candidate leads, and none may believe that it does.
+/// The headline if no candidate has a valid lease.
 fn vacant(model: &Model) -> String {
     let up = model.voters_up();
     let all = VOTERS.len();

@@ -1,10 +1,10 @@
-//! What each key means.
+//! The key bindings of the live demo.
 
 use ratatui::crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use super::facts::{Act, Actor};
 
-/// What a key asks for.
+/// The action that a key press requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Wish {
     Quit,
@@ -12,17 +12,17 @@ pub(super) enum Wish {
     Explain,
     /// Choose the process that the keys act on.
     Choose(Actor),
-    /// Choose the leader, also when it changes.
+    /// Select the leader, and follow changes of leader.
     ChooseLeader,
     /// Choose the process above.
     Up,
     /// Choose the process below.
     Down,
-    /// Do this to the chosen process.
+    /// Apply this action to the chosen process.
     Do(Act),
 }
 
-/// Letters count in either case, so that caps lock does no harm.
+/// Maps a key to its action. Letters are case-insensitive, so that caps lock does no harm.
 pub(super) fn meaning(key: KeyEvent) -> Option<Wish> {
     if key.modifiers.contains(KeyModifiers::CONTROL) {
         return (key.code == KeyCode::Char('c')).then_some(Wish::Quit);

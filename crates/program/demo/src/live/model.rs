@@ -23,9 +23,9 @@ const LOG_KEPT: usize = 200;
 pub(super) enum ProcessState {
     Starting,
     Up,
-    /// By SIGSTOP.
+    /// Suspended by SIGSTOP.
     Stopped,
-    /// Asked to end, and ending.
+    /// Shutting down after SIGTERM.
     Ending,
     Down,
 }
@@ -33,9 +33,9 @@ pub(super) enum ProcessState {
 #[derive(Clone, Debug)]
 pub(super) struct Candidate {
     pub(super) state: ProcessState,
-    /// Its latest response, while it responds.
+    /// The candidate's latest response, while it responds.
     pub(super) status: Option<Status>,
-    /// When its validity ends; `None` if it does not lead, or only an earlier process did.
+    /// When the lease of the candidate's current process ends; `None` if that process does not lead.
     pub(super) until: Option<Duration>,
 }
 
@@ -43,15 +43,16 @@ pub(super) struct Candidate {
 pub(super) struct Voter {
     pub(super) state: ProcessState,
     pub(super) recollection: Option<Recollection>,
-    /// Its latest restart, until it votes again: when, and the memory's instance before.
+    /// The time of the voter's latest restart, and its instance ID before that restart. Cleared once the
+    /// voter votes again.
     pub(super) forgot: Option<(Duration, Option<String>)>,
 }
 
-/// How an entry of the log, or a headline, is to stand out.
+/// How a log entry or a headline is highlighted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Tone {
     Plain,
-    /// What the person at the keys did.
+    /// An action of the user.
     Yours,
     Good,
     Bad,
@@ -59,7 +60,7 @@ pub(super) enum Tone {
 
 #[derive(Clone, Debug)]
 pub(super) struct Entry {
-    /// Since the beginning of the demo.
+    /// The time since the beginning of the demo.
     pub(super) at: Duration,
     pub(super) tone: Tone,
     pub(super) text: String,
@@ -82,7 +83,7 @@ enum Choice {
     This(Actor),
 }
 
-/// When and how the latest leadership ended, for the log entry of the next one.
+/// When and how the latest leadership ended, for the log entry of the next leadership.
 #[derive(Clone, Debug)]
 struct Loss {
     at: Duration,
@@ -91,7 +92,7 @@ struct Loss {
 
 #[derive(Clone, Debug)]
 pub(super) struct Model {
-    /// Such as `Redis 7.0.15`.
+    /// The voters' product and version, such as `Redis 7.0.15`.
     pub(super) server: String,
     pub(super) times: Times,
     /// When the candidates were started.
@@ -100,7 +101,7 @@ pub(super) struct Model {
     pub(super) voters: [Voter; VOTERS.len()],
     pub(super) leaderships: LeadershipLog,
     pub(super) log: VecDeque<Entry>,
-    /// Why a key did nothing.
+    /// Why the last key press had no effect.
     pub(super) why_not: Option<String>,
     pub(super) view: View,
     choice: Choice,
@@ -110,7 +111,7 @@ pub(super) struct Model {
 }
 
 impl Model {
-    /// All voters run. The candidates are started after the first page.
+    /// The initial state: all voters run, and the candidates start once the user leaves the first page.
     pub(super) fn new(server: String, times: Times) -> Self {
         let candidate = Candidate { state: ProcessState::Starting, status: None, until: None };
         let voter = Voter { state: ProcessState::Up, recollection: None, forgot: None };
@@ -225,14 +226,16 @@ impl Model {
         }
     }
 
-    /// The leadership of the candidate whose latest response said "I lead", unless that is stopped now.
+    /// The leadership of the candidate whose latest response said "I lead", unless that candidate is now
+    /// suspended.
     pub(super) fn leader(&self) -> Option<ObservedTerm> {
         self.leaderships
             .leader()
             .filter(|reign| self.candidates[reign.candidate].state != ProcessState::Stopped)
     }
 
-    /// Who may believe that it leads, and until when: the leader, else the candidate with the latest end.
+    /// The candidate whose lease may still be valid, and the lease's end. Prefers the leader, then the latest
+    /// end.
     pub(super) fn believer(&self, now: Duration) -> Option<(usize, Duration)> {
         let believes = |(n, candidate): (usize, &Candidate)| {
             candidate.until.filter(|until| *until > now).map(|until| (n, until))
@@ -250,7 +253,7 @@ impl Model {
         }
     }
 
-    /// Whether the keys act on the leader, also when it changes.
+    /// Whether the selection follows changes of leader.
     pub(super) fn follows_the_leader(&self) -> bool {
         self.choice == Choice::Leader
     }

@@ -99,7 +99,8 @@ fn recollection_of(control: &mut Control) -> Result<Recollection, LocalError> {
     Ok(recollection(&memory, &left, now()))
 }
 
-/// Parses fields of the memory, a line each, and the lease key's ttl in ms, which is negative if there is no key.
+/// Parses the fields of a voter's memory hash, one per line, and the lease key's TTL in ms, which is negative
+/// if there is no key.
 fn recollection(memory: &str, left_ms: &str, now: Duration) -> Recollection {
     let mut fields = memory.split('\n');
     let mut next = || fields.next().unwrap_or_default();
@@ -115,7 +116,7 @@ fn recollection(memory: &str, left_ms: &str, now: Duration) -> Recollection {
         (false, true) if !is_old_enough => SeenStanding::Joining,
         _ => SeenStanding::Member,
     };
-    // Version, released, term, ttl, holder, and the holder's own details.
+    // The record's fields are version, released, term, TTL, holder, and the holder's own details.
     let mut record = record.splitn(6, ' ').skip(1);
     let is_released = record.next() == Some("1");
     let term = record.next().and_then(|term| term.parse().ok());

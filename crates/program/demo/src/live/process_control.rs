@@ -36,7 +36,7 @@ impl ProcessControl {
         let thread = std::thread::Builder::new().name("demo-processes".to_owned()).spawn(move || {
             // An error means that the screen has gone.
             let _ = serve(&mut cluster, &taken, &events);
-            // The voters first, so that no poller waits for a response.
+            // Stop the voters first, so that no poller waits for a response.
             drop((cluster, pollers));
         });
         Ok(Self { orders: Some(orders), thread: Some(thread.context("no thread for the demo")?) })

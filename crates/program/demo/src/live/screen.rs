@@ -1,7 +1,7 @@
 //! The terminal: taken over when the demo begins, and restored however the demo ends.
 //!
-//! Returning and failing drop the [`Screen`]. A panic runs the hook that ratatui installs. A first signal lets the demo
-//! return, a second one calls [`restore`] before it ends the process.
+//! A return or an error drops the [`Screen`]. A panic runs the hook that ratatui installs. A first signal
+//! lets the demo return, a second one calls [`restore`] before it ends the process.
 
 use std::io::{self, stdout};
 use std::iter::once;
@@ -15,14 +15,15 @@ use ratatui::crossterm::event::{self, Event, KeyEvent};
 use ratatui::crossterm::execute;
 use ratatui::{DefaultTerminal, Frame};
 
-/// More keys than anybody presses between two frames; the rest is read after the next one.
+/// The most key presses handled per frame, more than anyone types in that time. Further keys wait for the
+/// next frame.
 const KEYS_AT_ONCE: usize = 32;
 
 static IS_OURS: AtomicBool = AtomicBool::new(false);
 
 #[derive(Debug)]
 pub(super) struct Screen {
-    /// [`restore`] does what dropping it would, and does not panic if the terminal is gone.
+    /// Never dropped: [`restore`] does the same cleanup, and does not panic if the terminal is gone.
     terminal: ManuallyDrop<DefaultTerminal>,
     keys: Receiver<KeyEvent>,
 }
@@ -67,7 +68,8 @@ impl Drop for Screen {
     }
 }
 
-/// In a thread of its own, because `event::read` never returns once the terminal is closed.
+/// Forwards key presses. Runs on its own thread, because `event::read` never returns once the terminal is
+/// closed.
 fn read_keys(sender: &SyncSender<KeyEvent>) {
     while let Ok(event) = event::read() {
         if let Event::Key(key) = event
@@ -81,7 +83,7 @@ fn read_keys(sender: &SyncSender<KeyEvent>) {
 /// Restores the terminal, if the demo has taken it over.
 pub(super) fn restore() {
     if IS_OURS.swap(false, Ordering::SeqCst) {
-        // It fails only if the terminal is gone.
+        // Restoring fails only if the terminal is gone.
         let _ = ratatui::try_restore();
         let _ = execute!(stdout(), Show);
     }

@@ -1,4 +1,4 @@
-//! What the keys do to the chosen process.
+//! The footer, which lists the keys for the selected process.
 
 use ratatui::Frame;
 use ratatui::layout::{Alignment, Rect};
@@ -12,7 +12,7 @@ use super::padded;
 use super::palette::Palette;
 use crate::cluster::NAMES;
 
-/// A rule and two lines of keys.
+/// The footer's height: a horizontal rule and two lines of keys.
 pub(super) const HEIGHT: u16 = 3;
 
 const CANDIDATE: &[(&str, &str)] = &[("k", "kill"), ("s", "stop"), ("r", "resume"), ("g", "end gracefully")];
@@ -63,7 +63,7 @@ fn named(keys: &[(&'static str, &'static str)], palette: Palette) -> Vec<Span<'s
     keys.iter().flat_map(one).collect()
 }
 
-/// `12,345`.
+/// Formats a number with thousands separators, as in `12,345`.
 fn thousands(number: u64) -> String {
     let digits = number.to_string();
     let mut text = String::new();

@@ -1,4 +1,4 @@
-//! Styles: colours, or weight alone if there are none (<https://no-color.org>).
+//! The text styles of the live demo. With colours turned off (<https://no-color.org>), only bold remains.
 
 use ratatui::style::{Color, Modifier, Style};
 
@@ -34,12 +34,12 @@ impl Palette {
         self.coloured(Color::Yellow, Modifier::empty())
     }
 
-    /// A key that can be pressed.
+    /// The style of a key's name.
     pub(super) fn key(self) -> Style {
         self.coloured(Color::Cyan, Modifier::BOLD)
     }
 
-    /// A row on which the keys act.
+    /// The style of the selected row.
     pub(super) fn chosen(self) -> Style {
         self.key()
     }

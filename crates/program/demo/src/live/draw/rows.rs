@@ -11,7 +11,7 @@ use super::palette::Palette;
 use crate::cluster::{NAMES, VOTERS};
 use crate::times::{TTL, Times};
 
-/// The cells of a bar of full validity.
+/// The width of a full validity bar, in terminal cells.
 const BAR_WIDTH: usize = 20;
 
 pub(super) fn candidates(model: &Model, now: Duration, palette: Palette) -> Vec<Line<'static>> {
@@ -33,7 +33,7 @@ pub(super) fn voters(model: &Model, now: Duration, palette: Palette) -> Vec<Line
     (0..VOTERS.len()).map(row).collect()
 }
 
-/// The name, marked if the keys act on it.
+/// The process's name, with a marker if the process is selected.
 fn name(model: &Model, actor: Actor, palette: Palette) -> Vec<Span<'static>> {
     let is_chosen = model.chosen() == actor;
     let (mark, style) = if is_chosen { ("▶", palette.chosen()) } else { (" ", Style::new()) };
@@ -144,7 +144,7 @@ fn voter(voter: &Voter, times: Times, now: Duration, palette: Palette) -> Vec<Sp
     vec![Span::styled(format!("{title:<9} "), style), Span::styled(format!("{text:<36}"), Style::new())]
 }
 
-/// The lease at a voter. Its remaining time is shown only once renewals fail to arrive.
+/// Describes the lease at a voter. Its remaining time is shown only once renewals fail to arrive.
 fn remembers(recollection: &Recollection, times: Times, now: Duration) -> String {
     let left = recollection.lease_until.map(|until| until.saturating_sub(now)).filter(|left| !left.is_zero());
     match (&recollection.holder, recollection.is_released, left) {

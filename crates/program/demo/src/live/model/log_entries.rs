@@ -136,7 +136,7 @@ impl Model {
                     format!("{name} released the lease and notified the others."),
                 );
             }
-            // The screen itself shows the leader.
+            // Changes of leader need no log entry, because the screen shows the leader.
             _ => {}
         }
     }
@@ -177,7 +177,7 @@ impl Model {
     }
 }
 
-/// What the number of remaining voters means.
+/// Explains whether the `count` remaining voters are a majority.
 fn left(count: usize) -> String {
     let all = VOTERS.len();
     match count {

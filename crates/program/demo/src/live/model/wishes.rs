@@ -1,4 +1,4 @@
-//! Turns a wish into a command or a change on the screen, or says why it is impossible.
+//! Turns a key press into a command or a change on the screen, or says why it is impossible.
 
 use std::time::Duration;
 
@@ -58,7 +58,7 @@ impl Model {
         Reaction::Nothing
     }
 
-    /// Moves the choice down by so many rows; the first row follows the last.
+    /// Moves the selection by `down` rows, wrapping from the last row to the first.
     fn step(&mut self, down: usize) {
         let row = match self.chosen() {
             Actor::Candidate(n) => n,
@@ -69,7 +69,7 @@ impl Model {
         self.choice = Choice::This(actor);
     }
 
-    /// Starts the chosen candidate if it is down, else the first one that is.
+    /// Starts the chosen candidate if it is down, or else the first candidate that is down.
     fn start(&mut self) -> Reaction {
         let is_down = |n: &usize| self.candidates[*n].state == ProcessState::Down;
         let chosen = match self.chosen() {
@@ -126,5 +126,5 @@ impl Model {
     }
 }
 
-/// The rows on the screen: candidates first, then voters.
+/// The number of selectable rows on the screen: candidates first, then voters.
 const ROWS: usize = NAMES.len() + VOTERS.len();
