@@ -9,19 +9,19 @@ use redis::{Parser, Value};
 
 use super::LocalError;
 
-/// A connection to one server. It has no handshake: the server may be suspended, and tests count the commands that it
-/// gets.
+/// A connection to one server. No handshake is sent: the server may be suspended, and tests count the
+/// commands that it gets.
 pub struct Control {
     socket: UnixStream,
     parser: Parser,
 }
 
 impl Control {
-    /// Connects; no reply may then take longer than the limit.
+    /// Connects to the socket. `limit` is the timeout of each later read and write.
     ///
     /// # Errors
     ///
-    /// Nobody listens.
+    /// If no server listens on the socket.
     pub fn open(socket: &Path, limit: Duration) -> Result<Self, LocalError> {
         let socket = UnixStream::connect(socket).map_err(system)?;
         socket.set_read_timeout(Some(limit)).map_err(system)?;
@@ -33,7 +33,8 @@ impl Control {
     ///
     /// # Errors
     ///
-    /// The server's error reply, or none within the limit: then the connection is of no more use.
+    /// If the server replies with an error, or the reply times out. After a timeout the connection is
+    /// unusable.
     pub fn send_request(&mut self, words: &[&str]) -> Result<String, LocalError> {
         self.socket.write_all(&redis::Cmd::new().arg(words).get_packed_command()).map_err(system)?;
         let reply = self.parser.parse_value(Uninterrupted(&self.socket));
@@ -44,7 +45,8 @@ impl Control {
     }
 }
 
-/// Reads again after a signal. Linux does not do that for a socket with a timeout, and neither does the redis crate.
+/// A reader that retries a read interrupted by a signal. Linux does not do that for a socket with a timeout,
+/// and neither does the redis crate.
 struct Uninterrupted<'a>(&'a UnixStream);
 
 impl Read for Uninterrupted<'_> {

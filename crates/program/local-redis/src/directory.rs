@@ -1,20 +1,20 @@
-//! A place for the files of a process.
+//! Temporary directories for the files of child processes.
 
 use std::io;
 use std::path::{Path, PathBuf};
 
 use super::LocalError;
 
-/// A directory that goes away with its owner.
+/// A temporary directory that is removed with its contents on drop.
 #[derive(Debug)]
 pub struct TemporaryDirectory(PathBuf);
 
 impl TemporaryDirectory {
-    /// An empty one.
+    /// Creates an empty directory with a random name in the system's temporary directory.
     ///
     /// # Errors
     ///
-    /// The system's.
+    /// If the directory cannot be created.
     pub fn new() -> Result<Self, LocalError> {
         let system = |source| LocalError::System { what: "cannot make a directory", source };
         let number = getrandom::u64().map_err(|error| system(io::Error::other(error.to_string())))?;
@@ -24,7 +24,7 @@ impl TemporaryDirectory {
         Ok(Self(path))
     }
 
-    /// Where it is.
+    /// The directory's path, valid until this value is dropped.
     #[must_use]
     pub fn path(&self) -> &Path {
         &self.0
@@ -33,7 +33,7 @@ impl TemporaryDirectory {
 
 impl Drop for TemporaryDirectory {
     fn drop(&mut self) {
-        // A directory that stays behind harms nobody.
+        // Ignore errors: a leftover directory is harmless.
         let _ = std::fs::remove_dir_all(&self.0);
     }
 }

@@ -37,11 +37,11 @@ pub struct ServerOptions {
     pub binary: PathBuf,
     /// Whether the port speaks TLS; `lines` then name the certificates.
     pub is_tls: bool,
-    /// Whether it is a Sentinel. Its data is its configuration, which it rewrites.
+    /// Whether to run the server as a Sentinel, which stores its state by rewriting its configuration file.
     pub is_sentinel: bool,
     /// More lines of the server's configuration, such as `requirepass …`.
     pub lines: Vec<String>,
-    /// Is given the port and the whole log of each of the server's processes when that ends.
+    /// Called with the port and the complete log whenever a process of the server ends.
     pub on_log: Option<fn(u16, &str)>,
 }
 
@@ -63,9 +63,9 @@ impl ServerOptions {
 /// The data that a server has after a restart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RestartData {
-    /// None.
+    /// The server starts without data.
     Empty,
-    /// The data that it had before.
+    /// The server starts with the data that it had before.
     Saved,
 }
 
@@ -78,24 +78,24 @@ pub enum LocalError {
         binary.display()
     )]
     Binary {
-        /// The program.
+        /// The path of the server program.
         binary: PathBuf,
-        /// The cause.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },
-    /// It ended by itself or never answered.
+    /// The server exited during startup, or never responded.
     #[error("the server did not come up: {log}")]
     Start {
-        /// What the server wrote.
+        /// The server's log output.
         log: String,
     },
     /// An error with files, sockets or signals.
     #[error("{what}")]
     System {
-        /// What was tried.
+        /// The operation that failed.
         what: &'static str,
-        /// Why it failed.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },
@@ -104,7 +104,7 @@ pub enum LocalError {
     Refused(String),
 }
 
-/// A server that runs or was killed.
+/// A local Redis or Valkey server that can be killed and restarted. Killed on drop.
 #[derive(Debug)]
 pub struct LocalServer {
     options: ServerOptions,
@@ -139,14 +139,14 @@ impl LocalServer {
         self.port.number()
     }
 
-    /// `redis://` or `rediss://` with the port.
+    /// The server's URL on loopback: `redis://`, or `rediss://` with TLS.
     #[must_use]
     pub fn url(&self) -> String {
         let scheme = if self.options.is_tls { "rediss" } else { "redis" };
         format!("{scheme}://127.0.0.1:{}", self.port())
     }
 
-    /// The Unix socket.
+    /// The path of the server's Unix socket.
     #[must_use]
     pub fn socket(&self) -> PathBuf {
         self.directory.path().join("socket")
@@ -164,7 +164,7 @@ impl LocalServer {
         self.process.as_ref().map(Process::id)
     }
 
-    /// Kills the server at once and reaps it. Nothing of its memory survives.
+    /// Kills the server at once and reaps it. Unsaved data is lost.
     pub fn kill(&mut self) {
         let has_run = self.process.take().is_some();
         if has_run && let Some(on_log) = self.options.on_log {
@@ -210,14 +210,14 @@ impl LocalServer {
     /// Removes what a server may have written: a snapshot, an append-only file (6.2) or a directory of them (7.0).
     fn forget(&self) {
         let inside = |name| self.directory.path().join(name);
-        // Most of them do not exist.
+        // Ignore errors, because most of these files do not exist.
         let _ = std::fs::remove_file(inside("server.conf"));
         let _ = std::fs::remove_file(inside("dump.rdb"));
         let _ = std::fs::remove_file(inside("appendonly.aof"));
         let _ = std::fs::remove_dir_all(inside("appendonlydir"));
     }
 
-    /// Makes this server a replica of another one on this machine; with `None`, a primary.
+    /// Makes this server a replica of another server on this machine; with `None`, a primary.
     ///
     /// # Errors
     ///
@@ -232,7 +232,7 @@ impl LocalServer {
     ///
     /// # Errors
     ///
-    /// The server's error reply, or none within the limit.
+    /// If the server replies with an error, or the reply times out.
     pub fn command(&self, words: &[&str]) -> Result<String, LocalError> {
         self.commands(&[words])
     }
@@ -264,7 +264,7 @@ impl LocalServer {
             std::fs::write(&config, self.config()?).map_err(system)?;
         }
         let log = std::fs::File::create(self.log()).map_err(system)?;
-        // With the former process's socket, this server would seem to be up.
+        // Remove the previous process's socket, which would make the new server seem to be up.
         let _ = std::fs::remove_file(self.socket());
         let server = Command::new(&self.options.binary)
             .arg(&config)
@@ -290,7 +290,7 @@ impl LocalServer {
         Ok(())
     }
 
-    /// Any reply will do, also an error that demands a password.
+    /// Whether the server responds to `PING`. An error reply, such as a demand for a password, counts too.
     fn is_up(&self) -> bool {
         matches!(self.command(&["PING"]), Ok(_) | Err(LocalError::Refused(_)))
     }
@@ -325,7 +325,7 @@ impl LocalServer {
     }
 }
 
-/// From `Redis server v=7.0.15 sha=…`.
+/// Reads the major version from the output of `--version`, such as `Redis server v=7.0.15 sha=…`.
 fn major_version(binary: &Path) -> Result<u32, LocalError> {
     let missing = |source| LocalError::Binary { binary: binary.to_owned(), source };
     let output = Command::new(binary).arg("--version").output().map_err(missing)?;

@@ -1,4 +1,4 @@
-//! A port for a program that is told where to listen.
+//! Reserves a port for a program that needs its port number in advance.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -20,7 +20,7 @@ impl ReservedPort {
     ///
     /// # Errors
     ///
-    /// If there is none.
+    /// If no port is free.
     pub fn new() -> Result<Self, LocalError> {
         let reserve = || -> io::Result<Self> {
             let socket = TcpSocket::new_v4()?;
@@ -31,13 +31,13 @@ impl ReservedPort {
         reserve().map_err(|source| LocalError::System { what: "cannot find a free port", source })
     }
 
-    /// 127.0.0.1 and the port.
+    /// The reserved address on 127.0.0.1.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// The port alone.
+    /// The number of the reserved port.
     #[must_use]
     pub fn number(&self) -> u16 {
         self.address.port()

@@ -1,4 +1,4 @@
-//! A child process that does not outlive this one, however this one ends.
+//! A child process that never outlives its parent, however the parent exits.
 
 use std::io;
 use std::os::unix::process::CommandExt;
@@ -15,25 +15,25 @@ const SIGNAL: &str = "cannot signal the process";
 #[derive(Debug)]
 pub struct Process {
     child: Child,
-    /// Waits for the end of a pipe that only this process holds open. `PR_SET_PDEATHSIG` would not do: it follows the
-    /// *thread* that started the child.
+    /// The shell that kills the child at EOF on a pipe that only this process holds open. `PR_SET_PDEATHSIG`
+    /// would not do: it follows the *thread* that started the child.
     watcher: Child,
     ended: Option<ExitStatus>,
 }
 
 impl Process {
-    /// Takes over a child.
+    /// Takes ownership of a child, and starts its watcher shell.
     ///
     /// # Errors
     ///
-    /// There is no shell; the child has then been ended.
+    /// If `sh` cannot be started. The child is then killed.
     pub fn new(mut child: Child) -> Result<Self, LocalError> {
         let watcher = Command::new("sh")
             .args(["-c", "read -r line; kill -9 \"$1\"", "sh", &child.id().to_string()])
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .stderr(Stdio::null())
-            // It must outlive a Ctrl-C that ends this process.
+            // The watcher must outlive a Ctrl-C that ends this process.
             .process_group(0)
             .spawn();
         match watcher {
@@ -45,23 +45,23 @@ impl Process {
         }
     }
 
-    /// The child's number.
+    /// The child's process ID.
     #[must_use]
     pub fn id(&self) -> u32 {
         self.child.id()
     }
 
-    /// How it ended by itself, if it did.
+    /// The child's exit status, if it has exited. Does not block.
     pub fn ended(&mut self) -> Option<ExitStatus> {
         self.ended = self.child.try_wait().ok().flatten();
         self.ended
     }
 
-    /// Sends a signal.
+    /// Sends a signal to the child.
     ///
     /// # Errors
     ///
-    /// It has been seen to have ended: its number may be somebody else's.
+    /// If sending fails, or the child is known to have exited, so that its process ID may have been reused.
     pub fn signal(&self, signal: Signal) -> Result<(), LocalError> {
         let pid = i32::try_from(self.id()).ok().filter(|_| self.ended.is_none()).ok_or_else(no_process)?;
         let system = |error: nix::Error| LocalError::System { what: SIGNAL, source: error.into() };
@@ -71,7 +71,7 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // The watcher first: once the child is reaped its number may be somebody else's.
+        // Stop the watcher first: once the child is reaped, its process ID may be reused.
         end(&mut self.watcher);
         end(&mut self.child);
     }
@@ -82,7 +82,7 @@ pub(super) fn no_process() -> LocalError {
 }
 
 fn end(child: &mut Child) {
-    // Both fail only where the child is gone already.
+    // Both calls fail only if the child is already gone.
     let _ = child.kill();
     let _ = child.wait();
 }
