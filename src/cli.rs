@@ -141,7 +141,7 @@ pub fn main() -> Exit {
         None => match variables.parse(&line) {
             Ok(arguments) => execute(arguments.command, &variables, supervision),
             Err(Refusal::Variable(message)) => return output::fail(&message, Exit::Configuration),
-            // Only now is it worth the time to lay the help out.
+            // Laying out the help takes time, so do that only when help or a usage error is printed.
             Err(Refusal::Usage) => {
                 let error = help::command().try_get_matches_from(&line).err();
                 return error.map_or(Exit::Bug, |error| print_clap_error(error, &line));
@@ -169,13 +169,14 @@ fn print_clap_error(mut error: clap::Error, line: &[OsString]) -> Exit {
     }
 }
 
-/// Why clap has refused flags that come from elsewhere than the command line, without its usage and tips.
+/// The message of a clap error without usage and tips, for flags that did not come from the command line.
 fn reason(mut error: clap::Error) -> String {
     mask(&mut error);
     error.to_string().split("\n\n").next().unwrap_or_default().trim_start_matches("error: ").to_owned()
 }
 
-/// Masks passwords in the error, because the refused argument may be a URL with one, or a probe with a header.
+/// Masks passwords in the error, because the refused argument may be a URL with a password, or a probe with a
+/// header.
 fn mask(error: &mut clap::Error) {
     if error.kind() == ErrorKind::ValueValidation
         && matches!(error.get(ContextKind::InvalidArg), Some(ContextValue::String(flag)) if flag.ends_with("<JSON>"))
@@ -201,7 +202,7 @@ fn explain_dash(error: &mut clap::Error, line: &[OsString]) {
     }
     let words = line.iter().map_while(|word| word.to_str()).take_while(|word| *word != "--");
     let words: Vec<&str> = words.collect();
-    // If one word has several short flags, clap names the one that it does not know.
+    // If one word has several short flags, clap names only the unknown flag.
     let is_refused = |word: &str| word == refused || !refused.starts_with("--") && word.starts_with(refused);
     let Some([flag, value]) = words.array_windows().find(|[_, value]| is_refused(value)) else { return };
     if takes_value(words.get(1), flag) {
@@ -281,7 +282,7 @@ fn execute(command: Command, variables: &Variables, supervision: Supervision) ->
     }
 }
 
-/// Refuses a configuration of several elections, for commands that handle one.
+/// Refuses a configuration of several elections, for commands that handle a single election.
 fn single(
     command: impl FnOnce(Loaded) -> anyhow::Result<Exit>,
 ) -> impl FnOnce(Loaded) -> anyhow::Result<Exit> {
@@ -296,7 +297,7 @@ fn single(
     }
 }
 
-/// Loads the configuration for a command that is about one election, or about all of a key prefix.
+/// Loads the configuration for a command that is about one election, or about all elections of a key prefix.
 fn one_or_all(
     flags: &ConfigFlags,
     is_about_all: bool,

@@ -23,7 +23,7 @@
 //! ```
 //!
 //! [`Voters::builder`] takes passwords and certificates. The examples below use these `voters`, in an async function on
-//! tokio. On servers that have just started, the first election or lock waits for one [ttl](ElectionBuilder::ttl), which is
+//! tokio. On servers that have just started, the first election or lock waits for one [TTL](ElectionBuilder::ttl), which is
 //! 10 s by default. Errors of single voters are logged through `tracing`, so install a subscriber.
 //!
 //! # Lead
@@ -62,7 +62,7 @@
 //!   compare terms, call [`Leadership::verify`] first.
 //! - **Give each task a clone of the [`Leadership`].** The lease is not released until the last clone is gone.
 //! - **After `campaign`, call [`Leadership::resign`] when the work has stopped.** If the leadership is merely dropped, the
-//!   next leader waits for up to one ttl.
+//!   next leader waits for up to one TTL.
 //! - **Call [`Election::end`] before the program exits.** Otherwise the history may lack its last leadership, and
 //!   `quorate pause` waits for the program as if it had crashed.
 //!
@@ -186,6 +186,7 @@ pub use quorate_runtime::{
     VoterChangeStatus, VoterStanding, VoterStatus,
 };
 
-// Released names, which stay. They are not type aliases, because `use StandingWord::Member` does not work through one.
+// Earlier public names, kept for compatibility. These are re-exports, because `use StandingWord::Member` does
+// not work through a type alias.
 #[doc(hidden)]
 pub use self::{Observer as Onlooker, VoterStanding as StandingWord};

@@ -1,11 +1,12 @@
-//! The binary: the TLS provider, the command line, the exit code.
+//! The program's entry point: installs the TLS provider, and runs the command line.
 
 mod cli;
 
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    // rustls panics at the first TLS connection without a provider. This fails only if there already is one.
+    // rustls panics at the first TLS connection without a provider. Installing fails only if a provider is
+    // already installed.
     let _already_there = rustls::crypto::ring::default_provider().install_default();
     cli::main().into()
 }

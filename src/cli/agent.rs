@@ -45,7 +45,8 @@ whatever the mode of the socket.
 SIGTERM, SIGINT and SIGHUP tell all clients to stop. When they have released their leases, or the promised ends have \
 passed, the agent ends with 0. A second signal ends it at once, and the leases have to expire.";
 
-/// The agent has a socket, and neither an election nor work of its own.
+/// Shows the socket flags in the help. Hides the flags for an election and for work, because the agent has
+/// neither.
 fn shown(argument: Arg) -> Arg {
     match argument.get_id().as_str() {
         SOCKET | SOCKET_MODE => argument.hide(false),
@@ -71,7 +72,8 @@ pub(super) fn execute(
     quorate_agent::serve_leases(&config, stops, limits)
 }
 
-/// A file may be shared with `run`, so keys for that are not an error.
+/// Warnings about keys that the agent ignores. Such keys are not errors, because the file may be shared with
+/// `run`.
 fn ignored(config: &Config) -> impl Iterator<Item = String> + use<> {
     let keys = [
         ("statusFile", config.status_file.is_some()),

@@ -66,7 +66,7 @@ with the old configuration.
 Ends with 0 when the new list decides, also if it did before; with 1 if it refused or the timeout passed; with 64 \
 without formerVoters; and with 69 if it gave up while no quorum of voters answered.";
 
-/// The user who runs the command.
+/// The [`Operator`] that prints progress and asks for confirmation at the terminal.
 struct Terminal {
     /// The configuration names an election, whose holders are always checked.
     names_election: bool,

@@ -1,4 +1,4 @@
-//! The command line accepts every example of the help texts and the documentation.
+//! Tests that the command line accepts every example of the help texts and the documentation.
 
 #![expect(clippy::panic, reason = "a test says why it failed by panicking")]
 

@@ -202,7 +202,8 @@ pub(super) fn execute(
 }
 
 impl ExecArguments {
-    /// These defaults replace the file's values, which are meant for the services of the host.
+    /// Applies the defaults of `--once`. They override the file's values, which are meant for the host's
+    /// services, but not flags or variables.
     fn configure_once(&self, config: &mut Config) {
         let environment = Environment::for_this_process();
         let is_given = |path: &str| {
@@ -248,7 +249,8 @@ impl ExecArguments {
                     retries_failures: self.on_failure == WhenFailed::Exit,
                     has_default_hold: self.hold_at_least.is_none(),
                 },
-                // The history does not show whether a slot was left for this host.
+                // With `--limit`, try once without the history check: the history does not show whether a
+                // slot was left for this host.
                 None => Acquire::Within(Duration::ZERO),
             },
             conflict_exit_code: self.conflict_exit_code.or(self.once.then_some(0)),

@@ -14,7 +14,7 @@ use quorate_host::files;
 
 use super::variables::with_variable;
 
-/// The argument that names the election by its position.
+/// The ID of the positional argument that names the election.
 pub(super) const NAME: &str = "name";
 
 /// Flags of all commands that need a configuration.
@@ -84,19 +84,19 @@ fn argument(key: &Key) -> Option<Arg> {
     let argument = match key.path {
         ELECTION | VOTERS | FORMER_VOTERS => argument.action(ArgAction::Append),
         _ if words == ["true", "false"] => argument.num_args(0..=1).default_missing_value("true"),
-        // So that the configuration can refuse a negative one.
+        // Accept a negative duration here, so that the configuration loader reports the error.
         _ => argument.allow_hyphen_values(key.value == "DURATION"),
     };
     let argument = argument.help(help).hide([HARD_FENCE, SOCKET, SOCKET_MODE].contains(&key.path));
     Some(with_variable(argument, &environment_name(key.path)))
 }
 
-/// For commands whose only object is an election. It does not go with the flag `rival`.
+/// The positional `ELECTION` argument, for commands that act on an election. Conflicts with the flag `rival`.
 pub(super) fn election_name(rival: &'static str) -> Arg {
     Arg::new(NAME).value_name("ELECTION").conflicts_with_all([ELECTION, rival]).help("The same as --election")
 }
 
-/// For commands that only poll voters: they accept a candidate's flags, but their help shows only those they read.
+/// Hides a candidate's flags from the help of a command that only polls voters. The flags are still accepted.
 pub(super) fn of_asking(argument: Arg) -> Arg {
     let is_for_candidates = find(argument.get_id().as_str()).is_some_and(|key| key.is_for_candidates);
     if is_for_candidates { argument.hide(true) } else { argument }
@@ -123,7 +123,7 @@ pub(super) fn time(text: &str) -> Result<Duration, String> {
         .ok_or_else(|| "must be a duration with its unit, such as 500ms, 10s or 1m30s".to_owned())
 }
 
-/// The same, but not zero.
+/// Parses a duration that must be above zero.
 pub(super) fn positive(text: &str) -> Result<Duration, String> {
     time(text)?.checked_sub(Duration::from_nanos(1)).ok_or("must be more than 0".to_owned())?;
     time(text)

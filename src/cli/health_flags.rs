@@ -60,7 +60,8 @@ impl HealthFlags {
     }
 }
 
-/// A manifest writes `[$(POD_IP)]` as the host, because it cannot know whether the address will be one of IPv6.
+/// Removes brackets around an IPv4 host. A manifest writes `[$(POD_IP)]`, because it cannot know whether the
+/// address will be IPv6.
 fn without_ipv4_brackets(text: &str) -> String {
     let scheme = if text.starts_with("http://") { "http://" } else { "" };
     match text[scheme.len()..].strip_prefix('[').and_then(|rest| rest.split_once(']')) {

@@ -6,7 +6,7 @@ use clap::{Arg, Command, CommandFactory};
 
 use super::Arguments;
 
-/// A build may lack some of these commands.
+/// The groups of commands in the help. A build may lack some of these commands.
 const GROUPS: [(&str, &[&str]); 6] = [
     ("Elect a leader", &["run", "exec", "agent"]),
     ("In Kubernetes", &["inject", "injector"]),
@@ -66,7 +66,7 @@ fn common_flags(command: &str) -> Option<&'static [&'static str]> {
     })
 }
 
-/// Accepts the same command lines as [`Arguments`].
+/// Builds the clap command with the custom help layout. Accepts the same command lines as [`Arguments`].
 pub(super) fn command() -> Command {
     let root = with_short_form(Arguments::command(), "quorate help COMMAND").mut_subcommands(|command| {
         let whole = format!("quorate help {}", command.get_name());

@@ -1,4 +1,4 @@
-//! `quorate history`: who led, from when to when, and why it ended.
+//! `quorate history`: who led, from when to when, and why each leadership ended.
 
 use std::time::Duration;
 
@@ -97,7 +97,8 @@ fn row(tenure: &Tenure, leading: &[Term]) -> [String; 8] {
     ]
 }
 
-/// What became of the command, in parentheses; empty if there is nothing to add to the reason.
+/// The command's exit code and how it was cut off, in parentheses; empty if there is nothing to add to the
+/// reason.
 fn result(tenure: &Tenure) -> String {
     let is_completed = tenure.ended.as_deref() == Some(JobEnd::Completed.word());
     let code = tenure.exit_code.filter(|_| !is_completed).map(|code| format!("exit code {code}"));
@@ -106,7 +107,8 @@ fn result(tenure: &Tenure) -> String {
     if parts.is_empty() { String::new() } else { format!(" ({})", parts.join(", ")) }
 }
 
-/// Rounded to seconds, or in milliseconds below one second; `None` if the end is before the beginning.
+/// Formats the time between two timestamps, rounded to seconds, or in milliseconds below one second; `None`
+/// if the end is before the beginning.
 fn lasted(from: &str, to: &str) -> Option<String> {
     let from: Timestamp = from.parse().ok()?;
     let to: Timestamp = to.parse().ok()?;

@@ -25,7 +25,7 @@ use reuse::Source;
 use values::{Words, name, secret, words};
 use wrapping::WrappingFlags;
 
-/// Several times the manifests of the largest charts with their custom resources.
+/// The maximum input size: several times the manifests of the largest charts with their custom resources.
 const INPUT_LIMIT_BYTES: u64 = 64 << 20;
 
 /// Make the workloads in Kubernetes manifests singletons: manifests in, manifests out
@@ -234,7 +234,7 @@ fn read(file: &Path) -> anyhow::Result<String> {
 }
 
 impl InjectArguments {
-    /// `None` with `--no-registry`. `timeout` is for all requests about one image.
+    /// The registry client; `None` with `--no-registry`. `timeout` covers all requests for one image.
     pub(super) fn registries(&self, timeout: Duration) -> anyhow::Result<Option<Registries>> {
         let registries = (!self.no_registry).then(|| Registries::new(self.registries.settings(timeout)));
         registries.transpose().context("--registry-ca")

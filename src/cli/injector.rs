@@ -14,7 +14,8 @@ use quorate_registry::CachedRegistries;
 use super::inject::InjectArguments;
 use super::{Exit, block_on, output, reason};
 
-/// A certificate's times are whole seconds, and a rotation has four steps.
+/// The minimum of `--certificate-lifetime`. A certificate's times are whole seconds, and a rotation has four
+/// steps.
 const MIN_CERTIFICATE_LIFETIME: Duration = Duration::from_secs(8);
 const MAX_CERTIFICATE_LIFETIME: Duration = Duration::from_hours(24 * 3650);
 
@@ -140,13 +141,14 @@ pub(super) fn execute(arguments: InjectorArguments) -> anyhow::Result<Exit> {
     Ok(Exit::Success)
 }
 
-/// Of two values for one flag the later counts, so a pod can choose another image than its release.
+/// Parses flags of `quorate inject`. The last value of a repeated flag wins, so a pod can override its
+/// release's image.
 fn parse_inject_flags(flags: &[String]) -> Result<InjectArguments, String> {
     let command =
         InjectArguments::augment_args(Command::new("inject")).no_binary_name(true).args_override_self(true);
     let parsed =
         command.try_get_matches_from(flags).and_then(|matches| InjectArguments::from_arg_matches(&matches));
-    // An event has one line.
+    // Join the lines, because the message ends up in a one-line Kubernetes Event.
     parsed.map_err(|error| reason(error).replace("\n ", ""))
 }
 

@@ -62,7 +62,8 @@ fn title(command: &clap::Command) -> String {
     command.get_display_name().unwrap_or_else(|| command.get_name()).to_owned()
 }
 
-/// clap's own sections, except for the text after the options, where clap would join the lines of an example.
+/// Renders a man page. clap renders all sections except the text after the options, where it would join the
+/// lines of an example.
 fn page(command: &clap::Command) -> io::Result<Vec<u8>> {
     let man = Man::new(command.clone())
         .title(title(command).to_uppercase())

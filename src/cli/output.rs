@@ -51,7 +51,7 @@ pub(super) fn fail(error: &impl Display, exit: Exit) -> Exit {
     exit
 }
 
-/// Asks at the terminal. Everything but a yes is a no.
+/// Asks for confirmation at the terminal. Only `y` or `yes` confirms.
 pub(super) fn is_confirmed(prompt: &str) -> io::Result<bool> {
     print(&format!("{prompt} [y/N] "))?;
     let mut response = String::new();

@@ -1,4 +1,4 @@
-//! `quorate pause` and `quorate resume`: nobody leads for a while, and everybody can see why.
+//! `quorate pause` and `quorate resume`: suspend an election for a time, with a reason that the status shows.
 
 use std::io;
 use std::time::Duration;
@@ -89,7 +89,7 @@ fewer than a quorum of voters answer or they store another list of voters.";
 pub(super) const NO_TRIAL: &str =
     "a release during the pause gets no trial: a broken one can replace the good pods";
 
-/// For less there is `resign`; for more, stop the candidates.
+/// The allowed length of a pause. For a shorter break use `resign`; for a longer one, stop the candidates.
 const RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(720));
 const MAX_REASON_LENGTH: usize = 200;
 
@@ -239,7 +239,7 @@ fn exit(error: &PauseError) -> Exit {
     }
 }
 
-/// The end of the line that announces a pause.
+/// Names the leaders that must stop, for the end of the line that announces a pause.
 fn who_stops(leaders: &[Leader], is_dry_run: bool) -> String {
     let has = match (is_dry_run, leaders.len()) {
         (_, 0) => return String::new(),

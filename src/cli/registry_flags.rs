@@ -23,7 +23,7 @@ pub(super) struct RegistryFlags {
 }
 
 impl RegistryFlags {
-    /// `timeout` is for all requests about one image.
+    /// Converts the flags to registry settings. `timeout` covers all requests for one image.
     pub(super) fn settings(&self, timeout: Duration) -> RegistrySettings {
         RegistrySettings {
             insecure: self.insecure_registry.clone(),

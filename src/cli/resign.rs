@@ -85,7 +85,7 @@ With --all it ends with 0 when nothing leads on this host any more.";
 const WAITING: &str =
     "no answer yet: it comes when the work has stopped and the lease is released; waiting for it";
 
-/// The range that agents accept.
+/// The range of `--for` that agents accept.
 const STAND_BACK_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(1));
 
 fn stand_back(text: &str) -> Result<Duration, String> {
@@ -124,7 +124,8 @@ pub(super) fn execute(arguments: &ResignArguments) -> anyhow::Result<Exit> {
         Err(error) => return Ok(output::fail(&error, Exit::Configuration)),
     };
     let is_chosen = address.is_some() || !election.is_empty() || config.is_some() && target.has_port();
-    // Anyone who names no agent may believe that this empties the host.
+    // A user who names no agent may expect the whole host to resign, so list the remaining leaders
+    // afterwards.
     let host = (!is_chosen).then(|| target.host());
     let report = match block_on(resign(target, *stand_back, |event| print_event(event, *format)))? {
         Ok(report) => report,
@@ -153,7 +154,7 @@ fn print_event(event: ResignEvent<'_>, format: OutputFormat) -> io::Result<()> {
     Ok(())
 }
 
-/// Who leads now.
+/// Describes the leaders after the handover.
 fn text(report: &ResignReport) -> String {
     match report {
         ResignReport::One(report) => single_text(report),

@@ -46,7 +46,8 @@ pub(super) struct StatusArguments {
 }
 
 impl StatusArguments {
-    /// An empty name on the command line is a mistake, and not a request for all elections.
+    /// Whether the command needs an election name. An empty name on the command line is a mistake, and not a
+    /// request for all elections.
     pub(super) fn election_name(&self) -> ElectionName {
         let is_named = self.config.0.values.iter().any(|(key, _)| key.path == keys::ELECTION);
         if self.watch || is_named && !self.all { ElectionName::Required } else { ElectionName::Optional }
@@ -113,7 +114,7 @@ async fn print_once(config: &Config, output: TableFormat) -> anyhow::Result<Exit
     Ok(exit(&report))
 }
 
-/// Runs until it is interrupted, or has no reader any more.
+/// Implements `--watch`. Runs until a signal arrives or the reader of standard output goes away.
 async fn keep_printing(config: &Config, output: TableFormat) -> anyhow::Result<Exit> {
     let elections = ElectionPoller::new(config);
     let mut interrupt = signal(SignalKind::interrupt()).context("cannot listen for SIGINT")?;
@@ -148,7 +149,7 @@ async fn keep_printing(config: &Config, output: TableFormat) -> anyhow::Result<E
     Ok(last.as_ref().map_or(Exit::Success, exit))
 }
 
-/// `wall_us` is this host's Unix time.
+/// Formats the status as a table. `wall_us` is this host's Unix time.
 fn as_table(status: &Status, wall_us: u64, paint: Paint) -> String {
     let elections = match &status.elections {
         StatusReport::One(report) => table::table(report, wall_us, paint),
@@ -157,7 +158,7 @@ fn as_table(status: &Status, wall_us: u64, paint: Paint) -> String {
     elections + &groups::table(&status.groups, paint)
 }
 
-/// One line that says what matters.
+/// Summarizes the status in one line, for `--watch`.
 fn as_line(status: &Status, wall_us: u64) -> String {
     let elections = match &status.elections {
         StatusReport::One(report) => table::line(report, wall_us),

@@ -13,7 +13,7 @@ use quorate_config::service_flags::{SERVICE_FLAGS, variable};
 
 use super::{Arguments, reason};
 
-/// A command has one health check, so any of these flags overrides the variables of all.
+/// A command has one health check, so any of these flags overrides the variables of all four.
 const HEALTH_CHECKS: [&str; 4] = ["--health-http", "--health-tcp", "--health-cmd", "--health-probe"];
 
 /// The flags that the environment adds to a command line, with their values.
@@ -21,7 +21,7 @@ pub(super) struct Variables(Vec<(&'static str, OsString)>);
 
 /// Why a command line is not run.
 pub(super) enum Refusal {
-    /// The line itself is wrong, or asks for help.
+    /// The command line itself is wrong, or asks for help.
     Usage,
     /// A variable is wrong, as this message says.
     Variable(String),
@@ -35,7 +35,8 @@ impl Variables {
             words.any(|word| word.to_string_lossy().split('=').next() == Some(flag))
         };
         let applies = |flag: &str| match line.get(1).and_then(|command| command.to_str()) {
-            // A job may start in a service's container, whose `QUORATE_LIMIT` or `QUORATE_ON_EXIT` would repeat it.
+            // A job may start in a service's container, whose `QUORATE_LIMIT` or `QUORATE_ON_EXIT` would run
+            // the job more than once.
             Some("exec") => !is_given("--once") && !is_given("--acquire-timeout"),
             Some("run") => flag.starts_with("--health-"),
             _ => false,
@@ -64,7 +65,7 @@ impl Variables {
         {
             return Err(Refusal::Usage);
         }
-        // The remedy for a missing companion is its variable, too.
+        // If a variable requires another flag, name that flag by its variable too.
         let cause = if is_incomplete { rename(&cause, SERVICE_FLAGS) } else { self.rename(&cause) };
         let set: Vec<String> = self.0.iter().map(|(flag, _)| variable(flag)).collect();
         Err(Refusal::Variable(format!("{cause}\nthe environment sets {}", set.join(", "))))
@@ -85,7 +86,7 @@ fn rename(message: &str, flags: &[&str]) -> String {
     pieces.collect()
 }
 
-/// Adds the name of its variable to the help of a flag that has one.
+/// Adds the environment variable to a flag's help, if the flag has a variable.
 pub(super) fn in_help(argument: Arg) -> Arg {
     let flag = format!("--{}", argument.get_long().unwrap_or_default());
     if SERVICE_FLAGS.contains(&flag.as_str()) { with_variable(argument, &variable(&flag)) } else { argument }

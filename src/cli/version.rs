@@ -1,4 +1,4 @@
-//! `quorate version`.
+//! `quorate version`: prints the version, the platform and the record format.
 
 use clap::{Args, ValueEnum};
 use quorate_proto::FORMAT;

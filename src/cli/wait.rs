@@ -110,7 +110,7 @@ async fn wait(config: &Config, wanted: Option<&str>, arguments: &WaitArguments) 
         match timeout {
             Some(limit) => {
                 tokio::time::sleep(limit).await;
-                // Also without any time there is one poll, so that there is something to report.
+                // Wait for one poll even with a timeout of zero, so that there is a result to report.
                 looked.notified().await;
             }
             None => std::future::pending().await,
@@ -133,13 +133,13 @@ async fn wait(config: &Config, wanted: Option<&str>, arguments: &WaitArguments) 
     Ok(if has_quorum { Exit::NotElected } else { Exit::NoQuorum })
 }
 
-/// What one poll has shown.
+/// The result of one poll of the voters.
 struct Seen {
     has_quorum: bool,
     situation: String,
     /// Why there is no quorum: a line for each voter with an error.
     errors: Vec<String>,
-    /// The output, if the wait is over.
+    /// The text to print if the awaited condition holds.
     success: Option<String>,
 }
 
@@ -206,7 +206,7 @@ fn situation_of_set(set: &SetReport) -> String {
     format!("{without} of {all} elections have no leader{paused}")
 }
 
-/// The output, if the awaited leader has arrived.
+/// The line to print if the awaited candidate leads.
 fn arrived(report: &Report, wanted: Option<&str>) -> Option<String> {
     let LeaderReport { leader, .. } = report.leader.as_ref()?;
     let identity = leader.identity.as_deref();

@@ -1,4 +1,4 @@
-//! The texts of a change, for people.
+//! The messages that `quorate change-voters` prints.
 
 use std::time::Duration;
 
@@ -45,7 +45,7 @@ pub(super) fn event(event: ChangeEvent<'_>, names_election: bool) -> String {
 }
 
 fn plan(stage: ListStage, wait: Option<Duration>) -> String {
-    // The line about the assumed ttl says how long it takes.
+    // Without a known wait, the following line about the assumed TTL gives the duration.
     let Some(wait) = wait.map(seconds) else { return "the change has not begun".to_owned() };
     match stage {
         ListStage::Former => {

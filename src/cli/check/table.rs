@@ -13,7 +13,7 @@ use crate::cli::style::{Mark, Paint};
 
 const HEADINGS: [&str; 9] =
     ["VOTER", "STANDING", "ROLE", "ROUND TRIP", "CONNECT", "CLOCK", "EVICTION", "SUBSCRIBERS", "SERVER"];
-/// The indentation of a finding's further lines.
+/// The indentation of a finding's continuation lines.
 const INDENT: &str = "         ";
 
 pub(super) fn table(check: &CheckReport, paint: Paint) -> String {
@@ -75,12 +75,12 @@ fn one(finding: &Finding, voters: &[&str], paint: Paint) -> String {
     let Finding { severity, voter: _, topic: _, what, why, remedy } = finding;
     let names = if voters.is_empty() { String::new() } else { format!("{}: ", voters.join(", ")) };
     let word = format!("{:<8}", severity.word());
-    // It may contain text of servers and records.
+    // Escape the finding, which may contain text from servers and records.
     let what = printable_whole(what);
     format!("{} {names}{what}\n{INDENT}why: {why}\n{INDENT}do:  {remedy}\n", paint.on(&word, mark(*severity)))
 }
 
-/// As [`printable`], of any length.
+/// Like [`printable`], without truncating long text.
 fn printable_whole(text: &str) -> String {
     let characters: Vec<char> = text.chars().collect();
     characters.chunks(128).map(|part| printable(&part.iter().collect::<String>())).collect()

@@ -1,7 +1,7 @@
-//! The user's command line again, with the flags that the warnings ask for.
+//! Suggests a corrected command line: the user's flags plus the flags that the warnings recommend.
 //!
-//! A flag applies to all workloads of a run, and `--replicas 2` would shrink a larger one. So workloads that need different
-//! flags get separate runs, in one pipe.
+//! A flag applies to all workloads of a run, and `--replicas 2` would shrink a larger workload. So workloads
+//! that need different flags get separate runs, in one pipe.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,13 +11,14 @@ use quorate_inject::{Advice, Report};
 
 use super::InjectArguments;
 
-/// Stands for a value that may have a secret. A shell refuses the line until the value is filled in.
+/// The placeholder for a value that may have a secret. A shell refuses the line until the value is filled in.
 const WITHHELD: &str = "<as before>";
 
 /// A flag without its dashes, and its value unless it is a switch.
 type Flag = (String, Option<String>);
 
-/// `None` if no flag is advised, or if `--only` cannot tell apart workloads that need different flags.
+/// Builds the suggested command line. Returns `None` if no flag is advised, or if `--only` cannot tell apart
+/// workloads that need different flags.
 pub(super) fn command_line(reports: &[Report]) -> Option<String> {
     let mut runs: BTreeMap<&BTreeSet<Advice>, Vec<&Report>> = BTreeMap::new();
     for report in reports.iter().filter(|report| !report.containers.is_empty()) {
@@ -52,14 +53,14 @@ fn flag(advice: Advice) -> Flag {
     }
 }
 
-/// The flags of this process, and its file as a word for a shell.
+/// The flags on this process's command line, and the shell-quoted input file.
 fn given_arguments() -> Option<(Vec<Flag>, Option<String>)> {
     let mut command = InjectArguments::augment_args(Command::new("inject"));
     let matches = command.try_get_matches_from_mut(std::env::args_os().skip(1)).ok()?;
     let mut flags = Vec::new();
     let mut file = None;
     for id in matches.ids().filter(|id| matches.value_source(id.as_str()) == Some(ValueSource::CommandLine)) {
-        // Groups have an ID, too.
+        // Skip argument groups, which also have IDs.
         let Some(argument) = command.get_arguments().find(|argument| argument.get_id() == id) else {
             continue;
         };
@@ -96,7 +97,8 @@ fn shown((name, value): &Flag) -> String {
     }
 }
 
-/// Commands, URLs and probes may have one. `--voter` with a password has been refused by now.
+/// Whether a flag's value may contain a secret, as commands, URLs and probes can. A `--voter` with a password
+/// has already been rejected.
 fn may_have_secret(name: &str, value: &str) -> bool {
     let has_only = |signs: &str| value.chars().all(|one| one.is_ascii_alphanumeric() || signs.contains(one));
     match name {

@@ -83,7 +83,7 @@ impl InjectArguments {
         }
     }
 
-    /// The flags of the configuration among the options, as the candidate will read them.
+    /// Parses `--options` as the pod's candidate will, and returns the configuration flags among them.
     pub(super) fn candidate_flags(&self, settings: &Settings) -> Result<Flags, String> {
         let (name, end): (_, &[&str]) = match settings.mode {
             Mode::Exec => ("exec", &["--", "work"]),
@@ -117,7 +117,7 @@ pub(super) fn validate_handler(flag: &str, json: &str) -> Result<(), String> {
     parsed.map_err(|error| error.to_string())
 }
 
-/// The variables that say the same as these flags. The election has its variable already.
+/// The environment variables equivalent to `flags`. Leaves out the election, whose variable is set elsewhere.
 pub(super) fn variables(flags: &Flags) -> Vec<(String, String)> {
     let file = flags.file.iter().map(|file| (CONFIG_ENVIRONMENT.to_owned(), file.display().to_string()));
     let values = flags.values.iter().filter(|(key, _)| key.path != ELECTION);
@@ -127,9 +127,10 @@ pub(super) fn variables(flags: &Flags) -> Vec<(String, String)> {
     file.chain(values).chain(former).collect()
 }
 
-/// Loads the configuration as a pod would. Files, and what the release sets, are known only there.
+/// Validates the configuration by loading it as a pod would. Skips files and the release's settings, which
+/// exist only in the pod.
 pub(super) fn try_configuration(mut flags: Flags, settings: &Settings) -> Result<(), String> {
-    // The configuration file of this host is not that of the pods.
+    // Use an empty file, because this host's configuration file does not apply to the pods.
     let empty = memfd_create("empty", MemfdFlags::CLOEXEC).ok();
     flags.file = empty.as_ref().map(|empty| format!("/proc/self/fd/{}", empty.as_raw_fd()).into());
     flags.values.retain(|(key, _)| !key.path.starts_with("auth.") && !key.path.ends_with("File"));

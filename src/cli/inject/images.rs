@@ -9,9 +9,10 @@ use quorate_registry::{Credentials, Error, ImageConfig};
 use super::InjectArguments;
 use crate::cli::block_on;
 
-/// For one image: a token, ten platforms and a credential helper, over a slow line.
+/// The timeout per image: enough for a token, ten platforms and a credential helper over a slow link.
 const TIMEOUT: Duration = Duration::from_secs(20);
-/// Enough that a large chart waits only once for a registry that is down.
+/// How many images are read concurrently. Enough that a large chart waits only once for a registry that is
+/// down.
 const MAX_PARALLEL_IMAGES: usize = 16;
 
 pub(super) fn read(

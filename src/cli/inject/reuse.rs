@@ -1,6 +1,8 @@
-//! The settings for each workload: those of the flags, and with `--reuse-values` also those of its last injection.
+//! Computes each workload's settings from the flags and, with `--reuse-values`, from the workload's last
+//! injection.
 //!
-//! As in Helm, a list that is given replaces the earlier one. Secrets are merged by their use, and options by their flag.
+//! As in Helm, a list that is given replaces the earlier list. Secrets are merged by their use, and options
+//! by their flag.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -18,7 +20,7 @@ const FORMER_VOTER: &str = "--former-voter";
 
 pub(super) struct Source<'a> {
     arguments: &'a InjectArguments,
-    /// Those of the flags alone. `None` with `--reuse-values`, where the flags need not be complete.
+    /// The settings from the flags alone. `None` with `--reuse-values`, where the flags need not be complete.
     given: Option<Settings>,
     images: BTreeMap<String, Result<ImageConfig, String>>,
 }
@@ -105,7 +107,8 @@ impl InjectArguments {
             }
             Voters::Own(voters) if self.release.is_none() => {
                 self.trust_servers = self.trust_servers.take().or_else(|| earlier.trust_servers.clone());
-                // A list that is given now begins or ends a change of voters.
+                // A new `--voter` list begins or ends a change of voters, so reuse the earlier lists only
+                // without one.
                 if self.voter.is_empty() {
                     self.voter.clone_from(voters);
                     if self.former_voter.is_empty() {
@@ -113,7 +116,7 @@ impl InjectArguments {
                     }
                 }
             }
-            // The Secrets belong to the other voters, too.
+            // The voters have been replaced, so their Secrets are not reused either.
             Voters::Release { .. } | Voters::Own(_) => return,
         }
         for (purpose, name) in &earlier.secrets {

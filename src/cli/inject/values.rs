@@ -21,7 +21,7 @@ pub(super) fn image(text: &str) -> Result<String, String> {
 pub(super) fn secret(text: &str) -> Result<(String, String), String> {
     let (purpose, secret) = text.split_once('=').unwrap_or(("auth", text));
     let (kind, voter) = purpose.split_once('-').unwrap_or((purpose, "0"));
-    // With former voters there are up to 18.
+    // Current and former voters together number at most 18.
     let is_number = (0..18).any(|number: u8| number.to_string() == voter);
     if !["auth", "sentinel", "tls"].contains(&kind) || !is_number {
         return Err("before = stands auth, sentinel or tls, or one of them with -N".into());
@@ -29,7 +29,7 @@ pub(super) fn secret(text: &str) -> Result<(String, String), String> {
     Ok((purpose.to_owned(), name(secret)?))
 }
 
-/// Words as a shell splits them, or JSON lists as `docker inspect` prints them.
+/// Parses words with shell quoting, or JSON lists as `docker inspect` prints them.
 pub(super) fn words(line: &str) -> Result<Words, String> {
     let words = if line.trim_start().starts_with('[') || line.starts_with("null [") {
         let lists = serde_json::Deserializer::from_str(line).into_iter::<Option<Vec<String>>>();
@@ -46,7 +46,7 @@ pub(super) fn words(line: &str) -> Result<Words, String> {
     if words.is_empty() { Err("it is empty".into()) } else { Ok(Words(words)) }
 }
 
-/// Writes out the name of a lone voter, which an image before 0.4.0 needs.
+/// Adds the default name to a single unnamed voter, because images before 0.4.0 require a name.
 pub(super) fn named(voters: &[String]) -> Vec<String> {
     match voters {
         [url] if url.split('=').next().is_some_and(|start| start.contains("://")) => {

@@ -63,7 +63,8 @@ impl WrappingFlags {
         self.image() == DEFAULT_IMAGE
     }
 
-    /// Takes from an earlier injection what is not given. Its wrapping belongs to its image.
+    /// Fills unset flags from an earlier injection. The earlier `--wrapping` is reused only together with the
+    /// earlier image.
     pub(super) fn reuse(&mut self, earlier: &Settings) {
         if self.image.is_none() && self.wrapping.is_none() {
             self.wrapping = match earlier.wrapping {
@@ -93,7 +94,7 @@ impl WrappingFlags {
         }
     }
 
-    /// What the user has to know if the manifests are those of version 0.1.0.
+    /// The warning about missing protections, if the manifests of version 0.1.0 are written.
     pub(super) fn warning(&self) -> Option<String> {
         Some(format!(
             "warning: because of {}, these are the manifests of Quorate 0.1.0. A broken release can replace all good \
@@ -103,7 +104,7 @@ impl WrappingFlags {
         ))
     }
 
-    /// Refuses what the program of an earlier version would refuse in every pod.
+    /// Rejects options that the selected earlier version lacks, and that would therefore fail in every pod.
     pub(super) fn refuse_newer(&self, settings: &Settings) -> Result<(), String> {
         if let Some(cause) = self.former_cause().filter(|_| settings.traffic == Traffic::Leader) {
             return Err(format!(

@@ -3,7 +3,7 @@
 use std::io::{IsTerminal, Write};
 use std::time::Duration;
 
-/// A line that counts down on a terminal, and one line elsewhere.
+/// A countdown that updates in place on a terminal, and is printed only once otherwise.
 pub(super) struct Countdown {
     is_terminal: bool,
     is_printed: bool,
@@ -17,7 +17,7 @@ impl Countdown {
     pub(super) fn show(&mut self, left: Duration) {
         let mut err = std::io::stderr().lock();
         let seconds = left.as_millis().div_ceil(100);
-        // If it fails, there is no other place to report it.
+        // A failure to write to standard error cannot be reported anywhere.
         let _ = if self.is_terminal {
             write!(err, "\rwatching that nothing changes: {}.{} s left \x1b[K", seconds / 10, seconds % 10)
         } else if self.is_printed {
@@ -30,7 +30,7 @@ impl Countdown {
 
     pub(super) fn end(&self) {
         if self.is_terminal {
-            // As above.
+            // A failure to write to standard error cannot be reported anywhere.
             let _ = write!(std::io::stderr().lock(), "\r\x1b[K");
         }
     }

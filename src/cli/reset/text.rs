@@ -1,4 +1,4 @@
-//! The texts of a reset, for people.
+//! The messages that `quorate reset` prints.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -21,7 +21,7 @@ pub(super) fn nothing_there(key_prefix: &str) -> String {
 /// How many names are listed in full.
 const NAMES_LISTED: usize = 5;
 
-/// The first few, and how many more.
+/// Lists the first few names, and the number of omitted names.
 fn some_of(held: &BTreeSet<String>) -> String {
     let mut listed: Vec<String> = held.iter().take(NAMES_LISTED).cloned().collect();
     match held.len() - listed.len() {
@@ -31,7 +31,7 @@ fn some_of(held: &BTreeSet<String>) -> String {
     names(&listed)
 }
 
-/// What is stored, what will be done, and what is not known.
+/// Describes the planned reset: what is stored, what will be done, and what is not known.
 pub(super) fn plan(config: &Config, reset: &Reset) -> String {
     let plan = reset.plan();
     let surveys = reset.surveys();
@@ -166,7 +166,7 @@ pub(super) fn removed(key_prefix: &str, at: &[&str]) -> String {
     )
 }
 
-/// To a tenth of a second.
+/// Formats a duration in seconds, rounded up to a tenth.
 fn seconds(duration: Duration) -> String {
     let tenths = duration.as_millis().div_ceil(100);
     format!("{}.{} s", tenths / 10, tenths % 10)

@@ -24,7 +24,7 @@ pub(super) fn resign_all(host: &Host, stand_back: Duration, format: OutputFormat
     Ok(if report.left.is_empty() { Exit::Success } else { Exit::Failed })
 }
 
-/// Names what leads on this host, apart from the agent at the address `asked`.
+/// Prints the elections that this host still leads, ignoring the agent at the address `asked`.
 pub(super) fn name_other_leaders(host: &Host, asked: &str) -> anyhow::Result<()> {
     // The handover has succeeded, also if the other agents cannot be listed.
     if let Ok(left) = block_on(resign::survey(host, &[asked]))? {

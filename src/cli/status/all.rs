@@ -12,7 +12,7 @@ use crate::cli::output::{self, TableFormat};
 use crate::cli::style::{Mark, Paint};
 
 const HEADINGS: [&str; 6] = ["ELECTION", "LEADER", "SINCE", "WORK", "CANDIDATES", "PAUSED"];
-/// How many locks are listed for people.
+/// How many locks the table lists.
 const LISTED_LOCKS: usize = 20;
 
 pub(super) async fn print(config: &Config, format: TableFormat) -> anyhow::Result<Exit> {

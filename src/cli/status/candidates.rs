@@ -20,8 +20,8 @@ fn name(CandidateReport { identity, priority, unable, .. }: &CandidateReport) ->
     if more.is_empty() { identity.clone() } else { format!("{identity} ({})", more.join("; ")) }
 }
 
-/// A warning if the candidates are of several workloads or namespaces, and have not declared that. The same
-/// goes for several clusters.
+/// A warning if the candidates belong to several workloads or namespaces without declaring a shared election,
+/// or to clusters that rollouts cannot tell apart.
 pub(super) fn undeclared_sharing(candidates: &[CandidateReport]) -> Option<String> {
     let owners = CandidateReport::undeclared_owners(candidates);
     if owners.is_empty() {
@@ -34,7 +34,7 @@ pub(super) fn undeclared_sharing(candidates: &[CandidateReport]) -> Option<Strin
     ))
 }
 
-/// Shows each revision that has candidates, once, and then those whose pods are down after a trial.
+/// Shows each revision that has candidates, once, and then the revisions whose pods are down after a trial.
 pub(super) fn revision_lines(
     candidates: &[CandidateReport],
     absent: &[RevisionStatus],

@@ -6,7 +6,8 @@ use quorate_runtime::{VoterChangeStage, VoterChangeStatus};
 
 use crate::cli::style::Mark;
 
-/// A voter's name for a table. That it is retired shows as its standing.
+/// A voter's name for a table, marked if the voter is new or retiring. The STANDING column shows a retired
+/// voter.
 pub(in crate::cli) fn marked(name: &str, part: Part) -> String {
     match part {
         Part::New => format!("{name} (new)"),
@@ -15,7 +16,7 @@ pub(in crate::cli) fn marked(name: &str, part: Part) -> String {
     }
 }
 
-/// Passes the line about the change to `fact`, if there is one.
+/// Passes a line about the change of voters to `fact`, if a change is configured.
 pub(in crate::cli) fn line(report: &Report, fact: &mut impl FnMut(&str, &str, Mark)) {
     let Some(change) = &report.voter_change else { return };
     let answering = report.voter.iter().filter(|voter| voter.reachable && change.to.contains(&voter.name));
@@ -38,7 +39,7 @@ pub(in crate::cli) fn line(report: &Report, fact: &mut impl FnMut(&str, &str, Ma
     fact("change", &format!("{}: {stage}", from_to(change)), mark);
 }
 
-/// For a line of `--watch`.
+/// Summarizes the change of voters for a line of `--watch`.
 pub(super) fn summary(report: &Report) -> String {
     let summary =
         |change: &VoterChangeStatus| format!("; change {}: {}", from_to(change), change.stage.word());

@@ -1,4 +1,4 @@
-//! How `status` and `check` show what the Sentinels or the nodes of a voter say.
+//! How `status` and `check` show the responses of a voter's Sentinels or cluster nodes.
 
 use quorate_admin::status::{GroupReport, MemberReport};
 
@@ -6,7 +6,7 @@ use crate::cli::style::{Mark, Paint};
 
 const HEADINGS: [&str; 5] = ["VOTER", "PRIMARY", "ASKED", "EPOCH", "ANSWER"];
 
-/// An empty line and a row for each member; nothing if there are no groups.
+/// Formats a blank line and a table of all Sentinels and cluster nodes. Empty if no voter has any.
 pub(in crate::cli) fn table(groups: &[GroupReport], paint: Paint) -> String {
     if groups.is_empty() {
         return String::new();
@@ -15,7 +15,7 @@ pub(in crate::cli) fn table(groups: &[GroupReport], paint: Paint) -> String {
     format!("\n{}", paint.table(HEADINGS, rows))
 }
 
-/// For a line of `--watch`.
+/// Summarizes which primary a voter's Sentinels or nodes report, for a line of `--watch`.
 pub(super) fn summary(group: &GroupReport) -> String {
     let agreeing = group.members.iter().filter(|member| member.agrees).count();
     let primary = group.primary.as_deref().unwrap_or("unknown");

@@ -1,4 +1,4 @@
-//! The report about a set of elections, for people.
+//! Formats the status of a set of elections as text.
 
 use std::fmt::Write as _;
 
@@ -9,7 +9,7 @@ use quorate_runtime::Pause;
 use super::{candidates, change, table, trust};
 use crate::cli::style::{Mark, Paint};
 
-/// How many elections without a leader are listed for people.
+/// How many elections without a leader the table lists.
 const LISTED: usize = 20;
 
 pub(super) fn table(set: &SetReport, paint: Paint) -> String {
@@ -82,7 +82,7 @@ fn unready_work(set: &SetReport) -> Option<String> {
     (!names.is_empty()).then(|| format!("not ready: {}", some_of(&names)))
 }
 
-/// For a line of `--watch`.
+/// Summarizes the set's leaders for a line of `--watch`.
 pub(super) fn summary(set: &SetReport) -> String {
     let shares = set.leaders.iter().map(|share| format!("{} {}", share.named, share.elections.len()));
     let without: Vec<_> = set.without_leader.iter().map(String::as_str).collect();

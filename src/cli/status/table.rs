@@ -1,4 +1,4 @@
-//! A report for people.
+//! Formats the status of a single election as text.
 
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use crate::cli::style::{Mark, Paint};
 const HEADINGS: [&str; 9] =
     ["VOTER", "STANDING", "HOLDS LEADER", "LEASE LEFT", "RECORD", "MEMORY", "ROUND TRIP", "CLOCK", "SERVER"];
 
-/// The whole table; `wall_us` is this host's Unix time, for how long ago something was.
+/// Formats the full report. `wall_us` is this host's Unix time, from which ages are computed.
 pub(super) fn table(report: &Report, wall_us: u64, paint: Paint) -> String {
     let mut text = String::new();
     let mut fact = |name: &str, value: &str, mark: Mark| {
@@ -67,7 +67,7 @@ pub(super) fn table(report: &Report, wall_us: u64, paint: Paint) -> String {
     text
 }
 
-/// One line that says what matters; `wall_us` is this host's Unix time.
+/// Summarizes the report in one line. `wall_us` is this host's Unix time.
 pub(super) fn line(report: &Report, wall_us: u64) -> String {
     let at = timestamp(wall_us);
     let term = report.term.map_or_else(String::new, |term| format!(", term {term}"));
@@ -85,7 +85,7 @@ pub(super) fn line(report: &Report, wall_us: u64) -> String {
     )
 }
 
-/// The time at the beginning of a line.
+/// The timestamp that begins a line of `--watch`.
 pub(super) fn timestamp(wall_us: u64) -> String {
     let at = i64::try_from(wall_us).ok().and_then(|us| jiff::Timestamp::from_microsecond(us).ok());
     at.map_or_else(String::new, |at| format!("{at:.3} "))
@@ -204,7 +204,7 @@ fn row(voter: &VoterReport) -> [String; 9] {
     ]
 }
 
-/// Whether a name that nobody holds can be taken at once.
+/// The MEMORY column: whether the voter's data is old enough to grant a name that has no holder.
 fn memory(memory: &MemoryReport) -> String {
     if !memory.has_floor {
         "no floor".to_owned()
@@ -224,7 +224,7 @@ fn mark(voter: &VoterReport) -> Mark {
     }
 }
 
-/// To a tenth of a second.
+/// Formats milliseconds as seconds, rounded down to a tenth.
 fn seconds(ms: u64) -> String {
     format!("{}.{} s", ms / 1000, ms % 1000 / 100)
 }

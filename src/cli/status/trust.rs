@@ -5,7 +5,7 @@ use quorate_proto::TrustServers;
 
 use crate::cli::style::Mark;
 
-/// Passes the line about the mode to `fact`, with the risk that it adds.
+/// Passes a line to `fact` that names the `trustServers` mode and its risk.
 pub(in crate::cli) fn line(trust: TrustServers, fact: &mut impl FnMut(&str, &str, Mark)) {
     match risk_of_trust(trust) {
         None => fact("safety", &format!("safest mode (trustServers: {trust})"), Mark::None),
