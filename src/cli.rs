@@ -317,7 +317,7 @@ fn campaigning(
     command: impl FnOnce(Loaded) -> anyhow::Result<Exit>,
 ) -> anyhow::Result<Exit> {
     // The elector runs the same command line again, and must find the same text in the pipe.
-    let pipe = flags.pipe().filter(|_| supervision.is_alone());
+    let pipe = if supervision.is_alone() { flags.pipe() } else { None };
     let text = pipe.as_deref().map(files::read_once).transpose()?;
     let put_back = || match (&pipe, &text) {
         (Some(pipe), Some(text)) => files::put_back(pipe, text).with_context(|| {

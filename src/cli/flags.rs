@@ -52,7 +52,8 @@ impl FromArgMatches for ConfigFlags {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, Error> {
         let flags = KEYS.iter().filter(|key| key.flag.is_some() && !VOTER_LISTS.contains(&key.path));
         let given = |key: &'static Key| {
-            let by_position = || matches.try_get_many(NAME).ok().flatten().filter(|_| key.path == ELECTION);
+            let by_position =
+                || if key.path == ELECTION { matches.try_get_many(NAME).ok().flatten() } else { None };
             let texts: Vec<_> = matches.get_many::<String>(key.path).or_else(by_position)?.cloned().collect();
             Some((key, texts.join(LIST)))
         };

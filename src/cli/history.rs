@@ -101,7 +101,7 @@ fn row(tenure: &Tenure, leading: &[Term]) -> [String; 8] {
 /// reason.
 fn result(tenure: &Tenure) -> String {
     let is_completed = tenure.ended.as_deref() == Some(JobEnd::Completed.word());
-    let code = tenure.exit_code.filter(|_| !is_completed).map(|code| format!("exit code {code}"));
+    let code = if is_completed { None } else { tenure.exit_code.map(|code| format!("exit code {code}")) };
     let cut_off = tenure.cut_off.as_ref().map(|how| format!("cut off: {how}"));
     let parts: Vec<_> = code.into_iter().chain(cut_off).collect();
     if parts.is_empty() { String::new() } else { format!(" ({})", parts.join(", ")) }

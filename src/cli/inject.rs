@@ -197,7 +197,9 @@ pub(super) fn execute(arguments: &InjectArguments) -> anyhow::Result<Exit> {
     for report in &changed.reports {
         output::print_error(&report.to_string());
     }
-    if let Some(warning) = arguments.wrapping.warning().filter(|_| !arguments.remove) {
+    if !arguments.remove
+        && let Some(warning) = arguments.wrapping.warning()
+    {
         output::print_error(&warning);
     }
     if changed.reports.is_empty() {

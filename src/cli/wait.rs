@@ -95,10 +95,11 @@ async fn wait(config: &Config, wanted: Option<&str>, arguments: &WaitArguments) 
             if let Some(leader) = seen.success {
                 return leader;
             }
-            if let Some(name) = wanted.filter(|_| before != present && timeout != Some(Duration::ZERO)) {
+            let should_report = before != present && timeout != Some(Duration::ZERO);
+            if should_report && let Some(name) = wanted {
                 output::print_error(&format!("waiting for {name} to lead: {present}"));
             }
-            if voters_back && before != present && timeout != Some(Duration::ZERO) {
+            if should_report && voters_back {
                 output::print_error(&format!(
                     "waiting; {present}. Only a running candidate or lock lets a voter rejoin"
                 ));

@@ -106,7 +106,9 @@ impl WrappingFlags {
 
     /// Rejects options that the selected earlier version lacks, and that would therefore fail in every pod.
     pub(super) fn refuse_newer(&self, settings: &Settings) -> Result<(), String> {
-        if let Some(cause) = self.former_cause().filter(|_| settings.traffic == Traffic::Leader) {
+        if settings.traffic == Traffic::Leader
+            && let Some(cause) = self.former_cause()
+        {
             return Err(format!(
                 "--traffic leader needs Quorate 0.2.0, and does not go with {cause}: give --readiness leader instead"
             ));
@@ -128,11 +130,11 @@ impl WrappingFlags {
             .chain(OTHER_OPTIONS_SINCE_0_2)
             .find(|option| settings.has_option(option));
         let wrapping = (self.wrapping.as_deref() == Some("0.2")).then_some("--wrapping 0.2");
-        match wrapping.or(option).filter(|_| self.has_tag("0.1.0")) {
-            Some(flag) => Err(format!(
+        match wrapping.or(option) {
+            Some(flag) if self.has_tag("0.1.0") => Err(format!(
                 "{flag} needs Quorate 0.2.0, and the image has the tag 0.1.0: give a newer --image"
             )),
-            None => Ok(()),
+            _ => Ok(()),
         }
     }
 

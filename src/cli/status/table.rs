@@ -196,7 +196,11 @@ fn row(voter: &VoterReport) -> [String; 9] {
             Some(_) => "foreign".to_owned(),
             None => or_dash(voter.lease_remaining_ms.map(seconds)),
         },
-        or_dash(voter.record_version.filter(|_| voter.has_record).map(|version| version.to_string())),
+        or_dash(if voter.has_record {
+            voter.record_version.map(|version| version.to_string())
+        } else {
+            None
+        }),
         or_dash(voter.memory.as_ref().map(memory)),
         or_dash(voter.round_trip_ms.map(|ms| format!("{ms:.2} ms"))),
         or_dash(voter.clock_offset_ms.map(|ms| format!("{ms:+.2} ms"))),

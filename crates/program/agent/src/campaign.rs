@@ -69,7 +69,7 @@ pub(crate) fn begin_log(loaded: Loaded) -> anyhow::Result<(Config, impl Drop)> {
     let identity = &config.identity;
     let cluster = config.cluster.as_deref();
     let elections = config.election_set.as_ref().map(|set| set.names.len());
-    let election = config.named_election().filter(|_| elections.is_none());
+    let election = if elections.is_none() { config.named_election() } else { None };
     let trust_servers = config.trust_servers.word();
     tracing::info!(
         file,

@@ -93,7 +93,7 @@ impl Election for LocalElection {
                 if has_failed {
                     metrics_sink.record(MetricEvent::WorkFailed { code });
                 }
-                if let Some(term) = term.filter(|_| has_failed) {
+                if has_failed && let Some(term) = term {
                     handle.report(WorkEvent::Crashed(term, code));
                 } else if let Some(term) = term {
                     handle.report(WorkEvent::State(term, WorkState::Stopped));

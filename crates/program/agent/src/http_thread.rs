@@ -102,12 +102,11 @@ impl HttpServer {
         let choice = if has_moved { PortChoice::Moved } else { PortChoice::Configured };
         let shown = agent_discovery::show(address, choice);
         // Logged only now, because a reader of this line may send a signal at once.
-        let path = config
-            .http
-            .socket
-            .as_ref()
-            .filter(|_| socket.is_some())
-            .map(|socket| socket.path.display().to_string());
+        let path = if socket.is_some() {
+            config.http.socket.as_ref().map(|socket| socket.path.display().to_string())
+        } else {
+            None
+        };
         tracing::info!(%address, socket = path, "listening");
         let closing = CancellationToken::new();
         let all = directory.clone();

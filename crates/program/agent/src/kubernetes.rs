@@ -73,10 +73,14 @@ impl Cluster {
     /// If a thread or a timer cannot be created. An API server that cannot be reached is not an error.
     pub fn start(config: &Config, directory: &Directory) -> io::Result<Option<Self>> {
         let gates = config.gates.clone();
-        let Some(pod) = config.pod.clone().filter(|_| gates.is_any()) else { return Ok(None) };
+        if !gates.is_any() {
+            return Ok(None);
+        }
+        let Some(pod) = config.pod.clone() else { return Ok(None) };
         let info = directory.candidate_info().clone();
         let metrics_sink = directory.metrics_sink();
-        let single = directory.all().pop().filter(|_| !directory.is_set()).map(|entry| entry.handle.clone());
+        let single =
+            if directory.is_set() { None } else { directory.all().pop().map(|entry| entry.handle.clone()) };
         let (recorder, queue) = EventRecorder::new(Arc::clone(&metrics_sink), gates.events);
         let (commands, received) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
         // The objects are hints: an outdated object is not a reason to keep the lease.

@@ -82,7 +82,7 @@ pub fn run(loaded: Loaded, settings: &SidecarSettings, supervision: Supervision)
         stops,
         CampaignOptions::default(),
         |AgentContext { directory, .. }| {
-            let only = directory.all().pop().filter(|_| !is_set);
+            let only = if is_set { None } else { directory.all().pop() };
             let watchdog = async move {
                 let Some(only) = only else { return pending().await };
                 let leadership = LocalLeadership { handle: only.work.clone(), slot: 0 };

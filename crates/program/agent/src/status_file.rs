@@ -242,10 +242,12 @@ impl Writer {
         let is_clean =
             !self.is_broken() || fs::remove_file(&self.path).map_or_else(|error| is_gone(&error), |()| true);
         let promised = closing.iter().filter_map(|(promised, _)| *promised).reduce(Moment::latest);
-        while let Some(promised) = promised.filter(|_| !is_clean) {
-            let now = clock::now().at;
-            if promised.is_at_or_before(now) || alarm.wait(promised, now).await.is_err() {
-                break;
+        if !is_clean && let Some(promised) = promised {
+            loop {
+                let now = clock::now().at;
+                if promised.is_at_or_before(now) || alarm.wait(promised, now).await.is_err() {
+                    break;
+                }
             }
         }
         for (_, done) in closing {

@@ -79,7 +79,10 @@ impl LeadershipLog {
         }
         // The term is the candidate's own only if the validity is above zero. Otherwise the term belongs to
         // another leader.
-        let Some(term) = response.term.filter(|_| response.validity > Duration::ZERO) else { return };
+        if response.validity.is_zero() {
+            return;
+        }
+        let Some(term) = response.term else { return };
         let is_it = |reign: &&mut ObservedTerm| reign.candidate == candidate && reign.term == term;
         let known = self.reigns.iter_mut().find(is_it);
         let until = sent + response.validity;

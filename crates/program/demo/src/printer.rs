@@ -78,7 +78,10 @@ impl Printer {
 
     /// Updates the progress line.
     pub(super) fn tick(&mut self, waited: Duration) -> io::Result<()> {
-        let Some(what) = self.waiting.as_ref().filter(|_| self.is_terminal) else { return Ok(()) };
+        if !self.is_terminal {
+            return Ok(());
+        }
+        let Some(what) = self.waiting.as_ref() else { return Ok(()) };
         let frame = waited.as_millis() / SPINNER_FRAME.as_millis();
         let spinner = SPINNER[usize::try_from(frame).unwrap_or_default() % SPINNER.len()];
         let text = format!("{spinner} {what} … {:.1} s", waited.as_secs_f64());

@@ -140,11 +140,14 @@ impl Leases {
         let Some(id) = chosen else {
             return self.take_counted(LeaseId::new().map_err(Refusal::internal)?, wanted, received).await;
         };
-        let open = self.0.chosen_ids.open(id).filter(|_| self.find(id).is_none()).ok_or_else(|| {
-            Refusal::bad_request(
-                "this Quorate-Lease-Id has been used: send a new random one with each request",
-            )
-        })?;
+        let open = match self.0.chosen_ids.open(id) {
+            Some(open) if self.find(id).is_none() => open,
+            _ => {
+                return Err(Refusal::bad_request(
+                    "this Quorate-Lease-Id has been used: send a new random one with each request",
+                ));
+            }
+        };
         let taken = open.unless_deleted(self.take_counted(id, wanted, received)).await;
         taken.ok_or_else(|| Refusal::over("this lease was deleted before it was granted"))?
     }
@@ -241,8 +244,8 @@ impl Shared {
             // The voters may have lost an earlier lease on this name, whose client may still work until its
             // promised deadline.
             let earlier = self.table().by_name.get(won.leadership.election()).cloned();
-            if let Some((held, promise)) =
-                self.begin(id, &won, wanted, received).filter(|_| earlier.is_none())
+            if let Some((held, promise)) = self.begin(id, &won, wanted, received)
+                && earlier.is_none()
             {
                 self.metrics.granted(wanted.kind, elapsed());
                 self.hold(&held, won, wanted.kind, place);

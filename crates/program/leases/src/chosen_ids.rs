@@ -80,7 +80,8 @@ impl OpenRequest<'_> {
     /// Awaits `taking`, and returns `None` if the ID is deleted meanwhile. Even a completed result is then
     /// dropped, because the `DELETE` may have looked for the lease just before it was registered.
     pub(super) async fn unless_deleted<T>(self, taking: impl Future<Output = T>) -> Option<T> {
-        self.deleted.run_until_cancelled(taking).await.filter(|_| !self.deleted.is_cancelled())
+        let result = self.deleted.run_until_cancelled(taking).await;
+        if self.deleted.is_cancelled() { None } else { result }
     }
 }
 

@@ -55,7 +55,7 @@ impl LeaseId {
     pub(super) fn parse(text: &str) -> Option<Self> {
         let digits = text.replace('-', "");
         let is_id = digits.len() == ID_DIGITS && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
-        u128::from_str_radix(&digits, 16).ok().filter(|_| is_id).map(Self)
+        if is_id { u128::from_str_radix(&digits, 16).ok().map(Self) } else { None }
     }
 
     /// Formats the secret ID. Send the result only to the lease's client.
@@ -144,7 +144,7 @@ impl Held {
                 }
                 return lease;
             }
-            if let Some(reason) = lease.stop_reason().filter(|_| !is_given_up) {
+            if !is_given_up && let Some(reason) = lease.stop_reason() {
                 self.view.give_up(reason == StopReason::Shutdown);
                 is_given_up = true;
             }

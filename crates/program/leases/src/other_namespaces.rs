@@ -31,7 +31,7 @@ pub(super) struct OtherNamespaces {
 impl OtherNamespaces {
     /// Returns `None` outside Kubernetes, and with `sharedElection`, where the candidate has no `owner`.
     pub(super) fn new(info: &CandidateInfo) -> Option<Self> {
-        let own = info.namespace.clone().filter(|_| info.owner.is_some())?;
+        let own = if info.owner.is_some() { info.namespace.clone()? } else { return None };
         Some(Self { own, warned: Mutex::default(), poll_turn: tokio::sync::Mutex::default() })
     }
 

@@ -63,7 +63,10 @@ impl Process {
     ///
     /// If sending fails, or the child is known to have exited, so that its process ID may have been reused.
     pub fn signal(&self, signal: Signal) -> Result<(), LocalError> {
-        let pid = i32::try_from(self.id()).ok().filter(|_| self.ended.is_none()).ok_or_else(no_process)?;
+        if self.ended.is_some() {
+            return Err(no_process());
+        }
+        let pid = i32::try_from(self.id()).map_err(|_| no_process())?;
         let system = |error: nix::Error| LocalError::System { what: SIGNAL, source: error.into() };
         kill(Pid::from_raw(pid), signal).map_err(system)
     }

@@ -85,7 +85,10 @@ impl<'a> Progress<'a> {
     /// Reports once that an assumed TTL makes the change take minutes, as soon as a voter shows the
     /// assumption.
     pub(super) fn explain_assumed_ttl(&mut self, client: &ChangeClient) -> Result<(), ChangeError> {
-        let Some(assumed) = AssumedTtl::of(client).filter(|_| !self.is_assumed_ttl_explained) else {
+        if self.is_assumed_ttl_explained {
+            return Ok(());
+        }
+        let Some(assumed) = AssumedTtl::of(client) else {
             return Ok(());
         };
         self.is_assumed_ttl_explained = true;

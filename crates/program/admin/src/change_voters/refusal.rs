@@ -135,8 +135,10 @@ fn gone_answers(client: &ChangeClient) -> Option<String> {
         }
         survey => survey.is_some(),
     };
-    let name =
-        client.name(client.gone.iter().find(answers).filter(|_| client.stage() != ListStage::Present)?);
+    if client.stage() == ListStage::Present {
+        return None;
+    }
+    let name = client.name(client.gone.iter().find(answers)?);
     Some(format!(
         "--gone {name}: its server still answers; run the command without that, or turn the server off"
     ))
@@ -193,7 +195,10 @@ fn nothing_stored(client: &ChangeClient) -> Option<String> {
 /// Refuses a `--max-ttl` below a TTL in use. With too short a wait, the former and the new list could each
 /// have a leader.
 fn longer_ttl(client: &ChangeClient) -> Option<String> {
-    let max_ttl = client.max_ttl.filter(|_| client.stage() != ListStage::Present)?;
+    if client.stage() == ListStage::Present {
+        return None;
+    }
+    let max_ttl = client.max_ttl?;
     let (ttl, evidence) = match client.longest_used_ttl().filter(|&(ttl, ..)| ttl > client.ttl) {
         Some((ttl, voter, Some(name))) => {
             (ttl, format!("{} shows that {} has", client.name(voter), printable(name)))

@@ -22,9 +22,12 @@ pub(super) fn silent_voters(client: &ChangeClient) -> Vec<Wait> {
     let list = client.list();
     let error = |voter: VoterIndex| -> Option<&VoterError> {
         let seen = &client.seen[voter];
-        let of_request =
-            seen.reply.as_ref().filter(|_| silent.contains(voter)).and_then(|reply| reply.error.as_ref());
-        of_request.or_else(|| seen.survey_error().filter(|_| client.step() == ChangeStep::Looking))
+        let of_request = if silent.contains(voter) {
+            seen.reply.as_ref().and_then(|reply| reply.error.as_ref())
+        } else {
+            None
+        };
+        of_request.or_else(|| if client.step() == ChangeStep::Looking { seen.survey_error() } else { None })
     };
     let wait = |voter: VoterIndex| {
         let name = client.name(voter);

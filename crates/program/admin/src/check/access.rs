@@ -52,7 +52,8 @@ pub(super) fn rights(voter: &Examined, inspection: &Inspection, findings: &mut F
     }
     // Skip replicas: they are expected to refuse writes, and get a separate finding.
     let is_primary = voter.fact("role").is_none_or(|role| role == "master");
-    for (command, error) in failing.iter().filter(|_| is_primary && lacking.is_empty()) {
+    let unexplained = if is_primary && lacking.is_empty() { failing.as_slice() } else { &[] };
+    for (command, error) in unexplained {
         let (what, remedy) = error.advice();
         if error.is_disabled_command() {
             disabled(command, error, findings);

@@ -179,7 +179,7 @@ fn holders_without_both_lists(voter: &Examined) -> impl Iterator<Item = String> 
     let held =
         records.filter(|record| !record.is_released && !record.holder.is_empty()).map(|record| record.who);
     let is_held = matches!(voter.poll.response, VoterResponse::Observed(seen) if matches!(seen.key, LeaseKey::Holders { .. }));
-    let polled = voter.poll.details.as_ref().filter(|_| is_held).map(|details| details.who.clone());
+    let polled = if is_held { voter.poll.details.as_ref().map(|details| details.who.clone()) } else { None };
     let holders = held.chain(polled).map(|who| HolderInfo::parse(&who));
     holders
         .filter(|holder| holder.lists.as_deref() != Some(voter.poll.lists.text()))

@@ -86,7 +86,9 @@ fn each(survey: &GroupSurvey, findings: &mut Findings<'_>) {
             Err(error) => {
                 let (what, remedy) = error.advice();
                 let mut remedy = remedy.unwrap_or_else(|| "read its log".to_owned());
-                if let Some(name) = survey.group.primary_name.as_ref().filter(|_| place >= listed) {
+                if place >= listed
+                    && let Some(name) = &survey.group.primary_name
+                {
                     remedy = format!(
                         "it is not in the url, but another Sentinel lists it. If it is gone for good, run `SENTINEL RESET \
                          {name}` at each of the others, 30 s apart; else let this host reach it"
@@ -134,9 +136,10 @@ fn twice(survey: &GroupSurvey, findings: &mut Findings<'_>) {
 /// Warns if the Sentinels' `quorum` setting is below a majority. In a long partition, only that setting shows
 /// how many Sentinels exist (protocol.md §12, D3).
 fn low_quorum(survey: &GroupSurvey, findings: &mut Findings<'_>) {
-    let Some(name) = survey.group.primary_name.as_ref().filter(|_| survey.group.discovers_sentinels()) else {
+    let Some(name) = &survey.group.primary_name else { return };
+    if !survey.group.discovers_sentinels() {
         return;
-    };
+    }
     let all = survey.witnesses;
     let needed = quorum_of(survey.witnesses);
     let lowest = answered(survey).map(|(_, answer)| answer.quorum).min();

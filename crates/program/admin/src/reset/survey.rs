@@ -75,8 +75,10 @@ impl ResetClient {
     /// Removes from these voters the data that was surveyed.
     pub(super) async fn remove(&self, at: &[String], surveyed: &[Surveyed]) -> Vec<Response<Removal>> {
         let asking = self.voters.send_request(async |voter, scope| {
-            let survey =
-                response_of(surveyed, voter).filter(|_| at.iter().any(|name| name == voter.name()))?;
+            if !at.iter().any(|name| name == voter.name()) {
+                return None;
+            }
+            let survey = response_of(surveyed, voter)?;
             Some(voter.remove(scope, survey.fingerprint(), self.timeout()).await)
         });
         asking.await

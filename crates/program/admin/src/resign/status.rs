@@ -32,7 +32,10 @@ impl AgentStatus {
     /// Parses a response to `/status`. Returns `None` if `body` is not an agent's status.
     pub(super) fn parse(body: &str) -> Option<Self> {
         // Require a JSON object, because serde would also read the fields from an array.
-        let status: Self = serde_json::from_str(body).ok().filter(|_| body.starts_with('{'))?;
+        if !body.starts_with('{') {
+            return None;
+        }
+        let status: Self = serde_json::from_str(body).ok()?;
         (status.election.is_some() || status.is_set()).then_some(status)
     }
 

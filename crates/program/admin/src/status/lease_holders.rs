@@ -61,13 +61,15 @@ impl LeaseHolder {
 pub(super) fn holdings(polls: &[PollResult], members: VoterSet) -> Vec<LeaseHolder> {
     let mut holdings: Vec<LeaseHolder> = Vec::new();
     for (voter, poll) in polls.iter().enumerate() {
-        let Some(observation) = poll.observation().filter(|_| members.contains(voter)) else { continue };
-        // Without a record, the voter reports the last holder of any name whose record was removed.
-        let Some(ballot) =
-            observation.seen.holder.filter(|_| observation.location != RecordLocation::Nowhere)
-        else {
+        if !members.contains(voter) {
             continue;
-        };
+        }
+        let Some(observation) = poll.observation() else { continue };
+        // Without a record, the voter reports the last holder of any name whose record was removed.
+        if observation.location == RecordLocation::Nowhere {
+            continue;
+        }
+        let Some(ballot) = observation.seen.holder else { continue };
         let index = holdings.iter().position(|holding| holding.ballot == ballot).unwrap_or_else(|| {
             let who = HolderInfo::default();
             holdings.push(LeaseHolder {

@@ -200,8 +200,8 @@ impl Report {
         let is_leading = state == State::Leading;
         let held = holding.as_ref().map_or(VoterSet::EMPTY, LeaseHolder::held);
         let strongest = holding.as_ref().map(|holding| holding.leader(list));
-        let leader = strongest.clone().filter(|_| is_leading);
-        let ballot = holding.as_ref().map(|holding| holding.ballot).filter(|_| is_leading);
+        let leader = if is_leading { strongest.clone() } else { None };
+        let ballot = if is_leading { holding.as_ref().map(|holding| holding.ballot) } else { None };
         let classified = polls.iter().zip(&conditions).enumerate();
         let voter: Vec<_> =
             classified.map(|(index, (poll, &one))| voter(poll, Part::of(index, list), one, ballot)).collect();
@@ -234,10 +234,10 @@ impl Report {
             voters_held: held.len(),
             margin: Margin {
                 may_fail: may_fail(list, members, &voter),
-                spare: list.spare(held).filter(|_| is_leading),
+                spare: if is_leading { list.spare(held) } else { None },
             },
             shared_node,
-            last_holder: strongest.filter(|_| !is_leading && state != State::Vacant),
+            last_holder: if is_leading || state == State::Vacant { None } else { strongest },
             leader,
             voter,
             notes: [notes::notes(polls, &conditions), risks.clone()].concat(),

@@ -268,7 +268,7 @@ pub(super) fn voter(
         node: details.as_ref().and_then(|details| details.node.clone()),
         eviction_policy: details.as_ref().and_then(|details| given(&details.eviction_policy)),
         foreign_key: key.and_then(ForeignKey::of),
-        error: failure.clone().filter(|_| part != Part::Retired),
+        error: if part == Part::Retired { None } else { failure.clone() },
     }
 }
 

@@ -82,7 +82,7 @@ pub async fn given_up(acquire: Acquire, hold: Duration, contenders: Vec<Contende
         () = until_held_by(&outer, &slots) => (true, Vec::new()),
         waits = is_over => (are_held_by(&outer, &slots), waits),
     };
-    if let Some(first) = slots.first().filter(|_| is_nested) {
+    if is_nested && let Some(first) = slots.first() {
         OuterLeases::log_refusal(&first.candidate_info().election);
         // With a timeout, report the result that the timeout would have given later.
         return if acquire == Acquire::Forever { Obstacle::Itself } else { Obstacle::Holder };

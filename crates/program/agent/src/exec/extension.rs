@@ -39,7 +39,8 @@ impl SingleCommand {
         plan.exits_on_failure = settings.exits_on_failure;
         // A Job limits and delays its own retries.
         let counts_crashes = plan.exits_on_failure && !settings.is_once;
-        let crash_loop = settings.state_dir.as_deref().filter(|_| counts_crashes).map(CrashLoop::load);
+        let crash_loop =
+            if counts_crashes { settings.state_dir.as_deref().map(CrashLoop::load) } else { None };
         if let Some(crash_loop) = &crash_loop {
             crash_loop.log_pause(election);
             plan.first_pause = crash_loop.first_pause();

@@ -248,8 +248,10 @@ impl Gate for SlotGate {
 
     fn close(&mut self, reason: EndReason) -> BoxFuture<()> {
         let mut running = lock(&self.running);
-        let has_opened = std::mem::take(&mut self.has_opened);
-        let Some(Running { gate, slots }) = running.as_mut().filter(|_| has_opened) else {
+        if !std::mem::take(&mut self.has_opened) {
+            return Box::pin(async {});
+        }
+        let Some(Running { gate, slots }) = running.as_mut() else {
             return Box::pin(async {});
         };
         let closed = gate.close(reason);

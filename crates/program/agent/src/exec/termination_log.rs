@@ -41,7 +41,7 @@ fn container_path() -> PathBuf {
 fn mount_point(line: &str) -> Option<&str> {
     let mut fields = line.split(' ').skip(3);
     let source: Vec<_> = fields.next()?.split('/').collect();
-    fields.next().filter(|_| matches!(source[..], [.., "pods", _, "containers", _, _]))
+    if matches!(source[..], [.., "pods", _, "containers", _, _]) { fields.next() } else { None }
 }
 
 fn append(path: &Path, verdict: &str) -> io::Result<()> {

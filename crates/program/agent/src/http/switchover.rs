@@ -131,8 +131,10 @@ async fn work_outcome(
     next: &Leader,
     is_new: bool,
 ) -> WorkOutcome {
-    let is_chosen = next.identity.as_ref() == Some(&chosen.identity);
-    let Some(note_store) = &entry.switchovers.note_store().filter(|_| is_chosen) else {
+    if next.identity.as_ref() != Some(&chosen.identity) {
+        return WorkOutcome::Ready;
+    }
+    let Some(note_store) = &entry.switchovers.note_store() else {
         return WorkOutcome::Ready;
     };
     let election = &entry.handle.candidate_info().election;

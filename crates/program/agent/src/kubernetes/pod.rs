@@ -207,7 +207,7 @@ impl PodField {
             );
             return Err(RequestError::new(GateErrorKind::Foreign, message));
         }
-        let newest = term_of(seen, term_key).filter(|_| theirs == Some(election));
+        let newest = if theirs == Some(election) { term_of(seen, term_key) } else { None };
         match wanted {
             DesiredObject::Leader(term) => match newest {
                 Some(newer) if newer > term => Err(outdated("this pod", newer, term)),

@@ -62,7 +62,7 @@ pub(super) fn poll_voter(
     Poller::start(VOTER_INTERVAL, move || {
         let mut control = connection.take().or_else(|| Control::open(&socket, ASK_LIMIT).ok());
         let recollection = control.as_mut().and_then(|control| recollection_of(control).ok());
-        connection = control.filter(|_| recollection.is_some());
+        connection = if recollection.is_some() { control } else { None };
         send(&events, DemoEventKind::Recollection(voter, recollection));
     })
 }

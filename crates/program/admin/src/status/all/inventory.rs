@@ -103,7 +103,10 @@ impl Inventory {
 
     /// The set that probably has this election: one of its candidates led last. Voters do not store the names of a set.
     pub(super) fn last_set(&self, election: &str) -> Option<usize> {
-        let tenure = self.last_tenures.get(election).filter(|_| !self.candidates.contains_key(election))?;
+        if self.candidates.contains_key(election) {
+            return None;
+        }
+        let tenure = self.last_tenures.get(election)?;
         self.sets.iter().position(|set| set.candidates.iter().any(|one| one.identity == tenure.identity))
     }
 

@@ -160,7 +160,10 @@ fn remembers(recollection: &Recollection, times: Times, now: Duration) -> String
 
 /// The right column: whether the leader counts this voter.
 fn as_the_leader_sees_it(model: &Model, voter: usize, palette: Palette) -> Vec<Span<'static>> {
-    let Some(reign) = model.leader().filter(|_| model.voters[voter].forgot.is_none()) else {
+    if model.voters[voter].forgot.is_some() {
+        return Vec::new();
+    }
+    let Some(reign) = model.leader() else {
         return Vec::new();
     };
     let leader = &model.candidates[reign.candidate];

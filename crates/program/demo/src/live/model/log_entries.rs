@@ -57,7 +57,7 @@ impl Model {
             Act::End => Some("was asked to end"),
             Act::Resume | Act::Start | Act::StartEmpty | Act::StartWithData => None,
         };
-        if let Some(how) = how.filter(|_| believes) {
+        if believes && let Some(how) = how {
             self.loss = Some(Loss { at, how: format!("{name} {how}") });
         }
         self.log_entry(at, Tone::Yours, text);
