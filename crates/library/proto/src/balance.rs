@@ -1,8 +1,9 @@
 //! Decides which member of a group leads which elections, so that each leads its share by weight.
 //!
-//! Members with the same knowledge choose the same one to campaign next for each election. Each gets its share, rounded
-//! down or up, and no election moves without need. Safety does not depend on this: the voters decide who gets a lease.
-//! So what a member knows about the others may be wrong, outdated or missing.
+//! Members with the same knowledge choose the same member to campaign next for each election. Each member
+//! gets its share, rounded down or up, and no election moves without need. Safety does not depend on the
+//! balance: the voters decide who gets a lease. So what a member knows about the others may be wrong,
+//! outdated or missing.
 //!
 //! Pure: no clock, no I/O, no randomness.
 

@@ -1,4 +1,4 @@
-//! A candidate: section 4 of the protocol.
+//! The state machine of a candidate (protocol.md §4).
 //!
 //! After each call of [`Candidate::handle`], take actions from [`Candidate::poll_action`] until it returns `None`. Then
 //! wait for the next event or the instant of [`Candidate::poll_timeout`], whichever comes first, read the clocks
@@ -15,7 +15,7 @@ mod requests;
 mod state;
 mod wake;
 
-// Rules that act: they send requests, or keep state of their own.
+// Rules that send requests or keep their own state.
 mod attempt;
 mod backoff;
 mod campaign;
@@ -29,7 +29,7 @@ mod polling;
 mod rejoin;
 mod release;
 
-// What is known of the voters, and what follows from that.
+// The observed state of the voters, and the conclusions drawn from it.
 mod clock_check;
 mod eligibility;
 mod floor;
@@ -74,7 +74,7 @@ pub struct Candidate {
 }
 
 impl Candidate {
-    /// A standby that knows nothing about the voters yet.
+    /// Creates a standby that has not observed any voter yet.
     #[must_use]
     pub fn new(settings: CandidateSettings, randomness: Box<dyn Randomness + Send>) -> Self {
         Self {
@@ -87,8 +87,9 @@ impl Candidate {
         }
     }
 
-    /// Expects that nobody holds the name, and asks for grants without a poll. To be called before the first
-    /// [`Candidate::handle`]. If voters refuse, or fewer than a quorum can be free, it polls them.
+    /// Makes the candidate assume that the election is free, and request grants without polling first. Call
+    /// this before the first [`Candidate::handle`]. The candidate falls back to polling if voters refuse, or
+    /// if fewer than a quorum can be free.
     pub fn expect_free(&mut self, now: Moment, known: &[Option<KnownVoter>]) {
         self.engine.expect_free(&mut self.voters, now, known);
     }
@@ -98,7 +99,8 @@ impl Candidate {
         self.step(now, &event, None);
     }
 
-    /// The same as [`Candidate::handle`], and calls `trace` with each [`Decision`] of this step, in order.
+    /// Handles an event like [`Candidate::handle`], and calls `trace` with each [`Decision`] of this step, in
+    /// order.
     ///
     /// Tracing changes no action. It takes time to find out why a standby waits, so call `handle` unless the decisions
     /// are logged. [`Decision::Wait`] is repeated while its cause lasts.
@@ -121,7 +123,7 @@ impl Candidate {
         invariants::check(&self.engine, cx);
     }
 
-    /// The next action, until there is none. Only `handle` adds actions.
+    /// Takes the next queued action, if any. Only `handle` adds actions.
     pub fn poll_action(&mut self) -> Option<Action> {
         self.outbox.pop()
     }
@@ -132,10 +134,12 @@ impl Candidate {
         self.wake.next()
     }
 
-    /// Promises that nobody else leads from `now` on, and returns for how long: for `at_most`, or until `fence_margin`
-    /// before the end of the validity. Call it after [`Action::Verified`], and before anybody gets the response.
+    /// Promises that nobody else leads from `now` on, and returns for how long: for `at_most`, or until
+    /// `fence_margin` before the end of the validity. Call it after [`Action::Verified`], and before
+    /// responding to the client that requested the verification.
     ///
-    /// `None` unless it leads `term`. A leader that is stopping promises nothing, or callers could keep it for ever.
+    /// Returns `None` unless the candidate leads `term`. A leader that is stopping promises nothing, because
+    /// callers could otherwise delay its release for ever.
     pub fn promise(
         &mut self,
         now: Moment,
@@ -146,7 +150,7 @@ impl Candidate {
         self.engine.promise(self.voters.planted(), now, term, at_most, fence_margin)
     }
 
-    /// For how long promises delay a release, if they do.
+    /// How much longer earlier calls of [`Candidate::promise`] delay the release of the lease, if at all.
     #[must_use]
     pub fn promise_left(&self, now: Moment) -> Option<Duration> {
         self.engine.releaser().promise_left(self.role(), self.voters.planted(), now)
@@ -189,33 +193,36 @@ impl Candidate {
         self.engine.is_halted()
     }
 
-    /// Whether no majority can show a floor for this candidate's list of voters. Only `handle` changes this.
+    /// Whether too few voters for a majority can show a term floor under this candidate's list of voters.
+    /// Only `handle` changes this.
     #[must_use]
     pub fn is_outvoted(&self) -> bool {
         inert::is_outvoted(&self.voters)
     }
 
-    /// Whether a lock that gave up still waits for a voter to take its marks. Only `handle` changes this.
+    /// Whether a lock that gave up still waits for a voter to store its marks, which record how long this
+    /// host has waited. Only `handle` changes this.
     #[must_use]
     pub fn is_leaving_marks(&self) -> bool {
         self.voters.iter().any(marks::awaits_last_mark)
     }
 
-    /// What this standby waits for. `None`: it does not wait, or the next responses may let it attempt, or fewer than a
-    /// quorum of voters respond.
+    /// Estimates how long this standby must wait before an attempt, and why. Returns `None` if the candidate
+    /// is not waiting, if the next responses may allow an attempt, or if fewer than a quorum of voters
+    /// respond.
     #[must_use]
     pub fn wait_estimate(&self, now: Moment) -> Option<WaitEstimate> {
         let is_standby = self.role() == Role::Standby;
         is_standby.then(|| WaitEstimate::of(&self.voters, &self.outbox, self.engine.releaser(), now))?
     }
 
-    /// The voters, and which of them decide for this candidate. Only `handle` changes this.
+    /// The candidate's list of voters, which determines what counts as a quorum. Only `handle` changes this.
     #[must_use]
     pub fn list(&self) -> VoterList {
         self.voters.list()
     }
 
-    /// The settings with which it was made.
+    /// The settings that were passed to [`Candidate::new`].
     #[must_use]
     pub fn settings(&self) -> &CandidateSettings {
         self.voters.settings()
@@ -228,7 +235,7 @@ impl Candidate {
         self.voters.timeout()
     }
 
-    /// What it assumes of the voters' servers.
+    /// How far the candidate trusts the data and clocks of the voters' servers.
     #[must_use]
     pub fn trust_servers(&self) -> TrustServers {
         self.voters.settings().trust_servers
@@ -259,23 +266,25 @@ impl Candidate {
         self.voters.matching(|tracked| tracked.polls.usual_round_trip().is_none_or(|took| took <= limit))
     }
 
-    /// The memory that the voter must still have, if another election's reading can replace a poll of it. Only `handle`
-    /// changes this.
+    /// Returns `Some` if another election's poll of the voter can replace this leader's poll. The value is
+    /// the memory instance that the other poll must have seen. Only `handle` changes this.
     #[must_use]
     pub fn shares_poll(&self, voter: VoterIndex) -> Option<Instance> {
         self.leader()?.holds_firmly(voter).then(|| shared_polls::settled_memory(&self.voters, voter))?
     }
 
-    /// For a settled leader, which shares the polls of all voters and has no doubt about a clock: when it has more to do than
-    /// these polls. It may be woken that late while another leader of the process polls and stays settled.
+    /// The next instant at which a settled leader has work other than polling. A leader is settled if it can
+    /// share the polls of all voters and no voter's clock ran ahead. The caller may let this leader sleep
+    /// until then, while another leader of the process polls and stays settled.
     #[must_use]
     pub fn settled_until(&self) -> Option<Moment> {
         let is_settled = |voter| self.shares_poll(voter).is_some() && !self.voters[voter].clock.ran_ahead();
         self.list().asked().iter().all(is_settled).then(|| self.wake.next_but_round())?
     }
 
-    /// Replaces the round of polls that is due at `now` by what other elections have `known` of each voter, if all polls
-    /// [can be shared](Self::shares_poll). It saves a step for each. An event has to follow.
+    /// Replaces the polls that are due at `now` with other elections' readings from `known`, if all polls
+    /// [can be shared](Self::shares_poll). Sharing saves one call of `handle` per voter. The caller must pass
+    /// an event to `handle` afterwards.
     pub fn share_round(&mut self, now: Moment, known: impl Fn(VoterIndex) -> Option<KnownVoter>) {
         if !self.engine.is_round_due(&self.voters, now) {
             return;
@@ -299,7 +308,8 @@ impl Candidate {
         holders::observed_leader(&self.voters, now)
     }
 
-    /// The latest instant at which this holder may have renewed a voter, by polls and by marks of this host.
+    /// The latest instant at which this holder may have renewed a voter, according to polls and to the marks
+    /// that this host has stored at the voters.
     #[must_use]
     pub fn last_renewal(&self, holder: Ballot) -> Option<Moment> {
         holders::last_renewal(&self.voters, holder)

@@ -1,7 +1,7 @@
-//! Why a candidate does what it does, for a debug log. No rule reads these values.
+//! A candidate's decisions and their reasons, for a debug log. No rule reads these values.
 //!
-//! [`Candidate::handle_traced`](crate::Candidate::handle_traced) reports them. Voters are shown by their index in the
-//! configuration, from 0.
+//! [`Candidate::handle_traced`](crate::Candidate::handle_traced) reports the decisions. Voters are shown by
+//! their index in the configuration, from 0.
 
 use std::fmt;
 use std::time::Duration;
@@ -20,23 +20,23 @@ pub enum Decision {
     AttemptBegan {
         /// The attempt's ballot.
         ballot: Ballot,
-        /// The term that its grants propose.
+        /// The term that the attempt's grants propose.
         proposed_term: Term,
-        /// It relies on a release notification instead of polls.
+        /// Whether the attempt relies on a release notification instead of polls.
         is_after_release: bool,
     },
     /// A quorum has granted, and is asked to confirm.
     Granted {
-        /// That quorum.
+        /// The voters of the granting quorum.
         voters: VoterSet,
-        /// The largest of its terms.
+        /// The largest term that the quorum granted.
         term: Term,
-        /// Its terms differ, so they are raised before the verification.
+        /// Whether the granted terms differ, so they are raised before the verification.
         needs_raise: bool,
     },
     /// The quorum has raised its terms, and is asked to confirm again.
     Raised {
-        /// The term that all of it has now.
+        /// The term that every voter of the quorum now stores.
         term: Term,
     },
     /// The quorum has verified the ballot: the candidate leads.
@@ -46,27 +46,28 @@ pub enum Decision {
     },
     /// The attempt failed.
     AttemptFailed {
-        /// Why.
+        /// Why the attempt failed.
         reason: AttemptFailure,
         /// How long the candidate backs off.
         backoff: Duration,
     },
 }
 
-/// Why a standby does not attempt. It has no running times, so it stays equal while its cause lasts.
+/// Why a standby does not attempt. The value contains no elapsed times, so it stays equal while its cause
+/// lasts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WaitReason {
-    /// It has stopped campaigning.
+    /// The candidate has stopped campaigning.
     Withdrawn,
     /// An epoch reset is due, and needs an operator.
     Halted,
-    /// Voters show another list of voters, or a holder whose ttl does not fit.
+    /// Voters show another list of voters, or a holder whose TTL does not fit.
     Inert(Mismatch),
-    /// A majority of voters has no floor yet.
+    /// A majority of voters has no term floor yet, so an epoch reset must come first.
     ResetDue,
-    /// It backs off after a failed attempt.
+    /// The candidate backs off after a failed attempt.
     Backoff,
-    /// It has resigned, and leaves the election to others for a while.
+    /// The candidate has resigned, and leaves the election to others for a while.
     Cooldown,
     /// A quorum of voters shows a live holder.
     Held {
@@ -77,33 +78,33 @@ pub enum WaitReason {
     },
     /// No leader is seen, but the eligible voters are not a quorum.
     TooFewEligible(VoterCensus),
-    /// Others are ahead in the queue for a lock.
+    /// Other waiters are ahead in the queue for a lock.
     Queued,
-    /// It defers without end, as in a pause.
+    /// The candidate defers indefinitely, as when the election is paused.
     Paused,
-    /// It leaves the free election to others.
+    /// The election is free, but the candidate lets other candidates go first.
     Deferring {
-        /// For how long in all.
+        /// The total length of the delay.
         by: Duration,
     },
 }
 
-/// The voters by what keeps them from granting. Each is in one set.
+/// The voters, grouped by the reason why they cannot grant. Each voter is in one set.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct VoterCensus {
-    /// They could grant.
+    /// Voters that could grant now.
     pub eligible: VoterSet,
-    /// Their first poll, or the first after a refusal or a failed attempt, has not ended.
+    /// Voters whose first poll, or the first after a refusal or a failed attempt, has not ended.
     pub awaited: VoterSet,
-    /// Their last poll ended without an observation.
+    /// Voters whose last poll ended without an observation.
     pub unreachable: VoterSet,
-    /// They are the same server as another voter.
+    /// Voters that are the same server as another voter.
     pub duplicate: VoterSet,
-    /// They have not kept their data for long enough.
+    /// Voters that have not kept their data for long enough to vote.
     pub joining: VoterSet,
-    /// Their lease key belongs to a client that is not Quorate.
+    /// Voters whose lease key belongs to a client that is not Quorate.
     pub foreign: VoterSet,
-    /// Their holder's lease may still run.
+    /// Voters whose holder may still have a valid lease.
     pub held: VoterSet,
 }
 
@@ -126,7 +127,7 @@ pub enum AttemptFailure {
     },
     /// A voter that had granted did not confirm the term.
     NotConfirmed {
-        /// That voter.
+        /// The voter that did not confirm.
         voter: VoterIndex,
     },
     /// The candidate became inert.

@@ -11,7 +11,7 @@ use super::timing::{Timing, leader_validity, observer_wait};
 use super::trust::TrustServers;
 use super::voter_list::VoterList;
 
-/// Which voter, counted in the order of the configuration.
+/// The position of a voter in the configured list, from 0.
 pub type VoterIndex = usize;
 
 /// Matches a response to its request.
@@ -28,14 +28,15 @@ pub trait Randomness {
         (u128::from(self.bits()) << 64) | u128::from(self.bits())
     }
 
-    /// What a poll proposes as the instance of a new memory. A candidate does not keep it, so a driver that sends few
-    /// of its polls may draw it when it sends one.
+    /// Random bits that a poll proposes as the instance of a new memory. The candidate does not store them,
+    /// so a driver that skips most polls may draw them only when it sends a poll.
     fn proposal(&mut self) -> u128 {
         self.bits_128()
     }
 }
 
-/// Whether a new epoch may begin without an operator after voters lost their data. The first start needs none.
+/// Whether a new epoch may begin without an operator after voters lost their data. The first start never
+/// needs an operator.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ResetPolicy {
     /// Begin a new epoch.
@@ -50,25 +51,26 @@ pub enum ResetPolicy {
 pub struct CandidateSettings {
     /// Intervals and timeouts.
     pub timing: Timing,
-    /// The voters, at the version with which it begins.
+    /// The list of voters, at the version with which the candidate starts.
     pub voters: VoterList,
     /// What to do when an epoch reset is due.
     pub on_epoch_reset: ResetPolicy,
-    /// Whether it behaves as an election or as a lock.
+    /// Whether the candidate behaves as an election or as a lock.
     pub policy: LeasePolicy,
-    /// What is assumed of the voters' servers.
+    /// How far the data and clocks of the voters' servers are trusted.
     pub trust_servers: TrustServers,
-    /// Which rule a test leaves out.
+    /// The safety rule that a test disables, if any.
     pub planted: Mutation,
 }
 
 impl CandidateSettings {
-    /// D of this candidate's ttl.
+    /// How long this candidate may rely on a renewal after sending it (D in protocol.md).
     pub(crate) fn validity(&self) -> Duration {
         if self.planted.has(Bug::NoRateMargin) { self.timing.ttl } else { leader_validity(self.timing.ttl) }
     }
 
-    /// O of `ttl`.
+    /// How long a record with this TTL must stay unchanged before the candidate may take it (O in
+    /// protocol.md).
     pub(crate) fn wait_for(&self, ttl: Duration) -> Duration {
         if self.planted.has(Bug::NoRateMargin) { ttl } else { observer_wait(ttl) }
     }
@@ -85,18 +87,18 @@ pub enum Event {
     Wake,
     /// A voter responded, or the request failed or timed out.
     Response {
-        /// The request.
+        /// The id of the request, from [`Action::Ask`].
         id: RequestId,
-        /// Read after the whole response was read.
+        /// The time just after the whole response was read.
         received: Moment,
-        /// The response.
+        /// The voter's response, or [`VoterResponse::Silent`] after a failure.
         response: VoterResponse,
     },
     /// A voter published a release.
     ReleaseNotification {
-        /// Which voter.
+        /// The voter that published the notification.
         voter: VoterIndex,
-        /// What was released, if the notification could be read.
+        /// The released ballot and the record's new version, if the notification could be parsed.
         released: Option<ReleasedRecord>,
     },
     /// Hand over: stop the work, then release, then do not campaign for a while.
@@ -106,35 +108,39 @@ pub enum Event {
     },
     /// Campaign again after a [`Cooldown::ForGood`]; changes nothing otherwise.
     Campaign,
-    /// From now on leave a free election to others for this long before asking for the lease. Does not end a
-    /// leadership. Zero, as at the start: ask at once.
+    /// From now on leave a free election to others for the time `by` before asking for the lease. Does not
+    /// end a leadership. The initial delay is zero.
     Defer {
-        /// Counted from when the election is seen to be free; [`Duration::MAX`]: for ever.
+        /// The delay, counted from when the election is seen to be free. [`Duration::MAX`] defers for ever.
         by: Duration,
     },
-    /// Others are ahead in a queue: do not ask for the lease before [`Event::Turn`]. Ends no attempt and no leadership.
+    /// Other waiters are ahead in a queue: do not ask for the lease before [`Event::Turn`]. Ends no attempt
+    /// and no leadership.
     Queued,
-    /// Ask for the lease as soon as it is free.
+    /// The candidate's turn in the queue has come: request the lease as soon as it is free.
     Turn {
-        /// Others may have held the lease since the last poll.
+        /// Whether the candidate had to queue, so that other waiters may have held the lease since the last
+        /// poll.
         has_waited: bool,
     },
     /// The work has stopped, as [`Action::StopWork`] or [`Action::Ended`] asked. The release follows as soon as
     /// no [promise](crate::Candidate::promise) lasts.
     WorkStopped,
-    /// Ask q voters whether this candidate still leads.
+    /// Ask a quorum of voters whether this candidate still leads.
     Verify {
-        /// Comes back in [`Action::Verified`].
+        /// An id of the caller's choice, which [`Action::Verified`] returns.
         request: u64,
     },
 }
 
-/// How long a candidate does not campaign after it resigned; of several the longest counts.
+/// How long a candidate does not campaign after it resigned. If several cooldowns are requested, the longest
+/// applies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Cooldown {
-    /// Counted from the release.
+    /// Do not campaign for this long after the release.
     For(Duration),
-    /// Until [`Event::Campaign`]: the process is ending, or nobody wants to lead.
+    /// Do not campaign until [`Event::Campaign`]: the process is exiting, or its program does not want to
+    /// lead.
     ForGood,
 }
 
@@ -142,21 +148,21 @@ pub enum Cooldown {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum EndReason {
-    /// It was asked to resign.
+    /// The leader was asked to resign.
     Resigned,
-    /// Its validity ended before a quorum of renewals was acknowledged.
+    /// The lease's validity ended before a quorum of renewals was acknowledged.
     Lapsed,
-    /// A majority of the voters reported that it no longer holds their lease.
+    /// A majority of the voters reported that the leader no longer holds their lease.
     Lost,
     /// The wall clock and the boot clock diverged: suspend, restore, or a step.
     ClockDiverged,
-    /// The voters' clocks ran on while the leader's stood still.
+    /// The voters' clocks advanced while the leader's clocks were stopped.
     ClockStood,
     /// A lock was held for as long as its `hold_at_most` allows.
     HeldTooLong,
 }
 
-/// The word for an end in JSON, logs and labels.
+/// The name of an [`EndReason`] in JSON, logs and labels.
 #[must_use]
 pub fn end_word(reason: EndReason) -> &'static str {
     match reason {
@@ -176,26 +182,26 @@ pub enum ResetKind {
     First,
     /// A quorum of voters had lost their data at one instant.
     Forgotten,
-    /// Too few voters with a floor could be read for too long.
+    /// For too long, too few voters with a term floor were reachable.
     Unreadable,
 }
 
 /// Why a candidate is inert.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mismatch {
-    /// A voter has data of another set of voters or another format; and it shows a holder of the name, or no majority shows
-    /// this candidate's voters.
+    /// A voter has data of another set of voters or another format. In addition, that voter shows a holder of
+    /// the name, or no majority shows this candidate's voters.
     Electorate {
-        /// Where it was read.
+        /// The voter that has the mismatching data.
         voter: VoterIndex,
     },
-    /// A live holder's ttl is more than twice or less than half this candidate's.
+    /// A live holder's TTL is more than twice or less than half this candidate's.
     Ttl {
-        /// Where it was read.
+        /// The voter that shows the holder.
         voter: VoterIndex,
-        /// The holder's ttl.
+        /// The holder's TTL.
         theirs: Duration,
-        /// This candidate's ttl.
+        /// This candidate's TTL.
         ours: Duration,
     },
 }
@@ -207,67 +213,69 @@ pub enum Mismatch {
     reason = "requests are the most frequent action; all variants are plain copies"
 )]
 pub enum Action {
-    /// Send a request to a voter, at once and once. It counts as sent at the `now` of the `handle` that produced it.
+    /// Send a request to a voter, immediately and only once. The request counts as sent at the `now` of the
+    /// `handle` that produced it.
     Ask {
-        /// To be returned with the response.
+        /// The id to return in [`Event::Response`].
         id: RequestId,
-        /// The voter.
+        /// The voter to send the request to.
         voter: VoterIndex,
-        /// The request.
+        /// The request to send.
         request: VoterRequest,
     },
-    /// Leading from now on.
+    /// The candidate was elected, and leads from now on.
     Elected {
-        /// Its term, the fencing token.
+        /// The leadership's term, which is the fencing token.
         term: Term,
-        /// When its validity ends unless extended.
+        /// When the lease's validity ends, unless a renewal extends it.
         until: Moment,
-        /// From the first grant sent to now, on the leader's clock.
+        /// How long the attempt took since its first grant was sent, on the leader's clock.
         took: Duration,
     },
     /// A renewal moved the end of validity.
     Extended {
-        /// The new end.
+        /// The new end of the lease's validity.
         until: Moment,
     },
     /// Still leading until the last `until`, but about to resign: stop the work, then send [`Event::WorkStopped`].
     StopWork {
-        /// Why.
+        /// Why the work has to stop.
         reason: EndReason,
     },
-    /// No longer leading. Nothing is released before [`Event::WorkStopped`], which may have come already.
+    /// The candidate no longer leads. Nothing is released before [`Event::WorkStopped`], which may have come
+    /// already.
     Ended {
-        /// Of the leadership that ended.
+        /// The term of the leadership that ended.
         term: Term,
-        /// Why.
+        /// Why the leadership ended.
         reason: EndReason,
     },
     /// An attempt to be elected failed.
     AttemptFailed,
     /// The result of [`Event::Verify`].
     Verified {
-        /// As in [`Event::Verify`].
+        /// The id that the caller gave in [`Event::Verify`].
         request: u64,
-        /// The term that q voters confirmed after the request; `None`: not leading, or not confirmed in time.
+        /// The term that a quorum confirmed after the request; `None`: not leading, or not confirmed in time.
         term: Option<Term>,
     },
-    /// Joins that begin a new epoch were sent.
+    /// The candidate has sent the join requests that begin a new epoch.
     EpochReset {
-        /// Which kind.
+        /// The cause of the epoch reset.
         kind: ResetKind,
-        /// The first term of the epoch is larger than this.
+        /// The term floor, which every term of the new epoch exceeds.
         floor: Term,
     },
     /// A reset is due, but the policy is [`ResetPolicy::Halt`]. Reported once.
     Halted {
-        /// Which kind.
+        /// The cause of the epoch reset that is due.
         kind: ResetKind,
     },
     /// This candidate began (`Some`) or ceased (`None`) to be inert.
     Inert(Option<Mismatch>),
-    /// The name's last holder, which no longer leads, had a ttl of more than twice or less than half this candidate's.
+    /// The name's last holder, which no longer leads, had a TTL of more than twice or less than half this candidate's.
     TtlsApart {
-        /// That ttl.
+        /// The last holder's TTL.
         theirs: Duration,
     },
 }
@@ -275,14 +283,15 @@ pub enum Action {
 /// What a candidate knows about one voter, for status and metrics.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct VoterView {
-    /// The last poll that ended was answered.
+    /// Whether the voter answered the last completed poll.
     pub reachable: bool,
     /// The last observation, however old.
     pub observation: Option<Observation>,
-    /// While this candidate leads and the voter holds its ballot: how long the last acknowledgement counts at most.
+    /// Until when the voter's last acknowledgement counts at most. `None` unless this candidate leads and the
+    /// voter holds its ballot.
     pub held_until: Option<Moment>,
     /// Another configured voter that is the same server process, so that neither counts.
     pub same_server: Option<VoterIndex>,
-    /// The last answered poll, from sending to receiving.
+    /// The round-trip time of the last answered poll.
     pub round_trip: Option<Duration>,
 }

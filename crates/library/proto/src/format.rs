@@ -5,10 +5,10 @@ use super::trust::TrustServers;
 
 /// The format of a voter's memory.
 pub const FORMAT: u32 = 2;
-/// The format of the records that the released program of commit 1723ee8 writes.
+/// The format of the records that version 0.1.0-pre1 writes.
 pub const FORMAT_1: u32 = 1;
 
-/// The mode whose memory has this `:format`.
+/// The trust mode that a memory's `:format` field stands for, or `None` for an unknown format.
 #[must_use]
 pub fn trust_of_format(format: &str) -> Option<TrustServers> {
     match format {

@@ -1,4 +1,4 @@
-//! Identities that are written as text: ballots, servers' lives, and lives of a voter's memory.
+//! Identifiers that voters store as text: of ballots, server processes, and instances of a voter's memory.
 
 use std::fmt;
 use std::str::FromStr;
@@ -24,7 +24,7 @@ impl fmt::Debug for Ballot {
     }
 }
 
-/// A text from a voter that the protocol never writes.
+/// A parse error: a voter returned a text that the protocol never writes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Malformed {
     what: &'static str,
@@ -56,8 +56,9 @@ impl FromStr for Ballot {
     }
 }
 
-/// A server's life: which process it is (`run_id`) and which history of writes it serves (`master_replid`, which
-/// changes at every start and every promotion). Written as 40 hexadecimal digits each, with a space between.
+/// Identifies one run of a server: which process it is (`run_id`) and which history of writes it serves
+/// (`master_replid`, which changes at every start and every promotion). Written as 40 hexadecimal digits
+/// each, with a space between.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct ServerLife {
     /// `run_id` of `INFO server`.
@@ -92,15 +93,15 @@ impl FromStr for ServerLife {
     }
 }
 
-/// The life of a voter's memory: a value never used before, new at each amnesia. Written
-/// `{proposal} {time in µs} {run}`, the proposal as 32 hexadecimal digits.
+/// Identifies a voter's memory between two losses of data. Each loss creates a value that was never used
+/// before. Written `{proposal} {time in µs} {run}`, the proposal as 32 hexadecimal digits.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Instance {
-    /// Random bits of the candidate whose poll found the amnesia.
+    /// Random bits of the candidate whose poll detected the loss of data.
     pub proposal: u128,
-    /// The server's own time then, in microseconds since 1970.
+    /// The server's time when the memory began, in microseconds since 1970.
     pub time_us: u64,
-    /// The server's life then.
+    /// The run of the server in which the memory began.
     pub run: ServerLife,
 }
 

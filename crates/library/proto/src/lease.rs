@@ -4,12 +4,12 @@
 //! messages are late or lost, and whichever of the two hangs. Assumed: both run on one host, or on clocks whose rates
 //! differ by less than 1 %.
 //!
-//! 1. Silence ends the lease. A duration counts from the agent's receipt of the request; the client adds it to the
-//!    time before it sent the request. Once over, always over.
-//! 2. A promise is never taken back, and none reaches beyond the claim.
-//! 3. A client that does not keep its lease loses it at the promised end.
+//! 1. The lease ends unless the client gets responses. A duration counts from the agent's receipt of the
+//!    request; the client adds it to the time before it sent the request. An expired lease is never revived.
+//! 2. A promise is never taken back, and never outlasts the agent's own leadership.
+//! 3. A client that stops sending `keep` loses its lease at the promised end.
 //!
-//! A candidate keeps what it promises after a verification in the same [`Deadlines`] (protocol.md §4.12).
+//! A candidate also uses [`Deadlines`] for its promises after a verification (protocol.md §4.12).
 
 use std::time::Duration;
 
@@ -17,15 +17,16 @@ use super::event::{EndReason, end_word};
 use super::planted::{Bug, Mutation};
 use super::time::Moment;
 
-/// A client shortens each duration by this part, for clocks that run at different rates.
+/// A client shortens each promised duration by that duration divided by this number, to allow for clocks that
+/// run at different rates.
 const RATE_MARGIN_PART: u32 = 100;
 
-/// The instants of a leadership, as of its last renewal.
+/// The deadlines of a leadership, as of its last renewal.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Deadlines {
-    /// From here on work must be stopping.
+    /// The instant at which the work must begin to stop.
     pub soft: Moment,
-    /// From here on work must not run.
+    /// The instant by which the work must have stopped.
     pub hard: Moment,
     /// Nobody else can hold the name before this instant.
     pub until: Moment,
@@ -36,9 +37,9 @@ pub struct Deadlines {
 pub enum StopReason {
     /// The leadership ends.
     Ended(EndReason),
-    /// The client sent no `keep` before the promised stop.
+    /// The client sent no `keep` before the promised soft deadline.
     Silent,
-    /// The agent is ending.
+    /// The agent is shutting down.
     Shutdown,
 }
 
@@ -56,7 +57,7 @@ pub struct Promise {
 /// The agent's record of one lease. In each method, `claim` is `None` if the leadership is gone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Lease {
-    /// The latest instants that the client may have been told.
+    /// The latest deadlines that the client may have received.
     promised: Deadlines,
     drain_timeout: Duration,
     stopping: Option<Stopping>,
@@ -67,7 +68,7 @@ pub struct Lease {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Stopping {
     reason: StopReason,
-    /// No later end is promised from now on.
+    /// The end of the drain timeout. New promises do not extend the work beyond this instant.
     drained_by: Moment,
     is_notified: bool,
 }
@@ -81,7 +82,8 @@ pub struct ClientLease {
 }
 
 impl Deadlines {
-    /// The same for work that ends no later than `end`. The fence margin after that end stays.
+    /// Caps the deadlines so that the work ends no later than `end`. The fence margin after the work's end is
+    /// preserved.
     pub(crate) fn ending_by(self, end: Moment) -> Self {
         let margin = self.until.leader_elapsed(self.hard);
         Self {
@@ -91,7 +93,8 @@ impl Deadlines {
         }
     }
 
-    /// Both promises together: neither is taken back.
+    /// Combines two promises by taking the later value of each deadline, so that neither promise is
+    /// shortened.
     pub(crate) fn latest(self, other: Self) -> Self {
         Self {
             soft: self.soft.latest(other.soft),
@@ -100,15 +103,15 @@ impl Deadlines {
         }
     }
 
-    /// Whether both clocks have passed the promised end and the fence margin, in which a client that ends itself at that
-    /// instant is gone.
+    /// Whether both clocks have passed the promised end plus the fence margin. The margin gives a client that
+    /// kills itself at the promised end time to exit.
     pub(crate) fn allows_release(self, now: Moment) -> bool {
         self.until.is_at_or_before(now)
     }
 }
 
 impl StopReason {
-    /// The word for it in JSON and logs.
+    /// The name of the reason in JSON and logs.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -120,14 +123,16 @@ impl StopReason {
 }
 
 impl Lease {
-    /// A lease on a leadership that has just begun. The first response is that of a [`keep`](Self::keep) with the
-    /// receipt of the request for the lease. After a stop, the work may take `drain_timeout` to end.
+    /// Creates the lease for a leadership that has just begun. For the first response, call
+    /// [`keep`](Self::keep) with the time at which the client's request for the lease was received. After a
+    /// stop, the work may take `drain_timeout` to end.
     #[must_use]
     pub fn new(claim: Deadlines, drain_timeout: Duration, planted: Mutation) -> Self {
         Self { promised: claim, drain_timeout, stopping: None, is_deleted: false, planted }
     }
 
-    /// The response at `now` to a request that was `received` then; `None` if the lease is over.
+    /// Extends the lease, and returns the response to a request that arrived at `received`. Returns `None` if
+    /// the lease is over.
     pub fn keep(&mut self, received: Moment, now: Moment, claim: Option<Deadlines>) -> Option<Promise> {
         self.check(now, claim);
         if self.is_over(now) && !self.planted.has(Bug::LeaseRevived) {
@@ -151,7 +156,8 @@ impl Lease {
             || self.extended(claim) != self.promised
     }
 
-    /// Stops the lease if the leadership or the promised stop has run out. Call it at [`next_deadline`](Self::next_deadline).
+    /// Stops the lease if the soft deadline of the leadership or of the last promise has passed. Call this at
+    /// [`next_deadline`](Self::next_deadline).
     pub fn check(&mut self, now: Moment, claim: Option<Deadlines>) {
         if claim.is_none_or(|claim| !now.is_before(claim.soft)) {
             self.stop(now, StopReason::Ended(EndReason::Lapsed));
@@ -160,7 +166,7 @@ impl Lease {
         }
     }
 
-    /// The work has to stop, for good. The first reason stays.
+    /// Records that the work has to stop permanently. Only the first reason is kept.
     pub fn stop(&mut self, now: Moment, reason: StopReason) {
         self.stopping.get_or_insert(Stopping {
             reason,
@@ -169,7 +175,7 @@ impl Lease {
         });
     }
 
-    /// The client says that its work has ended.
+    /// Records the client's report that its work has ended.
     pub fn delete(&mut self) {
         self.is_deleted = true;
     }
@@ -186,20 +192,20 @@ impl Lease {
         self.is_deleted
     }
 
-    /// The latest end that the client may have been told.
+    /// The latest hard deadline that the client may have received.
     #[must_use]
     pub fn promised_end(&self) -> Moment {
         self.promised.hard
     }
 
-    /// Whether nothing is promised any more, by the clock that says so first.
+    /// Whether the client has deleted the lease, or either clock has reached the promised hard deadline.
     #[must_use]
     pub fn is_over(&self, now: Moment) -> bool {
         self.is_deleted || !now.is_before(self.promised.hard)
     }
 
-    /// Whether the agent may release the name, or give it to another client. Without the client's word, the promised end
-    /// and the fence margin must have passed.
+    /// Whether the agent may release the name, or give it to another client. Unless the client has reported
+    /// the end of its work, the promised end and the fence margin must have passed.
     #[must_use]
     pub fn may_release(&self, now: Moment) -> bool {
         if self.planted.has(Bug::LeaseReleasedAtStop) && self.stopping.is_some() {
@@ -217,7 +223,8 @@ impl Lease {
         if self.stopping.is_some() { self.promised.until } else { self.promised.soft }
     }
 
-    /// What a `keep` promises by this claim: never less than before.
+    /// The deadlines that a `keep` would promise under `claim`. They are never earlier than the deadlines
+    /// already promised.
     fn extended(&self, claim: Option<Deadlines>) -> Deadlines {
         let Some(mut claim) = claim else {
             let is_taken_back = self.planted.has(Bug::LeasePromiseTakenBack);
@@ -239,22 +246,25 @@ impl Lease {
 }
 
 impl ClientLease {
-    /// Begins the work at `now`, by the response to a request that was `sent` then. `None`: the work must not begin by
-    /// this response. Unless it has a `reason`, the response to a `keep` may do: after a long wait, 1 % is all of a lease.
+    /// Creates the client's lease from the response to a request sent at `sent`. Returns `None` if the
+    /// response does not allow the work to begin at `now`. After a long wait, the 1 % clock margin can use up
+    /// the whole lease. So if the response has no `reason`, try again with the response to a `keep`.
     #[must_use]
     pub fn begin(sent: Moment, now: Moment, promise: Promise, planted: Mutation) -> Option<Self> {
         let lease = Self::promised(sent, now, promise, planted);
         lease.may_work(now).then_some(lease)
     }
 
-    /// Takes in, at `now`, the response to a `keep` that was `sent` then; `None`: the agent says that the lease is over.
+    /// Applies the response to a `keep` that was sent at `sent`. A `promise` of `None` means that the agent
+    /// reports the lease as over.
     pub fn kept(&mut self, sent: Moment, now: Moment, promise: Option<Promise>) {
         let Some(promise) = promise else {
             self.stop_at = self.stop_at.earliest(now);
             return;
         };
         let new = Self::promised(sent, now, promise, self.planted);
-        // An agent that knows of no stop would move the end for ever.
+        // Once the client is stopping, accept a later end only if the agent knows of the stop. The agent
+        // would otherwise extend the end for ever.
         if !self.has_ended(now) && (self.may_work(now) || promise.reason.is_some()) {
             self.ends_at = self.ends_at.latest(new.ends_at);
         }

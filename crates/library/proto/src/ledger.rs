@@ -1,24 +1,25 @@
 //! The leader's ledger: the latest instant at which its ballot certainly held a quorum (protocol.md §4, rule 6).
 //!
-//! Promise: [`Ledger::renewed_at`] returns an instant b such that q voters were taken at or before b and acknowledged
-//! something sent at or after b. The leader adds D. Removing an entry is always safe.
+//! Promise: [`Ledger::renewed_at`] returns an instant b such that a quorum of voters had granted at or before
+//! b and acknowledged a request sent at or after b. The lease's validity counts from b. Removing an entry is
+//! always safe.
 
 use super::event::VoterIndex;
 use super::planted::{Bug, Mutation};
 use super::time::Moment;
 use super::voter_list::VoterList;
 
-/// What is known of one voter that acknowledged this ballot.
+/// The times of one voter's acknowledgements of the ballot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Entry {
-    /// s: when the latest acknowledged grant or confirm was sent.
+    /// When the latest acknowledged grant or confirm was sent (s in protocol.md).
     pub(super) sent: Moment,
-    /// a: when the voter was certainly taken: the receive time of the latest acknowledged grant, or of the confirm that
-    /// restored a removed entry.
+    /// Since when the ballot certainly holds the voter (a in protocol.md): the receive time of the latest
+    /// acknowledged grant, or of the confirm that restored a removed entry.
     pub(super) taken: Moment,
 }
 
-/// One entry per voter.
+/// A leader's record of each voter's acknowledgements, from which the lease's validity is computed.
 #[derive(Clone, Debug)]
 pub(super) struct Ledger {
     entries: Vec<Option<Entry>>,
@@ -34,7 +35,7 @@ impl Ledger {
         Self { entries: vec![None; voters], removed_at: vec![None; voters], list, planted }
     }
 
-    /// Counts the same entries by a later version of the lists.
+    /// Keeps the entries, and counts quorums by a later version of the list of voters from now on.
     pub(super) fn follow(&mut self, list: VoterList) {
         self.list = list;
     }
@@ -57,7 +58,7 @@ impl Ledger {
         self.removed_at[voter].is_some_and(|removed_at| sent.is_before(removed_at))
     }
 
-    /// The voter acknowledged a grant or an adopt, or was verified.
+    /// Records that the voter acknowledged a grant or an adopt, or was verified.
     pub(super) fn taken(&mut self, voter: VoterIndex, sent: Moment, taken: Moment) {
         if self.is_outdated(voter, sent) {
             return;
@@ -66,7 +67,7 @@ impl Ledger {
         self.entries[voter] = Some(Entry { sent, taken });
     }
 
-    /// The voter acknowledged a confirm.
+    /// Records that the voter acknowledged a confirm.
     pub(super) fn confirmed(&mut self, voter: VoterIndex, sent: Moment, received: Moment) {
         if self.is_outdated(voter, sent) {
             return;
@@ -75,7 +76,8 @@ impl Ledger {
         entry.sent = entry.sent.latest(sent);
     }
 
-    /// The largest b among the sent times such that q voters have s ≥ b and a ≤ b.
+    /// The latest send time at which the ballot certainly held a quorum: each voter of the quorum had granted
+    /// by then, and acknowledged a request sent then or later.
     pub(super) fn renewed_at(&self) -> Option<Moment> {
         let counts = |b: Moment| {
             let counts = |entry: Entry| {

@@ -1,52 +1,54 @@
-//! The value of a memory's `:voters`: a number that grows with each step of a change, and the lists that decide.
+//! The version of the list of voters, as a memory stores it in `:voters`: a number that grows with each step
+//! of a change, and the lists that count for a quorum.
 //!
 //! `lists` is always a caller's configuration as a text: the sorted names, as `d,e,f`, or with former voters as
 //! `a,b,c>d,e,f`. A voter can only choose among these lists (protocol.md §11).
 
-/// Far more steps than anybody takes, and few enough to add to.
+/// The upper bound of a version number: far above any real number of changes, and low enough that additions
+/// cannot overflow.
 const NUMBER_LIMIT: u32 = 1_000_000_000;
 
-/// Which of a caller's lists decide.
+/// Which of the configured lists of voters count for a quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ListStage {
-    /// `formerVoters`: the change has not begun.
+    /// The list `formerVoters` counts, because the change has not begun.
     Former,
-    /// A majority of each is needed.
+    /// The change is under way, so a quorum needs a majority of each list.
     Both,
-    /// `voters`: the change is over, or there is none.
+    /// The list `voters` counts, because the change is complete or no change is configured.
     Present,
 }
 
-/// A value of `:voters` that names a caller's own lists.
+/// A version of the caller's configured lists of voters, as stored in a voter's `:voters` field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct ListVersion {
-    /// 1 until the first change; each change adds 2.
+    /// The version number: 1 until the first change of voters. Each complete change adds 2.
     pub number: u32,
-    /// Which lists decide.
+    /// Which lists count for a quorum at this version.
     pub stage: ListStage,
 }
 
-/// What a voter's `:voters` is to a caller.
+/// How the list version that a voter stores in `:voters` compares with the caller's version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ShownList {
-    /// The caller's version.
+    /// The voter has the caller's version.
     Same,
-    /// One of its lists with a lower number: the voter moves on (rule C3).
+    /// The voter has an earlier version of the caller's lists, and takes the caller's version (rule C3).
     Earlier,
-    /// One of its lists with a higher number: the caller follows (rule C2).
+    /// The voter has a later version of the caller's lists, which the caller takes (rule C2).
     Later(ListVersion),
-    /// Anything else.
+    /// The voter's value is incompatible with the caller's lists or version.
     Other,
 }
 
 impl ListVersion {
-    /// With which a process starts.
+    /// The version with which a process starts.
     #[must_use]
     pub const fn first(has_former: bool) -> Self {
         Self { number: 1, stage: if has_former { ListStage::Former } else { ListStage::Present } }
     }
 
-    /// After the next step of a change.
+    /// The version after the next step of a change of voters.
     #[must_use]
     pub const fn next(self) -> Self {
         let stage =
@@ -54,13 +56,13 @@ impl ListVersion {
         Self { number: self.number + 1, stage }
     }
 
-    /// As voters store it: `1 a,b,c`, `2 a,b,c>d,e,f` or `3 d,e,f`.
+    /// Formats the version as voters store it: `1 a,b,c`, `2 a,b,c>d,e,f` or `3 d,e,f`.
     #[must_use]
     pub fn text(self, lists: &str) -> String {
         format!("{} {}", self.number, names(self.stage, lists))
     }
 
-    /// `None` unless the text names some of these lists.
+    /// Parses a `:voters` value. Returns `None` unless the value names one or both of the caller's `lists`.
     #[must_use]
     pub fn parse(text: &str, lists: &str) -> Option<Self> {
         let (number, shown) = Self::split(text)?;
@@ -68,7 +70,8 @@ impl ListVersion {
         Some(Self { number, stage: stages.find(|&stage| names(stage, lists) == shown)? })
     }
 
-    /// The number and the lists of anybody's value.
+    /// Splits a `:voters` value into its number and its lists, without comparing the lists with any
+    /// configuration.
     #[must_use]
     pub fn split(text: &str) -> Option<(u32, &str)> {
         let (digits, lists) = text.split_once(' ')?;
@@ -76,7 +79,7 @@ impl ListVersion {
         matches!(digits.as_bytes(), [b'1'..=b'9', ..]).then_some((number, lists))
     }
 
-    /// What a voter's value is to a caller with this version of these lists.
+    /// Compares a voter's `:voters` value, `shown`, with this version of the caller's `lists`.
     #[must_use]
     pub fn compare(self, shown: &str, lists: &str) -> ShownList {
         match Self::parse(shown, lists) {

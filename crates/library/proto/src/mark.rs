@@ -1,7 +1,8 @@
-//! What a request says about its host's clocks, so that a voter can keep marks (protocol.md §3).
+//! The clock readings that a request carries, so that a voter can store marks: records of how long a host has
+//! waited (protocol.md §3).
 //!
-//! All processes of one kernel read the same two clocks. So a later process can count on from what an earlier one saw,
-//! and needs no wall clock for that.
+//! All processes of one kernel read the same two clocks. So a later process can continue an earlier process's
+//! wait without a wall clock.
 
 use std::fmt;
 use std::time::Duration;
@@ -15,11 +16,11 @@ pub struct ClockId(pub u64);
 /// A host's clocks before a request was sent, in whole milliseconds, rounded down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct HostReading {
-    /// Which clocks.
+    /// Identifies the host's clocks on which the values were read.
     pub clock: ClockId,
-    /// `CLOCK_BOOTTIME`.
+    /// The value of `CLOCK_BOOTTIME`, in milliseconds.
     pub boot_ms: u64,
-    /// `CLOCK_MONOTONIC_RAW`.
+    /// The value of `CLOCK_MONOTONIC_RAW`, in milliseconds.
     pub raw_ms: u64,
 }
 
@@ -29,7 +30,7 @@ impl From<Now> for HostReading {
     }
 }
 
-/// Of fixed width, so that a voter can compare two readings of one host as texts.
+/// Formats the reading with a fixed width, so that a voter can compare two readings of one host as texts.
 impl fmt::Display for HostReading {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:016x},{:014},{:014}", self.clock.0, self.boot_ms, self.raw_ms)
@@ -43,15 +44,17 @@ pub struct PollOptions {
     pub asks_marks: bool,
     /// Check whether the server has never granted anything since it started.
     pub asks_if_unused: bool,
-    /// Leave a mark: the version of the request's high-water mark has stayed unchanged for so long.
+    /// Asks the voter to store a mark, which says that the record version in the request's `high_water` has
+    /// stayed unchanged for this long.
     pub unchanged: Option<Duration>,
-    /// The voter has shown the name of another voter: let it take the caller's.
+    /// Asks a voter that stores another voter's name to take the name in the caller's configuration.
     pub claim: Option<NameClaim>,
 }
 
-/// A request to a voter to begin a new memory under the caller's name, once nobody uses it under its own.
+/// A request that a voter begin a new memory under the voter name in the caller's configuration, once no
+/// client uses the stored name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NameClaim {
-    /// The caller's ttl.
+    /// The caller's TTL.
     pub ttl: Duration,
 }

@@ -4,14 +4,14 @@
 
 macro_rules! bugs {
     ($(#[doc = $words:literal] $bug:ident,)*) => {
-        /// One rule of the protocol left out.
+        /// A bug that a test can plant by disabling one rule of the protocol.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
         pub enum Bug {
             $(#[doc = $words] $bug,)*
         }
 
         impl Bug {
-            /// All of them, each with what is left out.
+            /// All bugs, each with its description.
             pub const ALL: &[(Self, &str)] = &[$((Self::$bug, $words),)*];
         }
     };
@@ -236,7 +236,7 @@ bugs! {
     MaxTtlCapsStoredTtl,
 }
 
-/// Which rule is left out: none, in a product build.
+/// The protocol rule that a test has disabled, if any. A product build cannot disable a rule.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Mutation {
     #[cfg(any(test, feature = "planted-bugs"))]
@@ -244,7 +244,7 @@ pub struct Mutation {
 }
 
 impl Mutation {
-    /// Every rule in force.
+    /// Keeps every rule of the protocol enabled.
     #[must_use]
     pub const fn none() -> Self {
         Self {
@@ -253,14 +253,15 @@ impl Mutation {
         }
     }
 
-    /// One rule left out.
+    /// Disables the one rule that `bug` stands for.
     #[cfg(any(test, feature = "planted-bugs"))]
     #[must_use]
     pub const fn bug(bug: Bug) -> Self {
         Self { bug: Some(bug) }
     }
 
-    /// This mutation; if it has no bug, the bug of that name. `make mutants` plants a bug in all tests this way.
+    /// Plants the bug called `name`, unless this mutation already has a bug. `make mutants` plants a bug in
+    /// all tests this way.
     #[cfg(any(test, feature = "planted-bugs"))]
     #[must_use]
     pub fn or_named(self, name: Option<&str>) -> Self {
@@ -268,14 +269,14 @@ impl Mutation {
         Self { bug: self.bug.or(named) }
     }
 
-    /// Whether this rule is left out.
+    /// Whether `bug` is planted.
     #[cfg(any(test, feature = "planted-bugs"))]
     #[must_use]
     pub fn has(self, bug: Bug) -> bool {
         self.bug == Some(bug)
     }
 
-    /// Whether this rule is left out: never.
+    /// Whether the bug is planted: always `false` without the feature `planted-bugs`.
     #[cfg(not(any(test, feature = "planted-bugs")))]
     #[must_use]
     pub const fn has(self, _: Bug) -> bool {

@@ -1,17 +1,18 @@
-//! Everything that a lock does differently from an election. Other code calls these methods, not which of the two it is.
+//! Every difference between a lock and an election. Other code calls these methods instead of matching on the
+//! policy.
 
-/// What a lease is taken for. Both follow the same protocol, and can compete for one name.
+/// What a lease is taken for. Elections and locks follow the same protocol, and can compete for one name.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum LeasePolicy {
-    /// Long work of a process that stays, and watches the voters all the time.
+    /// A lease for long work, in a long-running process that watches the voters continuously.
     #[default]
     Election,
-    /// Short work, for which a caller waits. The process may end at any moment.
+    /// A lease for short work, for which a caller waits. The process may end at any moment.
     Lock,
 }
 
 impl LeasePolicy {
-    /// Whether it asks for grants without a poll, if its process knows the voters already.
+    /// Whether the candidate asks for grants without a poll, if its process knows the voters already.
     #[must_use]
     pub const fn expects_free_name(self) -> bool {
         matches!(self, Self::Lock)
@@ -23,20 +24,21 @@ impl LeasePolicy {
         matches!(self, Self::Lock)
     }
 
-    /// Whether it waits only briefly for silent voters before an epoch reset: it may not live for a voter timeout.
+    /// Whether the candidate waits only briefly for silent voters before an epoch reset, because its process
+    /// may exit within a voter timeout.
     #[must_use]
     pub const fn resets_early(self) -> bool {
         matches!(self, Self::Lock)
     }
 
-    /// Whether it hands its waiting time on to later processes: it reads marks while it waits, leaves marks when it
-    /// gives up, and ends only after those last requests.
+    /// Whether the candidate hands its waiting time on to later processes: it reads marks while it waits,
+    /// leaves marks when it gives up, and ends only after those last requests.
     #[must_use]
     pub const fn hands_on_waiting(self) -> bool {
         matches!(self, Self::Lock)
     }
 
-    /// Whether waiters queue, and ask in turn.
+    /// Whether waiters queue, and request the lease in turn.
     #[must_use]
     pub const fn takes_turns(self) -> bool {
         matches!(self, Self::Lock)
@@ -48,13 +50,14 @@ impl LeasePolicy {
         matches!(self, Self::Lock)
     }
 
-    /// Whether a caller is blocked until it leads. That caller gets reports of progress, and long waits are warnings.
+    /// Whether a caller is blocked until the candidate leads. That caller gets reports of progress, and long
+    /// waits are warnings.
     #[must_use]
     pub const fn has_waiting_caller(self) -> bool {
         matches!(self, Self::Lock)
     }
 
-    /// Its name in messages.
+    /// The noun that messages use for this kind of lease.
     #[must_use]
     pub const fn noun(self) -> &'static str {
         match self {

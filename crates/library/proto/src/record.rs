@@ -14,7 +14,8 @@ pub type Term = u64;
 /// Terms stay below 2^53, so that Lua, JSON and `JavaScript` carry them exactly.
 pub const TERM_LIMIT: Term = 1 << 53;
 
-/// How many groups there are for removed records; the election's name decides which one.
+/// The number of groups in which a voter summarises removed records. A hash of the election's name selects
+/// the group.
 pub const GROUPS: u16 = 4096;
 
 /// The group of an election's name: the same in every program that uses a voter.
@@ -31,20 +32,20 @@ pub fn group_of(election: &str) -> u16 {
 /// Whether a voter may vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Standing {
-    /// It may vote.
+    /// The voter may vote.
     Member,
-    /// It lost its data and may not vote yet.
+    /// The voter lost its data and may not vote yet.
     Joining,
 }
 
 /// The part of a record that a grant compares, so that it takes the voter only if nothing has changed since.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct RecordVersion {
-    /// The life of the voter's memory.
+    /// Identifies the voter's memory, and changes when the voter loses its data.
     pub instance: Instance,
     /// Who holds this voter, or held it last.
     pub holder: Option<Ballot>,
-    /// Grows at each change, never reset while the instance lasts.
+    /// A counter that grows with each change of the record, and is never reset within one memory instance.
     pub version: u64,
     /// The holder has released the voter.
     pub released: bool,
@@ -53,16 +54,16 @@ pub struct RecordVersion {
 /// The classic Redlock key as a voter sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LeaseKey {
-    /// There is none.
+    /// The lease key does not exist.
     Free,
-    /// It carries the ballot of the record's holder.
+    /// The lease key contains the ballot of the record's holder.
     Holders {
-        /// The time until it expires.
+        /// The time until the lease key expires.
         left: Duration,
     },
-    /// It belongs to a client that is not Quorate.
+    /// The lease key belongs to a client that is not Quorate.
     Foreign {
-        /// The time until it expires; `None`: it stays until somebody deletes it.
+        /// The time until the lease key expires, or `None` if the key has no expiry.
         left: Option<Duration>,
     },
 }
@@ -70,53 +71,59 @@ pub enum LeaseKey {
 /// Where a voter keeps the record of an election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum RecordLocation {
-    /// There is none: nobody holds the name, as far as this memory reaches back.
+    /// The voter has no record: the election has no holder that this memory knows of.
     Nowhere,
-    /// In the memory.
+    /// The record is in the voter's memory hash.
     Memory,
 }
 
-/// Whether a server may have granted anything since it started. Ordered by how much time that proves.
+/// Whether a server may have granted anything since it started. Values are ordered by the unused uptime that
+/// they prove.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ServerUse {
-    /// It may have.
+    /// The server may have granted a lease since it started.
     Used,
-    /// It has not, and had been running for at least so long when the memory began.
+    /// The server has granted nothing, and had been running for at least this long when the memory began.
     Unused(Duration),
 }
 
-/// What a voter shows to an `observe`.
+/// A voter's response to a poll (`observe`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Observation {
-    /// Whether it may vote: it has a record of this election, or has existed for longer than any ttl that it knows of.
+    /// Whether the voter may vote: it has a record of this election, or has existed for longer than any TTL
+    /// that it knows of.
     pub standing: Standing,
     /// The voter's memory as a whole.
     pub memory: Memory,
-    /// Where the record is.
+    /// Whether and where the voter stores a record of the election.
     pub location: RecordLocation,
-    /// What a grant will compare.
+    /// The version of the record, which a later grant compares.
     pub seen: RecordVersion,
-    /// The largest term stored for this election; without a record, the floor or the largest of its group. 0: none yet.
+    /// The largest term stored for this election, or 0 before the first term. Without a record, the value is
+    /// the floor or the largest term of the election's group.
     pub term: Term,
-    /// The ttl of the holder's last grant or confirm; without a record, the longest of its group.
+    /// The TTL of the holder's last grant or confirm; without a record, the longest TTL of the election's
+    /// group.
     pub ttl: Option<Duration>,
     /// The lease key next to the record.
     pub key: LeaseKey,
     /// The server's `TIME`, in microseconds since 1970.
     pub time_us: u64,
-    /// The server's life.
+    /// The identity of the server process and its replication history.
     pub run: ServerLife,
-    /// For how long a held record has had its version, if the poll asked for marks or left one, and one of the
-    /// caller's host proves that.
+    /// How long a held record has stayed unchanged, as proven by a mark of the caller's host. Set only if the
+    /// poll read or wrote marks.
     pub unchanged: Option<Duration>,
-    /// The server's `TIME` at the holder's last renewal, if the poll asked for marks or left one, and the holder has one.
+    /// The server's `TIME` at the holder's last renewal, from the holder's mark. Set only if the poll read or
+    /// wrote marks.
     pub renewed_us: Option<u64>,
-    /// `None` unless the poll asked that of this instance.
+    /// Whether the server has granted anything since it started. `None` unless the poll requested that check
+    /// for this memory instance.
     pub server_use: Option<ServerUse>,
 }
 
 impl Observation {
-    /// What a voter shows of a name that nobody in its group has held.
+    /// The observation of an election that has no record, and whose group has never had a holder.
     #[must_use]
     pub fn without_record(memory: Memory, run: ServerLife) -> Self {
         let location = RecordLocation::Nowhere;
@@ -140,13 +147,13 @@ impl Observation {
 /// The term in a grant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum GrantTerm {
-    /// Proposed by a candidate: larger than every term that it has read for the name. The voter cuts it down to its own
-    /// clock, and may return a larger one.
+    /// Proposed by a candidate: larger than every term that it has read for the name. The voter caps the term
+    /// by its own clock, and may return a larger term.
     Proposed(Term),
-    /// Proposed by a candidate that has not polled this election. Granted only if there is no record, and none of its
-    /// group was removed since [`Memory::removals`] was the version seen.
+    /// Proposed by a candidate that has not polled this election. Granted only if there is no record, and no
+    /// record of the election's group was removed since the candidate read [`Memory::removals`].
     Free(Term),
-    /// A sitting leader's term, which the voter stores.
+    /// The current leader's term, which the voter stores when the leader adopts it.
     Adopt(Term),
 }
 
@@ -156,58 +163,61 @@ pub enum Operation {
     /// Read the record. If the voter has lost its data, begin a new instance from the proposal; without a proposal,
     /// return [`VoterResponse::Amnesia`] and write nothing but corrections of stale lease keys.
     Observe {
-        /// 128 random bits.
+        /// 128 random bits for the new memory instance, in case the voter has lost its data.
         proposal: Option<u128>,
-        /// What else is asked; ignored without a proposal.
+        /// Additional requests of the poll. Ignored without a proposal.
         options: PollOptions,
     },
     /// Take the voter, if its record has not changed since it was seen.
     Grant {
-        /// The attempt's, or the leader's.
+        /// The ballot of the attempt or the leader that requests the grant.
         ballot: Ballot,
-        /// The asking candidate's ttl.
+        /// The asking candidate's TTL.
         ttl: Duration,
-        /// What must not have changed. A candidate that has seen a release gets only a released record.
+        /// The version that the record must still have. A candidate that has seen a release gets only a
+        /// released record.
         seen: RecordVersion,
-        /// The record stayed unchanged for 2·O, but the lease key is still there: the server's clock does not run.
+        /// Whether the lease key still exists although the record stayed unchanged for twice the observer
+        /// wait (2·O). The server's clock has then stopped.
         key_did_not_expire: bool,
         /// The term to propose or to adopt.
         term: GrantTerm,
     },
-    /// Raise the term, verify and renew in one.
+    /// Verify that the ballot holds the voter, raise the stored term, and renew the lease, all in one step.
     Confirm {
         /// The ballot that must hold the voter.
         ballot: Ballot,
         /// The leadership's term.
         term: Term,
-        /// The leader's ttl.
+        /// The leader's TTL.
         ttl: Duration,
     },
     /// Release the voter.
     Release {
-        /// Only if this ballot holds it.
+        /// The ballot to release. Nothing happens unless this ballot holds the voter.
         ballot: Ballot,
     },
     /// Help a voter that lost its data to vote again: give it a floor, or count the time since its memory began.
     Join {
-        /// Only if it is still this memory.
+        /// The memory instance that the voter must still have.
         instance: Instance,
-        /// The term that all later ones exceed.
+        /// The term floor to set, which all later terms exceed.
         floor: Option<Term>,
         /// How much to add to the memory's age.
         add: Duration,
         /// The age that the caller has seen. If it has changed, nothing is added, so that no time counts twice.
         waited: Duration,
-        /// With a floor: the longest ttl of a leader whose record may have been lost.
+        /// With a floor: the longest TTL of a leader whose record may have been lost.
         ttl: Duration,
-        /// With a floor: the shortest uptime of all voters, if all were found unused, this one in this instance. Else zero.
+        /// With a floor: the shortest uptime of all voters, if all their servers were found unused, and this
+        /// voter was checked in `instance`. Otherwise zero.
         unused_for: Duration,
     },
-    /// For a change of voters: raise the floor, if there is one.
+    /// Raise the voter's term floor, if the voter has a floor. Used during a change of voters.
     Raise {
-        /// Only if it is still this memory.
+        /// The memory instance that the voter must still have.
         instance: Instance,
-        /// The term that all later ones exceed.
+        /// The new term floor, which all later terms exceed.
         floor: Term,
     },
 }
@@ -225,7 +235,7 @@ impl Operation {
 pub enum Refusal {
     /// The voter lost its data and may not vote yet.
     Joining,
-    /// The ballot was already released here: a late duplicate.
+    /// The ballot was already released at this voter, so the request is a late duplicate.
     Released,
     /// The record has changed since it was seen. For a join: another instance, or nothing to do.
     Changed,
@@ -242,40 +252,42 @@ pub enum Refusal {
     reason = "observations are the most frequent response; all variants are plain copies"
 )]
 pub enum VoterResponse {
-    /// To `observe`.
+    /// The response to `observe`: the state of the voter and of the election's record.
     Observed(Observation),
-    /// To `observe`, when another election of the process has polled: the voter still has its memory.
+    /// The response to `observe` when another election of the process has polled: the voter still has its
+    /// memory.
     Unchanged(ClockReading),
-    /// To `grant`: the voter is taken, with the term that it now stores.
+    /// The `grant` succeeded, so the ballot holds the voter.
     Granted {
-        /// The voter's term.
+        /// The term that the voter now stores for the election.
         term: Term,
         /// The record's version after the grant.
         version: u64,
     },
-    /// To `grant`, `join` and `raise`: no.
+    /// The voter refused a `grant`, `join` or `raise`.
     Refused(Refusal),
-    /// To `confirm`: renewed, with the term that the voter now stores.
+    /// The `confirm` succeeded, so the lease is renewed at this voter.
     Confirmed {
-        /// The voter's term.
+        /// The term that the voter now stores for the election.
         term: Term,
     },
-    /// To `confirm`: this ballot does not hold the voter.
+    /// The `confirm` failed, because the ballot does not hold the voter.
     Lost,
-    /// To `release`: done.
+    /// The voter has processed the `release`.
     Released,
-    /// To `join` and `raise`: done.
+    /// The `join` or `raise` succeeded.
     Joined,
-    /// To everything but an `observe` with a proposal: the voter lost its data.
+    /// The voter lost its data. Any request can get this response, except an `observe` with a proposal.
     Amnesia,
-    /// To everything: the data belongs to other voters, to another voter's name or to another format.
+    /// The request was rejected, because the voter's data belongs to other voters, to another voter's name or
+    /// to another format.
     Mismatch {
         /// The format or the set of voters differs, not just this voter's name.
         electorate_differs: bool,
-        /// Somebody with the voter's own list has the lease key of this name.
+        /// Whether a candidate that uses the voter's stored list holds this election's lease key.
         has_holder: bool,
     },
-    /// To everything: nothing was done, because the voter has a later version of the caller's lists of voters.
+    /// The request had no effect, because the voter has a later version of the caller's lists of voters.
     LaterList(ListVersion),
     /// The server is not a primary. Counts as silence.
     Replica,
@@ -284,7 +296,7 @@ pub enum VoterResponse {
 }
 
 impl VoterResponse {
-    /// Whether its numbers are in the range that the protocol writes.
+    /// Whether the response's terms and TTLs are in the range that the protocol writes.
     #[must_use]
     pub fn is_plausible(&self) -> bool {
         match self {
@@ -302,7 +314,7 @@ impl VoterResponse {
 /// A reading of a voter's clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ClockReading {
-    /// The server's time.
+    /// The server's `TIME`, in microseconds since 1970.
     pub time_us: u64,
     /// When the request was sent.
     pub sent: Moment,
@@ -310,13 +322,13 @@ pub struct ClockReading {
     pub received: Moment,
 }
 
-/// The highest version that the caller has seen in an instance, sent with every request. A voter that shows less was
-/// rolled back, and counts as one that lost its data.
+/// The highest version that the caller has seen in an instance, sent with every request. A voter that shows a
+/// lower version was rolled back, and counts as having lost its data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HighWater {
     /// The instance that was seen.
     pub instance: Instance,
-    /// Its highest version seen.
+    /// The highest record version seen in that instance.
     pub version: u64,
 }
 
@@ -335,13 +347,15 @@ pub struct VoterRequest {
     pub operation: Operation,
     /// The version that the voter must have reached.
     pub high_water: Option<HighWater>,
-    /// The caller's clocks, read after it saw `high_water`. Without them no mark is read or left.
+    /// The caller's clocks, read after it saw `high_water`. Without this reading, the voter neither reads nor
+    /// writes marks.
     pub sent: Option<HostReading>,
     /// The version of the caller's lists of voters; `None`: the latest that its process knows.
     pub list: Option<ListVersion>,
 }
 
-/// The request of a caller that knows nothing of the voter, and has no use for marks.
+/// Creates a request without a high-water mark, clock reading or list version, for callers that do not track
+/// the voter.
 impl From<Operation> for VoterRequest {
     fn from(operation: Operation) -> Self {
         Self { operation, high_water: None, sent: None, list: None }

@@ -5,8 +5,8 @@ use std::str::FromStr;
 
 use super::record::{Ballot, Malformed, TERM_LIMIT};
 
-/// A release notification: the former holder and the record's new version, written with a space between. It decides
-/// nothing: the voter compares a grant that relies on it with the record like any other.
+/// A release notification: the former holder and the record's new version, written with a space between.
+/// Safety does not depend on notifications, because the voter still compares every grant with its record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReleasedRecord {
     /// The ballot that released the voter.

@@ -37,13 +37,13 @@ impl Moment {
         self.raw_ns
     }
 
-    /// Certainly earlier: on both clocks.
+    /// Whether this instant is earlier than `other` on both clocks.
     #[must_use]
     pub const fn is_before(self, other: Self) -> bool {
         self.boot_ns < other.boot_ns && self.raw_ns < other.raw_ns
     }
 
-    /// Certainly not later: on neither clock.
+    /// Whether this instant is at or before `other` on both clocks.
     #[must_use]
     pub const fn is_at_or_before(self, other: Self) -> bool {
         self.boot_ns <= other.boot_ns && self.raw_ns <= other.raw_ns
@@ -96,12 +96,12 @@ impl Moment {
         Self { boot_ns: self.boot_ns.max(other.boot_ns), raw_ns: self.raw_ns.max(other.raw_ns) }
     }
 
-    /// How long after `now` both clocks will have reached this instant; 0 if they have.
+    /// How long after `now` both clocks will have reached this instant; 0 if both already have.
     pub(super) fn ns_until_reached(self, now: Self) -> u64 {
         self.ns_since(now)
     }
 
-    /// Nanoseconds since `earlier` on the clock that counted more; 0 if it is later on both.
+    /// Nanoseconds since `earlier` on the clock that counted more; 0 if `earlier` is later on both.
     pub(super) fn ns_since(self, earlier: Self) -> u64 {
         let (boot, raw) = self.differences(earlier);
         boot.max(raw)
@@ -112,11 +112,11 @@ impl Moment {
     }
 }
 
-/// A candidate's clocks at one instant. The wall clock is used only for a trip-wire, for proposed terms and for the
-/// floor of an epoch reset.
+/// A candidate's clocks at one instant. The wall clock is used only to detect clock jumps, for proposed terms
+/// and for the floor of an epoch reset.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Now {
-    /// The clocks that measure.
+    /// The readings of the two monotonic clocks, which measure all elapsed time.
     pub at: Moment,
     /// Unix time in microseconds.
     pub wall_us: u64,

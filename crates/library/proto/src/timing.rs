@@ -1,55 +1,62 @@
-//! The durations of the protocol, all derived from the ttl L.
+//! The durations of the protocol, all derived from the TTL L.
 
 use std::time::Duration;
 
 use super::record::Ballot;
 use super::time::Moment;
 
-/// The shortest ttl that configuration and voters accept.
+/// The shortest TTL that configuration and voters accept.
 pub const MIN_TTL: Duration = Duration::from_secs(1);
-/// The longest ttl that configuration and voters accept.
+/// The longest TTL that configuration and voters accept.
 pub const MAX_TTL: Duration = Duration::from_mins(10);
 
-/// The ttl unless one is configured.
+/// The TTL that applies if no TTL is configured.
 pub const DEFAULT_TTL: Duration = Duration::from_secs(10);
 
-/// ρ, the bound on how far a clock's rate may be off: 5 in 1000 = 0.5 %. Both sides take 2ρ, because both clocks
-/// may be off, in opposite directions.
+/// ρ, the bound on how far a clock's rate may be off: 5 in 1000 = 0.5 %. Leader and observer each allow for
+/// 2ρ, because both clocks may be off, in opposite directions.
 const RATE_ERROR_PER_MILLE: u32 = 5;
-/// The error of reading a clock and of a server that counts whole milliseconds, on each side.
+/// The margin that leader and observer each allow for the error of reading a clock, and for servers that
+/// count whole milliseconds.
 const GRANULARITY: Duration = Duration::from_millis(2);
-/// Time between two polls of one voter by a process, over all elections that it does not lead: 2000 polls a second are
-/// a tenth of what a voter can answer. Less, if an election would otherwise be polled less often than leaders renew.
+/// Time between two polls of one voter by a process, over all elections that it does not lead: 2000 polls a
+/// second are a tenth of what a voter can answer. The time is shorter if an election would otherwise be
+/// polled less often than leaders renew.
 const STANDBY_POLLS_APART: Duration = Duration::from_micros(500);
-/// L/5, in polling intervals.
+/// The longest time between a standby's polls, in polling intervals. At the defaults it equals a fifth of the
+/// TTL.
 const MAX_STANDBY_INTERVAL: u128 = 4;
 
-/// D = L·(1 − 2ρ) − 2 ms: how long after sending a renewal a leader with this ttl may rely on it.
+/// How long after sending a renewal a leader with this TTL may rely on the renewal. In protocol.md: D = L·(1
+/// − 2ρ) − 2 ms.
 #[must_use]
 pub fn leader_validity(ttl: Duration) -> Duration {
     (ttl * (1000 - 2 * RATE_ERROR_PER_MILLE) / 1000).saturating_sub(GRANULARITY)
 }
 
-/// O = L·(1 + 2ρ) + 2 ms: how long an observer must have watched an unchanged record with this ttl before taking it.
+/// How long a record with this TTL must stay unchanged before another candidate may take the lease. In
+/// protocol.md: O = L·(1 + 2ρ) + 2 ms.
 #[must_use]
 pub fn observer_wait(ttl: Duration) -> Duration {
     ttl * (1000 + 2 * RATE_ERROR_PER_MILLE) / 1000 + GRANULARITY
 }
 
-/// How long the work may take to stop when leadership is being lost, unless configured: 3L/10.
+/// How long the work may take to stop when leadership is being lost, unless configured: three tenths of the
+/// TTL.
 #[must_use]
 pub fn default_stop_grace(ttl: Duration) -> Duration {
     ttl * 3 / 10
 }
 
-/// How long before the end of the lease all work must have stopped, unless configured: L/20.
+/// How long before the end of the lease all work must have stopped, unless configured: a twentieth of the
+/// TTL.
 #[must_use]
 pub fn default_fence_margin(ttl: Duration) -> Duration {
     ttl / 20
 }
 
-/// The least ttl for a configuration: 2·renewal interval + voter timeout + stop grace + fence margin + (L − D). It must
-/// be less than L, so that one missed renewal does not put a leader in jeopardy.
+/// The sum of two renewal intervals, the voter timeout, the stop grace, the fence margin and the clock
+/// margin. The TTL must exceed this sum, so that one missed renewal does not put a leader in jeopardy.
 #[must_use]
 pub fn required_ttl(timing: &Timing, stop_grace: Duration, fence_margin: Duration) -> Duration {
     let clock_margin = timing.ttl.saturating_sub(leader_validity(timing.ttl));
@@ -60,23 +67,25 @@ pub fn required_ttl(timing: &Timing, stop_grace: Duration, fence_margin: Duratio
 /// The intervals and timeouts of a candidate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timing {
-    /// L, between [`MIN_TTL`] and [`MAX_TTL`].
+    /// How long a lease lasts without renewal (L in protocol.md), between [`MIN_TTL`] and [`MAX_TTL`].
     pub ttl: Duration,
-    /// Between two renewals of a leader; L/5 unless configured.
+    /// The time between a leader's renewals: a fifth of the TTL by default.
     pub renew_interval: Duration,
-    /// Between two observations of a voter; L/20 unless configured.
+    /// The time between polls of a voter: a twentieth of the TTL by default.
     pub observe_interval: Duration,
-    /// Between two observations by a standby: a multiple of `observe_interval`, larger with many elections.
+    /// The time between a standby's polls: a multiple of `observe_interval`, larger with many elections.
     pub standby_interval: Duration,
-    /// How long one request to a voter may take while a quorum responds in that time; L/20 unless configured.
+    /// How long one request to a voter may take while a quorum responds in that time; a twentieth of the TTL
+    /// by default.
     pub voter_timeout: Duration,
-    /// Shifts the instants of observations and renewals, which are multiples of `observe_interval`. The same for
-    /// hundreds of elections of a process, so that one request can cover many of them; processes differ.
+    /// The offset of polls and renewals from the multiples of `observe_interval`. Hundreds of elections of a
+    /// process share an offset, so that one request can cover many elections. Different processes use
+    /// different offsets.
     pub phase: Duration,
 }
 
 impl Timing {
-    /// The default timing of a ttl.
+    /// The default timing of a TTL.
     #[must_use]
     pub fn from_ttl(ttl: Duration) -> Self {
         Self {
@@ -89,8 +98,8 @@ impl Timing {
         }
     }
 
-    /// The voter timeout while a quorum needs slow voters: L/4, so that the three phases of an attempt fit into a lease.
-    /// A timeout below the default asks for quick failures, and stays as it is.
+    /// The voter timeout while a quorum needs slow voters: a quarter of the TTL, so that the three phases of
+    /// an attempt fit into a lease. A timeout below the default asks for quick failures, and stays as it is.
     #[must_use]
     pub fn slow_voter_timeout(&self) -> Duration {
         if self.voter_timeout < Self::from_ttl(self.ttl).voter_timeout {
@@ -99,7 +108,7 @@ impl Timing {
         self.voter_timeout.max(self.ttl / 4)
     }
 
-    /// This timing for a process that takes part in this many elections.
+    /// Adapts the standby polling interval to a process that takes part in the given number of elections.
     #[must_use]
     pub fn of_many(self, elections: usize) -> Self {
         let interval = self.observe_interval.as_nanos().max(1);
@@ -115,15 +124,16 @@ impl Timing {
         self.observe_interval * u32::try_from(times.clamp(1, MAX_STANDBY_INTERVAL)).unwrap_or(1)
     }
 
-    /// When a new leader first renews, and when any leader renews after a renewal that was brought forward. Thousands
-    /// of elections are spread over several instants, so that no voter and no process has to do all of it at once.
+    /// When a new leader first renews, and when any leader renews after a renewal that was brought forward.
+    /// Thousands of elections are spread over several instants, so that no voter and no process has to handle
+    /// all renewals at once.
     pub(super) fn first_renewal(&self, now: Moment, ballot: Ballot) -> Moment {
         let turns = self.standby_interval.as_nanos() / self.observe_interval.as_nanos().max(1);
         let later = u32::try_from(ballot.0 % turns.max(1)).unwrap_or_default();
         self.tick(now, self.renew_interval.saturating_sub(self.observe_interval * later))
     }
 
-    /// The polling instant that is nearest to `after` from now.
+    /// The regular polling instant that is nearest to `now` plus `after`.
     pub(super) fn tick(&self, now: Moment, after: Duration) -> Moment {
         let interval = self.observe_interval;
         let latest = now.plus(after + interval / 2);

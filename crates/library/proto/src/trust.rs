@@ -2,18 +2,18 @@
 
 use std::fmt;
 
-/// What Quorate assumes of the voters' servers. All clients of a key prefix need the same mode. `docs/safety.md` says
-/// what each one promises.
+/// What Quorate assumes of the voters' servers. All clients of a key prefix need the same mode.
+/// `docs/safety.md` says what each mode promises.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum TrustServers {
-    /// Neither their data nor their clocks. Scripts must be allowed to call `INFO`.
+    /// Trusts neither the servers' data nor their clocks. Scripts must be allowed to call `INFO`.
     #[default]
     None,
-    /// A server keeps all writes that it has acknowledged, or loses all of them. Needs no `INFO`. Two may lead after a
-    /// failover to a lagging replica, or a restart with an old file.
+    /// Assumes that a server keeps all writes that it has acknowledged, or loses all of them. Needs no
+    /// `INFO`. Two candidates may lead after a failover to a lagging replica, or a restart with an old file.
     Data,
-    /// Their data and their clocks, as plain Redlock does. Needs no `INFO`, and waits only for a lease to expire. Two
-    /// may lead after any loss of data, or a step of a server's clock.
+    /// Trusts the servers' data and clocks, as plain Redlock does. Needs no `INFO`, and waits only for a
+    /// lease to expire. Two candidates may lead after any loss of data, or a step of a server's clock.
     All,
 }
 

@@ -1,8 +1,9 @@
-//! What `quorate change-voters` decides: rules C5 to C7 of protocol.md §11.
+//! The state machine of `quorate change-voters`: rules C5 to C7 of protocol.md §11.
 //!
-//! It works in rounds. Send all of [`VoterChange::requests`], wait until each has a response or has failed, and pass
-//! them to [`VoterChange::on_round`]. Nothing is written before [`VoterChange::begin`]. It may stop anywhere: another
-//! one finds out from the voters where to go on. New voters get their floor and their age from candidates.
+//! A change works in rounds. Send all of [`VoterChange::requests`], wait until each has a response or has
+//! failed, and pass the responses to [`VoterChange::on_round`]. Nothing is written before
+//! [`VoterChange::begin`]. A run may stop at any point: the next run reads from the voters where to resume.
+//! New voters get their floor and their age from candidates.
 
 use std::time::Duration;
 
@@ -17,78 +18,82 @@ use super::timing::observer_wait;
 use super::voter_list::VoterList;
 use super::voter_set::VoterSet;
 
-/// The fixed settings of a change.
+/// The fixed settings of a change of voters.
 #[derive(Clone, Copy, Debug)]
 pub struct ChangeSettings {
-    /// Both lists.
+    /// The former and the present list of voters.
     pub voters: VoterList,
-    /// Voters that are left out: a minority of the former list, and none of the present one.
+    /// The dead voters that the change skips. They must be a minority of the former list, and not in the
+    /// present list.
     pub gone: VoterSet,
     /// The former voter that is marked first, so that of two different changes only one begins: the first by name
     /// that is not gone.
     pub first: VoterIndex,
-    /// The ttl of the configuration.
+    /// The TTL of the configuration.
     pub ttl: Duration,
-    /// The operator's word that no ttl in use is longer. It replaces only the ttl that a reset has assumed.
+    /// The longest TTL in use, as stated by the operator. This value replaces only the TTL that an epoch
+    /// reset has assumed.
     pub max_ttl: Option<Duration>,
-    /// Which rule a test leaves out.
+    /// The safety rule that a test disables, if any.
     pub planted: Mutation,
 }
 
-/// What a change does next.
+/// The current step of a change of voters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ChangeStep {
-    /// It only reads, until it is told to begin.
+    /// The change only reads the voters, until [`VoterChange::begin`] is called.
     Looking,
-    /// It marks the first voter.
+    /// The change writes both lists to the first voter, which excludes competing changes.
     Claiming,
-    /// C5: it marks and reads all voters.
+    /// The change writes both lists to all voters, and reads their terms (rule C5).
     Marking,
-    /// C6: it raises their floors.
+    /// The change raises the term floors of all voters (rule C6).
     Raising,
-    /// C7: leases of the former list end.
+    /// The change waits for the leases of the former list to expire (rule C7).
     Waiting {
         /// When the last floor was known to be raised.
         since: Moment,
-        /// For how long.
+        /// How long to wait, counted from `since`.
         wait: Duration,
     },
-    /// It gives the voters the last value.
+    /// The change writes the final version, with only the present list, to the voters.
     Finishing,
-    /// All voters of the present list have it.
+    /// All voters of the present list store the final version.
     Done,
 }
 
 /// Why a change waits for a voter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ChangeObstacle {
-    /// It does not respond, or is a replica.
+    /// The voter does not respond, or is a replica.
     Silent,
-    /// Its data belongs to other voters, to another change, to another voter's name or to another format.
+    /// The voter's data belongs to other voters, to another change, to another voter's name or to another
+    /// format.
     Odd,
-    /// It is the same server process as this other voter.
+    /// The voter is the same server process as the given other voter.
     SameServer(VoterIndex),
-    /// It has no floor yet.
+    /// The voter has no term floor yet.
     NoFloor,
-    /// It can grant a free name with the longest ttl in use only after this time.
+    /// The voter's memory must age by this much before the voter can grant a free name with the longest TTL
+    /// in use.
     Young(Duration),
 }
 
-/// One run of the command.
+/// The state of one run of `quorate change-voters`.
 #[derive(Clone, Debug)]
 pub struct VoterChange {
     settings: ChangeSettings,
     list: VoterList,
     step: ChangeStep,
     obstacles: Vec<Option<ChangeObstacle>>,
-    /// The voters that have done their part of the present step.
+    /// The voters that have completed the current step.
     passed: VoterSet,
     /// What each voter showed when it passed a step.
     shown: Vec<Option<Observation>>,
 }
 
 impl VoterChange {
-    /// One that has asked nobody yet.
+    /// Creates a change that has not sent any request yet.
     #[must_use]
     pub fn new(settings: ChangeSettings) -> Self {
         let voters = settings.voters.all().len();
@@ -102,24 +107,25 @@ impl VoterChange {
         }
     }
 
-    /// What it does next. It is back at [`ChangeStep::Looking`] if the first voter belongs to another change.
+    /// The current step. The change returns to [`ChangeStep::Looking`] if the first voter belongs to another
+    /// change.
     #[must_use]
     pub fn step(&self) -> ChangeStep {
         self.step
     }
 
-    /// The lists, at the version that its requests carry.
+    /// The lists of voters, at the version that the change's requests carry.
     #[must_use]
     pub fn list(&self) -> VoterList {
         self.list
     }
 
-    /// The voters that the present step needs and that have not done their part, as of the last round.
+    /// The voters that block the current step, each with its reason, as of the last round.
     pub fn obstacles(&self) -> impl Iterator<Item = (VoterIndex, ChangeObstacle)> {
         self.needed().iter().filter_map(|voter| Some((voter, self.obstacles[voter]?)))
     }
 
-    /// No lease of the former list is longer, as of the last round.
+    /// An upper bound on the TTL of any lease of the former list, as of the last round.
     #[must_use]
     pub fn longest_ttl(&self) -> Duration {
         let ChangeSettings { ttl, max_ttl, planted, .. } = self.settings;
@@ -130,15 +136,15 @@ impl VoterChange {
         self.shown.iter().flatten().map(|shown| counted(shown.memory.longest_ttl)).fold(ttl, Duration::max)
     }
 
-    /// The voters that show the longest ttl there is, which an *unreadable* reset assumes.
+    /// The voters that store the maximum TTL, which an epoch reset assumes when other voters are unreadable.
     #[must_use]
     pub fn assuming_voters(&self) -> VoterSet {
         let assumes = |shown: Observation| shown.memory.longest_ttl >= MAX_TTL;
         self.list.all().iter().filter(|&voter| self.shown[voter].is_some_and(assumes)).collect()
     }
 
-    /// Begins the change, or goes on with one that has begun. That is safe at any time; but leaders step down unless
-    /// they have both lists and there are no obstacles.
+    /// Begins the change, or resumes an interrupted change. The call is safe at any time, but leaders step
+    /// down unless they have both lists and there are no obstacles.
     pub fn begin(&mut self) {
         if self.step == ChangeStep::Looking {
             let version = self.list.version();
@@ -150,7 +156,8 @@ impl VoterChange {
         }
     }
 
-    /// The requests of the next round; none while it waits, and when it is done. The election is of no account.
+    /// The requests of the next round. Empty while the change waits, and when it is done. The requests may be
+    /// sent under any election's name.
     pub fn requests(
         &mut self,
         now: Moment,
@@ -175,7 +182,7 @@ impl VoterChange {
                 ChangeStep::Raising => {
                     Operation::Raise { instance: self.instance(voter)?, floor: self.floor() }
                 }
-                // Like every request that may write, it moves a voter on (rule C3).
+                // Like every request that may write, this poll updates the voter's list version (rule C3).
                 _ => Operation::observe(Some(randomness.bits_128())),
             };
             Some((voter, VoterRequest { list: Some(self.list.version()), ..operation.into() }))
@@ -183,7 +190,7 @@ impl VoterChange {
         asked.iter().filter_map(request).collect()
     }
 
-    /// Takes the responses to the last requests. `now` is read after all of them.
+    /// Handles the responses to the last round of requests. Read `now` after all responses have arrived.
     pub fn on_round(&mut self, now: Moment, responses: &[(VoterIndex, VoterResponse)]) {
         let later = responses.iter().filter_map(|(_, response)| match response {
             VoterResponse::LaterList(version) => Some(*version),
@@ -192,7 +199,8 @@ impl VoterChange {
         if let Some(version) = later.max_by_key(|version| version.number) {
             let has_begun = self.step != ChangeStep::Looking;
             self.go_on(version, ChangeStep::Looking);
-            // If the former voters decide by a higher number, somebody has changed back since.
+            // A higher version at which the former list decides means that another run has reverted the
+            // change.
             if has_begun && version.stage != ListStage::Former {
                 self.begin();
             }
@@ -217,7 +225,8 @@ impl VoterChange {
         let planted = self.settings.planted;
         let is_over = self.list.version().stage == ListStage::Present;
         match response {
-            // Candidates that have the present list alone give no floor to a voter that is back with an earlier value.
+            // Do not wait for a floor: candidates with only the present list give no floor to a voter that
+            // returns with an earlier list version.
             VoterResponse::Observed(_) | VoterResponse::Amnesia if is_over => None,
             VoterResponse::Observed(shown) => {
                 let is_duplicate = |&other: &VoterIndex| {
@@ -252,7 +261,8 @@ impl VoterChange {
                 let before = ListVersion { number: version.number - 1, stage: ListStage::Former };
                 (self.list, self.step) = (self.list.at(before), ChangeStep::Looking);
             }
-            // What a voter stored between its loss of data and its next mark has not been read.
+            // A voter lost its data, and the terms that it has stored since have not been read. So mark and
+            // read the voters again.
             ChangeStep::Raising if meets(ChangeObstacle::NoFloor) => self.go_on(version, ChangeStep::Marking),
             ChangeStep::Claiming if is_complete => self.go_on(version, ChangeStep::Marking),
             ChangeStep::Marking if is_complete => {
@@ -276,7 +286,8 @@ impl VoterChange {
         self.list.all().without(self.settings.gone)
     }
 
-    /// The voters without which the present step does not end. Retired ones may have been turned off.
+    /// The voters that must complete the current step. Retired voters are excluded, because they may have
+    /// been shut down.
     fn needed(&self) -> VoterSet {
         match self.step {
             ChangeStep::Claiming => [self.settings.first].into_iter().collect(),
@@ -289,7 +300,7 @@ impl VoterChange {
         self.shown[voter].map(|shown| shown.memory.instance)
     }
 
-    /// No term of the former list is larger.
+    /// The term floor to give all voters: an upper bound on every term of the former list.
     fn floor(&self) -> Term {
         let highest = self.shown.iter().flatten().map(|shown| shown.memory.highest).max();
         highest.filter(|_| !self.settings.planted.has(Bug::FloorsNotRaised)).unwrap_or_default()

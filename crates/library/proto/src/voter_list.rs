@@ -5,7 +5,7 @@ use super::list_version::{ListStage, ListVersion};
 use super::planted::{Bug, Mutation};
 use super::voter_set::{MAX_KNOWN_VOTERS, VoterSet};
 
-/// q = ⌊N/2⌋ + 1: the smallest majority of so many voters.
+/// The smallest majority of the given number of voters (q = ⌊N/2⌋ + 1).
 #[must_use]
 pub const fn quorum_of(voters: usize) -> usize {
     voters / 2 + 1
@@ -21,32 +21,34 @@ pub struct VoterList {
 }
 
 impl VoterList {
-    /// So many voters, and no former ones.
+    /// Creates a list with the given number of voters, and no former voters.
     #[must_use]
     pub fn of(voters: usize) -> Self {
         Self::new(VoterSet::EMPTY, (0..voters).collect())
     }
 
-    /// As a process starts: the `former` voters decide, unless there are none. Together the two must leave out no index.
+    /// Creates the lists at their first version, in which the `former` voters decide if there are any.
+    /// Together the two sets must cover all indices without a gap.
     #[must_use]
     pub fn new(former: VoterSet, present: VoterSet) -> Self {
         Self { former, present, version: ListVersion::first(!former.is_empty()), planted: Mutation::none() }
     }
 
-    /// The same voters at another version.
+    /// Returns these lists at another version.
     #[must_use]
     pub fn at(self, version: ListVersion) -> Self {
         Self { version, ..self }
     }
 
-    /// The same, with a rule left out if a test says so.
+    /// Returns these lists with the bug that a test has planted, if any.
     #[must_use]
     pub fn planted(self, planted: Mutation) -> Self {
         Self { planted, ..self }
     }
 
-    /// The lists by which a candidate counts its own grants and confirms: both, also before the change has begun. Former
-    /// voters may have been retired and have forgotten it. Only for counting: no request carries this version.
+    /// The lists by which a candidate counts its grants and confirms. A lease needs both lists even before
+    /// the change has begun, because former voters may have been retired and then lost their data. No request
+    /// carries the returned version.
     #[must_use]
     pub fn for_leases(self) -> Self {
         let is_early =
@@ -54,7 +56,7 @@ impl VoterList {
         if is_early { self.at(self.version.next()) } else { self }
     }
 
-    /// Its version.
+    /// The version of the lists, which determines which lists count for a quorum.
     #[must_use]
     pub fn version(self) -> ListVersion {
         self.version
@@ -90,13 +92,14 @@ impl VoterList {
         self.former.with(self.present)
     }
 
-    /// The voters that get requests: new ones from the start, and retired ones no more.
+    /// The voters that get requests. New voters are included from the start of a change, and retired voters
+    /// are excluded after it.
     #[must_use]
     pub fn asked(self) -> VoterSet {
         if self.version.stage == ListStage::Present { self.present } else { self.all() }
     }
 
-    /// The voters that count.
+    /// The voters that count for a quorum at this version.
     #[must_use]
     pub fn deciding(self) -> VoterSet {
         let [one, other] = self.lists();
@@ -115,7 +118,8 @@ impl VoterList {
         self.lists().into_iter().any(|list| self.is_majority(voters, list))
     }
 
-    /// The size of the smallest quorum. To be shown: under two lists, not any so many voters are one.
+    /// The size of the smallest quorum, for display only. With two lists, not every set of this size is a
+    /// quorum.
     #[must_use]
     pub fn quorum_size(self) -> usize {
         let [one, other] = self.lists();
@@ -124,14 +128,16 @@ impl VoterList {
         first + second - one.among(other).len().min(first).min(second)
     }
 
-    /// How many of these voters may fail, whichever they are, before the rest is not a quorum; `None` if they already are not one.
+    /// How many arbitrary members of `voters` may fail while the rest still form a quorum. Returns `None` if
+    /// `voters` is not a quorum.
     #[must_use]
     pub fn spare(self, voters: VoterSet) -> Option<usize> {
         let [one, other] = self.lists().map(|list| voters.among(list).len().checked_sub(self.majority(list)));
         one.min(other)
     }
 
-    /// The first voters of `more` that bring `voters` nearer to a quorum, until it is one.
+    /// Picks voters from `more`, in order, until they form a quorum together with `voters`. Skips voters that
+    /// do not contribute to a missing majority.
     #[must_use]
     pub fn needed(self, voters: VoterSet, more: impl IntoIterator<Item = VoterIndex>) -> VoterSet {
         let mut all = voters;
@@ -143,7 +149,7 @@ impl VoterList {
         all.without(voters)
     }
 
-    /// The value of the voter with which those before it become a quorum.
+    /// Goes through `values` in order, and returns the value of the voter that completes a quorum.
     pub fn at_quorum<T>(self, values: impl IntoIterator<Item = (VoterIndex, T)>) -> Option<T> {
         let mut voters = VoterSet::EMPTY;
         values.into_iter().find_map(|(voter, value)| {
@@ -152,8 +158,8 @@ impl VoterList {
         })
     }
 
-    /// As [`Self::at_quorum`], with the values in the order of their keys. It allocates nothing, because the core asks at
-    /// each step.
+    /// Like [`Self::at_quorum`], with the values sorted by `key`. Does not allocate, because the core calls
+    /// this method at each step.
     pub fn at_quorum_by_key<T: Copy, K: Ord>(
         self,
         values: impl IntoIterator<Item = (VoterIndex, T)>,
@@ -170,7 +176,7 @@ impl VoterList {
         self.at_quorum(sorted[..count].iter().copied())
     }
 
-    /// The lists that decide; the same one twice if there is only one.
+    /// The lists that count for a quorum. A single list is returned twice.
     fn lists(self) -> [VoterSet; 2] {
         match self.version.stage {
             ListStage::Former => [self.former; 2],

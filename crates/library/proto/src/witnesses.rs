@@ -1,4 +1,5 @@
-//! Which server is a voter's primary, by what its witnesses say: Sentinels, or nodes of a cluster (protocol.md §12).
+//! Determines which server is a voter's primary from the reports of its witnesses: Sentinels, or nodes of a
+//! cluster (protocol.md §12).
 //!
 //! A request counts only if a majority names its server in response to a query that was sent no earlier than the
 //! request. Two majorities share a witness, and a witness only moves forward. So every lease at an old primary counts from
@@ -12,16 +13,16 @@ pub use self::discovery::{Discovery, Peer, SentinelReport};
 use super::planted::{Bug, Mutation};
 use super::time::Moment;
 
-/// How long an epoch is remembered that no witness names any more. A Sentinel that has lost its state learns the epoch
-/// from the others within seconds; if they have all lost it, waiting longer helps nobody.
+/// How long an epoch is remembered that no witness names any more. A Sentinel that has lost its state learns
+/// the epoch from the others within seconds; if they have all lost it, waiting longer does not help.
 const EPOCH_REMEMBERED: Duration = Duration::from_mins(1);
 
-/// A server as the primary.
+/// A server that a witness reports as the primary, with the epoch of its promotion.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Primary<Id> {
-    /// The server.
+    /// The identifier of the primary's server.
     pub server: Id,
-    /// The number of the failover that made it the primary.
+    /// The number of the failover that made the server the primary.
     pub epoch: u64,
 }
 
@@ -30,7 +31,7 @@ pub struct Primary<Id> {
 pub struct WitnessReport<Id> {
     /// The identifier that the witness gives itself. Two addresses may lead to one witness.
     pub witness: Id,
-    /// Whom it names.
+    /// The primary that the witness reports.
     pub primary: Primary<Id>,
 }
 
@@ -39,25 +40,25 @@ pub struct WitnessReport<Id> {
 pub struct Witnesses {
     count: usize,
     highest_epoch: u64,
-    /// When a witness has named it last.
+    /// When a witness last reported `highest_epoch`.
     named: Moment,
     planted: Mutation,
 }
 
 impl Witnesses {
-    /// `count` is the number of those that are configured.
+    /// Creates the state for a voter with `count` configured witnesses.
     #[must_use]
     pub fn new(count: usize, planted: Mutation) -> Self {
         Self { count, highest_epoch: 0, named: Moment::default(), planted }
     }
 
-    /// How many there are.
+    /// The number of the voter's witnesses.
     #[must_use]
     pub const fn count(&self) -> usize {
         self.count
     }
 
-    /// How many must name the same primary.
+    /// How many witnesses must report the same primary.
     #[must_use]
     pub fn needed(&self) -> usize {
         if self.planted.has(Bug::OneWitnessIsEnough) { 1 } else { self.count / 2 + 1 }
@@ -69,10 +70,12 @@ impl Witnesses {
         self.highest_epoch
     }
 
-    /// The primary, by the responses to one query so far. To be called after each response, also after a verdict.
+    /// The primary on which a majority agrees, given the responses to one query so far. Call this after each
+    /// response, even after a verdict.
     ///
-    /// A witness that has lost its state names an old primary, so an epoch below the highest does not count. If all
-    /// witnesses name it, or none has named the highest for a while, they have begun anew.
+    /// A witness that has lost its state names an old primary, so an epoch below the highest does not count.
+    /// A lower epoch is accepted as a fresh start if all witnesses report it, or if no witness has reported
+    /// the highest epoch for a while.
     pub fn verdict<'a, Id: Eq>(
         &mut self,
         now: Moment,

@@ -1,4 +1,5 @@
-//! Delays the rule's decisions, because a member's view of the others lags and is sometimes wrong.
+//! Delays the decisions of the balancing rule, because a member's view of the other members lags and is
+//! sometimes wrong.
 
 use std::time::Duration;
 
@@ -7,15 +8,15 @@ use super::rule::{self, MemberId, Members, Order};
 /// What a member knows about one election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Seen {
-    /// This member leads it.
+    /// The given member leads the election.
     Led(MemberId),
-    /// Nobody leads it, although somebody could be elected.
+    /// The election has no leader, although a member could be elected.
     Free,
-    /// It is not known, or nobody can be elected now.
+    /// The leader is unknown, or no member can be elected now.
     Unclear,
 }
 
-/// What one member does about its elections, in their order.
+/// Decides for one member whether to campaign in, watch or hand over each election of a set.
 ///
 /// `grace_period` is the delay of two decisions. A member hands an election over only after it has exceeded its share for that
 /// long. It adopts an election that is assigned to another member after that election has been free for that long. If
@@ -28,30 +29,31 @@ pub struct Balancer {
 
 /// An adopted election is kept for this multiple of `grace_period`. The time doubles with each further adoption.
 const KEPT: u32 = 4;
-/// The limit of those doublings: by then the assigned member is unlikely ever to take the election.
+/// How often the time to keep an adopted election doubles at most. By then the assigned member is unlikely
+/// ever to take the election.
 const MAX_DOUBLINGS: u32 = 6;
 
-/// Instants are on a clock of the caller's choice.
+/// The balancer's state for one election. Instants are on a clock of the caller's choice.
 #[derive(Clone, Copy, Debug, Default)]
 struct TrackedElection {
     /// Since when the rule has ordered a handover.
     surplus_since: Option<Duration>,
-    /// Since when it has been free.
+    /// Since when the election has had no leader.
     free_since: Option<Duration>,
-    /// How often this member has adopted it since the members last changed.
+    /// How often this member has adopted the election since the members last changed.
     adopted: u32,
     /// Until when an adopted election is kept. Otherwise it would be handed back to the assigned member again and again.
     kept_until: Duration,
 }
 
 impl Balancer {
-    /// For this number of elections.
+    /// Creates a balancer for a set with the given number of elections.
     #[must_use]
     pub fn new(elections: usize) -> Self {
         Self { members: Members::new(), elections: vec![TrackedElection::default(); elections] }
     }
 
-    /// What `me` does about each election from `now` on.
+    /// Returns the order that the member `me` follows from `now` on, for each election in `seen`.
     pub fn decide(
         &mut self,
         now: Duration,

@@ -1,9 +1,10 @@
-//! The stateless rule: given the members and the leader of each election, what one member does.
+//! The stateless balancing rule: computes one member's orders from the list of members and the leader of each
+//! election.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// A process that takes part in a set of elections; a number that it draws when it starts.
+/// Identifies a process that takes part in a set of elections. The process draws this number when it starts.
 pub type MemberId = u64;
 
 /// All members, with their weights. A weight of 0 counts as 1.
@@ -12,11 +13,11 @@ pub type Members = BTreeMap<MemberId, u16>;
 /// What a member does about one election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Order {
-    /// Asks for the lease as soon as it is free, or keeps it.
+    /// Request the lease as soon as the election is free, or keep leading.
     Campaign,
-    /// Leaves it to others.
+    /// Leave the election to other members.
     Watch,
-    /// Releases it, because another member waits for it.
+    /// Release the lease, because another member is waiting to take over.
     HandOver,
 }
 
@@ -33,11 +34,11 @@ struct Load {
     leads: usize,
 }
 
-/// What `me` does about each election, given its leader. A leader that is not a member counts as no leader: it may have
-/// crashed. If `me` is not a member, it only watches.
+/// Returns the order for the member `me` in each election, given the elections' leaders. A leader that is not
+/// a member counts as no leader: it may have crashed. If `me` is not a member, it only watches.
 ///
-/// For each election exactly one standby campaigns: the member that should get it if the leader leaves, or if the leader
-/// has more than its share.
+/// For each election exactly one standby campaigns: the member that should take over if the leader leaves, or
+/// if the leader has more than its share.
 #[must_use]
 pub fn orders(me: MemberId, members: &Members, leaders: &[Option<MemberId>]) -> Vec<Order> {
     let mut orders = vec![Order::Watch; leaders.len()];

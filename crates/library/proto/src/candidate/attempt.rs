@@ -1,6 +1,7 @@
-//! Rules 3 to 5: grant, raise, verify.
+//! One attempt to be elected: collect grants, raise the term, and verify (protocol.md §4, rules 3 to 5).
 //!
-//! An attempt sends its own requests, and returns its [`Progress`]. It releases nothing: the engine does that.
+//! An attempt sends its own requests, and returns its [`Progress`]. The engine releases the ballot of a
+//! failed attempt.
 
 mod grants;
 
@@ -19,11 +20,13 @@ use crate::record::{Ballot, GrantTerm, Refusal, Term, VoterResponse};
 use crate::time::Moment;
 use crate::voter_set::VoterSet;
 
-/// A wall clock that shows more milliseconds since 1970 (the year 2248) is wrong, and would use terms up.
+/// The largest plausible Unix time in milliseconds (the year 2248). A wall clock beyond this limit is wrong,
+/// and would exhaust the range of terms.
 const MAX_WALL_MS: Term = 1 << 43;
 /// How far a term may be ahead of the clock, in ms, before attempts pause: half of what voters accept.
 const MAX_AHEAD_MS: Term = 250;
-/// Each grant adds at least one to a term that counts milliseconds. With this pause the clock catches up.
+/// How long an attempt pauses so that the wall clock catches up with the term. Terms follow the Unix time in
+/// milliseconds, but each grant adds at least one.
 const PAUSE_AHEAD: Duration = Duration::from_millis(2);
 
 /// What an attempt knows when it begins.
@@ -33,18 +36,19 @@ pub(super) struct Plan {
     pub(super) spared: VoterSet,
     /// The release that the attempt relies on, if a notification caused it.
     pub(super) release: Option<OngoingRelease>,
-    /// That release is the first since the candidate's turn has come, so other waiters do not ask (ADR 0016).
+    /// Whether `release` is the first release since the candidate's turn in the queue began. Other waiters
+    /// then send no grants (ADR 0016).
     pub(super) is_in_turn: bool,
     /// The voters have not been polled: the election is only expected to be free.
     pub(super) expects_free: bool,
 }
 
-/// How an attempt stands after an event.
+/// The state of an attempt after an event.
 #[derive(Clone, Copy, Debug)]
 #[must_use]
 pub(super) enum Progress {
     Pending,
-    /// All of W has acknowledged a request with this term that was sent at `verified`.
+    /// The whole granting quorum has acknowledged a confirm of `term` that was sent at `verified`.
     Won {
         term: Term,
         verified: Moment,
@@ -55,15 +59,16 @@ pub(super) enum Progress {
 /// What the attempt waits for.
 #[derive(Clone, Copy, Debug)]
 enum Phase {
-    /// q grants.
+    /// Waiting for grants from a quorum of voters.
     Granting,
-    /// Every voter of W to confirm the term M.
+    /// Waiting for every voter of the granting quorum to confirm the largest granted term.
     Raising(Round),
-    /// Every voter of W to confirm again, which proves that the ballot held all of W at one instant.
+    /// Waiting for the final confirms, which prove that the ballot held the whole granting quorum at one
+    /// instant.
     Verifying(Round),
 }
 
-/// One round of confirms to exactly W.
+/// One round of confirm requests, sent to exactly the voters of the granting quorum.
 #[derive(Clone, Copy, Debug)]
 struct Round {
     term: Term,
@@ -77,23 +82,23 @@ pub(super) struct Attempt {
     ballot: Ballot,
     /// The term that all grants of the attempt propose.
     proposed_term: Term,
-    /// t₀: read before the first grant was sent.
+    /// The time just before the first grant was sent (t₀ in protocol.md).
     begun: Moment,
     phase: Phase,
     phase_begun: Moment,
-    /// Of each phase. Voters that fall silent during the attempt do not extend it.
+    /// The timeout of each phase. Voters that stop responding during the attempt do not extend the timeout.
     timeout: Duration,
     /// Set once a granted term is too far ahead of the clock: until then the attempt neither verifies nor gives up.
     paused_until: Option<Moment>,
     grants: Grants,
-    /// W, once it is complete.
+    /// The first quorum of voters that granted (W in protocol.md). Empty until that quorum is complete.
     electors: VoterSet,
     /// Voters whose requests ended without a response.
     silent: VoterSet,
 }
 
 impl Attempt {
-    /// An attempt that has asked nobody yet; [`Attempt::request_grants`] has to follow.
+    /// Creates an attempt without sending any request. Call [`Attempt::request_grants`] next.
     pub(super) fn new(cx: &mut Context<'_>, ballot: Ballot, plan: Plan) -> Self {
         let now = cx.now();
         let proposed_term = next_term(cx);
@@ -108,7 +113,8 @@ impl Attempt {
         if let Some(release) = plan.release {
             let hedge_at = grants.hedge_at(cx.voters, now);
             for voter in release.voters().iter() {
-                // A poll under way replaces the notification, and may not show whose release it has seen.
+                // Poll again if the release has not reached the voter, or if a poll is in flight. The
+                // response to that poll replaces the notification, and may not show which holder released.
                 if !release.has_reached(cx.voters, voter, now) || !cx.voters[voter].polls.is_idle() {
                     cx.voters[voter].polls.schedule(hedge_at);
                 }
@@ -145,7 +151,7 @@ impl Attempt {
         self.grants.asked()
     }
 
-    /// Those of them that have not refused it.
+    /// The voters that were asked for a grant and have not refused, and so may hold the ballot.
     pub(super) fn may_hold(&self) -> VoterSet {
         self.grants.not_denied()
     }
@@ -154,7 +160,7 @@ impl Attempt {
         self.grants.granted()
     }
 
-    /// W; empty until a quorum has granted.
+    /// The first quorum of voters that granted. Empty until that quorum is complete.
     pub(super) fn electors(&self) -> VoterSet {
         self.electors
     }
@@ -164,7 +170,8 @@ impl Attempt {
         if self.has_timed_out(cx) { self.silent.with(self.unanswered()) } else { self.silent }
     }
 
-    /// No backoff follows if the voters have not been polled yet, or if a whole queue waits for this candidate.
+    /// Whether a failed attempt is retried without backoff: the voters have not been polled yet, or a whole
+    /// queue waits for this candidate.
     pub(super) fn is_retried_at_once(&self) -> bool {
         self.plan().expects_free || self.plan().is_in_turn
     }
@@ -211,7 +218,7 @@ impl Attempt {
     fn request_grant(&mut self, cx: &mut Context<'_>, voter: VoterIndex) {
         let Some(basis) = cx.take_grant_basis(voter) else { return };
         self.grants.record_asked(voter);
-        // A poll may have shown a record since, such as a pin.
+        // A poll may meanwhile have shown that the voter has a record of this election, such as a pinned one.
         let is_free = self.plan().expects_free && !cx.voters[voter].shows_a_record();
         let term = if is_free { GrantTerm::Free } else { GrantTerm::Proposed };
         cx.grant(voter, self.ballot, basis, term(self.proposed_term));
@@ -245,7 +252,7 @@ impl Attempt {
                 self.grants.record_failed(voter);
                 self.silent.insert(voter);
             }
-            // Any other reason may pass, and a late duplicate of the grant would then succeed.
+            // Any other failure may be temporary, so a late duplicate of the grant could still succeed.
             _ => self.grants.record_failed(voter),
         }
         Progress::Pending
@@ -255,14 +262,15 @@ impl Attempt {
         if self.grants.record_granted(grant) {
             self.phase_begun = cx.now();
         }
-        // A voter cuts a proposal only if that is ahead of its own clock.
+        // A voter lowers a proposed term only if the term is ahead of the voter's clock.
         let is_ahead = grant.term > cx.wall_ms() + MAX_AHEAD_MS || grant.term < self.proposed_term;
         if is_ahead && !cx.planted().has(Bug::NoPauseAhead) {
             self.paused_until.get_or_insert(cx.now().plus(PAUSE_AHEAD));
         }
     }
 
-    /// W is complete; M is its largest term.
+    /// Selects the granting quorum and its largest term. Then raises the quorum's terms if they differ, and
+    /// otherwise begins to verify.
     fn on_quorum_granted(&mut self, cx: &mut Context<'_>) -> Progress {
         let granted = self.grants.granted().iter();
         let electors =
@@ -289,7 +297,8 @@ impl Attempt {
         Progress::Pending
     }
 
-    /// All of W must confirm exactly M; silence is not agreement.
+    /// Handles the response to a confirm. Every voter of the granting quorum must confirm exactly the round's
+    /// term, so a missing response fails the attempt.
     pub(super) fn on_confirm_response(
         &mut self,
         cx: &mut Context<'_>,
@@ -325,7 +334,7 @@ impl Attempt {
         }
     }
 
-    /// It has won, provided that the whole attempt took less than D.
+    /// Completes the attempt as won, provided that it took less time than a lease is valid.
     fn win(&self, cx: &mut Context<'_>, term: Term, verified: Moment) -> Progress {
         if self.is_too_slow(cx) {
             return Progress::Failed(AttemptFailure::TooSlow);
@@ -347,7 +356,8 @@ impl Attempt {
         self.phase_begun.plus(self.timeout)
     }
 
-    /// Checked before each response: after a suspend these are handled first.
+    /// Whether the current phase has timed out. Checked before each response, because after a suspend
+    /// responses are handled before timers.
     fn has_timed_out(&self, cx: &Context<'_>) -> bool {
         self.deadline().is_at_or_before(cx.now())
     }
@@ -373,8 +383,8 @@ impl Attempt {
     }
 }
 
-/// The name's largest term plus 1, or the Unix time in ms if that is larger: terms then grow even if the voters that
-/// know the largest one cannot be read.
+/// The term to propose: one above the election's largest known term, or the Unix time in ms if that is
+/// larger. The clock makes terms grow even if the voters that store the largest term are unreachable.
 fn next_term(cx: &Context<'_>) -> Term {
     let is_sane = cx.wall_ms() < MAX_WALL_MS && !cx.planted().has(Bug::TermWithoutClock);
     (cx.voters.largest_term_of_name() + 1).max(if is_sane { cx.wall_ms() } else { 0 })

@@ -5,20 +5,20 @@ use std::time::Duration;
 use super::context::Context;
 use crate::time::Moment;
 
-/// The shortest pause, in round trips: mostly enough for the candidate that asked first to be elected, even if many
-/// have asked the same voters.
+/// The shortest backoff, in round trips. This time usually lets the candidate that asked first win, even if
+/// many candidates have asked the same voters.
 const MIN_PAUSE_ROUND_TRIPS: u32 = 8;
 /// The random part of the pause, in round trips; doubled with each further failure in a row.
 const PAUSE_ROUND_TRIPS: u32 = 4;
-/// How often the random part is doubled at most.
+/// How often the random part of the backoff is doubled at most.
 const MAX_DOUBLINGS: u32 = 6;
-/// The longest pause, as a part of the ttl: a split vote must not cost a whole ttl.
+/// The backoff lasts at most the TTL divided by this number, so that a split vote does not cost a whole TTL.
 const MAX_PAUSE_OF_TTL: u32 = 8;
 
-/// The recent failures, which make the pause grow.
+/// Tracks recent failed attempts, each of which lengthens the next backoff.
 #[derive(Debug, Default)]
 pub(super) struct Backoff {
-    /// Failed attempts in a row, each less than a ttl after the one before.
+    /// Failed attempts in a row, each less than a TTL after the one before.
     failures_in_a_row: u32,
     failed_at: Option<Moment>,
 }

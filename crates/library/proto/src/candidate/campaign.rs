@@ -1,4 +1,4 @@
-//! Rule 3's first half: whether a standby attempts now, and if not, why.
+//! Decides whether a standby starts an attempt now, and if not, why (protocol.md §4.3).
 
 use std::time::Duration;
 
@@ -17,13 +17,14 @@ use crate::event::Cooldown;
 use crate::time::Moment;
 use crate::voter_set::VoterSet;
 
-/// What a candidate keeps from one attempt to the next, and what its caller has asked of it.
+/// The state that outlives a single attempt: the backoff, and the caller's requests to defer, cool down or
+/// withdraw.
 #[derive(Debug, Default)]
 pub(super) struct Campaign {
     is_withdrawn: bool,
     /// How long not to campaign once the present attempt or leadership has ended.
     cooldown: Duration,
-    /// Not campaigning before this.
+    /// The candidate starts no attempt before this instant.
     resumes_at: Moment,
     /// `resumes_at` ends a backoff, not a cooldown. Only for the log.
     is_backing_off: bool,
@@ -44,12 +45,12 @@ impl Campaign {
         self.deferral.awaits_turn()
     }
 
-    /// Whether a backoff or a cooldown lasts.
+    /// Whether a backoff or a cooldown is still running.
     pub(super) fn is_suspended(&self, now: Moment) -> bool {
         !self.resumes_at.is_at_or_before(now)
     }
 
-    /// How to attempt, if the standby is to attempt now.
+    /// Returns the plan for an attempt, or `None` if the standby has to wait.
     pub(super) fn plan_attempt(
         &mut self,
         cx: &mut Context<'_>,
@@ -81,7 +82,7 @@ impl Campaign {
         })
     }
 
-    /// What forbids an attempt even if the election is free.
+    /// The reason, if any, why the candidate may not start an attempt even if the election is free.
     fn obstacle(&self, cx: &Context<'_>, is_halted: bool) -> Option<WaitReason> {
         if self.is_withdrawn {
             Some(WaitReason::Withdrawn)
@@ -98,7 +99,8 @@ impl Campaign {
         }
     }
 
-    /// A quorum of eligible voters, if possible without the recently silent ones. Else a release that frees a quorum.
+    /// Finds a quorum of eligible voters, preferably without voters that recently failed to respond. Falls
+    /// back to an ongoing release that will free a quorum.
     fn free_quorum(&self, voters: &Voters, now: Moment) -> Option<(VoterSet, Option<OngoingRelease>)> {
         let eligible = eligibility::eligible_voters(voters, now);
         let responsive = eligible.without(self.recently_silent);
@@ -113,7 +115,7 @@ impl Campaign {
         self.deferral.record_led();
     }
 
-    /// Backs off for a partly random time, and polls all voters after it.
+    /// Backs off for a partly random time, and polls all voters afterwards.
     pub(super) fn on_attempt_failed(
         &mut self,
         cx: &mut Context<'_>,
@@ -133,7 +135,8 @@ impl Campaign {
         }
     }
 
-    /// Records a cooldown for [`Campaign::begin_cooldown`]. Of several the longest counts.
+    /// Records a cooldown for [`Campaign::begin_cooldown`]. If several cooldowns are requested, the longest
+    /// applies.
     pub(super) fn resign(&mut self, cooldown: Cooldown) {
         match cooldown {
             Cooldown::For(duration) => self.cooldown = self.cooldown.max(duration),
@@ -145,13 +148,13 @@ impl Campaign {
         self.is_withdrawn = false;
     }
 
-    /// Called once the candidate holds no voter any more.
+    /// Starts the requested cooldown. Called once the candidate no longer holds any voter.
     pub(super) fn begin_cooldown(&mut self, now: Moment) {
         let end = now.plus(std::mem::take(&mut self.cooldown));
         self.is_backing_off &= !self.suspend_until(end);
     }
 
-    /// `true` if this is later than the end so far.
+    /// Suspends campaigning until at least `end`. Returns `true` if the suspension became longer.
     fn suspend_until(&mut self, end: Moment) -> bool {
         let is_later = !end.is_at_or_before(self.resumes_at);
         self.resumes_at = self.resumes_at.latest(end);
@@ -196,10 +199,12 @@ fn why_not_free(voters: &Voters, releaser: &Releaser, now: Moment) -> WaitReason
     }
 }
 
-/// A grant that compares an old version would be refused, and the pause after that would keep the whole queue waiting.
+/// Requires fresh polls of all voters before the next attempt. A grant based on an old record version would
+/// be refused, and the resulting backoff would keep the whole queue waiting.
 ///
-/// A notification of the last round trip is kept: the holder's release may overtake the turn that its election has
-/// caused. The release before that one is at least three round trips old.
+/// A release notification from the last round trip is kept, because the holder's release may arrive before
+/// the turn that the holder's election caused. The previous holder's release is at least three round trips
+/// old.
 fn poll_before_asking(cx: &mut Context<'_>) {
     let now = cx.now();
     let recent = now.minus(cx.voters.round_trip());

@@ -1,4 +1,5 @@
-//! The two trip-wires: a leader that cannot trust its own clocks steps down, and has to be elected again.
+//! Compares a leader's clocks with each other and with the voters' clocks. A leader that cannot trust its own
+//! clocks steps down, and has to be elected again.
 
 use std::time::Duration;
 
@@ -11,7 +12,7 @@ const CLOCK_TRIP: Duration = Duration::from_millis(250);
 /// A voter's clock, compared with this host's.
 #[derive(Debug, Default)]
 pub(super) struct VoterClock {
-    /// The server's `TIME` in the last answered poll, and when that was sent.
+    /// The server's `TIME` in the last answered poll, and when that poll was sent.
     last_reading: Option<(u64, Moment)>,
     /// By how much `TIME` ran ahead of this host's clocks between the last two answered polls.
     excess: Option<Duration>,
@@ -34,7 +35,7 @@ impl VoterClock {
         self.excess = None;
     }
 
-    /// Whether it was compared, and gives a leader no reason to distrust its own clocks.
+    /// Whether the voter's clock has been compared with this host's clocks, and did not run too far ahead.
     pub(super) fn agrees(&self) -> bool {
         self.excess.is_some_and(|excess| excess <= CLOCK_TRIP)
     }

@@ -1,4 +1,5 @@
-//! What a rule may use during one step: the time, what is known of the voters, random bits, and the way out.
+//! The shared state that the protocol's rules use during one step: the time, the voters' state, randomness,
+//! and the queue of outgoing actions.
 
 use std::time::Duration;
 
@@ -43,7 +44,7 @@ impl Context<'_> {
         self.voters.planted()
     }
 
-    /// D of this candidate's ttl.
+    /// How long this candidate may rely on a renewal after sending it (D in protocol.md).
     pub(super) fn validity(&self) -> Duration {
         self.voters.settings().validity()
     }
@@ -57,7 +58,7 @@ impl Context<'_> {
         Duration::from_nanos(self.randomness.bits() % nanos(limit).max(1))
     }
 
-    /// Reports a decision, which is only worked out if somebody wants it.
+    /// Reports a decision to the tracer. Without a tracer, `decision` is not evaluated.
     pub(super) fn trace(&mut self, decision: impl FnOnce(&Voters) -> Decision) {
         if let Some(tracer) = &mut self.tracer {
             tracer(decision(self.voters));
@@ -73,14 +74,15 @@ impl Context<'_> {
         self.outbox.is_waiting(voter, self.now().minus(self.timing().voter_timeout), kind)
     }
 
-    /// What a grant that is sent now relies on, if the voter can grant. A notified release serves for one grant.
+    /// Returns the record state that a grant to this voter must compare, or `None` if the voter cannot grant.
+    /// Consumes the voter's release notification, which serves for only one grant.
     pub(super) fn take_grant_basis(&mut self, voter: VoterIndex) -> Option<GrantBasis> {
         let basis = grantable(self.voters, voter, self.now())?;
         self.voters[voter].forget_notified_release();
         Some(basis)
     }
 
-    /// Only a leader adopts.
+    /// Sends a grant request to a voter. Only a leader passes `GrantTerm::Adopt`.
     pub(super) fn grant(&mut self, voter: VoterIndex, ballot: Ballot, basis: GrantBasis, term: GrantTerm) {
         let GrantBasis { seen, key_did_not_expire } = basis;
         let ttl = self.timing().ttl;

@@ -1,7 +1,7 @@
 //! How long a candidate leaves a free election to others before it asks for the lease itself.
 //!
-//! The caller sets this for a pause, a switchover to another candidate, priorities, or the turns of those who wait for
-//! a lock. It cannot cause two leaders, because no rule requires a candidate to ask.
+//! The caller sets the delay for a pause, a switchover to another candidate, priorities, or the queue for a
+//! lock. A delay cannot cause two leaders, because no rule requires a candidate to request the lease.
 
 use std::time::Duration;
 
@@ -13,14 +13,15 @@ use crate::time::Moment;
 pub(super) struct Deferral {
     by: Duration,
     free_since: Option<Moment>,
-    /// Others are ahead in a queue.
+    /// Whether other waiters are ahead of this candidate in the queue for a lock.
     awaits_turn: bool,
-    /// It has waited for its turn, and has not attempted since.
+    /// Whether the candidate's turn has come after a wait, and no attempt has begun since.
     has_turn: bool,
 }
 
 impl Deferral {
-    /// An endless delay, as in a pause, leaves the election to nobody. So a delay that follows it counts from now.
+    /// Sets the delay. During an endless delay, as in a pause, no candidate can take the election, so the
+    /// next delay starts from zero.
     pub(super) fn set(&mut self, by: Duration) {
         if std::mem::replace(&mut self.by, by) == Duration::MAX {
             self.free_since = None;
@@ -40,22 +41,22 @@ impl Deferral {
         self.has_turn = has_waited;
     }
 
-    /// Whether the attempt that begins now is the first since its turn has come.
+    /// Whether the attempt that begins now is the first since the candidate's turn in the queue began.
     pub(super) fn take_turn(&mut self) -> bool {
         std::mem::take(&mut self.has_turn)
     }
 
-    /// Whether the election was seen free, and no leader since.
+    /// Whether the delay is running: the election was seen free, and no leader has been seen since.
     pub(super) fn has_begun(&self) -> bool {
         self.free_since.is_some()
     }
 
-    /// Somebody leads. The next delay begins when the election is free again.
+    /// Records that the election has a leader. The next delay begins when the election is free again.
     pub(super) fn record_led(&mut self) {
         self.free_since = None;
     }
 
-    /// The election is free at `now`. Returns why the candidate still leaves it to others, if it does.
+    /// Records that the election is free at `now`. Returns the reason if the candidate must still wait.
     pub(super) fn record_free(&mut self, now: Moment) -> Option<WaitReason> {
         let since = *self.free_since.get_or_insert(now);
         match self.by {

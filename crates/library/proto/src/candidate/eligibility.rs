@@ -1,4 +1,5 @@
-//! Rule 2: which voters could grant now, and what a grant has to compare there.
+//! Determines which voters could grant the lease now, and which record version each grant must compare
+//! (protocol.md §4.2).
 
 use super::memory_age;
 use super::voters::Voters;
@@ -9,23 +10,24 @@ use crate::record::{LeaseKey, RecordLocation, RecordVersion, Standing};
 use crate::time::Moment;
 use crate::voter_set::VoterSet;
 
-/// What a grant relies on.
+/// The observed state of a voter's record on which a grant request is conditional.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct GrantBasis {
-    /// What must not have changed.
+    /// The version that the record must still have for the grant to succeed.
     pub(super) seen: RecordVersion,
-    /// The record stayed unchanged for 2·O, but the lease key is still there.
+    /// Whether the lease key still exists although the record stayed unchanged for twice the observer wait
+    /// (2·O, about two TTLs).
     pub(super) key_did_not_expire: bool,
 }
 
 impl GrantBasis {
-    /// For a voter without a lease key.
+    /// Creates the basis for a grant at a voter that has no lease key.
     pub(super) fn of(seen: RecordVersion) -> Self {
         Self { seen, key_did_not_expire: false }
     }
 }
 
-/// `Some` if polls show that the voter is eligible.
+/// Returns the basis for a grant, if polls show that the voter can grant the lease now.
 pub(super) fn eligible(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<GrantBasis> {
     let tracked = &voters[voter];
     let watch = tracked.record().filter(|_| tracked.is_usable() && tracked.polls.is_up_to_date())?;
@@ -47,8 +49,9 @@ pub(super) fn eligible_voters(voters: &Voters, now: Moment) -> VoterSet {
     voters.indices().filter(|&voter| eligible(voters, voter, now).is_some()).collect()
 }
 
-/// `Some` if a notification reports the release of the voter, or the voter is eligible. The voter compares the basis
-/// with its record, so a false or late notification costs a failed attempt and nothing else.
+/// Returns the basis for a grant if a notification reports the release of the voter, or the voter is
+/// eligible. The voter compares the basis with its record, so a false or late notification costs a failed
+/// attempt and nothing else.
 pub(super) fn grantable(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<GrantBasis> {
     let tracked = &voters[voter];
     // The notified version is later than the observed one.
@@ -60,7 +63,7 @@ pub(super) fn grantable_voters(voters: &Voters, now: Moment) -> VoterSet {
     voters.indices().filter(|&voter| grantable(voters, voter, now).is_some()).collect()
 }
 
-/// What keeps each voter from being eligible. Only for the log.
+/// Groups the voters by the reason why they cannot grant. Used only for the log.
 pub(super) fn census(voters: &Voters, now: Moment) -> VoterCensus {
     let mut census = VoterCensus::default();
     for voter in voters.list().asked().iter() {

@@ -30,7 +30,7 @@ use crate::released::ReleasedRecord;
 use crate::time::Moment;
 use crate::voter_set::VoterSet;
 
-/// The state, and the rules that outlast it.
+/// The candidate's current state, and the components that persist across changes of state.
 #[derive(Debug, Default)]
 pub(super) struct Engine {
     state: State,
@@ -90,7 +90,7 @@ impl Engine {
         self.releaser.promise(leader, planted, now, at_most, fence_margin)
     }
 
-    /// Hands an event to its rule. Returns `false` if it changes nothing for any other rule.
+    /// Hands an event to its rule. Returns `false` if the event changes nothing for any other rule.
     pub(super) fn on_event(&mut self, cx: &mut Context<'_>, event: &Event) -> bool {
         if let Some(Err(reason)) = self.state.leader().map(|leader| leader.check_time(cx.clocks)) {
             self.end_leadership(cx, reason);
@@ -117,7 +117,7 @@ impl Engine {
         true
     }
 
-    /// Applies every rule that is due after an event, and returns when the next one is.
+    /// Applies every rule that is due after an event, and returns when to wake the candidate next.
     pub(super) fn advance(&mut self, cx: &mut Context<'_>) -> Wake {
         self.poller.poll_round(cx, self.state.role());
         cx.inertness.update(cx.voters, cx.outbox, cx.clocks.at);
@@ -141,7 +141,7 @@ impl Engine {
         if self.helps_to_rejoin(cx) {
             self.rejoin.advance(cx);
         }
-        // Last: the rules above may request a poll, or make one unnecessary.
+        // Send polls last, because the rules above may request a poll, or make one unnecessary.
         polling::poll_scheduled(cx, self.state.role());
         self.next_wake(cx)
     }
@@ -257,7 +257,8 @@ impl Engine {
         is_news || matters_to_leader || matters_to_attempt || moves_round || cx.voters.any_lacks_floor()
     }
 
-    /// Rule C2: a voter has done nothing, because it has a later version. That is not a loss: a leader keeps its term.
+    /// Handles a request that a voter rejected because it has a later version of the list of voters
+    /// (protocol.md §11, rule C2). The rejection does not count as a lost voter, so a leader keeps its term.
     fn on_later_list(&mut self, cx: &mut Context<'_>, request: &PendingRequest, version: ListVersion) {
         let now = cx.now();
         if version.number > cx.voters.list().version().number {
@@ -276,10 +277,11 @@ impl Engine {
             version.would_undo(cx.voters.list().version()) && !cx.planted().has(Bug::LeaderGoesBackToFormer);
         cx.voters.follow(version);
         match &mut self.state {
-            // Former voters may have confirmed after their mark, and the command does not wait for such a lease.
+            // Former voters may have confirmed the lease after the change marked them, and `change-voters`
+            // does not wait for such a lease.
             State::Leading(_) if goes_back => self.end_leadership(cx, EndReason::Lost),
             State::Leading(leader) => leader.follow(cx),
-            // Its grants show the terms of another quorum.
+            // The attempt's grants carry the terms of a quorum of the previous list.
             State::Electing(_) if !cx.planted().has(Bug::AttemptOutlivesList) => {
                 self.fail_attempt(cx, AttemptFailure::ListChanged);
             }
@@ -299,11 +301,11 @@ impl Engine {
             return;
         }
         if self.campaign.awaits_turn() && self.state.role() == Role::Standby {
-            // No poll: the turn brings one.
+            // Do not poll now: the candidate polls when its turn begins.
             return released.into_iter().for_each(|released| cx.voters[voter].record_release(now, released));
         }
-        // A leader adopts only what it has observed itself. A candidate that backs off polls afterwards, because
-        // another one may have taken the lease by then.
+        // A leader adopts a voter only on the basis of its own polls. A candidate that backs off polls
+        // afterwards, because another candidate may have taken the lease by then.
         let may_ask = self.state.role() != Role::Leading && !self.campaign.is_suspended(now);
         self.poller.on_release_notification(cx, voter, released.filter(|_| may_ask));
     }
@@ -336,7 +338,7 @@ impl Engine {
         }
     }
 
-    /// Standby → Electing, if the campaign finds that it is time.
+    /// Standby → Electing, if the campaign allows an attempt now.
     fn begin_attempt(&mut self, cx: &mut Context<'_>) {
         let Some(plan) = self.campaign.plan_attempt(cx, &self.releaser, self.rejoin.is_halted()) else {
             return;
@@ -391,7 +393,8 @@ impl Engine {
         }
     }
 
-    /// The only way back to standby for a candidate that may hold voters.
+    /// Releases the ballot and starts the cooldown. Every candidate that may hold voters returns to standby
+    /// through this function.
     fn become_standby(&mut self, cx: &mut Context<'_>, ballot: Ballot, may_hold: VoterSet) {
         self.state = State::Standby;
         self.releaser.release(cx, ballot, may_hold, self.campaign.is_withdrawn());

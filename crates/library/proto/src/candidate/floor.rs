@@ -1,6 +1,7 @@
-//! Rule 11, the floor: where a voter that lost its data can get a term that no earlier leadership exceeds.
+//! Computes the floor for a voter that lost its data: a term that no earlier leadership exceeds
+//! (protocol.md §4.11).
 //!
-//! These functions only read what is known of the voters. `rejoin` acts on their answers.
+//! These functions only read the voters' observed state. `rejoin` acts on their results.
 
 use std::time::Duration;
 
@@ -13,28 +14,32 @@ use crate::record::{TERM_LIMIT, Term};
 use crate::time::Moment;
 use crate::voter_set::VoterSet;
 
-/// How long a lock waits for a silent voter before a reset, besides some round trips. Its process may not live for a
-/// voter timeout.
+/// How long a lock waits for a silent voter before an epoch reset, in addition to some round trips. A lock's
+/// process may exit before a whole voter timeout has passed.
 const EARLY_GRACE_PERIOD: Duration = Duration::from_millis(100);
-/// Enough for another voter to be polled twice, and to be checked for the marker.
+/// The round trips that a lock adds to its grace period: enough to poll another voter twice, and to check
+/// whether its server is unused.
 const EARLY_GRACE_ROUND_TRIPS: u32 = 4;
 
-/// What a voter without a floor gets.
+/// The values with which a join request initialises a voter that has no term floor.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Seed {
     pub(super) floor: Term,
-    /// The longest ttl that a leader may have.
+    /// The longest TTL that a leader may have.
     pub(super) ttl: Duration,
-    /// Zero, except for a new voter (rule C4).
+    /// The initial age of the voter's memory: zero, except for a voter that a change of the list adds (rule
+    /// C4).
     pub(super) age: Duration,
 }
 
-/// Whether a majority lacks a floor. Nobody attempts then: the term would look like that of a lost epoch.
+/// Whether a majority of voters lacks a term floor, so that an epoch reset is due. No candidate attempts
+/// meanwhile, because its term would seem to belong to a lost epoch.
 pub(super) fn is_reset_due(voters: &Voters) -> bool {
     voters.list().blocks(voters.matching(|tracked| tracked.polls.is_reachable() && tracked.lacks_floor()))
 }
 
-/// How long a reset waits for a voter that may yet show another list of voters, or that it is unused.
+/// How long an epoch reset waits for a voter's response, which may still show another list of voters or an
+/// unused server.
 pub(super) fn grace_period(voters: &Voters) -> Duration {
     if voters.settings().policy.resets_early() {
         EARLY_GRACE_PERIOD + voters.round_trip() * EARLY_GRACE_ROUND_TRIPS
@@ -43,7 +48,8 @@ pub(super) fn grace_period(voters: &Voters) -> Duration {
     }
 }
 
-/// The memory of a voter that responds, has no floor after the last join, and is the only one with its process.
+/// Returns the voter's memory if the voter needs a term floor: it responds, still has no floor after the last
+/// join, and shares its server with no other voter.
 pub(super) fn seen_joining(voters: &Voters, voter: VoterIndex) -> Option<Incarnation> {
     let tracked = &voters[voter];
     let responds = tracked.polls.is_reachable() || voters.planted().has(Bug::UnansweredPollCollected);
@@ -52,12 +58,13 @@ pub(super) fn seen_joining(voters: &Voters, voter: VoterIndex) -> Option<Incarna
     tracked.incarnation().filter(|_| counts)
 }
 
-/// O(T): how long a leader may still rely on data that a voter lost.
+/// How long a leader may still rely on data that a voter lost (O(T) in protocol.md).
 pub(super) fn quarantine(voters: &Voters) -> Duration {
     voters.settings().wait_for(voters.longest_ttl())
 }
 
-/// How long until a memory without a floor is 2·O(T) old.
+/// The time until a memory without a floor is two quarantines old (2·O(T)). From then on, unreadable voters
+/// can cause an epoch reset.
 pub(super) fn time_to_unreadable(voters: &Voters, voter: VoterIndex, now: Moment) -> Duration {
     let tracked = &voters[voter];
     let shown = tracked.observation().map(|shown| shown.memory.age);
@@ -65,7 +72,8 @@ pub(super) fn time_to_unreadable(voters: &Voters, voter: VoterIndex, now: Moment
     (2 * quarantine(voters)).saturating_sub(shown.max(seen).unwrap_or_default())
 }
 
-/// *Reseed*: `Some` if q other voters with a floor show a term that is large enough.
+/// Computes a term floor for `voter` from the other voters. Returns `None` until a quorum of other voters
+/// with a floor has responded after the loss of data was seen.
 pub(super) fn reseed(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<Seed> {
     let Incarnation { since, .. } = seen_joining(voters, voter)?;
     let planted = voters.planted();
@@ -91,8 +99,8 @@ pub(super) fn reseed(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<
     Some(Seed { floor, ttl: longest_ttl_told(voters), age })
 }
 
-/// The longest ttl that this candidate or any voter knows. A leader tells its ttl to all voters that it holds, and
-/// any q others include one of them.
+/// The longest TTL that this candidate or any voter knows. A leader stores its TTL at all voters that it
+/// holds, and every quorum of the other voters includes such a voter.
 pub(super) fn longest_ttl_told(voters: &Voters) -> Duration {
     if voters.planted().has(Bug::LongestTtlNotPassedOn) {
         return voters.longest_ttl();
@@ -101,9 +109,11 @@ pub(super) fn longest_ttl_told(voters: &Voters) -> Duration {
     told.fold(voters.longest_ttl(), Duration::max)
 }
 
-/// The double collect: at least q voters that all had no floor at one instant, and that instant.
+/// Finds a majority of voters that all lacked a term floor at the same instant, and returns them with that
+/// instant (the *double collect* of protocol.md §4.11).
 ///
-/// Each was first seen without a floor before any of them was last seen so, with the same instance all the time.
+/// The proof is that the periods in which polls showed each voter without a floor overlap, and that each
+/// voter kept its memory instance throughout.
 pub(super) fn double_collect(voters: &Voters, joining: VoterSet) -> Option<(VoterSet, Moment)> {
     let last_seen = |voter: VoterIndex| {
         let polls = &voters[voter].polls;
@@ -120,9 +130,9 @@ pub(super) fn double_collect(voters: &Voters, joining: VoterSet) -> Option<(Vote
     collects.max_by_key(|(at_once, _)| at_once.len())
 }
 
-/// Whether the other voters' floors have been unreadable for so long that waiting is useless: q voters respond, but
-/// for O(T) fewer than q others have responded with a floor. A lock relies on the age of the memory: during that time
-/// no other candidate could read them either.
+/// Whether the other voters' floors have been unreadable for so long that waiting is useless: a quorum
+/// responds, but for a whole quarantine fewer than a quorum of other voters have responded with a floor. A
+/// lock relies on the age of the memory: during that time no other candidate could read the floors either.
 pub(super) fn is_unreadable(voters: &Voters, voter: VoterIndex, now: Moment) -> bool {
     let planted = voters.planted();
     if planted.has(Bug::NoUnreadableReset) {
@@ -131,7 +141,7 @@ pub(super) fn is_unreadable(voters: &Voters, voter: VoterIndex, now: Moment) -> 
     if !time_to_unreadable(voters, voter, now).is_zero() && !planted.has(Bug::UnreadableResetAtOnce) {
         return false;
     }
-    // Counted up to a poll that was answered, so that this process was running at its end.
+    // Measure up to the last answered poll, because this process was certainly running then.
     let end = voters[voter].polls.responded().unwrap_or_default();
     let grace_period = grace_period(voters);
     // A voter that has just come up may be part of a first epoch that another candidate is beginning.
@@ -147,8 +157,9 @@ pub(super) fn is_unreadable(voters: &Voters, voter: VoterIndex, now: Moment) -> 
     voters.list().is_quorum(answering) && !voters.list().is_quorum(readable)
 }
 
-/// The outside floor: the largest of every term read anywhere, this host's Unix time in ms, and the median of the
-/// voters' times in ms. Terms of a new epoch are larger than earlier ones unless clocks are wrong.
+/// The term floor for a new epoch: the largest of every term read anywhere, this host's Unix time in ms, and
+/// the median of the voters' times in ms. Terms of a new epoch are larger than earlier ones unless clocks are
+/// wrong.
 pub(super) fn outside_floor(voters: &Voters, wall_ms: Term) -> Term {
     let mut times: Vec<_> =
         voters.iter().filter_map(|tracked| Some(tracked.observation()?.time_us / 1000)).collect();

@@ -1,6 +1,7 @@
-//! Rule 1: when a candidate proposes nothing, because voters show another list of voters or a ttl that does not fit.
+//! Decides when a candidate is inert: it proposes nothing, because voters show another list of voters or an
+//! incompatible TTL (protocol.md §4.1).
 //!
-//! It is checked anew after each event, so it ends when its cause ends.
+//! The condition is checked after each event, so the candidate resumes as soon as the cause is gone.
 
 use std::time::Duration;
 
@@ -16,15 +17,15 @@ use crate::time::Moment;
 #[derive(Clone, Copy, Debug)]
 pub(super) struct OddVoter {
     responded: Moment,
-    /// A candidate with that list holds this name there.
+    /// Whether a candidate with the other list holds this election's lease at the voter.
     has_holder: bool,
 }
 
-/// Whether the candidate is inert, and what it has reported about that.
+/// Whether the candidate is inert, and which TTL mismatch it has already reported.
 #[derive(Debug, Default)]
 pub(super) struct Inertness {
     mismatch: Option<Mismatch>,
-    /// The last ttl of another holder that was reported as too far from this candidate's.
+    /// The last TTL of another holder that was reported as too far from this candidate's.
     reported_ttl: Option<Duration>,
 }
 
@@ -51,7 +52,7 @@ impl Inertness {
 
     pub(super) fn update(&mut self, voters: &mut Voters, outbox: &mut Outbox, now: Moment) {
         let mismatch = other_electorate(voters, now).or_else(|| self.other_ttl(voters, outbox, now));
-        // The same ttl at another voter is not new.
+        // Do not report a TTL again only because another voter now shows it.
         let is_news = match (mismatch, self.mismatch) {
             (Some(Mismatch::Ttl { theirs, .. }), Some(Mismatch::Ttl { theirs: before, .. })) => {
                 theirs != before
@@ -64,7 +65,8 @@ impl Inertness {
         }
     }
 
-    /// A live holder whose ttl does not fit. The ttl of a holder that is over is only reported.
+    /// Returns a mismatch if a live holder's TTL is incompatible with this candidate's. The incompatible TTL
+    /// of a former holder is only reported.
     fn other_ttl(&mut self, voters: &Voters, outbox: &mut Outbox, now: Moment) -> Option<Mismatch> {
         let mut apart = voters.indices().filter_map(|voter| Some((voter, ttl_apart(voters, voter)?)));
         let (_, theirs) = apart.clone().next()?;
@@ -79,17 +81,19 @@ impl Inertness {
     }
 }
 
-/// Whether a floor from outside is forbidden: next to a voter with another list it may begin a second election.
+/// Whether any voter shows another list of voters or another format. A new epoch is then forbidden, because
+/// it could start a second, separate election.
 pub(super) fn has_odd_voter(voters: &Voters) -> bool {
     voters.iter().any(|tracked| tracked.odd().is_some()) && !voters.planted().has(Bug::ResetNextToOddVoter)
 }
 
-/// Whether no majority can show a floor for this candidate's list of voters.
+/// Whether too few voters for a majority can show a term floor under this candidate's list of voters.
 pub(super) fn is_outvoted(voters: &Voters) -> bool {
     !voters.list().is_quorum(voters.matching(|tracked| tracked.polls.is_unheard() || tracked.has_floor()))
 }
 
-/// One odd voter counts as silent, unless it shows a holder of the name or no majority shows this candidate's list.
+/// Returns a mismatch if a voter with another list shows a holder of this election, or if no majority shows
+/// this candidate's list. Otherwise such a voter only counts as silent.
 fn other_electorate(voters: &mut Voters, now: Moment) -> Option<Mismatch> {
     let first = voters.iter().position(|tracked| tracked.odd().is_some())?;
     let planted = voters.planted();
@@ -104,7 +108,7 @@ fn other_electorate(voters: &mut Voters, now: Moment) -> Option<Mismatch> {
     Some(Mismatch::Electorate { voter })
 }
 
-/// The ttl of the name's last holder at this voter, if it is more than twice or less than half this candidate's.
+/// The TTL of the name's last holder at this voter, if it is more than twice or less than half this candidate's.
 fn ttl_apart(voters: &Voters, voter: VoterIndex) -> Option<Duration> {
     let shown = voters[voter].observation()?;
     let ours = voters.timing().ttl;

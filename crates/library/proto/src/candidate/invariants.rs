@@ -1,6 +1,7 @@
-//! What holds after each step of a candidate, whatever the voters respond. Debug builds and the simulation check it.
+//! The invariants that hold after each step of a candidate, whatever the voters respond. Debug builds and the
+//! simulation check them.
 //!
-//! It assumes only that the clocks do not go back, and that random ballots differ.
+//! The invariants assume only that the clocks do not go back, and that random ballots differ.
 
 use super::attempt::Attempt;
 use super::context::Context;
@@ -12,7 +13,8 @@ use crate::planted::Mutation;
 /// Whether candidates of this build check their invariants after each step.
 pub const CHECKS_INVARIANTS: bool = cfg!(debug_assertions);
 
-/// Panics if an invariant is broken. A planted bug may break them: its test has to see the consequence instead.
+/// Panics if an invariant is broken. Skips the checks if a bug is planted, because that bug's test has to
+/// observe the consequence instead.
 pub(super) fn check(engine: &Engine, cx: &Context<'_>) {
     if !CHECKS_INVARIANTS || cx.planted() != Mutation::none() {
         return;

@@ -1,6 +1,8 @@
-//! Rules 6, 8 and 9 and the trip-wires: renew, notice the loss, end on time.
+//! The leader: renews the lease, detects its loss, checks the clocks, and ends on time (protocol.md §4, rules
+//! 6, 8 and 9).
 //!
-//! A leader sends its own requests, and returns why it has to end. It releases nothing: the engine does that.
+//! A leader sends its own requests, and returns the reason when the leadership has to end. The engine
+//! releases the ballot.
 
 mod late_grants;
 mod own_lease;
@@ -41,7 +43,8 @@ pub(super) struct Leader {
 }
 
 impl Leader {
-    /// Reports the election, and asks the voters that the attempt did not need.
+    /// Creates the leader after a successful attempt, reports the election, and requests grants from the
+    /// voters that the attempt did not need.
     pub(super) fn elected(cx: &mut Context<'_>, attempt: &Attempt, term: Term, verified: Moment) -> Self {
         let mut lease = OwnLease::new(cx, attempt, term, verified);
         // A clock comparison begins anew with each leadership.
@@ -83,7 +86,8 @@ impl Leader {
         self.lease.counts(voter) && !self.renewals.is_unconfirmed(voter)
     }
 
-    /// Whether no rule waits for a confirm, and the end of validity that it moves is not a reason to wake.
+    /// Whether an acknowledged confirm would only extend the lease: no other rule waits for the confirm, and
+    /// the next wake-up does not depend on the end of validity.
     pub(super) fn only_renews(&self, voters: &Voters) -> bool {
         self.verifications.is_empty()
             && self.renewals.next().is_before(self.lease.until())
@@ -105,7 +109,7 @@ impl Leader {
         }
     }
 
-    /// Called after each event: does what is due, or returns why the leadership has to end.
+    /// Called after each event: sends the requests that are due, or returns why the leadership has to end.
     pub(super) fn advance(&mut self, cx: &mut Context<'_>) -> Result<(), EndReason> {
         if clock_check::voters_ran_ahead(cx.voters) {
             return Err(EndReason::ClockStood);
@@ -130,7 +134,7 @@ impl Leader {
         }
     }
 
-    /// Reports the end.
+    /// Reports the end of the leadership, and fails all pending verifications.
     pub(super) fn end(&mut self, cx: &mut Context<'_>, reason: EndReason) {
         self.verifications.fail_all(cx);
         cx.report(Action::Ended { term: self.lease.term(), reason });
@@ -140,7 +144,7 @@ impl Leader {
         self.verifications.begin(cx, &self.lease, request);
     }
 
-    /// Goes on under a later version of the lists, with a renewal.
+    /// Switches to a later version of the list of voters, and renews at once.
     pub(super) fn follow(&mut self, cx: &Context<'_>) {
         self.lease.follow(cx.voters.list());
         self.renewals.hurry_to(cx.now());
@@ -210,8 +214,8 @@ impl Leader {
         }
     }
 
-    /// Called once the observation of this poll is stored. Returns `false` if it only shows that the leader still
-    /// holds the voter and that their clocks agree.
+    /// Updates the lease from a poll, after its observation has been stored. Returns `false` if the poll only
+    /// shows that the leader still holds the voter and that their clocks agree.
     pub(super) fn on_observed(&mut self, cx: &mut Context<'_>, poll: &PendingRequest) -> bool {
         let voter = poll.voter;
         if self.lease.is_taken_after(voter, poll.sent) {
@@ -233,7 +237,7 @@ impl Leader {
         true
     }
 
-    /// The response to this request shows that the ballot does not hold the voter.
+    /// Records that the ballot does not hold the voter, as the response to `request` has shown.
     pub(super) fn on_voter_lost(&mut self, request: &PendingRequest) {
         self.lease.lost(request.voter, request.sent);
     }

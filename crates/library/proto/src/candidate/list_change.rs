@@ -11,18 +11,20 @@ use crate::planted::Bug;
 use crate::time::Moment;
 use crate::voter_set::VoterSet;
 
-/// Whether a loss that was first seen at `since` allows a floor from outside. Former voters without data may have been
-/// retired, which only the present ones would show.
+/// Whether a loss of data that was first seen at `since` allows a new epoch. Former voters without data may
+/// have been retired, which only the voters of the present list would show.
 pub(super) fn may_begin_epoch(voters: &Voters, since: Moment) -> bool {
     has_asked_present_list(voters, since) || voters.planted().has(Bug::ResetWithoutPresentVoters)
 }
 
-/// Whether it allows a floor from the other voters. Retired ones know none of the later terms.
+/// Whether a voter whose loss of data was first seen at `since` may get its term floor from the other voters.
+/// Retired voters know none of the later terms.
 pub(super) fn may_reseed(voters: &Voters, since: Moment) -> bool {
     has_asked_present_list(voters, since) || voters.planted().has(Bug::ReseedWithoutPresentVoters)
 }
 
-/// The age that a voter gets with a floor from the voters `read`. `None`: wait for more responses.
+/// The initial memory age of a voter that gets its term floor from the voters in `read`. Returns `None` if
+/// more responses are needed.
 ///
 /// If no present voter shows a change, the present list has never decided alone. So a new voter has lost no lease
 /// that the former list does not know, and need not wait longer than that list.

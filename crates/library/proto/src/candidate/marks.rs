@@ -1,7 +1,8 @@
-//! What a poll asks of marks, and when it leaves one for later processes of this host (protocol.md §3).
+//! Decides when a poll reads or writes marks. A mark records at a voter how long this host has waited, so
+//! that the host's later processes need not start the wait again (protocol.md §3).
 //!
-//! The voter marks its memory for any caller that has seen it. A record is marked only on request, because most are
-//! renewed a moment later.
+//! The voter marks its memory for any caller that has seen that memory. A record is marked only on request,
+//! because most records are renewed a moment later.
 
 use super::context::Context;
 use super::state::Role;
@@ -12,7 +13,7 @@ use crate::mark::PollOptions;
 use crate::time::Moment;
 use crate::trust::TrustServers;
 
-/// The poll with which a lock that gives up leaves its marks.
+/// The progress of the final poll, in which a lock that gives up stores its waiting time at a voter.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum LastMark {
     #[default]
@@ -28,14 +29,15 @@ pub(super) fn poll_options(voters: &mut Voters, role: Role, voter: VoterIndex, n
         voters[voter].last_mark = LastMark::Sent(now);
     }
     let tracked = &voters[voter];
-    // With `data` the time that was watched before an error does not count.
+    // With `trustServers: data`, the time for which a record was watched before a failed poll does not count.
     let counts = tracked.polls.is_reachable() || voters.settings().trust_servers != TrustServers::Data;
     let unchanged = unmarked_record(tracked).filter(|_| counts).and_then(|watch| {
         let unchanged = now.observer_elapsed(watch.unchanged_since);
-        // Leaders renew more than twice in a ttl.
+        // Mark a record only after half a TTL, within which a live leader would have renewed.
         (is_last || Some(2 * unchanged) >= watch.observation.ttl).then_some(unchanged)
     });
-    // What it has watched itself, a candidate need not ask. A lock that expected a free name has watched nothing.
+    // A candidate needs no marks for a record that it has watched itself. A lock that expected a free name
+    // has not watched any record.
     let reads_marks = voters.settings().policy.hands_on_waiting() && role.is_contending();
     let may_learn = |watch: &WatchedRecord| {
         !memory_age::is_free(voters, &watch.observation.memory) || reads_marks && !watch.is_held()
@@ -48,8 +50,8 @@ pub(super) fn poll_options(voters: &mut Voters, role: Role, voter: VoterIndex, n
     }
 }
 
-/// A standby gives up. If it is a lock, it polls the voters once more that would make the next one wait from the
-/// beginning.
+/// Called when a standby gives up. A lock sends a final poll to store its waiting time at each voter where
+/// the next process would otherwise start the wait again.
 pub(super) fn leave_marks(cx: &mut Context<'_>) {
     if !cx.voters.settings().policy.hands_on_waiting() || cx.is_inert() && inert::has_odd_voter(cx.voters) {
         return;
@@ -65,7 +67,7 @@ pub(super) fn leave_marks(cx: &mut Context<'_>) {
     }
 }
 
-/// Whether the voter has yet to answer such a poll.
+/// Whether the final poll that stores this host's waiting time at the voter is still due or in flight.
 pub(super) fn awaits_last_mark(tracked: &VoterTracker) -> bool {
     match tracked.last_mark {
         LastMark::None => false,
@@ -74,7 +76,8 @@ pub(super) fn awaits_last_mark(tracked: &VoterTracker) -> bool {
     }
 }
 
-/// The held record, if this host has no mark on it and the high-water mark names its version.
+/// The voter's record, if the record is held, has no mark of this host, and has the highest version seen at
+/// this voter.
 fn unmarked_record(tracked: &VoterTracker) -> Option<&WatchedRecord> {
     let watch = tracked.record().filter(|watch| watch.is_held() && !watch.is_marked)?;
     tracked.high_water().is_some_and(|seen| seen.version == watch.observation.seen.version).then_some(watch)

@@ -1,4 +1,5 @@
-//! Rule 11, the time: how old a voter's memory must be, and how candidates add to its age.
+//! How old a voter's memory must be before the voter may vote, and how candidates add to that age
+//! (protocol.md §4.11).
 
 use std::time::Duration;
 
@@ -12,29 +13,33 @@ use crate::record::{Memory, Observation, Operation, ServerUse, Standing};
 use crate::time::{Moment, whole_ms};
 use crate::trust::TrustServers;
 
-/// How often per ttl a candidate adds to the age of a young memory, for hosts that have no mark there.
+/// How often per TTL a candidate adds to the age of a young memory, for hosts that have no mark there.
 const COUNTS_PER_TTL: u32 = 10;
-/// The shortest time that a process adds when it ends, as a part of the ttl.
+/// An exiting process adds its waiting time to a memory's age only if that time is at least the TTL divided
+/// by this number.
 const LAST_COUNTS_PER_TTL: u32 = 1000;
-/// The longest time between two counts, each of which clears up a page of the memory.
+/// The longest time between two updates of a memory's age. Each update also removes stale records from one
+/// page of the memory.
 const MAX_COUNT_INTERVAL: Duration = Duration::from_mins(1);
-/// A mark proves up to this much less than has passed, because its readings are whole milliseconds.
+/// The largest amount by which a mark understates the elapsed time, because its clock readings are whole
+/// milliseconds.
 const MARK_ROUNDING: Duration = Duration::from_millis(2);
 
-/// Whether the election is free at a voter without a record of it: no leader can rely on data that the voter lost.
+/// Whether an election that has no record in this memory counts as free, because no leader can still rely on
+/// data that the voter lost.
 pub(super) fn is_free(voters: &Voters, memory: &Memory) -> bool {
     memory.has_floor && (missing_age(voters, memory).is_zero() || voters.planted().has(Bug::NoQuarantine))
 }
 
-/// How much older the memory must be for that.
+/// How much older the memory must be before an election without a record counts as free.
 pub(super) fn missing_age(voters: &Voters, memory: &Memory) -> Duration {
     let uptime =
         if voters.settings().policy.counts_unused_uptime() { memory.unused_for } else { Duration::ZERO };
     required_age(voters, memory).saturating_sub(memory.age.saturating_add(uptime))
 }
 
-/// How old a memory must be before a name without a record is free: O of the longest ttl that this candidate or the
-/// voter knows, but at most of twice this candidate's ttl.
+/// How old a memory must be before a name without a record is free: the observer wait for the longest TTL
+/// that this candidate or the voter knows, but at most for twice this candidate's TTL.
 pub(super) fn required_age(voters: &Voters, memory: &Memory) -> Duration {
     let theirs =
         if voters.planted().has(Bug::LongestTtlWithoutHints) { Duration::ZERO } else { memory.lost_ttl };
@@ -59,7 +64,8 @@ pub(super) fn poll_when_old_enough(
     }
 }
 
-/// Whether this is a lock that has yet to ask if the voter's server is unused. Only `INFO` can tell.
+/// Whether the candidate is a lock that still has to check if the voter's server has granted nothing since
+/// its start. The check needs `INFO`.
 pub(super) fn wonders_if_unused(voters: &Voters, voter: VoterIndex) -> bool {
     let tracked = &voters[voter];
     voters.settings().policy.counts_unused_uptime()
@@ -68,8 +74,8 @@ pub(super) fn wonders_if_unused(voters: &Voters, voter: VoterIndex) -> bool {
         && tracked.incarnation().is_some_and(|incarnation| incarnation.server_use.is_none())
 }
 
-/// For how long no voter's server had granted anything before its memory began. The shortest uptime counts: a voter
-/// that has just restarted may have had a holder, whose other voters were replaced.
+/// How long all voters' servers had been running without any grant when their memories began. The shortest
+/// uptime counts: a voter that has just restarted may have had a holder, whose other voters were replaced.
 pub(super) fn unused_for(voters: &Voters) -> Duration {
     let uses = voters.list().asked().iter().map(|voter| voters[voter].incarnation()?.server_use);
     let counted = if voters.planted().has(Bug::SomeUnusedTrusted) { uses.max() } else { uses.min() };
@@ -79,12 +85,13 @@ pub(super) fn unused_for(voters: &Voters) -> Duration {
     }
 }
 
-/// Adds to the age of each memory for which that is due.
+/// Adds this candidate's waiting time to the age of each voter's memory, if an update is due.
 pub(super) fn count_waiting(cx: &mut Context<'_>) {
     cx.voters.indices().for_each(|voter| count(cx, voter, COUNTS_PER_TTL));
 }
 
-/// A process that ends adds the time since its last count or its first poll, so that short-lived ones add up.
+/// Adds the time since the last update or the first poll to each memory's age before the process exits, so
+/// that the waits of short-lived processes add up.
 pub(super) fn count_before_the_end(cx: &mut Context<'_>) {
     cx.voters.indices().for_each(|voter| count(cx, voter, LAST_COUNTS_PER_TTL));
 }
@@ -96,7 +103,7 @@ pub(super) fn wakes(voters: &Voters, wake: &mut Wake) {
     }
 }
 
-/// The voter's memory, and how much time has to pass before this candidate adds it to the memory's age.
+/// Returns the voter's memory, and how long this candidate must wait before it next adds to the memory's age.
 fn next_count(
     voters: &Voters,
     tracked: &VoterTracker,
@@ -107,7 +114,8 @@ fn next_count(
     let shows_last_count = tracked.counted().is_none_or(|count| tracked.polls.is_answered_after(count));
     let often = voters.timing().ttl / counts_per_ttl;
     let step = match required_age(voters, memory).saturating_sub(incarnation.waited) {
-        // Old enough here, but others may have a longer ttl, and each count clears up: goes on ever less often.
+        // The memory is old enough for this candidate. Keep updating its age, less and less often: other
+        // candidates may have a longer TTL, and each update removes stale records.
         Duration::ZERO => often.max(incarnation.waited / 4).min(MAX_COUNT_INTERVAL),
         missing => missing.min(often),
     };
@@ -121,7 +129,8 @@ fn count(cx: &mut Context<'_>, voter: VoterIndex, counts_per_ttl: u32) {
     let now = cx.now();
     let tracked = &cx.voters[voter];
     let Some((incarnation, step)) = next_count(cx.voters, tracked, counts_per_ttl) else { return };
-    // A count would write the former list there, which may have been retired before all new voters lost their data.
+    // An update would write the former list to this new voter. That list may have been retired before all new
+    // voters lost their data.
     if !cx.voters.list().deciding().contains(voter) && tracked.lacks_floor() {
         return;
     }

@@ -20,13 +20,14 @@ pub(super) struct NotifiedRelease {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct OngoingRelease {
     holder: Ballot,
-    /// When the latest notification of it was received.
+    /// When the latest notification of this release was received.
     notified_at: Moment,
     voters: VoterSet,
 }
 
 impl NotifiedRelease {
-    /// Whether an observation was sent after it, or shows as late a version or another instance.
+    /// Whether a poll supersedes this notification: the poll was sent after the notification arrived, or
+    /// shows at least the notified version, or shows another memory instance.
     pub(super) fn is_outdated_by(&self, sent: Moment, seen: &RecordVersion) -> bool {
         !sent.is_before(self.received)
             || seen.instance != self.seen.instance
@@ -35,9 +36,9 @@ impl NotifiedRelease {
 }
 
 impl OngoingRelease {
-    /// The release that a notification reported, if it leaves a quorum of voters free that are not `silent`, and the
-    /// first of them can be asked now. Voters with another holder do not count: if that is a leader that stays, to take
-    /// one would only keep the leader from re-admitting it.
+    /// Finds a notified release that frees a quorum of voters outside `silent`, and whose first voter can be
+    /// asked now. Voters with another holder do not count: if that holder goes on leading, taking a voter
+    /// would only block the voter's re-admission.
     pub(super) fn find(voters: &Voters, silent: VoterSet, now: Moment) -> Option<Self> {
         let NotifiedRelease { seen, received } = voters
             .iter()
@@ -64,8 +65,8 @@ impl OngoingRelease {
         self.voters
     }
 
-    /// Whether this voter is known to be released. If it was last seen free before the notification, the releasing
-    /// holder has mostly taken it since, and would make it refuse a grant.
+    /// Whether this voter is known to be released. A poll from before the notification is not enough: the
+    /// releasing holder has usually taken the voter since, so a grant would be refused.
     pub(super) fn has_reached(&self, voters: &Voters, voter: VoterIndex, now: Moment) -> bool {
         let tracked = &voters[voter];
         grantable(voters, voter, now).is_some_and(|basis| {

@@ -2,7 +2,8 @@
 //! its process sends grants without a poll. A voter grants only if it has no record of the name and has removed none
 //! since the process last polled it: otherwise a late grant could take the voter after others have held the name.
 //!
-//! Time that a process has waited counts for its later candidates, too: each may live for less than a ttl.
+//! The time that a process has waited also counts for its later candidates, because each candidate may live
+//! for less than a TTL.
 
 use std::time::Duration;
 
@@ -17,20 +18,20 @@ use crate::time::Moment;
 /// What earlier candidates of this process have seen of a voter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct KnownVoter {
-    /// Its memory.
+    /// The voter's memory, as last observed.
     pub memory: Memory,
     /// When `memory.waited` was first received with this value.
     pub waited_since: Moment,
-    /// Its server's life.
+    /// The identity of the voter's server process and replication history.
     pub run: ServerLife,
-    /// The last round trip.
+    /// The round-trip time of the last poll.
     pub round_trip: Duration,
-    /// The last reading of its clock.
+    /// The last reading of the voter's clock.
     pub reading: ClockReading,
 }
 
 impl KnownVoter {
-    /// What is known after an observation.
+    /// Combines the earlier knowledge of a voter, `before`, with a new observation.
     #[must_use]
     pub fn after(
         before: Option<Self>,
@@ -47,8 +48,8 @@ impl KnownVoter {
         Self { memory, waited_since, run, round_trip, reading }
     }
 
-    /// Records what the response to another request than a poll says about the memory. A short lock may be over before
-    /// a poll would show it.
+    /// Updates the known memory from the response to a request other than a poll. A short lock may be
+    /// released before a poll would show the change.
     pub fn record_response(&mut self, operation: &Operation, response: &VoterResponse, received: Moment) {
         let memory = &mut self.memory;
         match (*operation, *response) {
@@ -71,7 +72,8 @@ impl KnownVoter {
     }
 }
 
-/// Goes on with the time that the process has waited for the voters' memories; `true` if it knows any.
+/// Takes over the time that earlier candidates of the process have waited for each voter's memory. Returns
+/// `true` if any voter is known.
 pub(super) fn inherit_memories(voters: &mut Voters, now: Moment, known: &[Option<KnownVoter>]) -> bool {
     let mut knows_any = false;
     for (voter, known) in asked(voters, known) {
@@ -82,7 +84,8 @@ pub(super) fn inherit_memories(voters: &mut Voters, now: Moment, known: &[Option
     knows_any
 }
 
-/// Takes the name for free at the known voters that are old enough; `false`, and no change, unless they are a quorum.
+/// Assumes that the election is free at each known voter whose memory is old enough. Returns `false`, and
+/// changes nothing, unless those voters form a quorum.
 pub(super) fn assume_free(voters: &mut Voters, now: Moment, known: &[Option<KnownVoter>]) -> bool {
     let free: Vec<_> =
         asked(voters, known).filter(|(_, known)| memory_age::is_free(voters, &known.memory)).collect();
@@ -92,8 +95,8 @@ pub(super) fn assume_free(voters: &mut Voters, now: Moment, known: &[Option<Know
     for (voter, known) in free {
         voters.assume(now, voter, &known.without_record(), known.round_trip);
     }
-    // A lock may be over before the next poll. But a voter rejoins only if candidates see its memory, and one with
-    // another list of voters may have a holder.
+    // Poll the remaining voters now, because a lock may be released before the next round. A voter rejoins
+    // only if candidates see its memory, and a voter with another list may have a holder.
     let others = voters.iter_mut().filter(|tracked| !tracked.polls.is_reachable());
     others.for_each(|tracked| tracked.polls.schedule(now));
     true

@@ -1,4 +1,4 @@
-//! Rule 1: when the voters are polled, in regular rounds and in between.
+//! Schedules the polls of the voters, in regular rounds and in between (protocol.md §4.1).
 
 use super::context::Context;
 use super::requests::RequestKind;
@@ -13,9 +13,11 @@ use crate::time::Moment;
 /// After a notification or the end of a wait, each standby polls after a random part of this many round trips, so that
 /// several of them seldom split the vote.
 const SPREAD_ROUND_TRIPS: u32 = 1;
-/// A notified release puts the poll off by this many round trips: a grant mostly makes it unnecessary.
+/// A release notification delays the poll by this many round trips, because a grant usually makes the poll
+/// unnecessary.
 const NOTIFIED_ROUND_TRIPS: u32 = 4;
-/// A renewal that is late by this part of the polling interval is still seen by the poll that waits for it.
+/// A poll that is timed to follow a renewal allows the renewal to be late by the polling interval divided by
+/// this number.
 const LATE_RENEWAL_OF_INTERVAL: u32 = 10;
 
 /// The instants at which several voters are polled together.
@@ -28,7 +30,7 @@ pub(super) struct Poller {
 }
 
 impl Poller {
-    /// Observes every voter about every L/20.
+    /// Polls every voter if a round is due: by default every twentieth of the TTL.
     pub(super) fn poll_round(&mut self, cx: &mut Context<'_>, role: Role) {
         let now = cx.now();
         if !self.next_round(cx.voters, role).is_at_or_before(now) {
@@ -38,7 +40,8 @@ impl Poller {
         cx.outbox.forget_before(now.minus(2 * timing.ttl));
         let timeout = cx.voters.timeout();
         for voter in cx.voters.indices() {
-            // A silent voter is polled at the usual rate, so that its return is seen as soon. Late responses still count.
+            // A silent voter is polled at the usual rate, so that its return is noticed without extra delay.
+            // Late responses still count.
             let timeout = if cx.voters[voter].polls.is_reachable() { timeout } else { timing.voter_timeout };
             cx.voters[voter].begin_round(now.minus(timeout));
             if cx.voters[voter].polls.is_idle() {
@@ -50,7 +53,8 @@ impl Poller {
         self.next_round = timing.tick(now, interval);
     }
 
-    /// A leader observes more often than a standby of many elections.
+    /// Brings the next round of polls forward, because a leader polls more often than a standby of many
+    /// elections.
     pub(super) fn on_elected(&mut self, cx: &Context<'_>) {
         self.next_round = self.next_round.earliest(cx.timing().tick(cx.now(), cx.timing().observe_interval));
     }
@@ -61,12 +65,13 @@ impl Poller {
         self.next_round = voters.timing().tick(now, voters.timing().observe_interval / 2);
     }
 
-    /// Leaves out the round that is due.
+    /// Skips the round of polls that is due, and schedules the next round.
     pub(super) fn skip_round(&mut self, voters: &Voters, now: Moment) {
         self.next_round = voters.timing().tick(now, voters.timing().observe_interval);
     }
 
-    /// Polls a voter that has notified a release. `released` is what a grant may rely on before that poll.
+    /// Schedules a poll of a voter that has published a release. Until that poll, a grant may rely on
+    /// `released`.
     pub(super) fn on_release_notification(
         &mut self,
         cx: &mut Context<'_>,
@@ -83,7 +88,8 @@ impl Poller {
         self.poll_soon(cx, voter);
     }
 
-    /// Polls a voter again if its record stayed unchanged for O, but the last poll still showed its lease key.
+    /// Polls a voter again if its record stayed unchanged for longer than a lease lasts, but the last poll
+    /// still showed its lease key.
     pub(super) fn poll_after_the_wait(&mut self, cx: &mut Context<'_>) {
         for voter in cx.voters.indices() {
             let tracked = &cx.voters[voter];
@@ -102,8 +108,8 @@ impl Poller {
         quiet_until(voters, role).map_or(self.next_round, |until| until.latest(self.next_round))
     }
 
-    /// Polls one voter after a random part of a round trip. Voters that become free together are polled together: it is
-    /// the candidates that must not ask at the same time.
+    /// Polls one voter after a random part of a round trip. Voters that become free together are polled
+    /// together, because the delay only has to keep different candidates apart.
     fn poll_soon(&mut self, cx: &mut Context<'_>, voter: VoterIndex) {
         let now = cx.now();
         let round_trip = cx.voters.round_trip();
@@ -113,15 +119,16 @@ impl Poller {
         }
         let mut due = self.spread_to.latest(now);
         if cx.voters[voter].notified_release().is_some() {
-            // A grant may be sent before that, and makes the poll unnecessary.
+            // Leave time for a grant, which makes the poll unnecessary.
             due = due.plus(round_trip * NOTIFIED_ROUND_TRIPS);
         }
         cx.voters[voter].polls.schedule(due);
     }
 }
 
-/// For a standby of thousands of elections whose leader holds all voters: the polling instant after its next renewal. An
-/// earlier poll would show the same record. Other standbys poll anyway, to see a renewal out of turn as soon.
+/// The first polling instant after the leader's next renewal, before which a poll would show the same record.
+/// Applies only to a standby of thousands of elections whose leader holds all voters. Other standbys keep
+/// polling, so that they notice an early renewal promptly.
 pub(super) fn quiet_until(voters: &Voters, role: Role) -> Option<Moment> {
     let timing = voters.timing();
     if role != Role::Standby || timing.standby_interval <= timing.observe_interval {
@@ -157,7 +164,8 @@ pub(super) fn poll_scheduled(cx: &mut Context<'_>, role: Role) {
 /// Observes one voter now, or as soon as one of the polls under way has ended.
 pub(super) fn poll(cx: &mut Context<'_>, role: Role, voter: VoterIndex) {
     let now = cx.now();
-    // While this process runs, polls are at most one interval and one timeout apart; doubled, as a busy machine is late.
+    // While this process runs, polls are at most one interval and one timeout apart. The limit is twice that
+    // sum, to allow for a busy machine.
     let max_gap = 2 * (cx.timing().standby_interval + cx.timing().voter_timeout);
     cx.voters[voter].polls.unschedule();
     if !cx.voters.list().asked().contains(voter) || !cx.voters[voter].polls.begin(now, max_gap) {
@@ -165,7 +173,7 @@ pub(super) fn poll(cx: &mut Context<'_>, role: Role, voter: VoterIndex) {
     }
     let proposal = cx.randomness.proposal();
     let options = marks::poll_options(cx.voters, role, voter, now);
-    // An inert candidate only reads, except to leave a mark on a holder whose ttl does not fit.
+    // An inert candidate only reads, except to leave a mark on a holder whose TTL does not fit.
     let watches_holder = options.unchanged.is_some() && !inert::has_odd_voter(cx.voters);
     let proposal = (!cx.is_inert() || watches_holder).then_some(proposal);
     cx.send_request(voter, RequestKind::Observe, Operation::Observe { proposal, options });

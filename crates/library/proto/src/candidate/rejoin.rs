@@ -1,6 +1,7 @@
-//! Rule 11: lets voters that lost their data vote again, by a reseed or an epoch reset, or halts for an operator.
+//! Lets voters that lost their data vote again, by a reseed or an epoch reset, or halts until an operator
+//! acts (protocol.md §4.11).
 //!
-//! `floor` says when each of these is safe. An inert candidate takes no part, nor does one that has withdrawn.
+//! `floor` decides when a reseed or a reset is safe. Inert and withdrawn candidates do not take part.
 
 use std::time::Duration;
 
@@ -17,7 +18,7 @@ use crate::time::Moment;
 use crate::timing::MAX_TTL;
 use crate::voter_set::VoterSet;
 
-/// What has become of epoch resets.
+/// Tracks the last epoch reset, and whether the candidate has halted instead of resetting.
 #[derive(Debug, Default)]
 pub(super) struct Rejoin {
     /// A majority of voters lost its data, and an operator has to act before anybody leads.
@@ -32,17 +33,18 @@ impl Rejoin {
         self.is_halted
     }
 
-    /// A later halt is news again.
+    /// Allows the next halt to be reported, now that the candidate has been elected.
     pub(super) fn on_elected(&mut self) {
         self.is_halt_reported = false;
     }
 
-    /// Sends the joins that are due and safe.
+    /// Sends the join requests that are due and safe to voters that lost their data.
     pub(super) fn advance(&mut self, cx: &mut Context<'_>) {
         memory_age::count_waiting(cx);
         if !cx.voters.any_lacks_floor() {
             self.is_halt_reported = false;
-            // Another election's candidates may have given them a floor. This one goes on once somebody has led it.
+            // Another election's candidates may have given the voters a floor. This candidate stays halted
+            // until its own election has had a leader.
             self.is_halted &= !cx.voters.iter().any(VoterTracker::shows_a_record);
         }
         let joining: VoterSet =
@@ -76,7 +78,7 @@ impl Rejoin {
         }
         let floor = floor::outside_floor(cx.voters, cx.wall_ms());
         let ttl = match kind {
-            // Only the unreadable voters may know the leader's ttl.
+            // Only the unreadable voters may know the leader's TTL.
             ResetKind::Unreadable if !cx.planted().has(Bug::UnreadableTtlIgnored) => MAX_TTL,
             _ => floor::longest_ttl_told(cx.voters),
         };
@@ -97,8 +99,9 @@ pub(super) fn wakes(voters: &Voters, wake: &mut Wake) {
     }
 }
 
-/// Polls for what a floor needs, after a voter has shown none. Every kind of floor rests on polls that are sent after
-/// the new memory was seen. A lock does not wait for the regular ones to find other voters unreadable.
+/// Schedules the polls that are needed to compute a term floor for `voter`. Every kind of floor relies on
+/// polls that are sent after the new memory was seen. A lock also polls ahead of the regular rounds, to find
+/// out sooner that other voters are unreadable.
 pub(super) fn poll_for_floor(voters: &mut Voters, voter: VoterIndex, is_new_memory: bool, now: Moment) {
     if is_new_memory {
         let after = now.plus(Duration::from_nanos(1));
@@ -111,7 +114,7 @@ pub(super) fn poll_for_floor(voters: &mut Voters, voter: VoterIndex, is_new_memo
     }
 }
 
-/// Which of the `joining` voters need a floor from outside now, and why.
+/// The `joining` voters that need an epoch reset now, and the kind of that reset.
 fn due_reset(voters: &Voters, joining: VoterSet, now: Moment) -> Option<(VoterSet, ResetKind)> {
     if inert::has_odd_voter(voters) {
         return None;
@@ -129,7 +132,7 @@ fn due_reset(voters: &Voters, joining: VoterSet, now: Moment) -> Option<(VoterSe
     (!lost.is_empty()).then_some((lost, ResetKind::Unreadable))
 }
 
-/// Whether a voter may yet show another list of voters, or that it is unused.
+/// Whether a response is outstanding that may show another list of voters or an unused server.
 fn awaits_a_voter(voters: &Voters) -> bool {
     voters.indices().any(|voter| {
         let polls = &voters[voter].polls;
@@ -137,7 +140,8 @@ fn awaits_a_voter(voters: &Voters) -> bool {
     })
 }
 
-/// Gives a voter's memory a floor, unless a join is under way; `true` if it was sent.
+/// Sends a join request that gives the voter's memory a term floor, unless a join is in flight. Returns
+/// `true` if a request was sent.
 fn join(cx: &mut Context<'_>, voter: VoterIndex, seed: Seed) -> bool {
     let Some(Incarnation { instance, .. }) = seen_joining(cx.voters, voter) else { return false };
     if cx.is_asking(voter, |asked| asked == RequestKind::Join) {
@@ -146,7 +150,8 @@ fn join(cx: &mut Context<'_>, voter: VoterIndex, seed: Seed) -> bool {
     let operation = Operation::Join {
         instance,
         floor: Some(seed.floor),
-        // The age counts only as the first change of `:waited`, which proves no time to clearing up.
+        // The age is added only as the first change of `:waited`, which the removal of stale records does not
+        // count as elapsed time.
         add: seed.age,
         waited: Duration::ZERO,
         ttl: seed.ttl.min(MAX_TTL),

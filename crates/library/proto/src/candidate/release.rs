@@ -1,4 +1,4 @@
-//! Rule 10: a ballot is released once the work has stopped and all promises have passed.
+//! Releases a ballot once the work has stopped and all promises to clients have expired (protocol.md §4.10).
 //!
 //! A promise (rule 12) follows rule 2 of [`crate::lease`]: it is never taken back, and never reaches beyond the
 //! validity. So it holds after a crash, too, and only a release could break it.
@@ -18,19 +18,20 @@ use crate::record::{Ballot, RecordVersion};
 use crate::time::Moment;
 use crate::voter_set::VoterSet;
 
-/// How many of its own dead ballots a candidate remembers, to release them again if a voter still shows them. An
-/// older one is treated like the ballot of any crashed candidate: it has to stay unchanged for O.
+/// How many of its released ballots a candidate remembers, to release them again if a voter still shows them.
+/// An older ballot is treated like the ballot of any crashed candidate: its lease has to expire.
 const MAX_DEAD_BALLOTS: usize = 256;
 
-/// What delays the next release, and which ballots were released.
+/// Tracks the promises that delay the next release, and the ballots that were already released.
 #[derive(Debug, Default)]
 pub(super) struct Releaser {
-    /// The latest instants that anybody was promised after a verification.
+    /// The latest deadlines that were promised to any client after a verification.
     promised: Deadlines,
     /// The work has stopped, and only a promise keeps the ballot from being released.
     is_waiting: bool,
     dead_ballots: VecDeque<Ballot>,
-    /// The candidate goes on with the waiting of earlier candidates of its process, as later ones will.
+    /// Whether the candidate shares its waiting time for the voters' memories with earlier and later
+    /// candidates of its process.
     shares_waiting: bool,
 }
 
@@ -70,7 +71,7 @@ impl Releaser {
         Some(promise.hard.observer_elapsed(now))
     }
 
-    /// For how long promises delay a release, if they do.
+    /// How much longer promises to clients delay the release, if at all.
     pub(super) fn promise_left(&self, role: Role, planted: Mutation, now: Moment) -> Option<Duration> {
         let bug = match role {
             Role::Stopping => Bug::PromiseEndsWithLeadership,
@@ -80,7 +81,7 @@ impl Releaser {
         lasts.then(|| self.promised.until.leader_elapsed(now))
     }
 
-    /// From now on only promises delay the release.
+    /// Records that the work has stopped. From now on only promises to clients delay the release.
     pub(super) fn on_work_stopped(&mut self) {
         self.is_waiting = true;
     }
@@ -107,15 +108,16 @@ impl Releaser {
             self.dead_ballots.pop_front();
         }
         self.dead_ballots.push_back(ballot);
-        // Before the releases: a voter whose memory is old enough removes the released record. One of many locks of a
-        // process does not count: each such count would void the longer one that another process has begun.
+        // Update the memories' ages before releasing, because only a voter whose memory is old enough removes
+        // the released record. A process with many locks skips the update: each short update would invalidate
+        // the longer wait that another process is counting.
         if is_last && !self.shares_waiting && !cx.is_inert() {
             memory_age::count_before_the_end(cx);
         }
         may_hold.iter().for_each(|voter| cx.release(voter, ballot));
     }
 
-    /// Repeats the release if a voter still shows a dead ballot as its holder.
+    /// Repeats the release if a voter still shows an already released ballot as its holder.
     pub(super) fn on_observed(&self, cx: &mut Context<'_>, voter: VoterIndex, seen: &RecordVersion) {
         if let Some(holder) = seen.holder.filter(|&holder| !seen.released && self.is_dead(holder)) {
             cx.release(voter, holder);

@@ -1,13 +1,16 @@
-//! Rule 1: a voter that shows the name of another voter of the list, as after addresses were crossed.
+//! Handles a voter that stores the name of another voter of the list, for example after two addresses were
+//! swapped (protocol.md §4.1).
 //!
-//! It counts as silent, and polls claim it. The voter decides when it takes the name (protocol.md §3).
+//! Such a voter counts as silent, and polls ask it to take the configured name. The voter decides when to
+//! rename itself (protocol.md §3).
 
 use super::voters::{VoterTracker, Voters};
 use crate::event::{ResetPolicy, VoterIndex};
 use crate::mark::NameClaim;
 use crate::planted::Bug;
 
-/// The claim of a poll that is sent now. With `halt` no candidate causes the loss that would halt it.
+/// The renaming request to include in the next poll of a misnamed voter. Renaming discards the voter's data,
+/// so with `onEpochReset: halt` no request is sent if that loss would halt the candidate.
 pub(super) fn name_claim(voters: &Voters, voter: VoterIndex) -> Option<NameClaim> {
     if !voters[voter].is_misnamed() || voters.planted().has(Bug::WrongNameKept) {
         return None;

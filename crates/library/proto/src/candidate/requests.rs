@@ -1,4 +1,4 @@
-//! What goes out of a candidate: actions for its caller, and the requests among them that wait for a response.
+//! A candidate's output: the actions for its caller, and the requests that still wait for a response.
 
 use std::collections::VecDeque;
 
@@ -7,13 +7,15 @@ use crate::list_version::ListVersion;
 use crate::record::{Ballot, VoterRequest};
 use crate::time::Moment;
 
-/// The most requests from the oldest that waits for a response to the newest; beyond that the oldest is dropped. At the
-/// defaults a candidate sends each of at most 18 voters about 25 requests per ttl, and drops them after two.
+/// The most requests that are tracked, counted from the oldest unanswered request. Beyond this limit the
+/// oldest is dropped. At the defaults a candidate sends each of at most 18 voters about 25 requests per TTL,
+/// and drops requests after two TTLs.
 const MAX_PENDING: usize = 1024;
-/// A request to each of three voters. Room for four would take more than 1 kB, which allocators are much slower to give.
+/// The initial capacity of the action queue: one request to each of three voters. Four actions would need
+/// more than 1 kB, which is much slower to allocate.
 const USUAL_ACTIONS: usize = 3;
 
-/// What was requested, as far as the response has to be matched with it.
+/// The kind of a request, with the data that is needed to handle its response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum RequestKind {
     Observe,
@@ -29,18 +31,19 @@ pub(super) enum RequestKind {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct PendingRequest {
     pub(super) voter: VoterIndex,
-    /// Read before the request was handed out, so never later than it was really sent.
+    /// The time just before the request was handed to the caller, so never later than the real send time.
     pub(super) sent: Moment,
     pub(super) kind: RequestKind,
     pub(super) list: ListVersion,
 }
 
-/// Actions that the caller has not taken yet, and requests that wait.
+/// Actions that the caller has not taken yet, and requests that wait for a response.
 #[derive(Default)]
 pub(super) struct Outbox {
     actions: VecDeque<Action>,
     last_id: u64,
-    /// Ids grow by one each, so the first entry is the oldest; it always waits.
+    /// The requests in the order of their consecutive ids, with `None` for each answered request. The first
+    /// entry is always unanswered.
     pending: VecDeque<Option<PendingRequest>>,
 }
 
@@ -99,7 +102,8 @@ impl Outbox {
         }
     }
 
-    /// Whether it keeps no more requests than it has to, and may.
+    /// Whether the queue of pending requests is within its limit, and does not begin with an answered
+    /// request.
     pub(super) fn is_compact(&self) -> bool {
         self.pending.len() <= MAX_PENDING && self.pending.front().is_none_or(Option::is_some)
     }
@@ -110,7 +114,7 @@ impl Outbox {
             self.pending.pop_front();
         }
         if self.pending.is_empty() {
-            // Free the memory: of thousands of candidates, few wait at a time.
+            // Free the memory: of thousands of candidates, few have pending requests at a time.
             self.pending = VecDeque::new();
         }
     }

@@ -16,14 +16,15 @@ use crate::time::Moment;
 /// What all elections of a process know about their polls of one voter.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SharedPolls {
-    /// When one of them last sent a poll for all.
+    /// When an election of the process last sent a poll on behalf of all elections.
     sent: Option<Moment>,
 }
 
 impl SharedPolls {
-    /// The last reading, if another election has polled in the present interval. `None`: this election has to poll;
-    /// also if the reading is old, because the voter has stopped responding. One that has just `responded` other requests
-    /// only has a backlog, which a poll of each election would make worse.
+    /// Returns the voter's last clock reading, if another election has polled in the current interval.
+    /// Returns `None` if this election has to poll, which includes an old reading from a voter that has
+    /// stopped responding. A voter that has recently `responded` to other requests only has a backlog, which
+    /// one poll per election would make worse.
     pub fn share(
         &mut self,
         now: Moment,
@@ -43,12 +44,13 @@ impl SharedPolls {
     }
 }
 
-/// The memory of a voter that a leader holds, if no rule needs this election's own polls of it.
+/// The memory instance of a voter that the leader holds. Returns `None` if a rule needs this election to poll
+/// the voter itself.
 pub(super) fn settled_memory(voters: &Voters, voter: VoterIndex) -> Option<Instance> {
     let tracked = &voters[voter];
     let required_age = memory_age::required_age(voters, &tracked.observation()?.memory);
     let incarnation = tracked.incarnation().filter(|incarnation| incarnation.waited >= required_age)?;
-    // Rule C4 needs polls of its own.
+    // During a change of voters, rule C4 needs this election's own polls.
     let is_joining = |tracked: &VoterTracker| {
         tracked.observation().is_some_and(|shown| shown.standing == Standing::Joining)
     };
@@ -56,7 +58,8 @@ pub(super) fn settled_memory(voters: &Voters, voter: VoterIndex) -> Option<Insta
     (tracked.is_usable() && !voters.any_lacks_floor() && !may_reset).then_some(incarnation.instance)
 }
 
-/// Ends a poll with another election's reading; `true` if that makes this leader distrust its clocks.
+/// Completes a poll with another election's clock reading. Returns `true` if the voter's clock ran ahead of
+/// this leader's clocks.
 pub(super) fn record_reading(
     voters: &mut Voters,
     now: Moment,

@@ -1,4 +1,4 @@
-//! The four states of a candidate. Only the engine goes from one to another.
+//! The four states of a candidate. Only the engine changes the state.
 
 use super::attempt::{Attempt, Progress};
 use super::context::Context;
@@ -22,7 +22,7 @@ pub(super) enum State {
     },
 }
 
-/// A state without its data, for rules that apply in all of them.
+/// The kind of a candidate's state, without the state's data. Used by rules that apply in every state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Role {
     Standby,
@@ -100,7 +100,7 @@ impl State {
 }
 
 impl Role {
-    /// Whether the candidate has no lease yet, nor one to release.
+    /// Whether the candidate is a standby or in an attempt, and so has no lease to keep or release.
     pub(super) fn is_contending(self) -> bool {
         matches!(self, Self::Standby | Self::Electing)
     }

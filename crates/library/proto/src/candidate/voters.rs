@@ -1,6 +1,6 @@
-//! What a candidate knows of its voters, as its settings interpret it. Responses go in; the rules read it.
+//! A candidate's view of its voters. Responses update the view, and the protocol's rules read it.
 //!
-//! It sends nothing, and does not know whether the candidate leads.
+//! This module sends no requests, and does not know whether the candidate leads.
 
 mod polls;
 mod tracker;
@@ -25,24 +25,24 @@ use crate::voter_set::VoterSet;
 
 /// The round trip that is assumed until one has been measured.
 const ASSUMED_ROUND_TRIP: Duration = Duration::from_millis(1);
-/// A key lasts up to this much longer than a server says, because it counts whole milliseconds.
+/// A key can outlive its reported expiry by this much, because the server counts whole milliseconds.
 const KEY_ROUNDING: Duration = Duration::from_millis(2);
-/// A voter whose round trip is this many times that of the q-th quickest is asked last.
+/// A voter is asked last if its round trip exceeds the round trip of the quickest quorum by this factor.
 const SLOW_TIMES: u32 = 4;
 
 /// All voters of a candidate, by index.
 pub(super) struct Voters {
     settings: CandidateSettings,
-    /// At the version that requests carry.
+    /// The list of voters, at the version that requests carry.
     list: VoterList,
     trackers: Box<[VoterTracker]>,
     /// The largest term read anywhere since this process started.
     largest_term: Term,
-    /// The largest of those that concern this election's name.
+    /// The largest term read for this election.
     largest_term_of_name: Term,
-    /// A term was read with which somebody may have led.
+    /// Whether a voter has shown a term that may have had a leader, which rules out a first start.
     knows_a_term: bool,
-    /// The longest ttl seen since this process started, this candidate's own included.
+    /// The longest TTL seen since this process started, this candidate's own included.
     longest_ttl: Duration,
 }
 
@@ -114,7 +114,8 @@ impl Voters {
         self.knows_a_term
     }
 
-    /// The longest of this candidate's ttl and all ttls read since this process started: T without the voters' `:told`.
+    /// The longest of this candidate's TTL and all TTLs read since this process started. The TTLs in the
+    /// voters' `:told` fields are not included.
     pub(super) fn longest_ttl(&self) -> Duration {
         if !self.planted().has(Bug::LongestTtlWithoutMemory) {
             return self.longest_ttl;
@@ -122,7 +123,7 @@ impl Voters {
         self.iter().filter_map(|tracked| tracked.observation()?.ttl).fold(self.timing().ttl, Duration::max)
     }
 
-    /// The q-th quickest voter's round trip.
+    /// The round trip of the slowest voter in the quickest quorum.
     pub(super) fn round_trip(&self) -> Duration {
         let of_voter = |voter: VoterIndex| Some((voter, self[voter].polls.usual_round_trip()?));
         let known = self.indices().filter_map(of_voter);
@@ -136,8 +137,8 @@ impl Voters {
         if self.is_lease_quorum(punctual) { usual } else { self.timing().slow_voter_timeout() }
     }
 
-    /// The voters in the order of the configuration, slow ones last. Among candidates with the same order, the one that
-    /// is first at the first voter is mostly first at the next ones, too, so that votes are seldom split.
+    /// The voters in the order of the configuration, slow ones last. If candidates use the same order, the
+    /// candidate that wins the first voter usually wins the next voters, too, so votes are seldom split.
     pub(super) fn quick_ones_first(&self, voters: VoterSet) -> impl Iterator<Item = VoterIndex> + use<> {
         let limit = self.round_trip() * SLOW_TIMES;
         let slow =
@@ -153,7 +154,8 @@ impl Voters {
         Observation { standing, ..*shown }
     }
 
-    /// Ends a poll with its observation; `false` if that is ignored, because a later poll has been answered.
+    /// Completes a poll and stores its observation. Returns `false` if the observation is ignored, because a
+    /// later poll has been answered.
     pub(super) fn record_observation(
         &mut self,
         now: Moment,
@@ -172,7 +174,8 @@ impl Voters {
         true
     }
 
-    /// Takes an observation for granted that other elections of the process predict.
+    /// Stores an observation that was predicted from other elections of the process, without polling the
+    /// voter.
     pub(super) fn assume(
         &mut self,
         now: Moment,
@@ -185,7 +188,8 @@ impl Voters {
         self.watch(voter, now, shown);
     }
 
-    /// Ends a poll without an observation; `true` if it proves that the voter has no record of this candidate's.
+    /// Completes a poll that returned no observation. Returns `true` if the response proves that the voter
+    /// has no record for this candidate.
     pub(super) fn record_failed_poll(
         &mut self,
         now: Moment,
@@ -206,7 +210,7 @@ impl Voters {
         has_no_record
     }
 
-    /// A voter has granted or confirmed with this term.
+    /// Records that a voter has granted or confirmed with this term.
     pub(super) fn record_acknowledgement(&mut self, voter: VoterIndex, term: Term, round_trip: Duration) {
         self.record_term(term);
         if !self.any_lacks_floor() {
@@ -214,23 +218,25 @@ impl Voters {
         }
     }
 
-    /// Goes on to a later version of the lists. [`Voters::poll_anew`] has to follow.
+    /// Switches to a later version of the list of voters. Call [`Voters::poll_anew`] next.
     pub(super) fn follow(&mut self, version: ListVersion) {
         self.list = self.list.at(version);
     }
 
-    /// Attempts, floors and adoptions rest on polls of one version of the lists.
+    /// Invalidates earlier polls and schedules new polls. Attempts, floors and adoptions must rely on polls
+    /// under a single version of the list of voters.
     pub(super) fn poll_anew(&mut self, now: Moment) {
         self.forget_retired();
         self.list.asked().iter().for_each(|voter| self[voter].polls.start_over(now));
     }
 
-    /// Drops what a voter has shown of another's server, once it has been silent for so long that no lease rests on it. Its
-    /// address may have led there by mistake, and the other voter must not count as none for as long as this one is dead.
+    /// Forgets the record of a voter that showed the same server as another voter, once the voter has been
+    /// silent for longer than a lease lasts. Its address may have led to that server by mistake, and a dead
+    /// duplicate must not keep the other voter from counting.
     pub(super) fn forget_silent_duplicates(&mut self, now: Moment) {
         let wait = self.settings.wait_for(self.timing().ttl);
         let gone = self.matching(|tracked| {
-            // Without an answered poll the record is what the process knew.
+            // Without an answered poll, the record was inherited from other elections of the process.
             let heard = tracked.polls.responded().or(tracked.record().map(|watch| watch.since));
             let is_long_ago = heard.is_some_and(|heard| now.observer_elapsed(heard) >= wait);
             tracked.same_server().is_some() && !tracked.polls.is_reachable() && is_long_ago
@@ -241,7 +247,7 @@ impl Voters {
         }
     }
 
-    /// Voters that are not asked any more count as silent.
+    /// Resets the state of retired voters, which count as silent from now on.
     fn forget_retired(&mut self) {
         for voter in self.list.all().without(self.list.asked()).iter() {
             self[voter] = VoterTracker::default();
@@ -250,7 +256,7 @@ impl Voters {
         self.find_same_servers();
     }
 
-    /// Finds voters that show the same server process: together they count as none.
+    /// Finds voters that show the same server process. None of these duplicates counts for a quorum.
     fn find_same_servers(&mut self) {
         let process = |tracked: &VoterTracker| tracked.observation().map(|shown| shown.run.process);
         for voter in self.indices() {
@@ -278,7 +284,8 @@ impl Voters {
         if let Some(ttl) = shown.ttl
             && !(is_hint && self.planted().has(Bug::LongestTtlWithoutHints))
         {
-            // A live holder with a longer ttl than this makes the candidate inert.
+            // Cap the TTL at twice the candidate's own, because a live holder with a longer TTL makes the
+            // candidate inert.
             self.longest_ttl = self.longest_ttl.max(ttl.min(2 * self.timing().ttl));
         }
     }

@@ -1,4 +1,5 @@
-//! How long a candidate has to wait at least. No rule uses it: it tells a caller when to give up, and what to report.
+//! Estimates the minimum wait before a candidate can attempt. No rule of the protocol uses the estimate:
+//! callers use it to decide when to give up, and what to report.
 
 use std::time::Duration;
 
@@ -10,18 +11,20 @@ use crate::event::VoterIndex;
 use crate::record::{LeaseKey, Standing};
 use crate::time::Moment;
 
-/// Why a standby cannot attempt yet.
+/// How long and why a standby must wait before an attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WaitEstimate {
     /// How long until a quorum can be eligible, unless the name is released or renewed before.
     pub wait: Duration,
-    /// Somebody holds a voter that is needed. Else that voter is too young.
+    /// Whether a holder blocks a voter that the quorum needs. If `false`, that voter's memory is too young.
     pub is_held: bool,
-    /// That voter, if the holder has a record there. Else the holder is another kind of Redis lock.
+    /// The blocked voter, if the holder has a record there. `None` despite `is_held` means that the holder is
+    /// another kind of Redis lock.
     pub held_at: Option<VoterIndex>,
-    /// That holder has not renewed for half its ttl, and nobody has at another voter: it may have crashed.
+    /// Whether the holder may have crashed: it has not renewed for half its TTL, and no other voter shows a
+    /// recent renewal.
     pub is_overdue: bool,
-    /// How long ago that holder last renewed, by the voter's clock; `None` if the voter does not know.
+    /// How long ago the holder last renewed, by the voter's clock; `None` if the voter does not know.
     pub renewed_ago: Option<Duration>,
 }
 
@@ -47,7 +50,7 @@ impl WaitEstimate {
         Some(Self { is_overdue: wait_estimate.is_overdue && !is_renewed, ..wait_estimate })
     }
 
-    /// `None` if waiting does not help at this voter.
+    /// Estimates the wait at one voter. Returns `None` if waiting does not help there.
     fn at(voters: &Voters, releaser: &Releaser, voter: VoterIndex, now: Moment) -> Option<Self> {
         let tracked = &voters[voter];
         let watch = tracked.record().filter(|_| tracked.is_usable())?;
@@ -58,7 +61,7 @@ impl WaitEstimate {
         }
         if watch.is_held() && !shown.seen.holder.is_some_and(|holder| releaser.is_dead(holder)) {
             let renewed_ago = renewed_ago(watch).map(|ago| ago + since_poll);
-            // As of the last poll: a voter that was not polled since may have been renewed.
+            // Decide as of the last poll, because the holder may have renewed the voter since.
             let is_overdue = renewed_ago.zip(shown.ttl).is_none_or(|(ago, ttl)| ago >= ttl / 2 + since_poll);
             let wait = watch.waited[0].leader_elapsed(now);
             return Some(Self { wait, is_held: true, held_at: Some(voter), is_overdue, renewed_ago });
@@ -84,7 +87,8 @@ fn expects_news(voters: &Voters, outbox: &Outbox, voter: VoterIndex, now: Moment
     tracked.polls.is_unheard() || tracked.polls.is_reachable() && !is_known
 }
 
-/// Zero if a reseed or a double collect is under way. `None` if only a person can help.
+/// Estimates the time until the voter gets a term floor: zero if a reseed or an epoch reset is under way.
+/// Returns `None` if an operator has to act.
 fn time_to_floor(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<Duration> {
     let may_show_floor = |tracked: &VoterTracker| {
         tracked.polls.is_unheard() || tracked.polls.is_reachable() && !tracked.lacks_floor()
@@ -98,7 +102,8 @@ fn time_to_floor(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<Dura
     (!inert::has_odd_voter(voters)).then_some(wait)
 }
 
-/// By the holder's mark, else by what is left of its lease key.
+/// The time since the holder's last renewal, from the holder's mark or else from the remaining TTL of the
+/// lease key.
 fn renewed_ago(watch: &WatchedRecord) -> Option<Duration> {
     let shown = &watch.observation;
     match (shown.renewed_us, shown.key) {

@@ -4,13 +4,13 @@ use crate::time::Moment;
 
 /// Collects the instants at which something becomes due, and keeps the earliest that is not past.
 ///
-/// An instant is past when both clocks have reached it. After a suspend the clocks differ. Then the instant that is
-/// reached first is kept as it is: one made of the earlier value on each clock could be past although neither instant
-/// is, and the candidate would wake again and again.
+/// An instant is past when both clocks have reached it. After a suspend the clocks differ. Then the instant
+/// that is reached first is kept as it is: an instant made of the earlier value on each clock could be past
+/// although neither instant is, and the candidate would wake again and again.
 pub(super) struct Wake {
     now: Moment,
     next: Option<Moment>,
-    /// The same without the regular round of polls.
+    /// The earliest due instant, ignoring the regular round of polls.
     next_but_round: Option<Moment>,
     wait_ns: u64,
 }
@@ -41,8 +41,8 @@ impl Wake {
         self.next_but_round
     }
 
-    /// Whether a collected instant may be due, even if the clocks have diverged since. Each was at least `wait_ns`
-    /// ahead on one of them.
+    /// Whether a collected instant may be due, even if the clocks have diverged since. Each instant was at
+    /// least `wait_ns` ahead on one of the clocks.
     pub(super) fn may_be_due(&self, now: Moment) -> bool {
         now.ns_since(self.now) >= self.wait_ns
     }

@@ -12,32 +12,33 @@ use crate::planted::{Bug, Mutation};
 use crate::time::Moment;
 use crate::voter_list::quorum_of;
 
-/// A Sentinel pings its peers every second, and sends them its configuration every two.
+/// How long a peer may be silent and still count as up. A Sentinel pings its peers every second, and sends
+/// them its configuration every two seconds.
 const MAX_SILENCE: Duration = Duration::from_secs(3);
-/// How long a Sentinel may be away before it can be taken for dead. Restarts and most partitions are shorter.
+/// How long a Sentinel may be silent before it counts as dead. Restarts and most partitions are shorter.
 const GONE_AFTER: Duration = Duration::from_mins(1);
 
 /// Another Sentinel, as one Sentinel lists it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Peer<Id> {
-    /// Its identifier.
+    /// The identifier that the peer gives itself.
     pub id: Id,
-    /// The age of its last response to a ping, or of its last configuration if that is older.
+    /// The age of the peer's last response to a ping, or of its last configuration if that is older.
     pub silent_for: Duration,
-    /// The Sentinel takes it for down, or has never had a response from it.
+    /// Whether the reporting Sentinel considers the peer down, or has never had a response from the peer.
     pub is_down: bool,
 }
 
 /// The response of one Sentinel.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SentinelReport<Id> {
-    /// Whom it names.
+    /// The Sentinel's identifier, and the primary that it reports.
     pub witness_report: WitnessReport<Id>,
-    /// The other Sentinels that it knows.
+    /// The other Sentinels that the reporting Sentinel knows.
     pub peers: Vec<Peer<Id>>,
-    /// Its setting `quorum`, which is usually a majority of the Sentinels.
+    /// The Sentinel's setting `quorum`, which is usually a majority of the Sentinels.
     pub quorum: usize,
-    /// Whether it has responded at an address of the voter's URL.
+    /// Whether the Sentinel has responded at an address of the voter's URL.
     pub is_configured: bool,
 }
 
@@ -48,7 +49,8 @@ pub struct Discovery<Id> {
     /// The number of addresses in the URL.
     configured: usize,
     known: BTreeMap<Id, Known>,
-    /// How many were up at once, and since when there have been fewer. A Sentinel that has lost its file lists nobody.
+    /// The largest number of Sentinels that were recently up at once. The number is remembered because a
+    /// Sentinel that has lost its configuration file lists no peers.
     max_up: usize,
     fewer_since: Option<Moment>,
     is_hidden: bool,
@@ -58,11 +60,11 @@ pub struct Discovery<Id> {
 struct Known {
     contact: Contact,
     is_replaced: bool,
-    /// When it last responded, or was listed.
+    /// When the Sentinel last responded, or was listed by a peer.
     mentioned: Moment,
 }
 
-/// What has come of the requests to a Sentinel's own address.
+/// Whether requests to a Sentinel's own address have ever succeeded.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Contact {
     #[default]
@@ -72,13 +74,13 @@ enum Contact {
 }
 
 impl<Id> Peer<Id> {
-    /// Whether the Sentinel that lists it is in touch with it.
+    /// Whether the reporting Sentinel has recently heard from this peer, and does not consider it down.
     #[must_use]
     pub fn is_up(&self) -> bool {
         !self.is_down && self.silent_for < MAX_SILENCE
     }
 
-    /// Whether it has been silent for so long that it is taken for dead.
+    /// Whether the peer has been silent for so long that it counts as dead.
     #[must_use]
     pub fn is_gone(&self) -> bool {
         self.silent_for >= GONE_AFTER
@@ -86,7 +88,7 @@ impl<Id> Peer<Id> {
 }
 
 impl<Id: Eq> SentinelReport<Id> {
-    /// The sender, then its peers.
+    /// The identifiers of the reporting Sentinel and then of its peers.
     fn ids(&self) -> impl Iterator<Item = &Id> {
         std::iter::once(&self.witness_report.witness).chain(self.peers.iter().map(|peer| &peer.id))
     }
@@ -97,7 +99,7 @@ impl<Id: Eq> SentinelReport<Id> {
 }
 
 impl<Id: Clone + Ord> Discovery<Id> {
-    /// `configured` is the number of addresses in the URL.
+    /// Creates the state for a voter whose URL has `configured` Sentinel addresses.
     #[must_use]
     pub fn new(configured: usize, planted: Mutation) -> Self {
         Self {
@@ -116,13 +118,14 @@ impl<Id: Clone + Ord> Discovery<Id> {
         &self.witnesses
     }
 
-    /// Whether this process has relied on one Sentinel's word for others that it has never reached.
+    /// Whether this process has relied on one Sentinel's report about peers that the process has never
+    /// reached.
     #[must_use]
     pub const fn is_hidden(&self) -> bool {
         self.is_hidden
     }
 
-    /// Whether this Sentinel is to be asked.
+    /// Whether the Sentinel should be queried: it is known, and has not been replaced.
     #[must_use]
     pub fn is_member(&self, id: &Id) -> bool {
         self.known.get(id).is_some_and(|known| !known.is_replaced)
@@ -135,9 +138,11 @@ impl<Id: Clone + Ord> Discovery<Id> {
         }
     }
 
-    /// The primary, by the responses to one query so far. To be called after each response and each failure.
+    /// The primary on which a majority agrees, given the responses to one query so far. Call this after each
+    /// response and each failure.
     ///
-    /// A majority of the configured addresses must name it, too: older programs ask only those.
+    /// A majority of the configured addresses must also report that primary, because older versions query
+    /// only those addresses.
     pub fn verdict(&mut self, now: Moment, reports: &[SentinelReport<Id>]) -> Option<Primary<Id>> {
         if reports.is_empty() {
             return None;
@@ -159,7 +164,8 @@ impl<Id: Clone + Ord> Discovery<Id> {
         let mut up = 0;
         for &id in ids {
             let is_up = reports.iter().any(|report| report.shows_up(id));
-            // A Sentinel learns only of peers that run. So one that has started since, or was reset, does not know it.
+            // A Sentinel learns only of running peers. So a Sentinel that started or was reset after a peer's
+            // death does not list that peer.
             let is_unknown_to_one = reports.iter().any(|report| report.ids().all(|other| other != id));
             let known = self.known.entry(id.clone()).or_default();
             known.is_replaced = !is_up && (known.is_replaced || is_unknown_to_one);
@@ -175,7 +181,7 @@ impl<Id: Clone + Ord> Discovery<Id> {
         }
     }
 
-    /// The number of which a majority is needed.
+    /// Estimates the total number of Sentinels, of which a majority must agree.
     fn count(&self, ids: &BTreeSet<&Id>, reports: &[SentinelReport<Id>]) -> usize {
         if self.has(Bug::NoSentinelDiscovery) {
             return self.configured;
@@ -192,8 +198,9 @@ impl<Id: Clone + Ord> Discovery<Id> {
         present.max(by_quorum).max(self.max_up).max(self.configured)
     }
 
-    /// If a majority cannot be asked, a configured Sentinel speaks for the peers that this process has never reached, as
-    /// long as it hears from them. In a partition it does not.
+    /// Makes reports on behalf of peers that this process has never reached, if no majority can be queried
+    /// directly. A configured Sentinel's report counts for each such peer from which it still hears. Peers
+    /// across a partition therefore do not count.
     fn vouched(&mut self, ids: &BTreeSet<&Id>, reports: &[SentinelReport<Id>]) -> Vec<WitnessReport<Id>> {
         let needed = self.witnesses.needed();
         let has_responded = |id: &Id| reports.iter().any(|report| report.witness_report.witness == *id);

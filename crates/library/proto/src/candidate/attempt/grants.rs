@@ -1,4 +1,5 @@
-//! Rule 3 with few requests: which voters an attempt asks for a grant, in which order, and how long it waits for them.
+//! Decides which voters an attempt asks for a grant, in which order, and how long it waits. The aim is to
+//! send few requests (protocol.md §4.3).
 
 use super::Plan;
 use crate::candidate::eligibility::grantable_voters;
@@ -14,7 +15,8 @@ use crate::voter_set::VoterSet;
 /// candidates, and servers that share a machine work only on what is needed. After that it asks the rest, too, so that
 /// it does not wait for the slowest voter.
 const HEDGE_ROUND_TRIPS: u32 = 2;
-/// The same after a release notification, when all standbys ask the first voter alone, and it responds to all of them.
+/// After a release notification, an attempt waits this many round trips before it asks all voters. The wait
+/// is longer than usual, because the first voter has to respond to all standbys.
 const CONTEST_ROUND_TRIPS: u32 = 8;
 /// After a refusal an attempt waits no longer than this many round trips for silent voters: otherwise two candidates
 /// with one voter each would wait together for a third voter that may be dead.
@@ -43,7 +45,7 @@ pub(super) struct Grants {
     denied: VoterSet,
     /// A voter has refused: another candidate may hold it.
     has_rivals: bool,
-    /// In the order of their arrival; the first that make a quorum are W.
+    /// The grants in the order of their arrival. The first grants that form a quorum elect the candidate.
     granted: Vec<Grant>,
 }
 
@@ -97,18 +99,19 @@ impl Grants {
         self.denied.remove(voter);
     }
 
-    /// `true` if the other voters are asked only now.
+    /// Records a grant. Returns `true` if the attempt was waiting for this first grant before asking the
+    /// other voters.
     pub(super) fn record_granted(&mut self, grant: Grant) -> bool {
         self.granted.push(grant);
         self.asks_first_voter_alone() && self.granted.len() == 1
     }
 
-    /// The voter has not granted, but a late duplicate of the request may still succeed.
+    /// Records that the voter has not granted. A late duplicate of the request may still succeed.
     pub(super) fn record_failed(&mut self, voter: VoterIndex) {
         self.not_granted.insert(voter);
     }
 
-    /// The voter has refused for good.
+    /// Records a definite refusal, after which the voter cannot hold the ballot.
     pub(super) fn record_denied(&mut self, voter: VoterIndex) {
         self.record_failed(voter);
         self.denied.insert(voter);
@@ -131,9 +134,10 @@ impl Grants {
 
     /// Which voters to ask now, in a phase that began at `begun`. Fails if too few voters are left.
     ///
-    /// As many as make a quorum; once they have responded, as many as are missing; all of them if the phase takes long.
-    /// After a release notification the first voter alone, and the others once that has granted and they are known to
-    /// be released; a waiter in its turn does not wait for that grant.
+    /// The attempt first asks a bare quorum, then replaces the voters that did not grant, and asks all voters
+    /// if the phase takes long. After a release notification it asks the first voter alone. The other voters
+    /// follow once the first has granted and they are known to be released. A waiter whose turn has come does
+    /// not wait for the first grant.
     pub(super) fn next_to_ask(
         &self,
         voters: &Voters,
@@ -163,7 +167,8 @@ impl Grants {
         if self.asks_first_voter_alone() && self.granted.is_empty() {
             fresh.take(usize::from(open.is_empty())).collect()
         } else if !self.is_contested() && open.len() > self.granted.len() {
-            // Wait for responses under way: the candidate that was first at one voter mostly was at the others, too.
+            // Wait for the responses in flight: the candidate that reached one voter first usually reached
+            // the other voters first, too.
             VoterSet::EMPTY
         } else {
             list.needed(open, fresh)
@@ -178,8 +183,8 @@ impl Grants {
         self.is_contested() && !self.plan.is_in_turn
     }
 
-    /// A voter that comes before all that granted has refused. If the vote is split, this is true for all candidates
-    /// but one, which waits for the voters that the others release.
+    /// Whether a refusing voter precedes all granting voters in the list. If the vote is split, this is true
+    /// for all candidates but one, which waits for the voters that the others release.
     fn is_beaten(&self) -> bool {
         let first_granted = self.granted_voters().iter().next();
         let first_denied = self.denied.iter().next();
@@ -190,7 +195,8 @@ impl Grants {
         self.is_contested() && self.is_beaten() && self.open().is_empty()
     }
 
-    /// Voters that are being released, also by other candidates that are beaten.
+    /// The voters that are expected to become free, because the last holder or a losing rival is releasing
+    /// them.
     fn awaited(&self) -> VoterSet {
         let silent = self.not_granted.without(self.denied);
         let release = self.plan.release.filter(|_| !self.is_beaten());

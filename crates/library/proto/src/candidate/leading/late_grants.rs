@@ -1,6 +1,7 @@
-//! Grants for the voters that an attempt did not need. They compare what was known when it won, so to a voter they are
-//! requests that the network has delayed. Unlike an adopt they need neither a poll nor confirms, which a bare quorum
-//! cannot give once one of its voters is dead.
+//! Grants for the voters that an attempt did not need. These grants compare the record versions that were
+//! known when the attempt won, so to a voter they look like requests that the network has delayed. Unlike an
+//! adopt they need neither a poll nor confirms, which a bare quorum cannot give once one of its voters is
+//! dead.
 
 use std::time::Duration;
 
@@ -13,8 +14,9 @@ use crate::record::GrantTerm;
 use crate::time::Moment;
 use crate::voter_set::VoterSet;
 
-/// How long a lock holds a bare quorum. Shorter work costs the other voters nothing. The longer the wait, the more likely
-/// it is that another name of the group was released there, and that they refuse.
+/// How long a lock holds only a bare quorum before it asks the other voters. Shorter work causes no requests
+/// to those voters. A longer delay makes refusals more likely, because another name of the same group may be
+/// released meanwhile.
 const POSTPONED_BY: Duration = Duration::from_millis(20);
 
 /// The late grants of a candidate that expected a free name.
@@ -36,7 +38,7 @@ impl PostponedGrants {
 
     pub(super) fn send(self, cx: &mut Context<'_>, lease: &mut OwnLease) {
         for (voter, basis) in self.grants {
-            // It may have been adopted meanwhile.
+            // The leader may have adopted the voter meanwhile.
             if !lease.may_hold().contains(voter) {
                 lease.grant(cx, voter, basis, GrantTerm::Free(lease.term()));
             }
@@ -44,8 +46,9 @@ impl PostponedGrants {
     }
 }
 
-/// The voters that get a late grant: only those whose record was known at t₁. All of W acknowledged a request of that
-/// instant, so no newer leadership was complete when the record was read (the condition of rule 7 for adopting).
+/// The voters that get a late grant. A voter qualifies only if its record was known at `verified`. The whole
+/// granting quorum acknowledged a request sent at that instant, so no newer leadership was complete when the
+/// record was read (the condition for adopting, protocol.md §4.7).
 pub(super) fn rest(cx: &Context<'_>, attempt: &Attempt, verified: Moment) -> VoterSet {
     let known = cx
         .voters

@@ -20,10 +20,10 @@ struct Verdict {
     sent: Moment,
 }
 
-/// What one voter has responded. It is kept when the ledger removes the voter.
+/// The latest responses of one voter. They are kept when the ledger removes the voter's entry.
 #[derive(Clone, Copy, Debug, Default)]
 struct Responses {
-    /// `Some` if this ballot has held the voter.
+    /// The voter's latest verdict on the ballot. `None` if the ballot has never held the voter.
     verdict: Option<Verdict>,
     /// When the latest acknowledged confirm was sent.
     confirmed: Option<Moment>,
@@ -35,7 +35,7 @@ pub(in crate::candidate) struct OwnLease {
     ballot: Ballot,
     term: Term,
     ledger: Ledger,
-    /// Only ever moves later.
+    /// The end of the lease's validity, which never moves earlier.
     until: Moment,
     responses: Box<[Responses]>,
     /// Voters that the ballot may hold, because a grant or an adopt was sent to them.
@@ -44,7 +44,7 @@ pub(in crate::candidate) struct OwnLease {
 }
 
 impl OwnLease {
-    /// The lease of an attempt that has won. It is valid until `verified` + D.
+    /// Creates the lease of a successful attempt. The validity counts from `verified`.
     pub(super) fn new(cx: &Context<'_>, attempt: &Attempt, term: Term, verified: Moment) -> Self {
         let mut lease = Self {
             ballot: attempt.ballot(),
@@ -57,7 +57,7 @@ impl OwnLease {
         };
         for grant in attempt.granted() {
             if attempt.electors().contains(grant.voter) {
-                // Taken before the verifying confirm was sent, which it acknowledged.
+                // The voter granted before the verifying confirm was sent, and acknowledged that confirm.
                 lease.taken(grant.voter, verified, verified);
                 lease.responses[grant.voter].confirmed = Some(verified);
             } else {
@@ -87,7 +87,8 @@ impl OwnLease {
         self.may_hold
     }
 
-    /// When the latest grant or confirm that a counting voter acknowledged was sent.
+    /// The send time of the latest grant or confirm that the voter acknowledged. `None` if the voter does not
+    /// count for the lease.
     pub fn acknowledged_at(&self, voter: VoterIndex) -> Option<Moment> {
         self.ledger.entry(voter).map(|entry| entry.sent)
     }
@@ -96,17 +97,18 @@ impl OwnLease {
         self.ledger.holds(voter)
     }
 
-    /// Whether a request of `sent` may be older than the grant with which the voter counts.
+    /// Whether the voter may have granted the lease after `sent`, so that the response to a request from that
+    /// time is outdated.
     pub(super) fn is_taken_after(&self, voter: VoterIndex, sent: Moment) -> bool {
         self.ledger.entry(voter).is_some_and(|entry| !entry.taken.is_at_or_before(sent))
     }
 
-    /// Rule 8: the voters that this ballot held and that deny it in their latest response.
+    /// The voters that this ballot once held, and whose latest response denies the ballot (protocol.md §4.8).
     pub(super) fn losses(&self) -> VoterSet {
         self.voters_with(|responses| responses.verdict.is_some_and(|verdict| verdict.is_lost))
     }
 
-    /// The voters that acknowledged a confirm which was sent at such an instant.
+    /// The voters whose latest acknowledged confirm has a send time that satisfies `is_recent`.
     pub(super) fn confirmed_if(&self, is_recent: impl Fn(Moment) -> bool) -> VoterSet {
         self.voters_with(|responses| responses.confirmed.is_some_and(&is_recent))
     }
@@ -122,7 +124,8 @@ impl OwnLease {
         cx.grant(voter, self.ballot, basis, term);
     }
 
-    /// Sends an adopt, and removes the voter from the ledger: it is unknown since when the ballot holds it.
+    /// Sends an adopt request. Removes the voter from the ledger, because the time from which the ballot
+    /// holds the voter is now unknown.
     pub(super) fn adopt(&mut self, cx: &mut Context<'_>, voter: VoterIndex, basis: GrantBasis, term: Term) {
         let now = cx.now();
         self.ledger.remove_entry(voter, now);
@@ -134,12 +137,12 @@ impl OwnLease {
         cx.confirm(voter, self.ballot, self.term);
     }
 
-    /// Counts by a later version of the lists.
+    /// Counts quorums by a later version of the list of voters from now on.
     pub(super) fn follow(&mut self, list: VoterList) {
         self.ledger.follow(list);
     }
 
-    /// A voter acknowledged a grant or an adopt.
+    /// Records that a voter acknowledged a grant or an adopt.
     pub(super) fn taken(&mut self, voter: VoterIndex, sent: Moment, received: Moment) {
         self.ledger.taken(voter, sent, received);
         self.record_verdict(voter, Verdict { is_lost: false, sent });
@@ -152,7 +155,7 @@ impl OwnLease {
         self.record_verdict(voter, Verdict { is_lost: false, sent });
     }
 
-    /// A poll has shown the ballot as the voter's holder.
+    /// Records that a poll has shown the ballot as the voter's holder.
     pub(super) fn seen_held(&mut self, voter: VoterIndex, sent: Moment) {
         if self.responses[voter].verdict.is_some() {
             self.record_verdict(voter, Verdict { is_lost: false, sent });

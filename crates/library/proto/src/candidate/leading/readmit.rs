@@ -1,4 +1,4 @@
-//! Rule 7: a leader takes over voters that it lacks.
+//! Re-admission: a leader adopts the voters that its ballot does not hold (protocol.md §4.7).
 
 use std::time::Duration;
 
@@ -16,11 +16,11 @@ use crate::record::{Observation, Standing, Term};
 use crate::time::Moment;
 use crate::voter_set::VoterSet;
 
-/// If a fresh quorum of confirms is impossible for this part of the ttl, a voter that lost its data is adopted with the
-/// outside floor.
+/// If no quorum confirms within the TTL divided by this number, the leader adopts a voter that lost its data
+/// with the floor of a new epoch.
 const FLOOR_ADOPTION_OF_TTL: u32 = 3;
 
-/// What a leader does for a voter that it lacks.
+/// The leader's next step towards adopting a voter that its ballot does not hold.
 enum Remedy {
     Adopt(GrantBasis, Term),
     /// First confirm a quorum, after the instant at which the voter's record was seen.
@@ -43,7 +43,8 @@ impl Readmission {
         for voter in cx.voters.indices() {
             match remedy(cx, lease, voter) {
                 Some(Remedy::Adopt(basis, term)) => lease.adopt(cx, voter, basis, term),
-                // Else confirms are under way. Each response leads here again.
+                // If no quorum can be asked now, confirms are already in flight. Each response runs this
+                // check again.
                 Some(Remedy::ConfirmAfter(seen)) if can_confirm_quorum(cx, lease) => {
                     self.confirm_soon(cx, renewals, voter, seen);
                 }
@@ -52,8 +53,8 @@ impl Readmission {
         }
     }
 
-    /// Sends the confirms without which a voter cannot be adopted. At once the first time: a leader that holds a bare
-    /// quorum may be about to lose one of these voters, and could then never adopt another.
+    /// Schedules the confirms that must precede a voter's adoption. The first time they are sent at once: a
+    /// leader that holds a bare quorum may be about to lose a voter, and could then never adopt another.
     fn confirm_soon(&mut self, cx: &Context<'_>, renewals: &mut Renewals, voter: VoterIndex, seen: Moment) {
         if self.hurried_for.contains(voter) {
             renewals.renew_soon(cx);
@@ -72,7 +73,8 @@ pub(super) fn wakes(voters: &Voters, wake: &mut Wake) {
     }
 }
 
-/// `None` if the leader has the voter, is about to get it, or can do nothing for it now.
+/// The next step towards adopting the voter. Returns `None` if the leader already holds the voter, has a
+/// grant in flight, or cannot act now.
 fn remedy(cx: &Context<'_>, lease: &OwnLease, voter: VoterIndex) -> Option<Remedy> {
     let now = cx.now();
     let tracked = &cx.voters[voter];
@@ -105,8 +107,8 @@ fn remedy(cx: &Context<'_>, lease: &OwnLease, voter: VoterIndex) -> Option<Remed
     })
 }
 
-/// Whether the voter shows that it has elected no newer leader. That would have left a larger term in its record,
-/// or in what it shows in place of a record that is gone.
+/// Whether the voter's term proves that it has elected no newer leader. A newer leader would have left a
+/// larger term in the record, or in the group summary that replaces a removed record.
 fn has_no_later_term(cx: &Context<'_>, lease: &OwnLease, shown: &Observation) -> bool {
     shown.standing == Standing::Member
         && (shown.term <= lease.term() || cx.planted().has(Bug::AdoptOverLaterTerm))

@@ -1,4 +1,4 @@
-//! Rule 6: when a leader renews, and whom it asks again after a failure.
+//! Schedules a leader's renewals, and retries the renewals that failed (protocol.md §4.6).
 
 use super::own_lease::OwnLease;
 use crate::candidate::context::Context;
@@ -15,9 +15,11 @@ pub(super) struct Renewals {
     last: Moment,
     /// The next renewal was brought forward.
     is_hurried: bool,
-    /// Voters whose latest renewal failed. They are asked again, alone, as soon as an observation of them succeeds, …
+    /// Voters whose latest renewal failed. The renewal is retried at each voter as soon as a poll of that
+    /// voter succeeds.
     unconfirmed: VoterSet,
-    /// … once: a server may take reads and refuse writes.
+    /// Voters whose failed renewal has been retried. There is only one retry, because a server may serve
+    /// reads and refuse writes.
     retried: VoterSet,
 }
 
@@ -40,7 +42,8 @@ impl Renewals {
         self.unconfirmed.contains(voter)
     }
 
-    /// Renews every L/5; about every L/20 while a voter waits to be adopted, and at once when it begins to.
+    /// Sends a round of renewals if one is due: by default every fifth of the TTL. When a voter waits to be
+    /// adopted, a round is due at once, and then about every polling interval.
     pub(super) fn renew_if_due(&mut self, cx: &mut Context<'_>, lease: &OwnLease) {
         let now = cx.now();
         if !self.next.is_at_or_before(now) {
@@ -86,7 +89,7 @@ impl Renewals {
         self.retried.remove(voter);
     }
 
-    /// A confirm ended with neither a yes nor a no.
+    /// Records that a confirm was neither acknowledged nor denied, as after a timeout.
     pub(super) fn record_failure(&mut self, voter: VoterIndex) {
         if self.retried.contains(voter) {
             self.retried.remove(voter);

@@ -1,4 +1,4 @@
-//! Rule 12: asks the voters whether this candidate still leads.
+//! Asks the voters whether this candidate still leads (protocol.md §4.12).
 
 use super::own_lease::OwnLease;
 use crate::candidate::context::Context;
@@ -10,7 +10,7 @@ use crate::timing::Timing;
 /// The most requests for verification that may wait; further ones are answered "unknown" at once.
 const MAX_WAITING: usize = 16;
 
-/// Requests for verification that wait, and since when.
+/// The pending verification requests, each with its id and start time.
 #[derive(Debug, Default)]
 pub(super) struct Verifications(Vec<(u64, Moment)>);
 
@@ -27,7 +27,8 @@ impl Verifications {
         cx.voters.indices().filter(|&voter| lease.counts(voter)).for_each(|voter| lease.confirm(cx, voter));
     }
 
-    /// Answers those that have timed out, or have q confirms that were sent after the request.
+    /// Reports the result of each verification that has timed out, or for which a quorum has acknowledged
+    /// confirms sent after the request.
     pub(super) fn answer(&mut self, cx: &mut Context<'_>, lease: &OwnLease) {
         for (request, asked) in std::mem::take(&mut self.0) {
             if cx.voters.is_lease_quorum(lease.confirmed_if(|sent| asked.is_at_or_before(sent))) {

@@ -4,31 +4,33 @@ use std::time::Duration;
 
 use crate::time::Moment;
 
-/// The most polls of one voter under way: the regular one, and one for a notification that came in the meantime.
+/// The most concurrent polls of one voter: the regular poll, and one poll for a notification that arrived
+/// meanwhile.
 const MAX_IN_FLIGHT: usize = 2;
-/// The most polls of one voter that notifications may cause between two regular ones, so that a client that publishes
-/// them cannot cause endless polls. A race for a released lease takes a handful.
+/// The most polls of one voter that notifications may cause between two regular polls, so that a client that
+/// publishes notifications cannot cause endless polls. A race for a released lease takes a handful.
 const MAX_NOTIFIED_POLLS: u8 = 16;
-/// How many round trips are kept. The quickest counts as the usual one, because others may have met a busy moment.
+/// How many round-trip times are kept. The shortest counts as the usual time, because load may have inflated
+/// the others.
 const MAX_ROUND_TRIPS: usize = 4;
 
-/// Consecutive polls without a response from the voter that shows a floor.
+/// A series of consecutive polls in which the voter has not shown a term floor.
 #[derive(Clone, Copy, Debug)]
 struct MemberSilence {
-    /// When the first of them was sent.
+    /// When the first poll of the series was sent.
     first: Moment,
-    /// When the last of them was sent.
+    /// When the latest poll of the series was sent.
     last: Moment,
 }
 
 /// How the last poll ended.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Contact {
-    /// None has ended yet.
+    /// No poll has ended yet.
     #[default]
     Unheard,
     Reachable,
-    /// Without an observation.
+    /// The last poll ended without an observation.
     Failed,
 }
 
@@ -47,13 +49,13 @@ pub(in crate::candidate) struct Polls {
     outdated: Option<Moment>,
     /// When to poll outside the regular rounds.
     due: Option<Moment>,
-    /// The poll at `due` is for the round trip alone.
+    /// Whether the poll at `due` serves only to measure the round trip.
     is_only_to_measure: bool,
     /// A poll was wanted while too many were under way.
     is_queued: bool,
     /// How many polls notifications have caused since the last round.
     notified: u8,
-    /// Of the last polls that were answered, the newest first.
+    /// The round-trip times of the last answered polls, the newest first.
     round_trips: Option<[Duration; MAX_ROUND_TRIPS]>,
 }
 
@@ -87,13 +89,13 @@ impl Polls {
         self.responded.is_some_and(|sent| !sent.is_before(instant))
     }
 
-    /// Whether the last observation was requested after this candidate's last failed attempt, or this voter's last
-    /// refusal. An older one shows the record from before another candidate took the voter.
+    /// Whether the last observation was requested after this candidate's last failed attempt, or this voter's
+    /// last refusal. An older observation shows the record from before another candidate took the voter.
     pub fn is_up_to_date(&self) -> bool {
         self.outdated.is_none_or(|outdated| self.is_answered_since(outdated))
     }
 
-    /// Since when no poll has shown a floor.
+    /// Since when no poll of the voter has shown a term floor.
     pub fn silent_since(&self) -> Option<Moment> {
         self.member_silence.map(|silence| silence.first)
     }
@@ -132,12 +134,12 @@ impl Polls {
         self.contact == Contact::Failed || self.round_trips.iter().flatten().any(|&took| took >= timeout)
     }
 
-    /// Asks for a poll at `due` at the latest.
+    /// Schedules a poll at `due` at the latest.
     pub fn schedule(&mut self, due: Moment) {
         self.reschedule(self.due.map_or(due, |earlier| earlier.earliest(due)));
     }
 
-    /// Asks for a poll at `due`, instead of the one that was scheduled.
+    /// Schedules a poll at `due`, replacing any poll that was scheduled before.
     pub fn reschedule(&mut self, due: Moment) {
         self.due = Some(due);
         self.is_only_to_measure = false;
@@ -147,28 +149,31 @@ impl Polls {
         self.due = None;
     }
 
-    /// What polls before `now` have shown may no longer be true.
+    /// Marks the results of all polls sent before `now` as outdated.
     pub fn outdate(&mut self, now: Moment) {
         self.outdated = Some(now);
     }
 
-    /// Counts no earlier poll as answered, and asks for a new one.
+    /// Treats all earlier polls as unanswered, and schedules a new poll.
     pub(super) fn start_over(&mut self, now: Moment) {
         self.responded = None;
         self.outdate(now);
         self.schedule(now);
     }
 
-    /// Counts a poll that a notification causes; `false` if there were too many.
+    /// Counts a poll that a release notification causes. Returns `false` if the limit for this round has been
+    /// reached.
     pub fn admit_notified(&mut self) -> bool {
         let is_admitted = self.notified < MAX_NOTIFIED_POLLS;
         self.notified += u8::from(is_admitted);
         is_admitted
     }
 
-    /// Begins a poll, or queues it until one of those under way has ended; `true` if it is to be sent now.
+    /// Begins a poll, or queues it if too many polls are in flight. Returns `true` if the caller is to send
+    /// the poll now.
     ///
-    /// Polls further apart than `max_gap` do not belong to one silence: this process was suspended, not the voter.
+    /// A gap of more than `max_gap` between polls restarts the voter's period of silence, because this
+    /// process was suspended, not the voter.
     pub fn begin(&mut self, now: Moment, max_gap: Duration) -> bool {
         if self.in_flight.len() >= MAX_IN_FLIGHT {
             self.is_queued = true;
@@ -193,7 +198,8 @@ impl Polls {
         }
     }
 
-    /// Gives up the polls that were sent by `overdue`; `true` if no later one was answered, so that the voter has failed.
+    /// Abandons the polls that were sent at or before `overdue`. Returns `true` if the voter has failed: a
+    /// poll was abandoned, and no later poll was answered.
     pub(super) fn begin_round(&mut self, overdue: Moment) -> bool {
         self.notified = 0;
         let mut has_failed = false;
@@ -204,7 +210,7 @@ impl Polls {
         has_failed
     }
 
-    /// The voter responded to the poll of `sent`, with or without an observation.
+    /// Records that the voter responded to the poll sent at `sent`, with or without an observation.
     pub(super) fn record_answer(&mut self, sent: Moment) {
         self.responded = Some(sent);
     }
@@ -218,19 +224,20 @@ impl Polls {
         self.record_round_trip(round_trip);
     }
 
-    /// The voter has shown a floor.
+    /// Records that the voter has shown a term floor, which ends its period of silence.
     pub fn end_silence(&mut self) {
         self.member_silence = None;
     }
 
-    /// Asks for a poll that measures the round trip.
+    /// Schedules a poll that measures the round trip.
     pub(super) fn schedule_measuring(&mut self, due: Moment) {
         let is_wanted_anyway = self.due.is_some();
         self.schedule(due);
         self.is_only_to_measure = !is_wanted_anyway;
     }
 
-    /// A grant or a confirm was answered, which shows the round trip as well as a poll that would do nothing else.
+    /// Cancels a poll that would only measure the round trip, and records the round trip of an answered grant
+    /// or confirm instead.
     pub(super) fn skip_measuring(&mut self, round_trip: Duration) {
         if std::mem::take(&mut self.is_only_to_measure) && self.due.take().is_some() {
             self.record_round_trip(round_trip);

@@ -1,4 +1,4 @@
-//! What is known of one voter.
+//! Tracks the state of one voter from its responses.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::released::ReleasedRecord;
 use crate::time::Moment;
 use crate::trust::TrustServers;
 
-/// Everything known of one voter.
+/// A candidate's view of one voter: its polls, clock, record and memory.
 #[derive(Debug, Default)]
 pub(in crate::candidate) struct VoterTracker {
     pub polls: Polls,
@@ -26,17 +26,17 @@ pub(in crate::candidate) struct VoterTracker {
     incarnation: Option<Incarnation>,
     high_water: Option<HighWater>,
     notified_release: Option<Box<NotifiedRelease>>,
-    /// Set while it shows another list of voters or another format.
+    /// Set while the voter shows another list of voters or another format.
     odd: Option<OddVoter>,
-    /// It shows the name of another voter of the list.
+    /// Whether the voter stores the name of another voter of the list.
     is_misnamed: bool,
-    /// Another voter that shows the same server process: together they count as none.
+    /// Another voter that shows the same server process. Neither voter counts for a quorum.
     same_server: Option<VoterIndex>,
     /// When the last join was answered; older observations do not show its effect.
     join_responded_at: Option<Moment>,
     /// When this candidate last added to the memory's age; older observations do not show that.
     counted: Option<Moment>,
-    /// When an adopt was last sent.
+    /// When the leader last sent an adopt request to this voter.
     adopt_sent: Option<Moment>,
 }
 
@@ -82,27 +82,27 @@ impl VoterTracker {
         self.adopt_sent
     }
 
-    /// Whether it responds, and is a server of its own.
+    /// Whether the voter responds, and shares its server with no other voter.
     pub fn is_usable(&self) -> bool {
         self.polls.is_reachable() && self.same_server.is_none()
     }
 
-    /// Its memory has no floor yet.
+    /// Whether the voter's last observation shows a memory without a term floor.
     pub fn lacks_floor(&self) -> bool {
         self.observation().is_some_and(|shown| !shown.memory.has_floor)
     }
 
-    /// It has shown a memory with a floor.
+    /// Whether the voter's last observation shows a memory with a term floor.
     pub fn has_floor(&self) -> bool {
         self.observation().is_some_and(|shown| shown.memory.has_floor)
     }
 
-    /// The voter has a record of the election.
+    /// Whether the voter has a record of the election.
     pub fn shows_a_record(&self) -> bool {
         self.observation().is_some_and(|shown| shown.location != RecordLocation::Nowhere)
     }
 
-    /// The last observation is recent enough to show the effect of the last join.
+    /// Whether the last observation is recent enough to show the effect of the last join.
     pub fn shows_last_join(&self) -> bool {
         self.join_responded_at.is_none_or(|join| self.polls.is_answered_after(join))
     }
@@ -115,14 +115,15 @@ impl VoterTracker {
         self.is_usable() && self.observation().is_some_and(may_grant)
     }
 
-    /// Since when everything is known that a grant would rely on.
+    /// When the newest information arrived that a grant would rely on: the record's version, or a release
+    /// notification.
     pub fn known_since(&self) -> Option<Moment> {
         let notified = self.notified_release().map(|release| release.received);
         notified.into_iter().chain(self.record().map(|watch| watch.since)).reduce(Moment::latest)
     }
 
-    /// Whether an observation changes nothing for a candidate that does not lead: a voter that may vote shows the same
-    /// as before, or a new version that is still held.
+    /// Whether an observation changes nothing for a candidate that does not lead: a voter that may vote shows
+    /// the same record as before, or a new version that is still held.
     pub fn knows(&self, shown: &Observation) -> bool {
         let has_settled = self.polls.is_reachable()
             && !self.lacks_floor()
@@ -138,19 +139,20 @@ impl VoterTracker {
         has_settled && self.polls.is_up_to_date() && self.observation().is_some_and(shows_nothing_new)
     }
 
-    /// Whether an observation is the first of its memory.
+    /// Whether the observation shows a different memory instance than the last observation, or is the first
+    /// observation.
     pub fn is_new_memory(&self, shown: &Observation) -> bool {
         self.incarnation.is_none_or(|incarnation| incarnation.instance != shown.memory.instance)
     }
 
-    /// Begins a round of polls: those that were sent by `overdue` have failed.
+    /// Begins a round of polls. Unanswered polls that were sent at or before `overdue` count as failed.
     pub fn begin_round(&mut self, overdue: Moment) {
         if self.polls.begin_round(overdue) {
             self.record_failure();
         }
     }
 
-    /// Notes all of an observation but its record, which [`super::Voters`] stores.
+    /// Updates the tracker from an observation, except for the record, which [`super::Voters`] stores.
     pub(super) fn record_observation(
         &mut self,
         now: Moment,
@@ -171,8 +173,9 @@ impl VoterTracker {
         self.odd = None;
         self.is_misnamed = false;
         if self.polls.last_round_trip().is_none() {
-            // The first poll included connecting. Another one measures the round trip, once an election would be over:
-            // a leader needs it only if a voter lacks a floor, which it gets when others have been polled again.
+            // The first poll included connecting, so measure the round trip with a second poll, after an
+            // election would have finished. A leader needs that poll only if a voter lacks a floor, because a
+            // reseed requires new polls of the other voters.
             self.polls.schedule_measuring(now.plus(settings.timing.observe_interval / 10));
         }
         self.polls.record_reachable(received.leader_elapsed(sent));
@@ -194,14 +197,15 @@ impl VoterTracker {
         self.clock.forget_comparison();
     }
 
-    /// The poll of `sent` has shown that the voter lost its data, or has that of other voters or of another name.
+    /// Records a poll which showed that the voter lost its data, or stores data of another list of voters or
+    /// another voter name.
     pub(super) fn record_unusable_data(&mut self, now: Moment, sent: Moment, response: &VoterResponse) {
         self.record = None;
         self.odd = OddVoter::of(response, now);
         self.polls.record_answer(sent);
         let is_misnamed = matches!(response, VoterResponse::Mismatch { electorate_differs: false, .. });
         if is_misnamed && !self.is_misnamed {
-            // The first claim of its name goes out at once: a lock may not live until the next regular poll.
+            // Request the renaming at once, because a lock may exit before the next regular poll.
             self.polls.schedule(now);
         }
         self.is_misnamed = is_misnamed;
@@ -219,13 +223,13 @@ impl VoterTracker {
         self.same_server = other;
     }
 
-    /// Begins with a memory that other elections of the process have seen.
+    /// Initialises the tracker with a memory that other elections of the process have seen.
     pub fn inherit(&mut self, incarnation: Incarnation) {
         self.incarnation = Some(incarnation);
         self.high_water = Some(HighWater { instance: incarnation.instance, version: 0 });
     }
 
-    /// Forgets that the voter is odd, if it last showed that at least `age` ago.
+    /// Forgets that the voter showed another list or format, if that response is at least `age` old.
     pub fn expire_odd(&mut self, now: Moment, age: Duration) {
         self.odd.take_if(|odd| odd.age(now) >= age);
     }
@@ -242,7 +246,8 @@ impl VoterTracker {
         self.adopt_sent = Some(now);
     }
 
-    /// Records a release notification, if it is news and the voter could then grant.
+    /// Records a release notification, if it reports a newer version of the record and the voter could then
+    /// grant.
     pub fn record_release(&mut self, now: Moment, ReleasedRecord { holder, version }: ReleasedRecord) {
         let Some(known) = self.observation().map(|shown| shown.seen) else { return };
         if self.may_grant_after_release() && version > known.version {
@@ -251,7 +256,8 @@ impl VoterTracker {
         }
     }
 
-    /// A voter with a notified release needs no poll.
+    /// Cancels the scheduled poll if the voter has published a release, because a grant can rely on the
+    /// notification.
     pub fn skip_poll_if_notified(&mut self) {
         if self.notified_release.is_some() {
             self.polls.unschedule();

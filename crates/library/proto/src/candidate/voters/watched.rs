@@ -1,4 +1,5 @@
-//! What a candidate has watched at a voter, and since when: a version of the record, and an incarnation of the memory.
+//! The record version and the memory instance that a candidate has observed at a voter, each with the time
+//! when it was first seen.
 
 use std::time::Duration;
 
@@ -15,8 +16,8 @@ pub(in crate::candidate) struct WatchedRecord {
     pub unchanged_since: Moment,
     /// The voter has a mark of this host for this version.
     pub is_marked: bool,
-    /// When it will have stayed unchanged for O of the ttl in the record, and for 2·O. If the servers' clocks are trusted,
-    /// the first is when the lease key expires.
+    /// When the record will have stayed unchanged for one and for two observer waits (O and 2·O, by the
+    /// record's TTL). If the servers' clocks are trusted, the first instant is the expiry of the lease key.
     pub waited: [Moment; 2],
 }
 
@@ -42,9 +43,9 @@ impl WatchedRecord {
 #[derive(Clone, Copy, Debug)]
 pub(in crate::candidate) struct Incarnation {
     pub instance: Instance,
-    /// When the first reply of it was received.
+    /// When the first response that showed this instance was received.
     pub since: Moment,
-    /// The time that candidates have counted for the memory, as the voter shows it.
+    /// The memory's age as counted by candidates, according to the voter.
     pub waited: Duration,
     /// When `waited` was first received with this value.
     pub waited_since: Moment,
