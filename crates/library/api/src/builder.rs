@@ -1,4 +1,4 @@
-//! How a candidate is described and started.
+//! The builder that configures and starts a candidate.
 
 mod configured;
 mod defaults;
@@ -28,8 +28,9 @@ use super::lock::LockRequest;
 use super::metrics::Metrics;
 use super::voters::Voters;
 
-/// The log subscriber of locks, which discards everything. Not `Dispatch::none()`: tracing does not register that one,
-/// so a log statement that first runs under it would stay disabled for the rest of the program.
+/// The log subscriber of locks, which discards everything. Not `Dispatch::none()`: tracing does not register
+/// that dispatcher, so a log statement that first runs under it would stay disabled for the rest of the
+/// program.
 pub(super) static SILENCE: LazyLock<Dispatch> = LazyLock::new(|| Dispatch::new(NoSubscriber::new()));
 
 /// Describes a candidate before it starts. Voters from `Voters::from_env` bring their own defaults.
@@ -37,7 +38,7 @@ pub(super) static SILENCE: LazyLock<Dispatch> = LazyLock::new(|| Dispatch::new(N
 #[must_use]
 pub struct ElectionBuilder {
     election: String,
-    /// Which slot of a lock with a limit; else 0.
+    /// The slot's index, for a lock with several holders. Otherwise 0.
     slot: usize,
     identity: Option<String>,
     cluster: Option<String>,
@@ -51,14 +52,15 @@ pub struct ElectionBuilder {
     failback: Option<Duration>,
     #[cfg(feature = "metrics")]
     metrics: Option<Metrics>,
-    /// Only in `quorate agent`.
+    /// The settings from the program's configuration. Set only in `quorate agent`.
     configured: Option<Arc<Configured>>,
 }
 
-/// Keeps an election or a set in the program's metrics, if it has any, until this is dropped.
+/// A guard that keeps an election or a set registered in the program's metrics. `None` if the program has no
+/// metrics.
 type InMetrics = Option<Box<dyn Send>>;
 
-/// A set that has joined its node.
+/// A set of elections that has been started on this process's `Node`.
 pub(super) struct StartedSet {
     pub(super) set: ElectionSet,
     pub(super) directory: Directory,
@@ -88,75 +90,79 @@ impl ElectionBuilder {
     }
 
     /// How long a lease lasts without renewal: 1 s to 10 min in whole milliseconds, 10 s by default. If the leader
-    /// crashes, the next one takes over about one ttl later. All other durations derive from the ttl. Candidates of one
+    /// crashes, the next one takes over about one TTL later. All other durations derive from the TTL. Candidates of one
     /// election may differ by at most a factor of two.
     pub fn ttl(mut self, ttl: Duration) -> Self {
         self.ttl = Some(ttl);
         self
     }
 
-    /// The candidate's name, the host name by default. Shown to people, decides nothing.
+    /// Sets the candidate's name, which is the host name by default. The name is displayed, and gives no
+    /// claim to the lease.
     pub fn identity(mut self, identity: impl Into<String>) -> Self {
         self.identity = Some(identity.into());
         self
     }
 
-    /// The name of the candidate's cluster. Give each cluster its own, so that metrics and alerts know the candidates
-    /// of the other clusters.
+    /// Sets the name of the candidate's cluster. Give each cluster its own name, so that metrics and alerts
+    /// know the candidates of the other clusters.
     pub fn cluster(mut self, cluster: impl Into<String>) -> Self {
         self.cluster = Some(cluster.into());
         self
     }
 
-    /// The address at which others reach this program. Shown to people.
+    /// Sets the address at which other programs reach this program. The address is only displayed.
     pub fn address(mut self, address: impl Into<String>) -> Self {
         self.address = Some(address.into());
         self
     }
 
-    /// The prefix of every key on the voters: `quorate` by default, the same at all candidates.
+    /// Sets the prefix of every key on the voters: `quorate` by default. All candidates must use the same
+    /// prefix.
     pub fn key_prefix(mut self, prefix: impl Into<String>) -> Self {
         self.key_prefix = Some(prefix.into());
         self
     }
 
-    /// How long one request to a voter may take, connecting included: 10 ms to a quarter of the ttl. The default is a
-    /// twentieth of the ttl, but at least 50 ms.
+    /// How long one request to a voter may take, connecting included: 10 ms to a quarter of the TTL. The default is a
+    /// twentieth of the TTL, but at least 50 ms.
     pub fn voter_timeout(mut self, timeout: Duration) -> Self {
         self.voter_timeout = Some(timeout);
         self
     }
 
-    /// Time for the work to stop, three tenths of the ttl by default. [`Leadership::wait`](crate::Leadership::wait)
-    /// returns this time, and a twentieth of the ttl, before the validity ends.
+    /// Sets how long the work may take to stop: three tenths of the TTL by default.
+    /// [`Leadership::wait`](crate::Leadership::wait) returns when the remaining validity is down to this time
+    /// plus a twentieth of the TTL.
     pub fn stop_grace(mut self, grace: Duration) -> Self {
         self.stop_grace = Some(grace);
         self
     }
 
-    /// What to do after a majority of voters lost its data: begin a new epoch above the highest known term, which is
-    /// the default, or wait for an operator. A candidate that starts when all voters are empty cannot tell that from a
-    /// first start, so it begins a new epoch in any case.
+    /// What to do after a majority of voters lost its data: begin a new epoch above the highest known term,
+    /// which is the default, or wait for an operator. A candidate that starts when all voters are empty
+    /// cannot distinguish a loss of data from a first start, so it begins a new epoch in any case.
     pub fn on_epoch_reset(mut self, policy: ResetPolicy) -> Self {
         self.on_epoch_reset = Some(policy);
         self
     }
 
-    /// A candidate with a higher priority leads if it is able to: 0 to 1000, 0 by default. Others leave a free election
-    /// to it for a fifth of the ttl. In a set, the programs of the highest priority share the elections.
+    /// Sets the candidate's priority: 0 to 1000, 0 by default. A candidate with a higher priority leads if it
+    /// is able to, because the other candidates wait a fifth of the TTL before they take a free election. In
+    /// a set, the programs of the highest priority share the elections.
     pub fn priority(mut self, priority: u16) -> Self {
         self.priority = Some(priority);
         self
     }
 
-    /// Takes the leadership back from a lower priority, once this candidate has been able to lead for so long. By
-    /// default it waits until that leadership ends.
+    /// Makes this candidate take over from a leader with a lower priority, once the candidate has been able
+    /// to lead for the time `after`. By default the candidate waits until that leadership ends.
     pub fn failback_after(mut self, after: Duration) -> Self {
         self.failback = Some(after);
         self
     }
 
-    /// Counts this candidate in these metrics. Without them nothing is counted.
+    /// Registers the candidate with `metrics`. By default a candidate records no metrics.
     #[cfg(feature = "metrics")]
     pub fn metrics(mut self, metrics: &Metrics) -> Self {
         self.metrics = Some(metrics.clone());
@@ -182,7 +188,7 @@ impl ElectionBuilder {
             Ok((joined, directory))
         })?;
         let (election, run) = Election::new(joined, voter_timeout);
-        // Boxed, because an async block would have room for this future twice.
+        // Boxed, because an async block would reserve space for this future twice.
         let run = Box::pin(run);
         task::spawn(async move {
             run.await;
@@ -191,7 +197,7 @@ impl ElectionBuilder {
         Ok(election)
     }
 
-    /// What the candidate of a lock is started from, with checked settings.
+    /// Validates the settings, and builds the request from which a lock's candidate is started.
     pub(super) fn lock_request(
         &self,
         voters: &Voters,
@@ -228,12 +234,12 @@ impl ElectionBuilder {
         Ok(StartedSet { set, directory, timing: settings.timing, in_metrics })
     }
 
-    /// The same candidate for another lock, or for another slot of a lock.
+    /// Copies this builder for another lock, or for another slot of a lock.
     pub(super) fn for_lock(&self, name: Option<&str>, slot: usize) -> Self {
         Self { election: name.unwrap_or(&self.election).to_owned(), slot, ..self.clone() }
     }
 
-    /// The checked name of a lock, whichever the slot.
+    /// The validated name of the lock, without a slot suffix.
     pub(super) fn lock_name(&self) -> Result<String, Error> {
         check_election(&self.election).map_err(|unfit| Error::unfit("lock", &self.election, unfit))
     }
@@ -246,7 +252,7 @@ impl ElectionBuilder {
         Preference { priority: self.priority.unwrap_or_default(), failback: self.failback }
     }
 
-    /// Takes from `defaults` what it was not given. The durations are in [`timing`](Self::timing).
+    /// Fills the unset settings from `defaults`. [`timing`](Self::timing) resolves the durations.
     pub(super) fn or(self, defaults: &Defaults) -> Self {
         Self {
             identity: self.identity.or_else(|| defaults.identity.clone()),
@@ -259,12 +265,13 @@ impl ElectionBuilder {
         }
     }
 
-    /// The checked settings of a lock.
+    /// The validated settings of a lock.
     pub(super) fn lock_settings(&self, voters: &Voters) -> Result<driver::ElectionSettings, Error> {
         self.settings(voters, &self.election, LeasePolicy::Lock)
     }
 
-    /// Calls `start` with the sink for this candidate's metrics, which then show the directory that it returns.
+    /// Calls `start` with the sink for this candidate's metrics, and registers the directory of elections
+    /// that `start` returns with the metrics.
     #[cfg_attr(
         not(feature = "metrics"),
         expect(unused_variables, clippy::unused_self, reason = "there are no metrics to register with")
@@ -283,7 +290,8 @@ impl ElectionBuilder {
         Ok((start(Arc::new(()))?.0, None))
     }
 
-    /// The checked settings, if there is a runtime for them.
+    /// Validates the builder's settings, and converts them for the runtime. Except in the agent, also
+    /// requires a current tokio runtime.
     fn settings(
         &self,
         voters: &Voters,

@@ -1,7 +1,7 @@
-//! Waits for an instant at which a validity ends.
+//! Waits for a deadline of a lease.
 //!
-//! tokio's timers stop while the host is suspended, and a lease does not. So an alarm on the boot clock wakes the task,
-//! too. The host's clocks decide, whichever timer woke it.
+//! tokio's timers stop while the host is suspended, and a lease does not. So a second timer on the boot clock
+//! wakes the task, too. Whichever timer fires, the host's clocks decide whether the deadline has passed.
 
 use std::future::pending;
 use std::time::Duration;
@@ -14,8 +14,9 @@ use tokio::runtime::Handle;
 /// The shortest sleep between two readings of the host's clocks. tokio's clock may be ahead of them.
 const MIN_SLEEP: Duration = Duration::from_millis(1);
 
-/// Returns when the first clock has reached this instant. The alarm is on `runtime`, which must have I/O enabled; the
-/// timer of the caller's runtime serves if that one is blocked or gone.
+/// Returns when either of the host's clocks has reached `until`. The boot-clock timer runs on `runtime`,
+/// which must have I/O enabled. A timer of the caller's runtime is the fallback if `runtime` is blocked or
+/// has shut down.
 pub(super) async fn pass(until: Moment, runtime: &Handle) {
     let mut alarm = {
         let _inside = runtime.enter();

@@ -25,42 +25,44 @@ use super::overload::name_overload;
 /// How long a lock is waited for before the log says that voters are missing.
 const WARN_AFTER: Duration = Duration::from_secs(5);
 
-/// Why a voter is missing that has neither responded nor failed.
+/// The error text for a voter that has neither responded nor failed.
 const NO_RESPONSE_YET: &str = "no answer yet";
 
-/// What ends a campaign before its limit, besides a list of voters that is wrong.
+/// When a campaign gives up before its time limit. A wrong list of voters ends the campaign in any case.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum GiveUp {
     Never,
-    /// Somebody holds a lease that has not expired.
+    /// Give up if another holder has a lease that has not expired.
     IfTaken,
-    /// That, or anything else that would have to be waited for.
+    /// Give up as soon as the campaign would have to wait for any reason.
     AtOnce,
 }
 
 /// One candidate in one election.
 ///
-/// It watches the voters from its start on, and campaigns when [`campaign`](Self::campaign) is called. Dropping it ends
-/// both, once no [`Leadership`] of it is held any more.
+/// The candidate watches the voters from its start, and campaigns when [`campaign`](Self::campaign) is
+/// called. Dropping the `Election` stops the candidate, once every [`Leadership`] that it returned has been
+/// dropped.
 pub struct Election {
     inner: Arc<SharedElection>,
 }
 
-/// Shared by the election and its leaderships. The election's task ends when this is dropped.
+/// The state that an `Election` shares with its leaderships. Dropping this state ends the election's task.
 pub(super) struct SharedElection {
     pub(super) handle: driver::WorkHandle,
     pub(super) verifier: Verifier,
     pub(super) control: CandidateControl,
     pub(super) slot: LeadershipSlot,
-    /// Why the task failed, if it did.
+    /// Why the election's task failed, if it did.
     pub(super) ended: Arc<OnceLock<String>>,
     pub(super) shutdown: CancellationToken,
     node: Node,
-    /// Where the task runs.
+    /// The runtime on which the election's task runs.
     pub(super) runtime: Handle,
     /// How long a single try may take.
     pub(super) longest_try: Duration,
-    /// Cancelled when the election has ended and its last notes are written, if it has a candidacy of its own.
+    /// Cancelled when the election has ended and has written its last notes to the voters. `None` unless the
+    /// election announces its own candidacy.
     has_left: Option<CancellationToken>,
 }
 
@@ -87,7 +89,7 @@ impl Election {
         let cause = Arc::clone(&inner.ended);
         let run = async move {
             if let Err(failure) = running.await {
-                // Cannot fail: nothing else sets it.
+                // Cannot fail: nothing else sets `cause`.
                 let _ = cause.set(failure.to_string());
             }
         };
@@ -100,12 +102,12 @@ impl Election {
         ElectionBuilder::new(election.into())
     }
 
-    /// Campaigns until this candidate is elected. That takes a few round trips if a majority of voters responds and
-    /// nobody leads. While another candidate leads, it waits.
+    /// Campaigns until this candidate is elected. The call takes a few round trips if a majority of voters
+    /// responds and nobody leads. While another candidate leads, the call waits.
     ///
-    /// Dropping the future ends the campaign, including an attempt under way. Use `tokio::time::timeout` if the program
-    /// has something else to do. While too few voters can be reached it waits; [`status`](Self::status) shows which,
-    /// and why.
+    /// Dropping the future ends the campaign, including an attempt under way. Use `tokio::time::timeout` if
+    /// the program has something else to do. While too few voters can be reached, the campaign waits;
+    /// [`status`](Self::status) shows which voters fail, and why.
     ///
     /// # Errors
     ///
@@ -133,7 +135,7 @@ impl Election {
     ///
     /// # Errors
     ///
-    /// The same, in a [`NotAcquired`].
+    /// The errors of [`campaign_within`](Self::campaign_within), wrapped in a [`NotAcquired`].
     pub async fn campaign_explained(&mut self, limit: Duration) -> Result<Leadership, NotAcquired> {
         let (result, waited) = if limit.is_zero() {
             (self.try_once(None).await, self.inner.longest_try)
@@ -143,7 +145,7 @@ impl Election {
         result.map_err(|refused| name_overload(&self.inner.node, refused, waited))
     }
 
-    /// Campaigns, and logs if there are too few voters for it.
+    /// Campaigns without a time limit, and logs a warning if too few voters respond.
     pub(super) async fn campaign_with_warning(&mut self) -> Result<Leadership, Error> {
         let inner = Arc::clone(&self.inner);
         let mut campaign = pin!(self.campaign());
@@ -156,7 +158,8 @@ impl Election {
         campaign.await
     }
 
-    /// Gives up as soon as another leader is seen. Only with a limit it waits for young voters or a crashed holder.
+    /// Campaigns, but gives up as soon as another leader is seen. Waits for recently started voters or for a
+    /// crashed holder only if `limit` is given.
     pub(super) async fn try_once(&mut self, limit: Option<Duration>) -> Result<Leadership, NotAcquired> {
         match limit {
             Some(limit) => self.campaign_until(limit, GiveUp::IfTaken).await,
@@ -170,15 +173,15 @@ impl Election {
             Ok(Err(error)) => return Err(error.into()),
             Ok(Ok(None)) | Err(_) => self.inner.why_not(limit),
         };
-        // The process may end right after the error, so a lock first leaves its marks. Its task limits that wait; the
-        // limit here is for a task that does not run.
+        // The process may exit right after the error, so a lock first stores its waiting time at the voters.
+        // The election's task limits that step. The timeout here covers a task that is not running.
         let mut progress = self.inner.control.progress();
         let has_left = progress.wait_for(|progress| !progress.is_trying);
         let _ = tokio::time::timeout(self.inner.longest_try, has_left).await;
         Err(refused)
     }
 
-    /// Campaigns. Returns `None` when it gives up.
+    /// Campaigns until the candidate is elected. Returns `None` if the condition `give_up` is met first.
     async fn campaign_for(&mut self, give_up: GiveUp) -> Result<Option<Leadership>, Error> {
         let inner = &self.inner;
         if let SlotState::Held { term, .. } = inner.slot.state() {
@@ -194,7 +197,8 @@ impl Election {
             }
             let ElectionProgress { foreign, is_outvoted, is_taken, is_queued, cannot_succeed, .. } =
                 progress.borrow_and_update().clone();
-            // Next to a majority with this candidate's list, the odd voter only counts while it shows a holder.
+            // If a majority has this candidate's list, a voter with another list blocks the campaign only
+            // while it shows a holder.
             if let Some(foreign) = foreign.filter(|_| is_outvoted || give_up != GiveUp::Never) {
                 return Err(inner.in_vain(&foreign));
             }
@@ -211,7 +215,7 @@ impl Election {
         }
     }
 
-    /// Reads what this candidate sees, also while it campaigns.
+    /// Returns a handle that reads this candidate's view of the election, even during a campaign.
     #[must_use]
     pub fn observer(&self) -> Observer {
         Observer::new(self.handle(), self.inner.control.progress())
@@ -237,14 +241,15 @@ impl Election {
         driver::ElectionHandle::clone(&self.inner.handle)
     }
 
-    /// Returns when no data of another configuration makes this candidate inert, or its task has ended.
+    /// Waits until the voters' data matches this candidate's configuration again, or until the election's
+    /// task has ended.
     pub(super) async fn repaired(&self) {
         let _ = self.inner.control.progress().wait_for(|progress| progress.foreign.is_none()).await;
     }
 
-    /// Ends this candidate, as dropping it does, and returns when the voters know that: its last leadership is in the
-    /// history, and nobody waits for it at a pause. Call it before the program exits, after the last [`Leadership`] is
-    /// resigned or dropped.
+    /// Shuts the candidate down, as dropping does, and waits until the voters have recorded the shutdown. The
+    /// last leadership is then in the history, and a pause no longer waits for this candidate. Call this
+    /// before the program exits, after the last [`Leadership`] is resigned or dropped.
     pub async fn end(self) {
         let mut progress = self.inner.control.progress();
         let has_left = self.inner.has_left.clone();
@@ -256,7 +261,8 @@ impl Election {
         }
     }
 
-    /// Everything that this candidate knows, for people and for JSON.
+    /// A snapshot of the candidate's view of the election and the voters, for display or serialisation as
+    /// JSON.
     #[must_use]
     pub fn status(&self) -> Snapshot {
         self.inner.handle.snapshot(clock::now())
@@ -318,7 +324,8 @@ impl SharedElection {
             Error::Undecided { lock, waited }
         } else if !self.handle.has_quorum() {
             let cause = |voter: VoterStatus| voter.error.unwrap_or_else(|| NO_RESPONSE_YET.to_owned());
-            // If the failed voters alone prevent a quorum, one whose response is still on its way is not to blame.
+            // If the failed voters alone prevent a quorum, do not report a voter whose response is still
+            // pending.
             let not_failed = answering.iter().chain(silent.iter().filter(|voter| voter.error.is_none()));
             let names = not_failed.map(|voter| voter.name.as_str());
             let needs_pending = self.handle.candidate_info().voters.is_quorum(names);

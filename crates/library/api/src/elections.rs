@@ -1,7 +1,7 @@
 //! Many elections at once, spread over the programs that take part in them.
 //!
-//! The node decides when each election is asked for, and what is handed over (`quorate_runtime::steering`). Here each
-//! has a task that campaigns and passes its leaderships to the program.
+//! The node decides when to campaign in each election, and which elections to hand over (`quorate_steering`).
+//! In this module, each election has a task that campaigns and passes its leaderships to the program.
 
 mod stops;
 mod worker;
@@ -26,9 +26,10 @@ use super::leadership::Leadership;
 use super::observer::Observer;
 use super::voters::Voters;
 
-/// What a set is called in metrics, as in the agent.
+/// The default name of a set in metrics. The agent has the same default.
 const DEFAULT_NAME: &str = "several";
-/// For this part of the ttl a program does not campaign for an election that it has resigned by itself.
+/// After a program has resigned an election by itself, it does not campaign there for the TTL divided by this
+/// number.
 const PAUSE_PART_OF_TTL: u32 = 4;
 
 /// What the program has to do about one of its elections.
@@ -44,7 +45,7 @@ pub enum Assignment {
         election: String,
         /// The term of the leadership.
         term: Term,
-        /// Why.
+        /// Why the leadership ends.
         reason: EndReason,
     },
 }
@@ -53,7 +54,8 @@ pub enum Assignment {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Balance {
-    /// Each program leads its share by weight, rounded up or down. One that joins gets its share by handovers.
+    /// Each program leads its share by weight, rounded up or down. A program that joins gets its share by
+    /// handovers.
     #[default]
     Share,
     /// First come, first served: nothing is handed over.
@@ -62,10 +64,12 @@ pub enum Balance {
 
 /// A set of elections, shared with all programs that name the same set.
 ///
-/// Each election has at most one leader, by the same rules as a single [`Election`]. The even spread
-/// is not guaranteed: for a while after a program has joined, left or crashed, one may lead more than its share.
+/// Each election has at most one leader, by the same rules as a single [`Election`]. The even spread is not
+/// guaranteed: for a while after a program has joined, left or crashed, a program may lead more than its
+/// share.
 ///
-/// Dropping it hands all elections over, as [`end`](Self::end) does, without waiting for it.
+/// Dropping the set hands all elections over, as [`end`](Self::end) does, but does not wait for the
+/// handovers.
 pub struct Elections {
     names: watch::Sender<BTreeSet<String>>,
     assignments: mpsc::UnboundedReceiver<Message>,
@@ -75,7 +79,8 @@ pub struct Elections {
 }
 
 impl Elections {
-    /// Describes a set of elections by their names, the same ones at all programs that share them.
+    /// Creates a builder for the set of elections with the given names. All programs that share the set must
+    /// give the same names.
     pub fn builder<N: Into<String>>(names: impl IntoIterator<Item = N>) -> ElectionsBuilder {
         ElectionsBuilder {
             names: names.into_iter().map(Into::into).collect(),
@@ -88,7 +93,8 @@ impl Elections {
 
     /// Waits for the next assignment. Dropping the future loses nothing.
     ///
-    /// Call it in a loop: an election that is won, and not yet returned here, has a leader that does nothing.
+    /// Call this method in a loop. An election that has been won but not yet returned here has a leader that
+    /// does no work.
     ///
     /// # Errors
     ///
@@ -110,8 +116,9 @@ impl Elections {
         }
     }
 
-    /// Replaces the names. Elections in both sets go on undisturbed. If the program leads one that is removed,
-    /// [`next`](Self::next) tells it to stop. Programs with different names do not spread the elections evenly.
+    /// Replaces the names of the set's elections. Elections in both the old and the new set go on
+    /// undisturbed. If the program leads an election that is removed, [`next`](Self::next) tells it to stop.
+    /// Programs with different names do not spread the elections evenly.
     ///
     /// # Errors
     ///
@@ -122,8 +129,8 @@ impl Elections {
         Ok(())
     }
 
-    /// Reads what this program sees of one of its elections: who leads, a pause, the history. `None` if it takes no part
-    /// in that election, or has not begun to yet.
+    /// Returns a handle that reads this program's view of one election: the leader, a pause, the history.
+    /// Returns `None` if the program does not take part in that election, or has not joined it yet.
     #[must_use]
     pub fn observer(&self, election: &str) -> Option<Observer> {
         self.directory.find(election).map(|entry| Observer::new(entry.handle.clone(), entry.progress.clone()))
@@ -135,8 +142,9 @@ impl Elections {
         self.observer(election)
     }
 
-    /// The events of all its elections, also of those that are added later, until the set has ended. Those of an
-    /// election begin with its state when the reader first waits after the election has joined.
+    /// Subscribes to the events of all elections of the set, including elections that are added later, until
+    /// the set has ended. Each election's first event is its state at the time when the reader first waits
+    /// after the election has joined.
     pub fn events(&self) -> Events {
         Events::for_set(&self.directory)
     }
@@ -154,7 +162,7 @@ impl Elections {
         self.assignments.close();
         while let Ok(message) = self.assignments.try_recv() {
             if let Message::Lead(leadership, _) = message {
-                // The program has not received it, so no work has begun.
+                // The program has not received this leadership, so no work has begun.
                 leadership.has_stopped();
             }
         }
@@ -185,13 +193,14 @@ pub struct ElectionsBuilder {
 }
 
 impl ElectionsBuilder {
-    /// Sets what all elections have in common: the ttl, the identity of this candidate, and so on.
+    /// Sets what all elections have in common: the TTL, the identity of this candidate, and so on.
     pub fn each(mut self, describe: impl FnOnce(ElectionBuilder) -> ElectionBuilder) -> Self {
         self.each = describe(self.each);
         self
     }
 
-    /// The label `election` of the metrics that the elections of this set share: `several` by default. It decides nothing.
+    /// Sets the label `election` of the metrics that the elections of this set share: `several` by default.
+    /// The name does not affect who leads.
     pub fn name(mut self, name: impl Into<String>) -> Self {
         self.name = name.into();
         self
@@ -204,7 +213,8 @@ impl ElectionsBuilder {
         self
     }
 
-    /// How the elections are spread: by [`Balance::Share`] unless given, the same at all programs.
+    /// Sets how the elections are spread: [`Balance::Share`] by default. All programs must use the same
+    /// value.
     pub fn balance(mut self, balance: Balance) -> Self {
         self.balance = balance;
         self

@@ -1,4 +1,4 @@
-//! What can go wrong for a program that takes part in an election.
+//! The errors of the Rust API.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -9,10 +9,10 @@ use quorate_proto::{TRUST_REMEDY, TrustServers};
 use quorate_redis::InvalidText;
 use quorate_runtime::{ElectionError, Leader, seconds};
 
-/// Why there is no [`Voters`](crate::Voters), [`Election`](crate::Election), [`Leadership`](crate::Leadership) or
-/// [`Lock`](crate::Lock).
+/// Why a call could not create or acquire [`Voters`](crate::Voters), [`Election`](crate::Election),
+/// [`Leadership`](crate::Leadership) or [`Lock`](crate::Lock).
 ///
-/// The error of a single voter is none of these: it is logged and shown by
+/// The error of a single voter is not returned as an `Error`: it is logged and shown by
 /// [`Election::status`](crate::Election::status), and the voter is polled again. No message holds a password.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -22,11 +22,11 @@ pub enum Error {
     Setting {
         /// The setting, named like the method that sets it.
         setting: String,
-        /// Its value, unless that may be a secret.
+        /// The setting's value, unless the value may be a secret.
         value: Option<String>,
-        /// What it must be; continues an error message that begins with the setting.
+        /// The rule that the value breaks, worded to follow the setting's name in a message.
         rule: String,
-        /// What to do.
+        /// How to fix the setting.
         remedy: String,
     },
     /// The variables or the file that `Voters::from_env` reads are invalid.
@@ -41,7 +41,7 @@ pub enum Error {
     /// This candidate cannot campaign again before its former leadership is over and the work has stopped.
     #[error("the leadership of term {term} is still held: stop its work, then resign or drop all its clones")]
     StillHeld {
-        /// Its term.
+        /// The term of the leadership that is still held.
         term: u64,
     },
     /// The voters serve an election of the same name for another list of voters. This candidate can campaign again
@@ -52,9 +52,9 @@ pub enum Error {
          one voter, which that command names, restart that voter empty"
     )]
     OtherVoters {
-        /// The list in the record that was read.
+        /// The list of voters that is stored in the voter's record.
         theirs: String,
-        /// The configured list.
+        /// The list of voters that this program is configured with.
         ours: String,
     },
     /// The voters' records are written by another version of Quorate. This candidate can campaign again once that is
@@ -71,24 +71,25 @@ pub enum Error {
         "the voters' data was written with trustServers: {theirs}, and this program has {ours}: {TRUST_REMEDY}"
     )]
     OtherTrustServers {
-        /// The mode of the data that was read.
+        /// The trust mode with which the voters' data was written.
         theirs: TrustServers,
-        /// This program's mode.
+        /// This program's trust mode.
         ours: TrustServers,
     },
     /// Somebody else has the lock, or leads the election.
     #[error("{lock} is locked{}", holder.as_deref().map_or_else(String::new, by))]
     Locked {
-        /// Its name.
+        /// The name of the lock or the election.
         lock: String,
-        /// The holder, with when it last renewed and from when a try can succeed. `None`: it is
-        /// another kind of Redis lock, it passes to an earlier waiter, or too few voters have shown the holder yet.
+        /// The holder, with the time of its last renewal and the earliest time for a retry. `None` if the
+        /// holder is another kind of Redis lock, if the lock is passing to an earlier waiter, or if too few
+        /// voters have shown the holder yet.
         holder: Option<Box<Leader>>,
     },
-    /// Others have all slots of a lock with a [`limit`](crate::LockBuilder::limit) above 1.
+    /// Other holders have all slots of a lock with a [`limit`](crate::LockBuilder::limit) above 1.
     #[error("all {} slots of {lock} are locked, by {}", holders.len(), named(holders))]
     AllLocked {
-        /// Its name.
+        /// The lock's name.
         lock: String,
         /// The holder of each slot, as in [`Error::Locked`].
         holders: Vec<Option<Leader>>,
@@ -119,53 +120,54 @@ pub enum Error {
         /// The lock's name.
         lock: String,
     },
-    /// The limit passed before the lock was taken or another holder was seen.
+    /// The time limit passed before the lock was taken or another holder was seen.
     #[error("{lock} was not locked within {waited:?}, and nobody is seen to have it: wait longer")]
     Undecided {
         /// The lock's name.
         lock: String,
-        /// The limit.
+        /// The time limit that has passed.
         waited: Duration,
     },
-    /// This program asks for more locks than it can handle. That says nothing about the name or the voters.
+    /// This program asks for more locks than it can handle. The error says nothing about the name or the
+    /// voters.
     #[error("{lock} was not locked, because {}", overload(*requests, *are_for_name, *waited))]
     Overloaded {
         /// The lock's name.
         lock: String,
         /// How many requests of this program were open, or still queued after the wait.
         requests: usize,
-        /// They are all for this name.
+        /// Whether `requests` counts only the requests for this lock's name.
         are_for_name: bool,
-        /// Zero if the request was refused at once.
+        /// How long the request was queued, or zero if it was refused at once.
         waited: Duration,
     },
     /// An operator has paused the election. Locks are never paused.
     #[error("{election} is paused {details}; wait until then, or run `quorate resume`")]
     Paused {
-        /// Its name.
+        /// The name of the paused election.
         election: String,
-        /// By whom, until when and why, for people.
+        /// A human-readable text that says who paused the election, until when, and why.
         details: String,
     },
     /// The election's task has ended: the runtime is shutting down, or the operating system refused something.
     #[error("the election's task has ended, {cause}: start the election anew")]
     Ended {
-        /// Why.
+        /// Why the task has ended.
         cause: String,
     },
 }
 
 /// An [`Error`], and when to try again.
 ///
-/// Methods such as [`take_explained`](crate::LockBuilder::take_explained) return it. In a function that returns an
-/// [`Error`], `?` passes on its [`error`](Self::error).
+/// Methods such as [`take_explained`](crate::LockBuilder::take_explained) return this type. In a function
+/// that returns an [`Error`], `?` passes on its [`error`](Self::error).
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct NotAcquired {
-    /// Why there is no lock or leadership.
+    /// Why the lock or the leadership was not acquired.
     pub error: Error,
-    /// From when a try on this host can succeed, unless a holder renews or releases its lease before. `None` if the
-    /// voters do not show that.
+    /// The time until a try on this host can succeed, unless a holder renews or releases its lease first.
+    /// `None` if the voters' responses allow no estimate.
     pub retry_in: Option<Duration>,
     /// Whether one of the missing voters has neither responded nor failed.
     pub(crate) has_pending_voter: bool,
@@ -202,7 +204,8 @@ impl From<NotAcquired> for Error {
 }
 
 impl Error {
-    /// Not `From`, which would make the engine's error a part of the API.
+    /// Converts an error of the runtime. A `From` implementation would make `ElectionError` part of the
+    /// public API.
     pub(super) fn for_election(error: &ElectionError) -> Self {
         Self::Ended { cause: format!("because {error}") }
     }
@@ -225,7 +228,7 @@ impl Error {
         Self::setting(setting, format!("must be {} to {}", range.start(), range.end()), remedy)
     }
 
-    /// Adds the value to the message. It must not be a secret.
+    /// Adds the value to the message. The value must not be a secret.
     pub(super) fn with_value(self, shown: &str) -> Self {
         match self {
             Self::Setting { setting, value: _, rule, remedy } => {
@@ -240,7 +243,7 @@ impl Error {
         Self::setting(setting, rule, remedy).with_value(value)
     }
 
-    /// Leaves the URL out of the message, because it may contain a password.
+    /// Creates the error for a voter's invalid URL. The message omits the URL, which may contain a password.
     pub(super) fn url(voter: &str, InvalidText { rule, remedy }: InvalidText) -> Self {
         Self::setting(format!("the URL of voter {}", voter.escape_debug()), rule, remedy)
     }

@@ -1,4 +1,4 @@
-//! What happens in elections, for logs, dashboards and other parts of a program that only follow them.
+//! Streams of election events, for logs, dashboards and other parts of a program that only observe elections.
 
 use std::fmt;
 use std::future::ready;
@@ -14,15 +14,16 @@ use serde::Serialize;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{broadcast, watch};
 
-/// The events of an election or a set, as the agent has them on `/watch`.
+/// A stream of the events of an election or a set. The agent serves the same events on `/watch`.
 ///
-/// Read them with [`next`](Self::next), or as a `Stream` of the crate `futures`.
+/// Read the events with [`next`](Self::next), or as a `Stream` of the crate `futures`.
 ///
-/// For each election the first event is its present state. An election keeps 16 events for a reader, and never waits
-/// for one. A reader that falls further behind gets the present state instead, with the number of events that it has
-/// [`missed`](Event::missed).
+/// For each election the first event is its present state. An election keeps 16 events for a reader, and
+/// never waits for a reader. A reader that falls further behind gets the present state instead, with the
+/// number of events that it has [`missed`](Event::missed).
 ///
-/// An event is old when it is read, so it permits no work: ask the [`Leadership`](crate::Leadership).
+/// An event may be outdated when it is read. To decide whether work may run, check the
+/// [`Leadership`](crate::Leadership).
 #[must_use]
 pub struct Events {
     stream: BoxStream<'static, Event>,
@@ -34,11 +35,11 @@ pub struct Events {
 pub struct Event {
     /// The name of the election.
     pub election: String,
-    /// What happened.
+    /// The kind of change that the event reports.
     pub kind: EventKind,
-    /// The term of the leadership in question.
+    /// The term of the leadership that the event concerns.
     pub term: Option<Term>,
-    /// Why, in the words of `/watch`, such as `expired` or `resigned`.
+    /// The reason for the event, as `/watch` names it, such as `expired` or `resigned`.
     pub reason: Option<&'static str>,
     /// Who leads now, as far as this candidate knows.
     pub leader: Option<Leader>,
@@ -53,19 +54,19 @@ pub struct Event {
 pub enum EventKind {
     /// This candidate leads.
     Elected,
-    /// It still leads, but its work must stop.
+    /// This candidate still leads, but its work must stop.
     Jeopardy,
-    /// A renewal has ended the jeopardy.
+    /// A renewal has succeeded, so the leadership is no longer in jeopardy.
     Safe,
-    /// It lost its leadership.
+    /// This candidate lost its leadership.
     Lost,
-    /// It released its leadership.
+    /// This candidate released its leadership.
     Released,
     /// Another candidate leads, or nobody does.
     LeaderChanged,
 }
 
-/// A reader's place in the events of one election.
+/// One reader's subscription to the events of one election.
 struct Subscription {
     handle: ElectionHandle,
     events: broadcast::Receiver<ElectionEvent>,

@@ -34,7 +34,8 @@ pub fn settings(config: &Config, bound: SocketAddr) -> ElectionSettings {
     }
 }
 
-/// The address to advertise. If no port is configured it has the one in use: another agent may have the default.
+/// The address to advertise. If no port is configured, the address has the port that was actually bound,
+/// because another agent may occupy the default port.
 fn advertised(advertise: &Advertise, port: u16, is_listen_given: bool) -> String {
     let address = advertise.address(port);
     match address.strip_suffix(&format!(":{DEFAULT_PORT}")) {

@@ -1,4 +1,4 @@
-//! Voters from the configuration that the program `quorate` reads, by the same code.
+//! Creates `Voters` from the configuration of the program `quorate`, with the program's own loader.
 
 use std::sync::Arc;
 
@@ -14,10 +14,11 @@ impl Voters {
     /// `QUORATE_CONFIG` names, or of `/etc/quorate/quorate.yaml`. A variable wins over the file. `docs/configuration.md` has
     /// the keys, such as those for passwords, certificates and former voters. Needs the feature `config`.
     ///
-    /// The configuration also gives the defaults of all elections and locks on these voters: `keyPrefix`, `timing`,
-    /// `identity` (else `POD_NAME`, else the host name), `cluster`, `priority`, `failback` and `onEpochReset`. What a
-    /// builder is given wins, and with another ttl all durations derive from that. The other keys are ignored, also
-    /// `election`. Warnings are logged, for instance about a variable with a typo.
+    /// The configuration also gives the defaults of all elections and locks on these voters: `keyPrefix`,
+    /// `timing`, `identity` (else `POD_NAME`, else the host name), `cluster`, `priority`, `failback` and
+    /// `onEpochReset`. Values set on a builder take precedence. If a builder sets another TTL, all durations
+    /// derive from that TTL. The other keys are ignored, also `election`. Warnings are logged, for instance
+    /// about a variable with a typo.
     ///
     /// ```sh
     /// export QUORATE_VOTERS=a=redis://redis-a,b=redis://redis-b,c=redis://redis-c

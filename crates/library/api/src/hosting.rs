@@ -26,7 +26,7 @@ pub struct Host {
     template: ElectionBuilder,
 }
 
-/// Reads and ends a leadership, and does not keep it from being released.
+/// A handle that can read and end a leadership, but does not keep the lease from being released.
 #[derive(Clone)]
 pub struct LeadershipView {
     inner: Arc<SharedElection>,
@@ -34,7 +34,8 @@ pub struct LeadershipView {
 }
 
 impl Host {
-    /// `node` is that of `voters` and `key_prefix`. Another ttl than that of `settings` has the default timing.
+    /// Creates a host on `node`, which must belong to `voters` and `key_prefix`. A lease whose TTL differs
+    /// from the TTL in `settings` gets the default timing.
     #[must_use]
     pub fn new(
         node: Node,
@@ -48,12 +49,13 @@ impl Host {
         Self { voters: Voters::of_node(voters, key_prefix, node), template: template.key_prefix(key_prefix) }
     }
 
-    /// Describes a lock.
+    /// Creates a builder for a lock with the agent's settings.
     pub fn lock(&self, name: &str, ttl: Duration) -> LockBuilder {
         self.voters.lock(name).of_candidate(self.template.for_lock(Some(name), 0).ttl(ttl))
     }
 
-    /// Starts a candidate that does not campaign yet, and returns it with its entry for a directory.
+    /// Starts a candidate that does not campaign yet, and returns it with an entry for the agent's directory
+    /// of elections.
     ///
     /// # Errors
     ///
@@ -68,7 +70,8 @@ impl Host {
     }
 }
 
-/// A lock as a leadership whose work runs in another process, and so does not stop when a guard is dropped.
+/// Converts a lock into a leadership whose work runs in another process, and so does not stop when a guard is
+/// dropped.
 pub fn into_leadership(lock: Lock) -> Leadership {
     lock.into_leadership()
 }
@@ -78,20 +81,21 @@ pub async fn hand_over(leadership: Leadership) {
     leadership.hand_over().await;
 }
 
-/// How long the work may go on without a renewal; `None` once it must stop. It is for a timer in the work's own thread.
+/// How long the work may go on without a renewal; `None` once it must stop. Meant for a timer in the work's
+/// own thread.
 #[must_use]
 pub fn time_to_stop(leadership: &Leadership) -> Option<Duration> {
     Some(leadership.work_deadline()?.observer_elapsed(clock::now().at))
 }
 
 impl LeadershipView {
-    /// The view of this leadership.
+    /// Creates a view of `leadership`.
     #[must_use]
     pub fn of(leadership: &Leadership) -> Self {
         Self { inner: leadership.inner(), term: leadership.term() }
     }
 
-    /// `None` once the leadership is over.
+    /// The leadership's current deadlines, or `None` once the leadership is over.
     #[must_use]
     pub fn deadlines(&self) -> Option<Deadlines> {
         let claim = self.inner.handle.claim().filter(|claim| claim.term == self.term)?;
@@ -113,7 +117,7 @@ impl LeadershipView {
         }
     }
 
-    /// Gives the leadership up. It is renewed until it is handed over.
+    /// Begins to give up the leadership. The lease is still renewed until the handover.
     pub fn give_up(&self, is_process_ending: bool) {
         if is_process_ending {
             self.inner.handle.drain();
@@ -127,11 +131,11 @@ impl LeadershipView {
         let _ = self.inner.control.progress().wait_for(|progress| progress.settled >= self.term).await;
     }
 
-    /// Completes when the candidate's task has ended. That repeats a release for a while, if no quorum has it.
-    /// **Drop this view before you wait**, because it keeps the task alive.
+    /// Completes when the candidate's task has ended. The task retries a release for a while, if no quorum
+    /// has acknowledged the release. **Drop this view before you wait**, because it keeps the task alive.
     pub fn ended(&self) -> impl Future<Output = ()> + use<> {
         let mut progress = self.inner.control.progress();
-        // The error says that it has ended.
+        // The error says that the task has ended.
         async move { while progress.changed().await.is_ok() {} }
     }
 }

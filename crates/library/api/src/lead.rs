@@ -1,7 +1,8 @@
 //! Runs work whenever this program leads.
 //!
-//! Promise: the work is not polled once it must stop, and the lease is released only after the work and every clone of its
-//! leadership are dropped. That holds on every way out: a stop, a result, a panic, or a caller that drops the future.
+//! Promise: the work is not polled once it must stop, and the lease is released only after the work and every
+//! clone of its leadership are dropped. The promise holds on every exit path: a stop, a result, a panic, or a
+//! caller that drops the future.
 
 use std::future::poll_fn;
 use std::pin::pin;
@@ -17,9 +18,9 @@ use super::leadership::Leadership;
 struct ResignOnDrop<'a>(&'a Leadership);
 
 impl Election {
-    /// Runs `work` whenever this candidate leads. It campaigns, calls `work`, and **drops its future** as soon as
-    /// [`Leadership::wait`] returns. Then it resigns and campaigns again. If the work returns while it
-    /// [may still work](Leadership::may_work), this resigns and returns the result.
+    /// Runs `work` whenever this candidate leads. The method campaigns, calls `work`, and **drops its
+    /// future** as soon as [`Leadership::wait`] returns. Then it resigns and campaigns again. If the work
+    /// returns while it [may still work](Leadership::may_work), the method resigns and returns the result.
     ///
     /// Dropping this future drops the work and resigns, too. So a program stops like this:
     ///
@@ -43,14 +44,14 @@ impl Election {
     /// # async fn shutdown_signal() { WRITTEN.notified().await }
     /// ```
     ///
-    /// **Dropping a future does not stop the tasks and threads that it has spawned**, and a task that is aborted runs on
-    /// until its next await. Give each of them a clone of the [`Leadership`]: the lease is kept, and the next campaign
-    /// waits, until all clones are gone. That is also how an act gets time to finish. Keep no clone anywhere else, such as
-    /// in the result.
+    /// **Dropping a future does not stop the tasks and threads that it has spawned**, and a task that is
+    /// aborted runs on until its next await. Give each of them a clone of the [`Leadership`]: the lease is
+    /// kept, and the next campaign waits, until all clones are gone. A clone also gives a running operation
+    /// time to finish. Keep no clone anywhere else, such as in the result.
     ///
     /// # Errors
     ///
-    /// Those of [`campaign`](Self::campaign).
+    /// The errors of [`campaign`](Self::campaign).
     pub async fn lead<W: Future>(
         &mut self,
         mut work: impl FnMut(Leadership) -> W,
@@ -66,12 +67,12 @@ impl Election {
     }
 }
 
-/// Returns `None` if the work had to stop.
+/// Runs the work for as long as the leadership allows. Returns `None` if the work had to stop.
 async fn run_while_allowed<W: Future>(
     leadership: &Leadership,
     work: impl FnOnce(Leadership) -> W,
 ) -> Option<W::Output> {
-    // Declared first, so that it is dropped after the work.
+    // Declared first, so that the guard is dropped after the work.
     let _resign = ResignOnDrop(leadership);
     let mut working = pin!(async { work(leadership.clone()).await });
     // After a pause of the process, the work may be woken before the timer of `wait` is.
@@ -79,13 +80,15 @@ async fn run_while_allowed<W: Future>(
         if leadership.may_work() { working.as_mut().poll(context).map(Some) } else { Poll::Ready(None) }
     });
     tokio::select! {
-        // A loop on `may_work` also returns when it must stop, and has not finished then.
+        // Work that loops on `may_work` also returns when it must stop. Such work has not finished, so
+        // discard its result.
         result = allowed => result.filter(|_| leadership.may_work()),
         _ = leadership.wait() => None,
     }
 }
 
-/// A clone that is never dropped would keep everybody from leading, and nothing else would show why.
+/// Resigns, and warns if the release takes longer than a TTL. A leaked clone of the leadership would keep all
+/// candidates from leading, and nothing else would show why.
 async fn resign_with_warning(leadership: Leadership) {
     let term = leadership.term();
     let inner = leadership.inner();

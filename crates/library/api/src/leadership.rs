@@ -17,33 +17,35 @@ use super::deadline::pass;
 use super::election::SharedElection;
 use super::leadership_slot::SlotState;
 
-/// Proof that this program was elected. Keep it as long as the work runs, and check it before every act.
+/// Proof that this program was elected. Keep it as long as the work runs, and check it before every
+/// operation.
 ///
 /// Leadership is a function of time: [`holds`](Self::holds) and [`remaining`](Self::remaining) read the clocks at each
 /// call, also while the voters are out of reach and the election's task is not running.
 ///
-/// **Give a clone to every part of the work.** The lease is released only when the last clone is gone, and while one is
-/// left this program does not campaign again. When it is released depends on what is known about the work:
+/// **Give a clone to every part of the work.** The lease is released only when the last clone is gone, and
+/// while a clone is left this program does not campaign again. The time of the release depends on what is
+/// known about the work:
 ///
 /// - [`resign`](Self::resign) says that the work has stopped as soon as the clones are gone. The next leader may start
 ///   at once.
-/// - Dropping the last clone without that, as a panic or an aborted task does, proves nothing about requests that are
-///   still on their way. The lease is kept until the last reported validity has passed, at most about one ttl, and
-///   released then.
+/// - Dropping the last clone without `resign`, as a panic or an aborted task does, proves nothing about
+///   requests that are still on their way. The lease is kept until the last reported validity has passed, at
+///   most about one TTL, and released then.
 #[derive(Clone)]
 #[must_use = "leadership is given up when this is dropped"]
 pub struct Leadership {
     guard: Arc<LeadershipGuard>,
 }
 
-/// What all clones share.
+/// The state that all clones of a `Leadership` share. Dropping it gives up the lease.
 struct LeadershipGuard {
     term: Term,
     inner: Arc<SharedElection>,
     is_resigned: AtomicBool,
     /// The latest end of the validity that [`Leadership::remaining`] has reported.
     promised: Mutex<Option<Moment>>,
-    /// Only for a lock with `hold_at_most`.
+    /// The limit on how long the lease is held. Set only for a lock with `hold_at_most`.
     limit: OnceLock<HoldLimit>,
 }
 
@@ -78,8 +80,9 @@ impl Leadership {
         self.guard.claim().is_some_and(|claim| claim.holds(clock::now().at))
     }
 
-    /// Whether the work may go on, for work that checks this before each act: true until [`wait`](Self::wait) returns.
-    /// Unlike [`holds`](Self::holds) it leaves time to finish an act, and once it is false it stays false.
+    /// Whether the work may go on, for work that checks this before each operation: true until
+    /// [`wait`](Self::wait) returns. Unlike [`holds`](Self::holds) it leaves time to finish an operation, and
+    /// once it is false it stays false.
     #[must_use]
     pub fn may_work(&self) -> bool {
         let inner = &self.guard.inner;
@@ -99,11 +102,13 @@ impl Leadership {
         claim.remaining(clock::now().at)
     }
 
-    /// Asks the voters: true only if a majority of them confirmed this term after the call. Use it before acts that no
-    /// resource can refuse. It takes a round trip, and at most two voter timeouts if voters are silent.
+    /// Asks the voters: true only if a majority of them confirmed this term after the call. Use this check
+    /// before operations that no fencing token protects. The check takes a round trip, and at most two voter
+    /// timeouts if voters are silent.
     ///
-    /// Keep a clone during the act, and finish within [`remaining`](Self::remaining). No handover ends that time early,
-    /// because the lease is not released while a clone exists. The call does not delay a [`resign`](Self::resign).
+    /// Keep a clone during the operation, and finish within [`remaining`](Self::remaining). No handover ends
+    /// that time early, because the lease is not released while a clone exists. The call does not delay a
+    /// [`resign`](Self::resign).
     #[must_use]
     pub async fn verify(&self) -> bool {
         self.guard.inner.verifier.confirms(self.guard.term).await && self.holds()
@@ -112,9 +117,10 @@ impl Leadership {
     /// Returns the reason when the work must stop. From then on this leadership will end, whatever the voters respond.
     /// Stop the work, then [`resign`](Self::resign) or drop every clone.
     ///
-    /// If renewals fail, it returns early enough for the work to stop before anybody else may lead: at least
-    /// [`stop_grace`](crate::ElectionBuilder::stop_grace) before [`remaining`](Self::remaining) is zero. If a majority
-    /// of voters lost its data, or this host's clocks diverged, it returns at once, with nothing remaining.
+    /// If renewals fail, the call returns early enough for the work to stop before anybody else may lead: at
+    /// least [`stop_grace`](crate::ElectionBuilder::stop_grace) before [`remaining`](Self::remaining) is
+    /// zero. If a majority of voters lost its data, or this host's clocks diverged, the call returns at once,
+    /// with no validity remaining.
     ///
     /// The timer runs in the calling task, so it is on time even if the task that renews is not. May be called by any
     /// number of tasks, and dropping the future changes nothing.
@@ -122,24 +128,25 @@ impl Leadership {
         let reason = tokio::select! {
             biased;
             reason = self.guard.inner.must_stop(self.guard.term) => reason,
-            // The limit has a timer, too, but its runtime may be behind the caller's.
+            // The hold limit has its own timer, but that timer's runtime may lag behind the caller's runtime.
             Some(reason) = self.guard.reach_limit() => Some(reason),
         };
-        // This clone holds the leadership, so there is always a reason, unless its limit has released it.
+        // This clone holds the leadership, so there is always a reason, unless the hold limit has released
+        // the lease.
         reason.or_else(|| self.guard.limit.get()?.reason()).unwrap_or(EndReason::Resigned)
     }
 
     /// Resigns: [`wait`](Self::wait) returns everywhere, and when all other clones are gone the lease is released and
     /// the other candidates are notified. Returns when every voter has acknowledged, or its timeout passed.
     ///
-    /// Renewals go on until then, so a part of the work that keeps its clone keeps the lease. Stop the work, and
-    /// drop what it holds, before this call or on return of `wait`. If the future is dropped at an await, leadership is
-    /// given up all the same once the clones are gone.
+    /// Renewals go on until the last clone is gone, so a part of the work that keeps its clone keeps the
+    /// lease. Stop the work, and drop what it holds, before this call or on return of `wait`. If the future
+    /// is dropped at an await, leadership is given up all the same once the clones are gone.
     pub async fn resign(self) {
         self.release_lease(|progress| progress.settled).await;
     }
 
-    /// The same, but returns as soon as the next leader can be elected.
+    /// Resigns like [`resign`](Self::resign), but returns as soon as the next leader can be elected.
     pub(crate) async fn hand_over(self) {
         self.release_lease(|progress| progress.released.max(progress.settled)).await;
     }
@@ -187,7 +194,7 @@ impl fmt::Debug for Leadership {
 }
 
 impl LeadershipGuard {
-    /// The claim as the program is told it.
+    /// The current claim as reported to the program, with its deadlines capped by the hold limit.
     fn claim(&self) -> Option<Claim> {
         let claim = *self.inner.claim_of(self.term)?;
         Some(self.limit.get().map_or(claim, |limit| limit.shorten(claim)))
@@ -228,8 +235,9 @@ impl SharedElection {
                 | SlotState::Elected(_)
                 | SlotState::Gone { .. } => return None,
             }
-            // If no time is left, that call has ended the leadership, which is a change. Renewals only add time, so
-            // waking at the old end is early enough. Whatever takes time away ends the leadership, too.
+            // If no time is left, `work_deadline` ends the leadership, which wakes `changes`. Renewals only
+            // add time, so waking at the old deadline is early enough. Anything that shortens the time also
+            // ends the leadership.
             let deadline = self.work_deadline(term).map(|soft| pass(soft, &self.runtime));
             tokio::select! {
                 Some(()) = OptionFuture::from(deadline) => {}

@@ -1,9 +1,11 @@
-//! Whether the program holds a leadership: not yet, now, or until just now.
+//! Passes a leadership between the election's task and the program, and tracks whether the program still
+//! holds it.
 //!
-//! Promise: the election's task releases nothing before the last clone of a [`Leadership`](super::Leadership) is
-//! dropped. Unless the program said that its work has stopped, it also waits until every validity that the program was
-//! told has passed. Only a lock with `hold_at_most` is released while clones exist, once they all report its end.
-//! Each change is one step under one lock, so a leadership that is being given up is never handed out.
+//! Promise: the election's task releases nothing before the last clone of a [`Leadership`](super::Leadership)
+//! is dropped. Unless the program said that its work has stopped, the task also waits until every validity
+//! that was reported to the program has passed. Only a lock with `hold_at_most` is released while clones
+//! exist, once they all report its end. Each change is one step under one lock, so a leadership that is being
+//! given up is never handed out.
 
 use std::sync::Arc;
 
@@ -16,24 +18,24 @@ use super::deadline::pass;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SlotState {
-    /// No leadership.
+    /// The candidate has no leadership.
     Vacant,
-    /// Elected; the campaign has not taken it yet.
+    /// The candidate was elected, but `campaign` has not returned the leadership yet.
     Elected(Term),
-    /// Held by the program.
+    /// The program holds the leadership.
     Held {
         term: Term,
-        /// Why its work must stop, once it must.
+        /// Why the work must stop, or `None` while the work may continue.
         ending: Option<EndReason>,
     },
-    /// The last clone is dropped.
+    /// The program has dropped the last clone of the leadership.
     Gone {
-        /// When its work is certainly over; `None`: the work has stopped.
+        /// When the leadership's work is certainly over. `None` if the work is known to have stopped.
         until: Option<Moment>,
     },
 }
 
-/// The present leadership. Clones share it.
+/// The state of the candidate's current leadership. Clones of the slot share that state.
 #[derive(Clone, Debug)]
 pub(super) struct LeadershipSlot {
     state: Arc<watch::Sender<SlotState>>,
@@ -65,12 +67,12 @@ impl LeadershipSlot {
         taken
     }
 
-    /// Records that the last clone is dropped.
+    /// Records that the last clone of the leadership is dropped.
     pub(super) fn let_go(&self, until: Option<Moment>) {
         self.state.send_replace(SlotState::Gone { until });
     }
 
-    /// The work of this leadership must stop. The first reason stays.
+    /// Records that the work of the term `ended` must stop. Only the first reason is kept.
     pub(super) fn end(&self, ended: Term, reason: EndReason) {
         self.state.send_if_modified(|state| match state {
             SlotState::Held { term, ending } if *term == ended && ending.is_none() => {

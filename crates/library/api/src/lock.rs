@@ -35,14 +35,15 @@ use super::leadership::Leadership;
 use super::overload::{may_be_due_to_load, name_overload};
 use super::voters::Voters;
 
-/// How often a single try goes back into the queue of its process, after the load there has used up its time.
+/// How often a single try is queued again after it has timed out because this process is overloaded.
 const MAX_REQUEUES: u32 = 2;
 
 impl Voters {
     /// Describes a lock on `name`: an invoice, a tenant, tonight's job. Nothing has to be set up for a name, and
     /// nothing is left of it at the voters once it is released.
     ///
-    /// The name is any printable text of 1 to 200 bytes. All who lock the same thing use the same name.
+    /// The name is any printable text of 1 to 200 bytes. All programs that lock the same resource must use
+    /// the same name.
     ///
     /// ```
     /// # use std::time::Duration;
@@ -56,7 +57,8 @@ impl Voters {
     /// # async fn write_payment(_: u64) {}
     /// ```
     pub fn lock(&self, name: impl Into<String>) -> LockBuilder {
-        // Not in a task: if the process forks during the initialization, the child gets a mutex that nobody unlocks.
+        // Initialise `SILENCE` here and not in a task: if the process forks during the initialization, the
+        // child gets a mutex that nobody unlocks.
         LazyLock::force(&SILENCE);
         LockBuilder {
             candidate: ElectionBuilder::new(name.into()).or(&self.defaults),
@@ -81,37 +83,39 @@ pub struct LockBuilder {
     caller: Caller,
 }
 
-/// What a taker does about another holder.
+/// How a request for a lock reacts if the lock has another holder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum IfHeld {
     Wait,
     GiveUp,
-    /// Gives up, and also if the lock is free but others wait for it.
+    /// Gives up if the lock is held, and also if the lock is free but has other waiters.
     Yield,
 }
 
 impl LockBuilder {
-    /// How long to wait for the lock at most, even if no voter responds. Then [`take`](Self::take) takes one more
-    /// round trip, so that the next try of this host counts on from here, and returns why it has no lock.
-    /// Without a limit it waits until it has the lock. Zero is one try, as [`try_take`](Self::try_take).
+    /// Sets how long to wait for the lock at most, even if no voter responds. After the limit,
+    /// [`take`](Self::take) needs one more round trip to store the waiting time for this host's next try, and
+    /// then returns an error. Without a limit, `take` waits until it has the lock. Zero means one try, as in
+    /// [`try_take`](Self::try_take).
     pub fn wait(mut self, limit: Duration) -> Self {
         self.wait = Some(limit);
         self
     }
 
     /// How long the name stays locked after this process crashes: 1 s to 10 min, 10 s by default. While the process
-    /// runs, the lock is extended automatically, so the ttl does not limit how long the work may take.
+    /// runs, the lock is extended automatically, so the TTL does not limit how long the work may take.
     ///
-    /// All who lock one name use the same ttl, or at most twice the shortest: after a voter has lost its data, nobody
-    /// waits for longer than twice its own.
+    /// All programs that lock one name must use TTLs within a factor of two. After a voter has lost its data,
+    /// no program waits for longer than twice its own TTL.
     pub fn ttl(mut self, ttl: Duration) -> Self {
         self.candidate = self.candidate.ttl(ttl);
         self
     }
 
-    /// Ends the lock of work that hangs. So long after the lock was taken, [`Lock::lost`] returns
-    /// [`EndReason::HeldTooLong`]. The work then has 0.35 of the ttl to stop. After that [`Lock::holds`] is false and the
-    /// lock is released, even if it was not dropped. [`Lock::remaining`] never reaches beyond that instant.
+    /// Limits how long the lock is held, in case the work hangs. Once the lock has been held for `longest`,
+    /// [`Lock::lost`] returns [`EndReason::HeldTooLong`]. The work then has 0.35 of the TTL to stop. After
+    /// that [`Lock::holds`] is false and the lock is released, even if it was not dropped.
+    /// [`Lock::remaining`] never reaches beyond that instant.
     pub fn hold_at_most(mut self, longest: Duration) -> Self {
         self.hold_at_most = Some(longest);
         self
@@ -123,24 +127,26 @@ impl LockBuilder {
         self
     }
 
-    /// The prefix of every key on the voters: `quorate` by default, the same for all who lock the same things.
+    /// Sets the prefix of every key on the voters: `quorate` by default. All programs that share locks must
+    /// use the same prefix.
     pub fn key_prefix(mut self, prefix: impl Into<String>) -> Self {
         self.candidate = self.candidate.key_prefix(prefix);
         self
     }
 
-    /// For the Python package.
+    /// Sets how admission control treats the caller. Only for the Python package.
     #[doc(hidden)]
     pub fn caller(mut self, caller: Caller) -> Self {
         self.caller = caller;
         self
     }
 
-    /// Takes the lock, and waits while somebody else has it. Those who wait take turns, in the order of their
-    /// arrival; tasks of one program share one place in that queue. It logs a warning if it waits for voters that have
-    /// just been started or for a holder that may have crashed, or without a limit for voters that do not respond.
+    /// Takes the lock, and waits while somebody else has it. Waiters take turns, in the order of their
+    /// arrival; tasks of one program share one place in that queue. The call logs a warning if it waits for
+    /// voters that have just been started or for a holder that may have crashed, or without a limit for
+    /// voters that do not respond.
     ///
-    /// Dropping the future gives up; what it had taken by then is released.
+    /// Dropping the future cancels the request, and releases any grants that it had obtained.
     ///
     /// # Errors
     ///
@@ -156,17 +162,18 @@ impl LockBuilder {
     ///
     /// # Errors
     ///
-    /// The same, in a [`NotAcquired`].
+    /// The errors of [`take`](Self::take), wrapped in a [`NotAcquired`].
     pub async fn take_explained(self) -> Result<Lock, NotAcquired> {
         self.acquire(IfHeld::Wait).await
     }
 
     /// Takes the lock if it is free, and gives up as soon as another holder is seen.
     ///
-    /// That takes a few round trips, or a fifth of the ttl if voters do not respond, and longer if the program
-    /// asks for thousands of locks at once. Time passes between tries: the lock
-    /// of a crashed process is free one ttl after the crash on the same host, and one ttl after its first try on another.
-    /// With a limit of [`wait`](Self::wait) it waits so long for voters, and for a crashed holder whose lease has expired.
+    /// A try takes a few round trips, or a fifth of the TTL if voters do not respond, and longer if the
+    /// program asks for thousands of locks at once. The time between tries counts as waiting: the lock of a
+    /// crashed process is free one TTL after the crash on the same host, and one TTL after the first try on
+    /// another host. With a limit of [`wait`](Self::wait) the try waits up to that limit for voters, and for
+    /// a crashed holder whose lease has expired.
     ///
     /// # Errors
     ///
@@ -179,7 +186,7 @@ impl LockBuilder {
     ///
     /// # Errors
     ///
-    /// The same, in a [`NotAcquired`].
+    /// The errors of [`try_take`](Self::try_take), wrapped in a [`NotAcquired`].
     pub async fn try_take_explained(self) -> Result<Lock, NotAcquired> {
         self.acquire(IfHeld::GiveUp).await
     }
@@ -200,7 +207,7 @@ impl LockBuilder {
         Ok(lock)
     }
 
-    /// Takes one name at the voters. Every way to lock comes here.
+    /// Acquires the lease of one slot at the voters. Every locking method calls this function.
     async fn take_slot(
         &self,
         slot: usize,
@@ -209,7 +216,8 @@ impl LockBuilder {
     ) -> Result<Lock, NotAcquired> {
         let node = || self.voters.node(self.candidate.prefix());
         let mut requeues_left = if is_one_try(if_held, wait) { MAX_REQUEUES } else { 0 };
-        // The last tries of a burst leave no queue behind them.
+        // Watch the queue during the whole try, because it is already empty when the last tries of a burst
+        // fail.
         let load_before = self.voters.admission.load();
         let has_met_queue = || self.voters.admission.load().has_queued_since(&load_before);
         let taken = loop {
@@ -269,18 +277,19 @@ impl LockBuilder {
     }
 }
 
-/// Whether a taker waits for nothing but responses.
+/// Whether the request is a single try, which waits only for the voters' responses.
 fn is_one_try(if_held: IfHeld, wait: Option<Duration>) -> bool {
     wait.map_or(if_held != IfHeld::Wait, |limit| limit.is_zero())
 }
 
 /// A lock that this program has, until it is released or goes out of scope.
 ///
-/// It is extended automatically for as long as it exists. [`holds`](Self::holds) reads the clocks at each call, so it
-/// is right also after this process was suspended, and while no voter can be reached.
+/// The lock is extended automatically for as long as it exists. [`holds`](Self::holds) reads the clocks at
+/// each call, so it is right also after this process was suspended, and while no voter can be reached.
 ///
-/// **Dropping it releases it**, in the background: so does an early return by `?`, a panic, or a future that is
-/// cancelled. Requests sent by then may still arrive; [`term`](Self::term) lets a resource refuse them.
+/// **Dropping the guard releases the lock**, in the background: so does an early return by `?`, a panic, or a
+/// future that is cancelled. Requests sent by then may still arrive; [`term`](Self::term) lets a resource
+/// refuse them.
 #[must_use = "a lock is released when it is dropped"]
 pub struct Lock {
     leadership: Leadership,
@@ -296,14 +305,15 @@ impl Lock {
         self.leadership.election()
     }
 
-    /// Which slot this is: from 0 to one less than the [`limit`](LockBuilder::limit). No two holders have the same.
+    /// The index of the held slot: from 0 to one less than the [`limit`](LockBuilder::limit). No two holders
+    /// have the same slot.
     #[must_use]
     pub fn slot(&self) -> usize {
         self.slot
     }
 
-    /// The fencing token: larger than that of everybody who had the lock before. Send it with every write, and let the
-    /// resource refuse smaller ones. Stays below 2⁵³.
+    /// The fencing token: larger than the token of every earlier holder. Send it with every write, and let
+    /// the resource refuse smaller ones. Stays below 2⁵³.
     #[must_use]
     pub fn term(&self) -> u64 {
         self.leadership.term()
@@ -321,7 +331,8 @@ impl Lock {
         self.leadership.clone()
     }
 
-    /// For work that does not stop when a guard is dropped, because it runs in another process.
+    /// Converts the lock into a leadership, for work that does not stop when a guard is dropped, because it
+    /// runs in another process.
     pub(crate) fn into_leadership(self) -> Leadership {
         let leadership = self.leadership();
         drop(self);
@@ -336,11 +347,12 @@ impl Lock {
         self.leadership.remaining()
     }
 
-    /// Asks the voters: true only if a majority of them confirmed the lock after the call. Use it before acts that no
-    /// resource can refuse. It takes a round trip, and at most a tenth of the ttl if voters are silent.
+    /// Asks the voters: true only if a majority of them confirmed the lock after the call. Use this check
+    /// before operations that no fencing token protects. The check takes a round trip, and at most a tenth of
+    /// the TTL if voters are silent.
     ///
-    /// Keep the lock during the act, and finish within [`remaining`](Self::remaining). The call does not delay a
-    /// [`release`](Self::release).
+    /// Keep the lock during the operation, and finish within [`remaining`](Self::remaining). The call does
+    /// not delay a [`release`](Self::release).
     #[must_use]
     pub async fn verify(&self) -> bool {
         self.leadership.verify().await
@@ -348,7 +360,7 @@ impl Lock {
 
     /// Returns the reason when the lock is lost or about to be: the voters could not be reached for too long, this
     /// process did not run, or [`hold_at_most`](LockBuilder::hold_at_most) has passed. Stop the work then.
-    /// At least three tenths of the ttl are left for that, unless the process
+    /// At least three tenths of the TTL are left for that, unless the process
     /// was suspended or a majority of voters lost its data.
     pub async fn lost(&self) -> EndReason {
         self.leadership.wait().await

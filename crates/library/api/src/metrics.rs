@@ -1,4 +1,4 @@
-//! The agent's series for the elections of a program.
+//! Prometheus metrics for a program's elections, with the same series as the agent.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,24 +12,25 @@ use quorate_steering::Directory;
 use super::error::Error;
 use super::voters::Voters;
 
-/// In a set with more elections than this, none has series of its own. The agent has the same default.
+/// In a set with more elections than this, no election has series of its own. The agent has the same default.
 const MAX_NAMED: usize = 100;
 
 /// Prometheus metrics of any number of elections and sets: the series of the agent's `/metrics`.
 ///
-/// Give it to each by [`ElectionBuilder::metrics`](crate::ElectionBuilder::metrics). The label `election` has the name
-/// of the election, or [of the set](crate::ElectionsBuilder::name). Candidates with the same name are counted
-/// together, and their series are removed when the last one has ended. Clones are the same metrics.
+/// Register each election or set with [`ElectionBuilder::metrics`](crate::ElectionBuilder::metrics). The
+/// label `election` has the name of the election, or [of the set](crate::ElectionsBuilder::name). Candidates
+/// with the same name are counted together, and their series are removed when the last such candidate has
+/// ended. Clones share their series.
 ///
 /// Needs the cargo feature `metrics`, which is on by default.
 #[derive(Clone, Default)]
 pub struct Metrics {
     sources: Arc<Mutex<BTreeMap<String, Source>>>,
-    /// Those of the voters that it watches.
+    /// The admission controls of the voters that were passed to `watch`.
     watched: Arc<Mutex<Vec<Admission>>>,
 }
 
-/// The elections and sets of one name.
+/// The metrics of all elections and sets that share one name.
 #[derive(Clone)]
 struct Source {
     series: Arc<metrics::Metrics>,
@@ -37,7 +38,7 @@ struct Source {
     admission: Admission,
 }
 
-/// Dropping it removes an election or a set from the metrics.
+/// A guard that removes an election or a set from the metrics when it is dropped.
 pub(super) struct Registration {
     metrics: Metrics,
     directory: Arc<Directory>,
@@ -47,14 +48,14 @@ impl Metrics {
     /// The value of the header `Content-Type` for what [`render`](Self::render) returns.
     pub const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
-    /// Metrics without any series yet.
+    /// Creates an empty collection of metrics.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Shows how many requests queue in this program for these voters, and how many it has refused. That is done anyway
-    /// for the voters of an election with these metrics.
+    /// Adds metrics of how many requests for `voters` this program has queued or refused. The voters of a
+    /// registered election are included automatically.
     pub fn watch(&self, voters: &Voters) {
         add_new(&mut self.watched(), &voters.admission);
     }
@@ -62,7 +63,7 @@ impl Metrics {
     /// All series in Prometheus's text format, with the state of the elections at this call. Asks no voter.
     #[must_use]
     pub fn render(&self) -> String {
-        // A copy, so that an election that ends does not wait for a scrape.
+        // Copy the sources, so that an election that ends does not wait for a scrape.
         let sources: Vec<Source> = self.sources().values().cloned().collect();
         let all = sources.iter().map(|source| (&*source.series, source.elections()));
         let mut admissions = self.watched().clone();
@@ -75,7 +76,7 @@ impl Metrics {
         })
     }
 
-    /// Adds the election or the set that `start` begins with the given sink.
+    /// Calls `start` with a metrics sink, and registers the election or set that `start` creates.
     pub(super) fn register<T>(
         &self,
         info: &CandidateInfo,
@@ -128,7 +129,7 @@ impl Source {
     fn elections(&self) -> Vec<ElectionHandle> {
         let entries = self.directories.iter().flat_map(|directory| directory.all());
         let mut elections: Vec<_> = entries.map(|entry| entry.handle.clone()).collect();
-        // Of two candidates in one election, the series show the last: the one that leads.
+        // If two candidates are in one election, the series show the last candidate. So sort the leader last.
         let now = clock::now().at;
         elections.sort_by_cached_key(|election| election.holds(now));
         elections

@@ -1,4 +1,4 @@
-//! What a candidate sees, for other parts of its program.
+//! A read-only view of a candidate's election, for other parts of the program.
 
 use std::fmt;
 
@@ -9,10 +9,11 @@ use tokio::sync::watch;
 
 use super::events::Events;
 
-/// Reads what a candidate sees of its election. It keeps neither the candidate nor a leadership alive.
+/// A read-only view of a candidate's election. An observer keeps neither the candidate nor a leadership
+/// alive.
 ///
-/// Get one from [`Election::observer`](crate::Election::observer) or [`Elections::observer`](crate::Elections::observer).
-/// `quorate::Onlooker` is an older name of this type.
+/// Get an observer from [`Election::observer`](crate::Election::observer) or
+/// [`Elections::observer`](crate::Elections::observer). `quorate::Onlooker` is an older name of this type.
 #[doc(alias = "Onlooker")]
 #[derive(Clone)]
 pub struct Observer {
@@ -31,13 +32,15 @@ impl Observer {
         self.handle.leader(clock::now().at)
     }
 
-    /// Everything that the candidate knows, for people and for JSON.
+    /// A snapshot of the candidate's view of the election and the voters, for display or serialisation as
+    /// JSON.
     #[must_use]
     pub fn status(&self) -> Snapshot {
         self.handle.snapshot(clock::now())
     }
 
-    /// The present state of the election, then every change, until the candidate has ended.
+    /// Returns a stream with the present state of the election, then every change, until the candidate has
+    /// ended.
     pub fn events(&self) -> Events {
         Events::for_election(&self.handle, &self.progress)
     }

@@ -1,4 +1,4 @@
-//! Who is to blame when a wait ends while requests queue in this process.
+//! Chooses the error to report when a wait times out while requests are queued in this process.
 
 use std::time::Duration;
 
@@ -6,7 +6,8 @@ use quorate_steering::Node;
 
 use super::error::{Error, NotAcquired};
 
-/// Blames this process, and not the voters or the name, if nothing was found out while its requests were queued.
+/// Replaces an error without a known cause by the reason for the queue, usually overload, if requests are
+/// queued in this process.
 pub(super) fn name_overload(node: &Node, refused: NotAcquired, waited: Duration) -> NotAcquired {
     match undecided(&refused).filter(|_| node.admission().load().queued > 0) {
         Some(lock) => why_not_admitted(node, lock.to_owned(), waited).into(),
@@ -14,12 +15,12 @@ pub(super) fn name_overload(node: &Node, refused: NotAcquired, waited: Duration)
     }
 }
 
-/// Whether neither the name nor the voters explain the error.
+/// Whether overload may have caused the error, because neither a holder nor missing voters explain it.
 pub(super) fn may_be_due_to_load(node: &Node, refused: &NotAcquired) -> bool {
     undecided(refused).is_some() && node.missing_voters().is_none()
 }
 
-/// The name of the lock, if the error has no cause to show.
+/// The name of the lock, if the error names no definite cause.
 fn undecided(refused: &NotAcquired) -> Option<&str> {
     match &refused.error {
         Error::VotersMissing { .. } if !refused.has_pending_voter => None,
@@ -28,7 +29,8 @@ fn undecided(refused: &NotAcquired) -> Option<&str> {
     }
 }
 
-/// The voters, if the queue does not move because they are silent. Else this process.
+/// The error for a request that timed out in this process's queue: `VotersMissing` if silent voters stall the
+/// queue, and otherwise `Overloaded`.
 pub(super) fn why_not_admitted(node: &Node, lock: String, waited: Duration) -> Error {
     if let Some(missing) = node.missing_voters() {
         return Error::VotersMissing { lock, missing };

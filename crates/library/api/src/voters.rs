@@ -29,27 +29,28 @@ use super::lock::{HeldLocks, WaitingRooms, WatchedNames};
 #[derive(Clone)]
 pub struct Voters {
     all: Arc<[Voter]>,
-    /// By key prefix.
+    /// The runtime's node for each key prefix in use.
     nodes: Arc<Mutex<BTreeMap<String, Node>>>,
-    /// That of all its nodes.
+    /// The admission control that all `nodes` share.
     pub(super) admission: Admission,
     /// The locks that this program holds at these voters.
     pub(super) held: Arc<HeldLocks>,
-    /// Its tasks that wait for locks.
+    /// The local queues of the program's tasks that wait for locks.
     pub(super) rooms: Arc<WaitingRooms>,
-    /// The names that its calls of `lock_all` watch before their turn.
+    /// The names that running `lock_all` calls watch before taking them.
     pub(super) watched: Arc<WatchedNames>,
-    /// For what the builders of its elections and locks are not given.
+    /// The defaults for settings that the builder of an election or a lock leaves unset.
     pub(super) defaults: Arc<Defaults>,
 }
 
 impl Voters {
-    /// Voters by name and URL: `redis://host:port`, `rediss://host:port` or `unix:///path`, each with
-    /// `user:password@`, a database and the options of redis-py if needed, percent-encoded. A primary under Sentinel is
-    /// `redis+sentinel://s1:26379,s2:26379,s3:26379/NAME`, a cluster `redis+cluster://n1:6379,n2:6379,n3:6379`.
+    /// Creates voters from pairs of a name and a URL: `redis://host:port`, `rediss://host:port` or
+    /// `unix:///path`, each with `user:password@`, a database and the options of redis-py if needed,
+    /// percent-encoded. A primary under Sentinel is `redis+sentinel://s1:26379,s2:26379,s3:26379/NAME`, a
+    /// cluster `redis+cluster://n1:6379,n2:6379,n3:6379`.
     ///
-    /// There must be one, three, five, seven or nine. Their names are written into the voters' records and must be the same
-    /// at all candidates. A voter keeps its name for good.
+    /// There must be one, three, five, seven or nine voters. Their names are written into the voters' records
+    /// and must be the same at all candidates. A voter keeps its name for good.
     ///
     /// # Errors
     ///
@@ -60,7 +61,8 @@ impl Voters {
         voters.into_iter().fold(Self::builder(), |builder, (name, url)| builder.voter(name, url)).build()
     }
 
-    /// One voter, which gets the name `a`, as in the `quorate` program and in Python. For the URL see [`Self::new`].
+    /// Creates a single voter, which gets the name `a`, as in the `quorate` program and in Python. For the
+    /// URL see [`Self::new`].
     ///
     /// One voter tolerates no fault, so a warning is logged. Nobody leads while the server is down, or for about one TTL after
     /// it restarts, fails over or is flushed. Never use one member of a longer list alone: that could elect a second leader.
@@ -90,19 +92,20 @@ impl Voters {
         }
     }
 
-    /// The voters of a node that exists already.
+    /// Creates voters that reuse an existing node and its admission control.
     pub(super) fn of_node(voters: &[Voter], key_prefix: &str, node: Node) -> Self {
         let admission = node.admission().clone();
         let nodes = Arc::new(Mutex::new(BTreeMap::from([(key_prefix.to_owned(), node)])));
         Self { nodes, admission, ..Self::of(voters.iter().cloned()) }
     }
 
-    /// Voters with more settings: credentials, certificates, or former voters.
+    /// Creates a builder for voters with more settings: credentials, certificates, or former voters.
     pub fn builder() -> VotersBuilder {
         VotersBuilder::default()
     }
 
-    /// Their names, in the order in which they were given, without those that are only [former](VotersBuilder::former_voter).
+    /// The voters' names, in the order in which they were given, without voters that are only
+    /// [former](VotersBuilder::former_voter).
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.all.iter().filter(|voter| voter.listed() != Listed::Former).map(Voter::name)
     }
@@ -111,7 +114,7 @@ impl Voters {
         self.all.first().map(Voter::trust).unwrap_or_default()
     }
 
-    /// This program at these voters and this key prefix.
+    /// The node that runs this program's elections under `key_prefix`, created on first use.
     pub(super) fn node(&self, key_prefix: &str) -> Node {
         let mut nodes = self.nodes.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(node) = nodes.get(key_prefix) {
@@ -132,8 +135,8 @@ impl fmt::Debug for Voters {
     }
 }
 
-/// Builds [`Voters`]. Credentials and certificates apply to all voters. A URL may bring a user and a password of its
-/// own, unless these are given for all.
+/// Builds [`Voters`]. Credentials and certificates apply to all voters. A URL may bring a user and a password
+/// of its own, unless the builder also sets them.
 #[derive(Clone, Debug, Default)]
 #[must_use]
 pub struct VotersBuilder {
@@ -156,14 +159,15 @@ impl fmt::Debug for Url {
 }
 
 impl VotersBuilder {
-    /// One more voter; see [`Voters::new`].
+    /// Adds a voter. See [`Voters::new`] for names and URLs.
     pub fn voter(mut self, name: impl Into<String>, url: impl Into<String>) -> Self {
         self.voters.push((name.into(), Url(url.into())));
         self
     }
 
-    /// One more voter of the list that is being replaced. Give that whole list: a name in both lists is one server. A lease
-    /// needs a majority of each list until all programs have both and `quorate change-voters` has run.
+    /// Adds a voter to the list that is being replaced. Give that whole list: a name in both lists is one
+    /// server. A lease needs a majority of each list until all programs have both lists and
+    /// `quorate change-voters` has run.
     ///
     /// ```
     /// # use quorate_api as quorate;
@@ -181,19 +185,19 @@ impl VotersBuilder {
         self
     }
 
-    /// The ACL user; the server's default user unless given.
+    /// Sets the ACL user. Without this setting, the server's default user is used.
     pub fn username(mut self, name: impl Into<String>) -> Self {
         self.credentials.username = Some(name.into());
         self
     }
 
-    /// The password itself. [`Self::password_file`] can be changed while the program runs.
+    /// Sets a fixed password. Use [`Self::password_file`] for a password that changes while the program runs.
     pub fn password(mut self, password: impl Into<String>) -> Self {
         self.credentials.password = Some(PasswordSource::Literal(Secret::new(password)));
         self
     }
 
-    /// A file with the password. When it changes, open connections log in again.
+    /// Reads the password from a file. When the file changes, open connections log in again.
     pub fn password_file(mut self, file: impl Into<PathBuf>) -> Self {
         self.credentials.password = Some(PasswordSource::File(file.into()));
         self
@@ -205,19 +209,19 @@ impl VotersBuilder {
         self
     }
 
-    /// The ACL user at the Sentinels; their default user unless given.
+    /// Sets the ACL user at the Sentinels. Without this setting, the Sentinels' default user is used.
     pub fn sentinel_username(mut self, name: impl Into<String>) -> Self {
         self.credentials.sentinel_username = Some(name.into());
         self
     }
 
-    /// The password of the Sentinels, which never get that of the servers.
+    /// Sets the Sentinels' password. The servers' password is never sent to Sentinels.
     pub fn sentinel_password(mut self, password: impl Into<String>) -> Self {
         self.credentials.sentinel_password = Some(PasswordSource::Literal(Secret::new(password)));
         self
     }
 
-    /// A file with the password of the Sentinels. It may change while the program runs.
+    /// Reads the Sentinels' password from a file, which may change while the program runs.
     pub fn sentinel_password_file(mut self, file: impl Into<PathBuf>) -> Self {
         self.credentials.sentinel_password = Some(PasswordSource::File(file.into()));
         self
@@ -247,15 +251,16 @@ impl VotersBuilder {
         self
     }
 
-    /// What is assumed of the servers: nothing by default. [`TrustServers::Data`] is for services that hide `INFO` from
-    /// scripts, [`TrustServers::All`] for tests and for locks that only save work. Both are less safe, and all clients of
-    /// a key prefix need the same mode.
+    /// Sets how far the servers' data and clocks are trusted: not at all by default. [`TrustServers::Data`]
+    /// is for services that hide `INFO` from scripts, [`TrustServers::All`] for tests and for locks that only
+    /// save work. Both are less safe, and all clients of a key prefix need the same mode.
     pub fn trust_servers(mut self, trust: TrustServers) -> Self {
         self.trust = trust;
         self
     }
 
-    /// Checks all settings. Files are read once, so that a missing one is reported now.
+    /// Validates all settings, and creates the voters. Each file is read once, so that a missing file is
+    /// reported now.
     ///
     /// # Errors
     ///
@@ -314,7 +319,7 @@ impl VotersBuilder {
 
     fn settings(&self, name: &str, url: &Url) -> Result<VoterSettings, Error> {
         check_voter(name).map_err(|unfit| {
-            // With `@` it may be the URL, with a password.
+            // Hide a name that contains `@`: it may be a misplaced URL with a password.
             let shown = if name.contains('@') { "…" } else { name };
             Error::unfit("voter", shown, unfit)
         })?;

@@ -1,4 +1,5 @@
-//! Candidates of `quorate agent`. Their settings come from a configuration, which has more of them than the builder.
+//! Candidates of `quorate agent`. Their settings come from a configuration, which has more options than the
+//! builder.
 
 use std::fmt;
 use std::sync::Arc;
@@ -15,7 +16,8 @@ pub(crate) struct Configured {
 }
 
 impl Configured {
-    /// The settings for a name. `timing` and `margins` apply if their ttl is not the configured one.
+    /// The settings for the election or lock `name`. `timing` and `margins` apply only if their TTL differs
+    /// from the configured TTL.
     pub(super) fn settings_of(
         &self,
         name: String,
@@ -29,7 +31,8 @@ impl Configured {
         info.election = name;
         if timing.ttl != info.ttl {
             (info.ttl, info.margins) = (timing.ttl, margins);
-            // The voters are as far away as for any ttl.
+            // Keep the configured voter timeout as far as this TTL allows, because the latency to the voters
+            // does not depend on the TTL.
             let voter_timeout = settings.timing.voter_timeout.min(timing.ttl / 10).max(timing.voter_timeout);
             settings.timing = Timing { voter_timeout, ..timing };
         }
@@ -54,7 +57,8 @@ impl super::ElectionBuilder {
         }
     }
 
-    /// As [`start`](Self::start), and returns the election's entry for another directory.
+    /// Starts the candidate like [`start`](Self::start), and also returns an entry that the caller can add to
+    /// its directory of elections.
     pub(crate) fn start_listed(
         self,
         voters: &crate::Voters,

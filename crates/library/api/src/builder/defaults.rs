@@ -1,11 +1,12 @@
-//! What a configuration says about the candidates of a program. A value that the code gives wins.
+//! The defaults that a configuration provides for a program's candidates. Values set on a builder take
+//! precedence.
 
 use std::time::Duration;
 
 use quorate_proto::{DEFAULT_TTL, ResetPolicy};
 use quorate_validation::timing::ElectionTiming;
 
-/// All are `None` without a configuration.
+/// Default settings for candidates. All fields are `None` without a configuration.
 #[derive(Default)]
 pub(crate) struct Defaults {
     pub(crate) identity: Option<String>,
@@ -22,7 +23,8 @@ impl Defaults {
         self.timing.map_or(DEFAULT_TTL, |timing| timing.core.ttl)
     }
 
-    /// The configured durations were checked against the configured ttl. For any other they derive from the ttl.
+    /// Returns the configured durations if `ttl` is the configured TTL, against which they were validated.
+    /// For any other TTL, derives the durations from `ttl`.
     pub(super) fn timing_for(&self, ttl: Duration) -> ElectionTiming {
         self.timing.filter(|timing| timing.core.ttl == ttl).unwrap_or_else(|| ElectionTiming::from_ttl(ttl))
     }

@@ -20,10 +20,12 @@ use crate::election::SharedElection;
 use crate::leadership::Leadership;
 use crate::leadership_slot::SlotState;
 
-/// Each check reads all leaderships, so those that lapse within this time share one. It is small against any time to stop.
+/// The shortest time between two checks of the deadlines. Each check reads all leaderships, so nearby
+/// deadlines share a check. The interval is small compared with the time that work has to stop.
 const MIN_CHECK_INTERVAL: Duration = Duration::from_millis(10);
 
-/// Sends the stop of one leadership. The election's task owns it, and it does not keep the lease.
+/// Sends the `Stop` assignment of one leadership. The election's task owns the sender, which does not keep
+/// the lease from being released.
 pub(super) struct StopSender {
     pub(super) inner: Arc<SharedElection>,
     pub(super) term: Term,
@@ -31,13 +33,13 @@ pub(super) struct StopSender {
     sent: Once,
 }
 
-/// The leaderships that the program has received.
+/// Watches the deadlines of the leaderships that the program has received, and sends each `Stop` on time.
 pub(super) struct StopTimer {
     senders: Vec<Weak<StopSender>>,
     /// The earliest deadline that was read. Renewals only move deadlines later.
     next_check: Option<Moment>,
     runtime: runtime::Id,
-    /// When the thread ends, and what it cancels then.
+    /// The fallback timer thread: when it wakes, and the token that it then cancels.
     timer_thread: Option<(Moment, CancellationToken)>,
 }
 
@@ -66,7 +68,8 @@ impl StopSender {
 
     /// Returns the work's deadline, or reports that the work must stop.
     fn check(&self) -> Option<Moment> {
-        // A leadership that is ending already may be followed by the next campaign, which `work_deadline` would end.
+        // Skip a leadership that is already ending: the next campaign may have begun, and `work_deadline`
+        // would stop that campaign.
         let is_working = matches!(self.inner.slot.state(), SlotState::Held { ending: None, .. });
         let deadline = if is_working { self.inner.work_deadline(self.term) } else { None };
         if let SlotState::Held { term, ending: Some(reason) } = self.inner.slot.state()
@@ -104,7 +107,8 @@ impl StopTimer {
         pending().await
     }
 
-    /// Only the runtime of the elections is known to have timers. On any other executor a thread sleeps instead.
+    /// Sleeps until `due`. Only the runtime of the elections is known to have timers. On any other executor a
+    /// thread sleeps instead.
     async fn sleep_until(&mut self, due: Moment) {
         let left = due.observer_elapsed(clock::now().at);
         if left.is_zero() {
@@ -118,7 +122,7 @@ impl StopTimer {
         let (_, ended) = self.timer_thread.get_or_insert_with(|| {
             let ended = CancellationToken::new();
             let ending = ended.clone();
-            // Without a thread, only the election's task sends the stop.
+            // If the thread cannot be spawned, only the election's task sends the stop.
             let _ = thread::Builder::new().spawn(move || {
                 thread::sleep(left);
                 ending.cancel();

@@ -19,7 +19,7 @@ pub(super) type AssignmentSender = mpsc::UnboundedSender<Message>;
 
 pub(super) enum Message {
     Lead(Leadership, Weak<StopSender>),
-    /// A stop or an error, which the program gets as it is.
+    /// A stop or an error, which is passed to the program unchanged.
     Other(Result<Assignment, Error>),
 }
 

@@ -1,8 +1,8 @@
-//! The end of a lock that is held for too long.
+//! Ends a lock that is held for longer than its `hold_at_most`.
 //!
-//! Promise: the lease is released only after every clone of the leadership reports its end. The end is fixed before the
-//! program gets the lock, and no validity that the program is told reaches beyond it. The clocks decide that, not the
-//! timer: a timer that is late only delays the release.
+//! Promise: the lease is released only after every clone of the leadership reports its end. The end is fixed
+//! before the program gets the lock, and no validity that is reported to the program reaches beyond that end.
+//! The clocks determine the end, not the timer: a timer that is late only delays the release.
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -20,7 +20,7 @@ use crate::leadership_slot::SlotState;
 
 pub(super) struct HoldLimit {
     longest: Duration,
-    /// From here on the work must be stopping.
+    /// The instant at which the work must begin to stop.
     soft: Moment,
     /// The end of the validity.
     until: Moment,
@@ -73,7 +73,8 @@ impl Leadership {
 }
 
 impl LeadershipGuard {
-    /// Waits for the limit, ends the work, and returns why that must stop. Returns `None` at once if there is no limit.
+    /// Waits for the limit, ends the work, and returns why the work must stop. Returns `None` at once if
+    /// there is no limit.
     pub(super) async fn reach_limit(&self) -> Option<EndReason> {
         let limit = self.limit.get()?;
         // Boxed, so that the many waits without a limit stay small.

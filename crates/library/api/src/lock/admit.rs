@@ -1,4 +1,5 @@
-//! A request for a lock at the admission control of its process. It gets a candidate only when it has a permit.
+//! Passes requests for locks through the admission control of the process. A request starts a candidate only
+//! when it has a permit.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +17,7 @@ use crate::election::Election;
 use crate::error::Error;
 use crate::overload::why_not_admitted;
 
-/// All that the candidate of a lock is made of.
+/// Everything that is needed to start the candidate of a lock.
 pub(crate) struct LockRequest {
     pub(crate) node: Node,
     pub(crate) settings: ElectionSettings,
@@ -26,7 +27,7 @@ pub(crate) struct LockRequest {
 }
 
 impl LockBuilder {
-    /// Counts a request for as long as it is open.
+    /// Counts a request as open until the returned guard is dropped. Fails if too many requests are open.
     pub(super) fn take_place(&self, name: &str) -> Result<Place, Error> {
         self.voters.admission.places().take(name, 1).map_err(|full| {
             let lock = name.to_owned();
@@ -38,7 +39,7 @@ impl LockBuilder {
         })
     }
 
-    /// Starts the candidate when it is its turn, for which it waits at most `wait`.
+    /// Waits at most `wait` for a permit from admission control, and then starts the lock's candidate.
     pub(super) async fn start_admitted(
         &self,
         request: Box<LockRequest>,
@@ -48,7 +49,8 @@ impl LockBuilder {
         if let Some(permit) = self.voters.admission.try_permit_to_start(&caller) {
             return Ok(request.start(permit));
         }
-        // A task of its own, because the caller may stop polling this future, and its permit would then be lost to all.
+        // Wait in a separate task: the caller may stop polling this future, which would then hold a permit
+        // that other requests need.
         let starting = task::spawn(async move {
             let permit = request.permit(&caller, wait).await?;
             Ok(request.start(permit))
@@ -59,7 +61,8 @@ impl LockBuilder {
 }
 
 impl LockRequest {
-    /// A single try waits for as long as the voters respond: its result must not depend on the load.
+    /// Waits for a permit from admission control. A single try waits for as long as the voters respond: its
+    /// result must not depend on the load.
     async fn permit(&self, caller: &Caller, wait: Option<Duration>) -> Result<Permit, Error> {
         let name = &self.settings.candidate_info.election;
         let begun = clock::now().at;
@@ -88,8 +91,9 @@ impl LockRequest {
         }
     }
 
-    /// The candidate subscribes to release notifications only if it has to wait. It logs only long waits and settings
-    /// that do not fit, because there may be thousands of locks a second, and the caller gets every error.
+    /// Starts the lock's candidate. The candidate subscribes to release notifications only if it has to wait.
+    /// It logs only long waits and settings that do not fit, because there may be thousands of locks a
+    /// second, and the caller gets every error.
     fn start(self, permit: Permit) -> Election {
         let Self { node, settings, lock_log, takes_turns, metrics_sink } = self;
         let voter_timeout = settings.timing.voter_timeout;

@@ -1,7 +1,8 @@
-//! Who has a lock, without taking it.
+//! Queries the holder of a lock without taking the lock.
 //!
-//! One poll of each voter, as `quorate status` sends it. No candidate is started, so asking does not count as a use of
-//! new servers, and delays no taker. The result is about the past as soon as it is returned.
+//! The query polls each voter once, as `quorate status` does. No candidate is started, so the query does not
+//! count as a use of new servers, and delays no request for the lock. The result may be outdated as soon as
+//! it is returned.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +15,7 @@ use quorate_runtime::{HolderInfo, Leader, REQUESTS_OF_ONE_TRY, ScopedVoter};
 use super::LockBuilder;
 use crate::error::Error;
 
-/// What the voters have shown of one name.
+/// The voters' responses about one lock, grouped by holder.
 #[derive(Default)]
 struct Tally {
     /// For each holder, the voters that have its lease.
@@ -22,7 +23,7 @@ struct Tally {
     /// The voters that have the key of another kind of Redis lock.
     foreign: VoterSet,
     free: VoterSet,
-    /// The voters that show nothing, and why.
+    /// The voters whose poll failed, by name, each with its error.
     missing: BTreeMap<String, String>,
 }
 
@@ -33,11 +34,12 @@ enum Verdict {
 }
 
 impl LockBuilder {
-    /// Asks the voters who has the lock, and does not take it. `None`: nobody. With a [`limit`](Self::limit) it is the
-    /// holder of the lowest slot that is held.
+    /// Asks the voters who has the lock, and does not take it. Returns `None` if the lock is free. With a
+    /// [`limit`](Self::limit) the result is the holder of the lowest slot that is held.
     ///
-    /// That takes one round trip, or a fifth of the ttl if voters do not respond. A process that has crashed counts as
-    /// the holder until its lease has expired. Use the result to show it: only taking the lock excludes others.
+    /// The query takes one round trip, or a fifth of the TTL if voters do not respond. A process that has
+    /// crashed counts as the holder until its lease has expired. Use the result for display: only taking the
+    /// lock excludes others.
     ///
     /// # Errors
     ///
@@ -51,13 +53,13 @@ impl LockBuilder {
     ///
     /// # Errors
     ///
-    /// The same.
+    /// The errors of [`holder`](Self::holder).
     pub async fn holders(&self) -> Result<Vec<Option<Leader>>, Error> {
         self.check_limit()?;
         try_join_all((0..self.limit).map(|slot| self.holder_of(slot))).await
     }
 
-    /// Whether a taker would find the lock held: with a [`limit`](Self::limit), all of its slots.
+    /// Whether the lock is held. With a [`limit`](Self::limit), whether all slots are held.
     ///
     /// # Errors
     ///
@@ -128,7 +130,8 @@ impl Tally {
         }
     }
 
-    /// `None` while the voters that have shown nothing could complete somebody's quorum.
+    /// Decides whether the lock is held. Returns `None` while the voters without a response could still
+    /// complete a holder's quorum.
     fn verdict(&self, list: VoterList) -> Option<Verdict> {
         if let Some((_, holder, _)) = self.held.iter().find(|(.., held)| list.is_quorum(*held)) {
             return Some(Verdict::Held(holder.clone()));

@@ -1,8 +1,8 @@
-//! Watches the later names of `lock_all` while it waits for an earlier one, so that a crashed holder costs one ttl in
-//! all, and not one for each name.
+//! Watches the later names of `lock_all` while it waits for an earlier name, so that a crashed holder costs
+//! one TTL in all, and not one for each name.
 //!
-//! It only leaves marks, from which the candidate for a name counts on. It takes nothing and has no place in a queue,
-//! so the order in which names are taken stays as it is.
+//! Watching only stores marks at the voters, from which each name's candidate continues the wait. Watching
+//! takes no lease and joins no queue, so the order in which names are taken does not change.
 
 use std::collections::HashSet;
 use std::convert::Infallible;
@@ -16,20 +16,20 @@ use quorate_runtime::{REQUESTS_OF_ONE_TRY, ScopedVoter};
 
 use super::LockBuilder;
 
-/// The names that some task of a program is watching, each with its key prefix. Other tasks leave them out.
+/// The names that some task of a program is watching, each with its key prefix. Other tasks skip these names.
 #[derive(Default)]
 pub(crate) struct WatchedNames(Mutex<HashSet<(String, String)>>);
 
-/// The names of one call that come after the one that it is taking.
+/// Watches the names that one `lock_all` call has yet to take.
 pub(super) struct LookAhead<'a> {
     lock: &'a LockBuilder,
     timing: Timing,
     names: &'a [String],
-    /// The index of the first later name.
+    /// The index of the first name after the name that is being taken.
     next: AtomicUsize,
 }
 
-/// Entries of [`WatchedNames`], until this is dropped.
+/// A guard that removes one task's names from [`WatchedNames`] when it is dropped.
 struct WatchedHere<'a> {
     all: &'a WatchedNames,
     prefix: &'a str,
@@ -37,7 +37,7 @@ struct WatchedHere<'a> {
 }
 
 impl WatchedNames {
-    /// Enters those of the names that no other task watches.
+    /// Registers each of `names` that no other task watches, until the returned guard is dropped.
     fn enter<'a>(&'a self, prefix: &'a str, names: &[String]) -> WatchedHere<'a> {
         let mut entries = self.entries();
         let is_new = |name: &&String| entries.insert((prefix.to_owned(), (*name).clone()));
@@ -54,7 +54,7 @@ impl<'a> LookAhead<'a> {
         Self { lock, timing, names, next: AtomicUsize::new(1) }
     }
 
-    /// The call begins to take the name with this index.
+    /// Records that `lock_all` begins to take the name with this index.
     pub(super) fn advance_to(&self, index: usize) {
         self.next.store(index + 1, Ordering::Relaxed);
     }
@@ -100,7 +100,7 @@ impl<'a> LookAhead<'a> {
         voters.into_iter()
     }
 
-    /// Returns the voter's index if it has all marks.
+    /// Marks the held `names` at one voter. Returns the voter's index if all marks were stored.
     async fn mark_at(
         &self,
         (index, voter): (VoterIndex, ScopedVoter),

@@ -1,7 +1,7 @@
 //! Warns a task that waits for a lock that it has taken itself.
 //!
-//! That is usually a deadlock, but not always: the guard may have moved to another task, or another future of the same
-//! task may release it. So the wait goes on, and only one that does not end soon is logged.
+//! Such a wait is usually a deadlock, but not always: the guard may have moved to another task, or another
+//! future of the same task may release it. So the wait goes on, and is logged only if it does not end soon.
 
 use std::collections::HashMap;
 use std::pin::Pin;
@@ -17,21 +17,22 @@ use super::{IfHeld, Lock, LockBuilder, is_one_try};
 use crate::error::NotAcquired;
 use crate::leadership::Leadership;
 
-/// Long enough for a guard that has moved to be released by short work, short enough for a person who watches.
+/// The delay before the deadlock warning. Short work in another task can release the lock within this time,
+/// and a developer still sees the warning promptly.
 const WARN_AFTER: Duration = Duration::from_secs(1);
 
-/// Who took each lock that a program holds.
+/// Records which task or thread took each lock that the program holds.
 #[derive(Default)]
 pub(crate) struct HeldLocks(Mutex<Entries>);
 
 #[derive(Default)]
 struct Entries {
     by_name: HashMap<Key, (Taker, Term)>,
-    /// How many locks each taker has.
+    /// How many locks each task or thread holds.
     counts: HashMap<Taker, usize>,
 }
 
-/// An entry of [`HeldLocks`], until this is dropped.
+/// A guard that removes a lock's entry from [`HeldLocks`] when it is dropped.
 pub(super) struct HeldLock {
     all: Arc<HeldLocks>,
     key: Key,
@@ -39,13 +40,13 @@ pub(super) struct HeldLock {
     term: Term,
 }
 
-/// The key prefix and the name.
+/// Identifies a lock by its key prefix and its name.
 type Key = (String, String);
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum Taker {
     Task(task::Id),
-    /// The future of `block_on`, such as `main`.
+    /// A thread that runs a future outside any task, by `block_on`, as `main` does.
     Thread(ThreadId),
 }
 
@@ -63,7 +64,7 @@ impl HeldLocks {
 impl Drop for HeldLock {
     fn drop(&mut self) {
         let mut entries = self.all.entries();
-        // After a loss the program may have taken the name again.
+        // Compare the terms: after losing the lock, the program may have taken the name again.
         if entries.by_name.get(&self.key).is_some_and(|(_, term)| *term == self.term) {
             entries.by_name.remove(&self.key);
         }

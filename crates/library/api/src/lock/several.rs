@@ -1,7 +1,8 @@
-//! Several locks at once.
+//! Takes several locks together.
 //!
-//! Promise: all or none, and no deadlock among callers that hold no other lock. Every caller takes its names one after
-//! the other in the order of their bytes, so nobody waits for a name that sorts before one that it holds.
+//! Promise: a call takes all locks or no lock, and callers that hold no other lock cannot deadlock. Every
+//! caller takes its names one after the other in the order of their bytes, so nobody waits for a name that
+//! sorts before one that it holds.
 
 use std::collections::BTreeSet;
 use std::future::pending;
@@ -20,7 +21,7 @@ use super::{IfHeld, Lock, LockBuilder, is_one_try};
 use crate::error::{Error, NotAcquired};
 use crate::voters::Voters;
 
-/// Each name takes its own round trips, while the earlier ones are held.
+/// The most names in one `lock_all`. Each name takes its own round trips, while the earlier names are held.
 const MAX_NAMES: usize = 1000;
 
 impl Voters {
@@ -48,7 +49,7 @@ impl Voters {
 #[must_use = "nothing is locked before `take` or `try_take`"]
 pub struct LocksBuilder {
     names: Vec<String>,
-    /// All settings but the name.
+    /// The settings that all the locks share, which is everything but the name.
     each: LockBuilder,
 }
 
@@ -56,50 +57,51 @@ pub struct LocksBuilder {
 #[derive(Debug)]
 #[must_use = "locks are released when they are dropped"]
 pub struct Locks {
-    /// In the order of their names.
+    /// The locks, sorted by name.
     all: Vec<Lock>,
 }
 
 impl LocksBuilder {
-    /// For the Python package.
+    /// Sets how admission control treats the caller. Only for the Python package.
     #[doc(hidden)]
     pub fn caller(mut self, caller: Caller) -> Self {
         self.each = self.each.caller(caller);
         self
     }
 
-    /// As [`LockBuilder::wait`]: one limit for all names together.
+    /// Sets one limit on the wait for all names together. See [`LockBuilder::wait`].
     pub fn wait(self, limit: Duration) -> Self {
         Self { each: self.each.wait(limit), ..self }
     }
 
-    /// As [`LockBuilder::ttl`].
+    /// Sets the TTL of each lock. See [`LockBuilder::ttl`].
     pub fn ttl(self, ttl: Duration) -> Self {
         Self { each: self.each.ttl(ttl), ..self }
     }
 
-    /// As [`LockBuilder::hold_at_most`], counted from when all names are taken.
+    /// Limits how long the locks are held, counted from when all names are taken. See
+    /// [`LockBuilder::hold_at_most`].
     pub fn hold_at_most(self, longest: Duration) -> Self {
         Self { each: self.each.hold_at_most(longest), ..self }
     }
 
-    /// As [`LockBuilder::identity`].
+    /// Sets the holder's name. See [`LockBuilder::identity`].
     pub fn identity(self, identity: impl Into<String>) -> Self {
         Self { each: self.each.identity(identity), ..self }
     }
 
-    /// As [`LockBuilder::key_prefix`].
+    /// Sets the prefix of every key on the voters. See [`LockBuilder::key_prefix`].
     pub fn key_prefix(self, prefix: impl Into<String>) -> Self {
         Self { each: self.each.key_prefix(prefix), ..self }
     }
 
-    /// Takes all locks, as [`LockBuilder::take`] takes one. It keeps the earlier names while it waits for a later one.
-    /// If one of them is lost meanwhile, it releases the others and begins again. It watches all names at once, so a
-    /// holder that has crashed costs about one ttl, however many of them it had.
+    /// Takes all locks, each like [`LockBuilder::take`]. The call keeps the earlier locks while it waits for
+    /// a later lock. If a lock is lost meanwhile, the call releases the rest and begins again. All names are
+    /// watched at once, so a crashed holder costs about one TTL, however many of the locks it held.
     ///
     /// # Errors
     ///
-    /// As [`LockBuilder::take`], for the first name that was not taken. The others have been released.
+    /// As [`LockBuilder::take`], for the first name that was not taken. The other locks have been released.
     pub async fn take(self) -> Result<Locks, Error> {
         self.take_explained().await.map_err(|refused| refused.error)
     }
@@ -108,7 +110,7 @@ impl LocksBuilder {
     ///
     /// # Errors
     ///
-    /// The same, in a [`NotAcquired`].
+    /// The errors of [`take`](Self::take), wrapped in a [`NotAcquired`].
     pub async fn take_explained(self) -> Result<Locks, NotAcquired> {
         self.acquire(IfHeld::Wait).await
     }
@@ -126,7 +128,7 @@ impl LocksBuilder {
     ///
     /// # Errors
     ///
-    /// The same, in a [`NotAcquired`].
+    /// The errors of [`try_take`](Self::try_take), wrapped in a [`NotAcquired`].
     pub async fn try_take_explained(self) -> Result<Locks, NotAcquired> {
         self.acquire(IfHeld::GiveUp).await
     }
@@ -163,7 +165,8 @@ impl LocksBuilder {
         }
     }
 
-    /// Adds each lock to `locks`. Ends early with the name of a lock that was lost again.
+    /// Takes the names in order, and adds each lock to `locks`. If an earlier lock is lost meanwhile, returns
+    /// that lock's name.
     async fn take_in_order(
         &self,
         names: &[String],
@@ -172,7 +175,8 @@ impl LocksBuilder {
         locks: &mut Locks,
         look_ahead: &LookAhead<'_>,
     ) -> Result<Option<String>, NotAcquired> {
-        // Of clones, so that `locks` can grow. They are dropped on return, before anything is released.
+        // These futures own clones of the leaderships, so that `locks` can grow. The clones are dropped on
+        // return, before any lock is released.
         let mut losses = FuturesUnordered::new();
         for (index, name) in names.iter().enumerate() {
             look_ahead.advance_to(index);
@@ -196,7 +200,8 @@ impl LocksBuilder {
         Ok(locks.iter().find(|lock| !lock.leadership.may_work()).map(|lock| lock.name().to_owned()))
     }
 
-    /// The checked names. Two spellings of a name are one lock, so they are composed before they are compared.
+    /// The validated names, sorted and without duplicates. Names are normalised to NFC first, because two
+    /// Unicode spellings of a name are one lock.
     fn ordered_names(&self) -> Result<Vec<String>, Error> {
         let check = |name: &String| check_election(name).map_err(|unfit| Error::unfit("lock", name, unfit));
         let names = self.names.iter().map(check).collect::<Result<BTreeSet<_>, _>>()?;
@@ -216,7 +221,7 @@ impl Locks {
         self.all.iter()
     }
 
-    /// The lock on this name, if it is one of these.
+    /// The lock on `name`, if that name was locked.
     #[must_use]
     pub fn get(&self, name: &str) -> Option<&Lock> {
         let name = check_election(name).ok()?;
@@ -235,7 +240,7 @@ impl Locks {
         self.iter().map(Lock::remaining).min().unwrap_or_default()
     }
 
-    /// [`Lock::verify`] for all of them at once.
+    /// Runs [`Lock::verify`] for all locks concurrently, and returns whether all are confirmed.
     #[must_use]
     pub async fn verify(&self) -> bool {
         join_all(self.iter().map(Lock::verify)).await.into_iter().all(|holds| holds) && self.holds()

@@ -1,7 +1,7 @@
-//! At most N holders at a time: any one of N names.
+//! Locks with at most N holders at a time. Each holder takes any one of N slots.
 //!
-//! Each slot is an ordinary lock with terms of its own, so nothing is counted at the voters. The name of a slot does
-//! not depend on N: processes that disagree about N are never more than the largest N.
+//! Each slot is an ordinary lock with terms of its own, so nothing is counted at the voters. The name of a
+//! slot does not depend on N: if processes disagree about N, the largest N limits the number of holders.
 
 use std::time::Duration;
 
@@ -17,8 +17,8 @@ impl LockBuilder {
     /// Lets up to `holders` have the lock at a time: 1 to 64, 1 by default. Each holder has a [slot](Lock::slot) of its
     /// own, and each slot has its own terms. Slot 0 is the lock without a limit.
     ///
-    /// A taker gets the lowest free slot, or waits for whichever is released first. If processes give different limits,
-    /// the largest applies.
+    /// A caller gets the lowest free slot, or waits for whichever is released first. If processes give
+    /// different limits, the largest applies.
     pub fn limit(mut self, holders: usize) -> Self {
         self.limit = holders;
         self
@@ -43,7 +43,8 @@ impl LockBuilder {
                 return self.try_each_slot(IfHeld::GiveUp).await;
             }
             let begun = clock::now().at;
-            // The other half is left to wait in, and to find out who has the slots.
+            // Spend half of the time limit on single tries. The other half is for waiting, and for finding
+            // out who holds the slots.
             let for_tries = self.wait.map_or(Duration::MAX, |limit| limit / 2);
             let each = if if_held == IfHeld::Wait { IfHeld::Yield } else { if_held };
             if let Ok(Ok(lock)) = tokio::time::timeout(for_tries, self.try_each_slot(each)).await {
@@ -54,8 +55,8 @@ impl LockBuilder {
         .await
     }
 
-    /// One after the other: a taker that asked for all at once would hold every free slot for a moment, and the tries
-    /// of others would fail.
+    /// Tries the slots one after the other. A caller that requested all slots at once would hold every free
+    /// slot for a moment, and make other callers' tries fail.
     async fn try_each_slot(&self, if_held: IfHeld) -> Result<Lock, NotAcquired> {
         let mut refusals = Vec::new();
         for slot in 0..self.limit {
@@ -70,7 +71,8 @@ impl LockBuilder {
         Err(self.summary(refusals)?)
     }
 
-    /// Returns the first slot that is taken. Dropping the other futures releases what they have taken.
+    /// Waits for all slots concurrently, and returns the first slot that is acquired. Dropping the other
+    /// futures releases their grants.
     async fn wait_for_all_slots(&self, if_held: IfHeld, wait: Option<Duration>) -> Result<Lock, NotAcquired> {
         let take = |slot| async move { (slot, self.take_slot(slot, if_held, wait).await) };
         let mut takers: FuturesUnordered<_> = (0..self.limit).map(take).collect();
@@ -85,7 +87,7 @@ impl LockBuilder {
         Err(self.summary(refusals.into_iter().map(|(_, refused)| refused).collect())?)
     }
 
-    /// One error for the refusals of all slots, which are in their order.
+    /// Combines the refusals of all slots, given in slot order, into one error.
     fn summary(&self, refusals: Vec<NotAcquired>) -> Result<NotAcquired, Error> {
         let retry_in = refusals.iter().filter_map(|refused| refused.retry_in).min();
         let mut holders = Vec::new();
@@ -98,13 +100,14 @@ impl LockBuilder {
     }
 }
 
-/// The rest of a limit for the wait. Never zero unless the limit is: zero means one try, which may take longer.
+/// The time that remains of the limit `wait` since `begun`. The result is zero only if the limit is zero,
+/// because zero means a single try, which may take longer.
 pub(super) fn left_of(wait: Option<Duration>, begun: Moment) -> Option<Duration> {
     let waited = clock::now().at.leader_elapsed(begun);
     wait.map(|limit| limit.saturating_sub(waited).max(limit.min(Duration::from_millis(1))))
 }
 
-/// Whether waiting may help against this error.
+/// Whether the error may be temporary, so that waiting can help.
 fn may_pass(error: &Error) -> bool {
     matches!(
         error,

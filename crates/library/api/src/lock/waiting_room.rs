@@ -1,6 +1,7 @@
-//! Tasks and threads of one program that wait for the same lock wait for each other, in the order of their arrival.
-//! Only the first of them is a candidate, and has a place in the queue at the voters. It makes room for the next one as
-//! soon as it has the lock, so nobody waits here for work that hangs.
+//! A local queue, or *room*, for the tasks and threads of one program that wait for the same lock, in the
+//! order of their arrival. Only the first waiter runs a candidate, and has a place in the queue at the
+//! voters. The next waiter moves up as soon as the first has the lock, so work that hangs does not block the
+//! local queue.
 
 use std::collections::HashMap;
 use std::pin::pin;
@@ -16,25 +17,26 @@ use crate::election::{Election, SharedElection};
 use crate::error::{Error, NotAcquired};
 use crate::leadership::Leadership;
 
-/// The rooms in which somebody is.
+/// The local queues of all locks that have a waiter in this program.
 #[derive(Default)]
 pub(crate) struct WaitingRooms(Mutex<HashMap<RoomKey, Room>>);
 
-/// The key prefix, the name, and the ttl: a taker whose ttl does not fit must not keep others from asking.
+/// Identifies a local queue by key prefix, lock name and TTL. The TTL is included so that a waiter with an
+/// incompatible TTL does not block other waiters.
 pub(super) type RoomKey = (String, String, Duration);
 
 #[derive(Default)]
 struct Room {
     takers: usize,
-    /// Held by the first taker. It is fair.
+    /// A fair mutex, held by the waiter at the head of the queue.
     turn_lock: Arc<tokio::sync::Mutex<()>>,
-    /// The candidate of the first taker, and when it started.
+    /// The candidate of the first waiter, and when that candidate started.
     first: (Weak<SharedElection>, Moment),
-    /// What the candidate before it knew at its end.
+    /// The reason for a refusal that the previous waiter's candidate last saw.
     last_refusal: Option<Box<NotAcquired>>,
 }
 
-/// A taker in a room, until this is dropped.
+/// A guard that counts one waiter in a local queue until it is dropped.
 struct Waiter<'a> {
     rooms: &'a WaitingRooms,
     key: RoomKey,
@@ -45,7 +47,8 @@ impl WaitingRooms {
         self.all().contains_key(key)
     }
 
-    /// Waits for the earlier takers, and then campaigns with the candidate that `start` makes. `wait` is not zero.
+    /// Waits for the earlier waiters of this program, and then campaigns with the candidate that `start`
+    /// makes. `wait` must not be zero.
     pub(super) async fn take<F: Future<Output = Result<Election, Error>>>(
         &self,
         key: RoomKey,
@@ -65,12 +68,12 @@ impl WaitingRooms {
         let mut election = if let Some(started) = starting.as_mut().now_or_never() {
             started?
         } else {
-            // What the takers before have seen is old by the time that this one is admitted.
+            // The earlier waiters' observations will be outdated by the time this waiter is admitted.
             waiter.with_room(|room| (room.first, room.last_refusal) = Default::default());
             starting.await?
         };
         waiter.with_room(|room| room.first = (election.downgrade(), clock::now().at));
-        // Boxed, so that the takers who wait stay small.
+        // Boxed, so that the futures of queued waiters stay small.
         let taken = match left_of(wait, begun) {
             Some(left) => Box::pin(election.campaign_explained(left)).await,
             None => Box::pin(election.campaign_with_warning()).await.map_err(NotAcquired::from),
@@ -105,8 +108,8 @@ impl Waiter<'_> {
         self.rooms.all().get_mut(&self.key).map(act).unwrap_or_default()
     }
 
-    /// Why this taker has no lock, by what the first one knows. If that has just started, not all voters may have
-    /// responded to it yet, and the one before it knew more.
+    /// Why this waiter has not got the lock, according to the first waiter's candidate. A candidate that has
+    /// just started may lack responses, so the previous candidate's reason is the fallback.
     fn refusal(&self, waited: Duration) -> NotAcquired {
         let ((first, started), last) = self.with_room(|room| (room.first.clone(), room.last_refusal.clone()));
         let age = clock::now().at.observer_elapsed(started);
