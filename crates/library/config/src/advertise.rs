@@ -4,17 +4,17 @@ use std::net::{IpAddr, SocketAddr};
 
 use crate::Environment;
 
-/// The address of the HTTP API that others see.
+/// The address of the HTTP API that this process advertises to other processes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Advertise {
-    /// As configured.
+    /// The address that the key `advertise` gives.
     Given(String),
-    /// This host with the port that HTTP listens on.
+    /// A host name or IP address, to be combined with the port of the HTTP server.
     Host(String),
 }
 
 impl Advertise {
-    /// The address, given the port that HTTP listens on in the end.
+    /// The address to advertise, given the port that the HTTP server has actually bound.
     #[must_use]
     pub fn address(&self, port: u16) -> String {
         match self {

@@ -1,7 +1,7 @@
 //! The part of the configuration that a program with the Rust library reads.
 //!
-//! Sources and rules are those of `quorate` itself, without flags. Keys that only it acts on are not validated, so that one
-//! file serves both.
+//! The sources and rules are the same as for the program `quorate`, without flags. Keys that only the program
+//! uses are not validated, so that one file serves both the program and the library.
 
 use std::time::Duration;
 
@@ -16,30 +16,32 @@ use super::validator::Validator;
 use super::values::Values;
 use super::{DEFAULT_FILE, ElectionTiming, Flags, fields, preference, read_file, timing, voters};
 
-/// The voters, and what applies to every candidate at them. The fields are those of [`Config`](super::Config).
+/// The voters, and the settings for every candidate that uses them. The fields mean the same as in
+/// [`Config`](super::Config).
 #[derive(Clone, Debug)]
 pub struct ClientConfig {
-    /// Those of both lists, each with the mode of `trustServers`.
+    /// The voters of `voters` and `formerVoters`, each with the mode of `trustServers`.
     pub voters: Vec<VoterSettings>,
-    /// What every key on the voters begins with.
+    /// The prefix of every key on the voters.
     pub key_prefix: String,
-    /// The name of a candidate, for people.
+    /// The candidate's display name.
     pub identity: String,
-    /// The name of its cluster.
+    /// The name of the candidate's cluster.
     pub cluster: Option<String>,
-    /// Durations that leave room for one missed renewal.
+    /// The election's durations, validated to tolerate one missed renewal.
     pub timing: ElectionTiming,
     /// What to do when a majority of voters has lost its data.
     pub on_epoch_reset: ResetPolicy,
     /// A candidate leads only if no candidate with a higher priority is able to.
     pub priority: u16,
-    /// When it replaces a leader with a lower priority; `None`: never.
+    /// How long a candidate must be able to lead before it replaces a leader with a lower priority. `None`
+    /// means never.
     pub failback: Option<Duration>,
     /// Warnings for the log.
     pub warnings: Vec<String>,
 }
 
-/// Reads the file and the variables.
+/// Loads a library's configuration from the file and the environment variables.
 ///
 /// # Errors
 ///
@@ -61,7 +63,8 @@ pub fn load_client(environment: &Environment) -> Result<ClientConfig, ConfigErro
     })
 }
 
-/// Without the remedies that need a command line.
+/// The problem to report if no voters are configured. The remedy mentions no flags, because a library has no
+/// command line.
 fn no_voters() -> Problem {
     let remedy = format!(
         "set QUORATE_VOTERS=\"a=redis://…,b=redis://…,c=redis://…\", or write the key voters into {DEFAULT_FILE} or \

@@ -1,8 +1,8 @@
-//! Credentials for voters: `auth` and `tls`, common or of one voter.
+//! Reads the sections `auth` and `tls`, which apply to all voters or to one voter.
 //!
-//! A voter's own keys override the common ones one by one, except for those that belong together. Its own password
-//! replaces the common password *and* the common previous one, which would otherwise be sent to a server that it is not
-//! meant for. Its own certificate replaces the common certificate and key.
+//! A voter's own keys override the common ones one by one, except for those that belong together. Its own
+//! password replaces the common password *and* the common previous password, which would otherwise be sent to
+//! a server that it is not meant for. Its own certificate replaces the common certificate and key.
 
 use std::path::{Path, PathBuf};
 
@@ -35,9 +35,9 @@ pub(super) fn tls_or(own: TlsSettings, common: &TlsSettings) -> TlsSettings {
     }
 }
 
-/// A mapping that may have `auth` and `tls`.
+/// A part of the configuration that may have the keys `auth` and `tls`: the top level, or one voter.
 pub(super) struct AuthSection<'a> {
-    /// What precedes a key in messages: nothing, or `voters[0].`.
+    /// The prefix of this section's keys in messages: empty, or such as `voters[0].`.
     pub(super) label: &'a str,
     pub(super) entries: &'a SourcedValues,
     pub(super) environment: &'a Environment,
@@ -52,12 +52,13 @@ impl AuthSection<'_> {
         format!("{}{key}", self.label)
     }
 
-    /// Whether any key of a mapping is given here.
+    /// Whether this section sets any key that begins with `mapping`.
     pub(super) fn has(&self, mapping: &str) -> bool {
         self.entries.iter().any(|(key, entry)| key.starts_with(mapping) && !entry.value.is_empty())
     }
 
-    /// The password that is given here, by a file or a variable; of two sources the later one.
+    /// The password that this section gives by a file or a variable. If both keys are set, the source with
+    /// the higher precedence wins.
     fn password(&self, keys: [&str; 2]) -> Result<Option<PasswordSource>, Problem> {
         let [file_key, variable_key] = keys;
         let in_file = |file| {
@@ -86,7 +87,7 @@ impl AuthSection<'_> {
         read: fn(&Path) -> Result<T, FileError>,
     ) -> Result<PathBuf, Problem> {
         let checked = checked_file(&self.name(key), entry, read);
-        // A word without a slash may be the password itself.
+        // Omit a value without a slash from the message, because it may be the password itself.
         checked.map_err(|problem| if entry.value.contains('/') { problem } else { problem.without_value() })
     }
 
@@ -98,7 +99,7 @@ impl AuthSection<'_> {
         let problem = |rule, remedy: &str| Problem::new(self.name(key), rule, remedy).at(&entry.origin);
         let is_name = |c: char| c.is_ascii_uppercase() || c.is_ascii_digit() || c == '_';
         if !entry.value.chars().all(is_name) {
-            // Not repeated: it may be the password itself.
+            // Omit the value from the message, because it may be the password itself.
             let rule = "must be the name of an environment variable, of A to Z, 0 to 9 and `_`";
             return Err(problem(rule, "put the password into a variable and give its name here"));
         }
@@ -114,7 +115,8 @@ impl AuthSection<'_> {
         let sentinel_password =
             problems.record(self.password(["auth.sentinelPasswordFile", "auth.sentinelPasswordEnv"]));
         let previous = self.entry("auth.previousPasswordFile");
-        // Empty before the first rotation, and after the old password was revoked.
+        // The file of the previous password is empty before the first rotation, and after the old password
+        // was revoked.
         let may_be_empty = |path: &Path| match files::read_password(path) {
             Ok(_) | Err(FileError::Empty) => Ok(()),
             Err(error) => Err(error),
@@ -170,7 +172,7 @@ impl AuthSection<'_> {
         Some(TlsSettings { ca_file: ca_file.ok()?, identity, server_name })
     }
 
-    /// The value of a key, if `is_allowed` accepts it; else the rule and the remedy.
+    /// Returns the value of `key`, or a problem with `rule` and `remedy` if `is_allowed` rejects the value.
     fn text(
         &self,
         key: &str,

@@ -14,7 +14,7 @@ const UNITS: [(&str, u64); 6] = [
     ("ns", 1),
 ];
 
-/// The duration that a text stands for. `None` for other texts, parts of a nanosecond, and more than 584 years.
+/// Parses a duration. Returns `None` for invalid text, fractions of a nanosecond, and more than 584 years.
 #[must_use]
 pub fn parse(text: &str) -> Option<Duration> {
     if text == "0" {
@@ -59,7 +59,8 @@ fn nanos(number: &str, unit: u64) -> Option<u64> {
     Some(ns)
 }
 
-/// The text of a duration: whole numbers of the largest units that fit, `1m30s`, `1s500ms`; `0s` for none.
+/// Formats a duration in whole numbers of the largest units that fit, such as `1m30s` or `1s500ms`. Zero is
+/// `0s`.
 #[must_use]
 pub fn format(duration: Duration) -> String {
     let mut rest = u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX);

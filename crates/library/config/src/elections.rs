@@ -1,7 +1,7 @@
 //! The names of elections: one name, a range in a name, a list, or a file.
 //!
-//! A legal name is never read in another way. If it looks like a mistake, there is a warning. Limits are checked before
-//! ranges are expanded, so that a small file cannot take much memory or time.
+//! A legal name is never reinterpreted. If a name looks like a mistake, there is a warning. Limits are
+//! checked before ranges are expanded, so that a small file cannot take much memory or time.
 
 mod pattern;
 #[cfg(test)]
@@ -20,30 +20,33 @@ use super::problem::{Origin, shown};
 use super::validator::Validator;
 use super::values::{LIST, SourcedValue};
 
-/// More elections are a typing error in a range.
+/// The most elections in a set. A larger number is probably a typo in a range.
 const MAX_ELECTIONS: usize = 10_000;
-/// Ranges may overlap, and then stand for more names than there are elections. This limits the work of expanding them.
+/// The most names to expand, which bounds the work. Overlapping ranges can produce more names than there are
+/// elections.
 const MAX_EXPANDED: usize = 10 * MAX_ELECTIONS;
-/// Room for the most names of the greatest length, in UTF-16 with `\r\n`.
+/// The size limit of a file of names: enough for the maximum number of names of the maximum length, in UTF-16
+/// with `\r\n`.
 const FILE_LIMIT_BYTES: u64 = 4 * 1024 * 1024;
 
-/// Several elections.
+/// The configuration of a set of elections.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ElectionSet {
-    /// Their names; none if the file has only comments.
+    /// The names of the elections. Empty if the file of names has only comments.
     pub names: BTreeSet<String>,
-    /// The file that has the names, if one does. It is read again when it changes.
+    /// The file from which the names were read, if any. The file is read again when it changes.
     pub file: Option<PathBuf>,
-    /// Whether each candidate leads its share. If not, the first one that asks for an election keeps it.
+    /// Whether each candidate leads its share. If not, the first candidate that wins an election keeps it.
     pub is_balanced: bool,
-    /// How many this candidate leads, compared to others: with 2 twice as many as with 1.
+    /// This candidate's relative share of the elections. A weight of 2 leads twice as many elections as a
+    /// weight of 1.
     pub weight: u16,
 }
 
-/// What a file of names says.
+/// The parsed content of a file of election names.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ElectionNames {
-    /// The names; none if the file has only comments.
+    /// The names of the elections. Empty if the file has only comments.
     pub names: BTreeSet<String>,
     /// Messages about lines that look like a mistake, with the path and the line's number.
     pub warnings: Vec<String>,
@@ -52,15 +55,17 @@ pub struct ElectionNames {
 /// Whether a command needs the name of an election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ElectionName {
-    /// It is about the configured elections.
+    /// The command acts on the configured elections.
     Required,
-    /// It is about all elections of the key prefix, or only about the voters.
+    /// The command acts on all elections of the key prefix, or only on the voters.
     Optional,
-    /// Its clients name their elections. The file may be shared with commands that need one.
+    /// The command's clients name their own elections. A configured name is allowed, because other commands
+    /// may share the file.
     Ignored,
 }
 
-/// The election; of several elections the first one, and all of them. The name is empty if there is none.
+/// Returns the election's name, and the set if several elections are configured. For a set, the name is the
+/// set's first name. The name is empty if no election is configured.
 pub(super) fn elections(
     validator: &mut Validator<'_>,
     name: ElectionName,
@@ -74,7 +79,7 @@ pub(super) fn elections(
         let first = names.first().cloned().unwrap_or_default();
         Some((first, Some(ElectionSet { names, file, is_balanced, weight })))
     };
-    // The later source wins.
+    // If both keys are set, the source with the higher precedence wins.
     let written = match (validator.text("election"), validator.text("electionFile")) {
         (Some(election), Some(file)) if file.origin.is_stronger_than(&election.origin) => (None, Some(file)),
         (Some(election), Some(file)) if election.origin.is_stronger_than(&file.origin) => {
@@ -120,7 +125,8 @@ pub(super) fn elections(
     }
 }
 
-/// Reads names from a file: one a line, ranges too. Lines that begin with `#` are comments. Blocks.
+/// Reads election names from a file, with one name or range per line. Lines that begin with `#` are comments.
+/// Uses blocking I/O.
 ///
 /// # Errors
 ///
@@ -174,7 +180,7 @@ pub fn names<'a>(written: impl Iterator<Item = &'a str>) -> Result<BTreeSet<Stri
     Ok(names)
 }
 
-/// Parses each different text, and refuses those that stand for far too many names.
+/// Parses each distinct text as a pattern. Fails if the patterns would expand to far too many names.
 fn patterns<'a>(written: impl Iterator<Item = &'a str>) -> Result<Vec<Pattern<'a>>, InvalidText> {
     let mut patterns = Vec::new();
     let mut known = BTreeSet::new();

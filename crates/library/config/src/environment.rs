@@ -1,12 +1,14 @@
 //! The environment as a source of configuration.
 //!
-//! An empty variable counts as not set. A line end after a value is removed, as in files: many Secrets have one.
+//! An empty variable counts as not set. A line end after a value is removed, as in files: many Secrets end
+//! with a newline.
 //!
-//! Unknown names that begin with `QUORATE_` cause a warning, because they may belong to another version. Those that
-//! Kubernetes injects for a Service called quorate, or `quorate exec` passes to its command, cause none.
+//! Unknown names that begin with `QUORATE_` cause a warning, because they may belong to another version.
+//! Variables that Kubernetes injects for a Service called quorate, or `quorate exec` passes to its command,
+//! cause no warning.
 //!
-//! Inside that command, three of these variables describe the outer election and are not settings: election and identity
-//! are weaker than the file, and the status file is ignored (ADR 0009).
+//! Inside a command of `quorate exec`, three of these variables describe the outer election and are not
+//! settings: the file overrides the election and the identity, and the status file is ignored (ADR 0009).
 
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
@@ -22,9 +24,10 @@ const PREFIX: &str = "QUORATE_";
 
 /// Variables that `quorate exec` passes to its command and that belong to no key. At least one of them is always set.
 const HANDED_TO_WORK: [&str; 2] = ["QUORATE_TERM", "QUORATE_ADDRESS"];
-/// Further variables that it passes, and that belong to no key.
+/// Further variables that `quorate exec` passes to its command, and that belong to no key.
 const ALSO_HANDED_TO_WORK: [&str; 2] = ["QUORATE_SLOT", "QUORATE_HELD"];
-/// Keys whose variables it passes to its command with another meaning.
+/// Keys whose variables `quorate exec` sets for its command to describe the outer election. Inside that
+/// command, the file overrides these variables.
 const WEAK_IN_WORK: [&str; 2] = ["election", "identity"];
 const IGNORED_IN_WORK: &str = "statusFile";
 
@@ -53,13 +56,13 @@ impl Environment {
         Self { variables, host_name: host_name.map(str::to_owned) }
     }
 
-    /// A variable that is set, not empty, and text.
+    /// The value of a variable, if the value is non-empty UTF-8.
     #[must_use]
     pub fn text(&self, name: &str) -> Option<&str> {
         self.raw(name)?.to_str()
     }
 
-    /// A variable that is set and not empty, whatever its bytes.
+    /// The raw value of a variable without a trailing newline, if the value is not empty.
     #[must_use]
     pub fn raw(&self, name: &str) -> Option<&OsStr> {
         let value = self.variables.get(OsStr::new(name))?.as_bytes();
@@ -104,7 +107,8 @@ pub(crate) fn read(environment: &Environment, values: &mut Values, problems: &mu
     environment.variables.keys().filter_map(|name| warning(&name.to_string_lossy())).collect()
 }
 
-/// The voters of a list. The commas between the hosts of Sentinels or a cluster separate none.
+/// Splits a comma-separated list into voters. Commas between the hosts of a Sentinel or cluster URL do not
+/// split.
 fn entries(list: &str) -> Vec<String> {
     let is_among_hosts = |entry: &str| {
         entry.split_once("://").is_some_and(|(start, rest)| {
@@ -135,7 +139,8 @@ fn entries(list: &str) -> Vec<String> {
     entries
 }
 
-/// Whether an entry of a list of voters may be the rest of a password, which the error about it would show.
+/// Whether a comma may have split a password in a list of voters. The error about the next entry would then
+/// reveal part of the password.
 fn may_cut_a_password(list: &str) -> bool {
     let has_password = |entry: &str| entry.split_once('?').is_some_and(|(_, query)| query.contains("pass"));
     let mut later = entries(list).into_iter().skip_while(|entry| !has_password(entry)).skip(1);
@@ -152,7 +157,7 @@ fn warning(name: &str) -> Option<String> {
     if known.iter().any(|known| known == name) {
         return None;
     }
-    // The common prefix would make all names similar.
+    // Compare without the common prefix, which would make all names similar.
     let own = |name: &'_ str| name.strip_prefix(PREFIX).unwrap_or_default().to_owned();
     let candidates: Vec<String> =
         known.iter().map(String::as_str).chain([CONFIG_ENVIRONMENT]).map(own).collect();
@@ -173,7 +178,7 @@ fn is_injected(name: &str) -> bool {
         || ((name.contains("_SERVICE_") || name.contains("_PORT")) && !is_key())
 }
 
-/// Joins voters that were written one a line by commas, and removes the line end after passwords from Secrets.
+/// Joins a list with one voter per line by commas, and removes the newline after passwords from Secrets.
 fn on_one_line(text: &str) -> String {
     if !text.trim().contains('\n') {
         return text.to_owned();

@@ -27,14 +27,14 @@ pub(super) fn key_prefix(validator: &mut Validator<'_>) -> Option<String> {
     Some(entry.value.clone())
 }
 
-/// The text, if one is given and valid.
+/// Reads and validates an optional key whose value is a display name, such as `identity`.
 pub(super) fn display_name(validator: &mut Validator<'_>, key: &str) -> Result<Option<String>, ProblemNoted> {
     let Some(entry) = validator.text(key) else { return Ok(None) };
     fit(validator, key, check_display_text(&entry.value)).ok_or(ProblemNoted)?;
     Ok(Some(entry.value.clone()))
 }
 
-/// The configured identity, else the name of the pod, else that of the host.
+/// The configured identity, else the name of the pod, else the host name.
 pub(super) fn identity(validator: &mut Validator<'_>, environment: &Environment) -> Option<String> {
     if let Some(given) = display_name(validator, "identity").ok()? {
         return Some(given);
@@ -74,7 +74,7 @@ pub(super) fn http(validator: &mut Validator<'_>) -> Option<Http> {
 ///
 /// # Errors
 ///
-/// If it is neither that nor an IP address with a port.
+/// If `text` is neither `:PORT` nor an IP address with a port.
 pub fn listen_address(text: &str) -> Result<SocketAddr, AddrParseError> {
     if text.starts_with(':') { format!("[::]{text}").parse() } else { text.parse() }
 }
@@ -102,7 +102,8 @@ pub(super) fn log(validator: &mut Validator<'_>) -> Option<Log> {
     Some(Log { format: format?, level: level? })
 }
 
-/// The key that gives the watchdog, and its value, if there is one. Whichever name is used, the later source wins.
+/// Returns which key sets the watchdog, `watchdog` or its former name, and the value if any. If both keys are
+/// set, the source with the higher precedence wins.
 pub(super) fn watchdog(
     validator: &mut Validator<'_>,
 ) -> Result<(&'static str, Option<Watchdog>), ProblemNoted> {
@@ -132,7 +133,7 @@ pub(super) fn watchdog(
     }
 }
 
-/// The path, if one is given. Whether the file can be written is found when it is written.
+/// Reads the optional path of the status file. Does not check whether the file can be written.
 pub(super) fn status_file(validator: &mut Validator<'_>) -> Result<Option<PathBuf>, ProblemNoted> {
     let Some(entry) = validator.text("statusFile") else { return Ok(None) };
     let path = PathBuf::from(&entry.value);

@@ -1,4 +1,5 @@
-//! What Kubernetes shows of leadership, and the pod of this process, which the downward API puts into the environment.
+//! The settings for publishing the leader in Kubernetes objects, and the pod's details, which the downward
+//! API puts into the environment.
 
 use std::net::IpAddr;
 
@@ -9,7 +10,7 @@ use super::problem::{ConfigError, Problem, ProblemNoted};
 use super::validator::Validator;
 use super::{Config, Environment};
 
-/// What Kubernetes shows of leadership; all off by default.
+/// The Kubernetes objects in which the leader is published. All are off by default.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GateSettings {
     /// The key of the label on the leader's pod.
@@ -27,24 +28,26 @@ pub struct GateSettings {
 /// The pod of this process.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PodInfo {
-    /// `POD_NAME`.
+    /// The pod's name, from `POD_NAME`.
     pub name: String,
-    /// `POD_NAMESPACE`.
+    /// The pod's namespace, from `POD_NAMESPACE`.
     pub namespace: String,
-    /// Its workload as `NAMESPACE/KIND/NAME`, if `exec` is told that.
+    /// The pod's workload as `NAMESPACE/KIND/NAME`, if the workload was passed to `exec`.
     pub workload: Option<String>,
-    /// `NODE_NAME`.
+    /// The name of the pod's node, from `NODE_NAME`.
     pub node: Option<String>,
-    /// `POD_UID`; without it `kubectl describe` does not find the Events of the pod.
+    /// The pod's UID, from `POD_UID`. Without the UID, `kubectl describe` does not find the Events of the
+    /// pod.
     pub uid: Option<String>,
-    /// `POD_IP` and `POD_IPS`. Only the first address of each family is used.
+    /// The pod's addresses, from `POD_IP` and `POD_IPS`. Only the first address of each family is used.
     pub addresses: Vec<IpAddr>,
-    /// `KUBERNETES_SERVICE_HOST`, unless it is a host name, which some platforms give to only some of their pods.
+    /// The API server's IP address, from `KUBERNETES_SERVICE_HOST`. A host name is ignored, because some
+    /// platforms give one to only some of their pods.
     pub api_address: Option<IpAddr>,
 }
 
 impl PodInfo {
-    /// Its workload, or else its namespace.
+    /// The pod's workload if known, and otherwise its namespace.
     #[must_use]
     pub fn owner(&self) -> String {
         self.workload.as_ref().unwrap_or(&self.namespace).clone()
@@ -52,7 +55,7 @@ impl PodInfo {
 }
 
 impl GateSettings {
-    /// Whether any of these is on.
+    /// Whether the leader is published in any Kubernetes object.
     #[must_use]
     pub fn is_any(&self) -> bool {
         *self != Self::default()
@@ -60,15 +63,17 @@ impl GateSettings {
 }
 
 const DEFAULT_LABEL: &str = "quorate.dev/role";
-/// The label has two annotations next to it, whose names are up to this much longer (`-election`).
+/// The length of the longest suffix (`-election`) that is appended to the label's key to name its two
+/// annotations.
 const SUFFIX_LENGTH: usize = 9;
 /// The longest name, without prefix, of a label or an annotation.
 const NAME_LIMIT: usize = 63;
 const SUBDOMAIN_LIMIT: usize = 253;
-/// The variables that lead to an API server: in a pod, and anywhere else.
+/// The variables that locate a Kubernetes API server: inside a pod, and outside a pod.
 const SERVERS: [&str; 2] = ["KUBERNETES_SERVICE_HOST", "KUBECONFIG"];
 
-/// The gates that show one leader: the key, and why it means nothing for a set of elections.
+/// The keys of the gates that publish a single leader, each with the reason why a set of elections cannot use
+/// it.
 const FOR_ONE_ELECTION: [(&str, &str); 4] = [
     ("gates.podLabel.enabled", "labels the one pod that leads, and in a set every pod leads some elections"),
     (
@@ -179,11 +184,12 @@ fn named(
 }
 
 impl Config {
-    /// Checks that a candidate has what its gates need here, and that they fit its elections. No other command needs it.
+    /// Checks that the environment provides what the enabled gates need, and that the gates fit the
+    /// configured elections. Only commands that run a candidate need this check.
     ///
     /// # Errors
     ///
-    /// What is missing.
+    /// The first requirement of a gate that is not met.
     pub fn check_place(&self, environment: &Environment) -> Result<(), ConfigError> {
         let mut gates = KEYS.iter().filter(|key| key.path.starts_with("gates."));
         let Some(Key { path: key, .. }) = gates.find(|key| (key.shown)(self).is_some()) else {

@@ -13,21 +13,22 @@ use super::{Config, Watchdog, duration, reset_policy};
 /// One key of the configuration. Its texts are Markdown.
 #[derive(Clone, Copy, Debug)]
 pub struct Key {
-    /// Its path in the file, joined by dots.
+    /// The key's path in the file, joined by dots.
     pub path: &'static str,
-    /// Its flag, if it has one.
+    /// The key's command-line flag, if any.
     pub flag: Option<&'static str>,
     /// The name of the flag's value in help texts.
     pub value: &'static str,
-    /// What it is for.
+    /// The description of the key in help texts and documentation.
     pub meaning: &'static str,
-    /// Its default.
+    /// The description of the key's default.
     pub default: &'static str,
-    /// Its allowed values.
+    /// The description of the key's allowed values.
     pub allowed: &'static str,
-    /// Only candidates read it, so commands that only poll the voters leave its flag out of their help.
+    /// Whether only candidates read the key. Commands that only poll the voters then leave its flag out of
+    /// their help.
     pub is_for_candidates: bool,
-    /// What `--print-config` shows, if it is set.
+    /// Returns the key's value for `--print-config`, or `None` to omit the key.
     pub(super) shown: fn(&Config) -> Option<PrintedValue>,
 }
 
@@ -50,7 +51,7 @@ impl Key {
         Self { is_for_candidates: true, ..self }
     }
 
-    /// The allowed words, if nothing else is allowed.
+    /// The key's allowed values, if they are a fixed list of words.
     #[must_use]
     pub fn words(&self) -> Option<Vec<&'static str>> {
         let word = |text: &'static str| {
@@ -63,7 +64,7 @@ impl Key {
 
 /// The key of the list of voters.
 pub const VOTERS: &str = "voters";
-/// The key of the list that is being replaced.
+/// The key of the list of voters that is being replaced.
 pub const FORMER_VOTERS: &str = "formerVoters";
 /// The keys whose values are lists of voters.
 pub const VOTER_LISTS: [&str; 2] = [VOTERS, FORMER_VOTERS];
@@ -71,11 +72,11 @@ pub const VOTER_LISTS: [&str; 2] = [VOTERS, FORMER_VOTERS];
 pub const ALLOW_SINGLE_VOTER: &str = "allowSingleVoter";
 /// The key of the election's name, or of a list of names.
 pub const ELECTION: &str = "election";
-/// The key of what happens if work has not stopped in time.
+/// The key that selects what happens if the work has not stopped in time.
 pub const WATCHDOG: &str = "watchdog";
 /// The key of the agent's Unix socket.
 pub const SOCKET: &str = "http.socket";
-/// The key of its permissions.
+/// The key of the permissions of the agent's Unix socket.
 pub const SOCKET_MODE: &str = "http.socketMode";
 /// The former name of [`WATCHDOG`].
 pub const HARD_FENCE: &str = "hardFence";
@@ -195,7 +196,7 @@ pub const KEYS: &[Key] = &[
         "The least important level that is shown").flag("--log-level", "LEVEL").for_candidates(),
 ];
 
-/// The election, or the names of several unless they come from a file.
+/// The printed value of `election`: one name, or the names of a set. `None` if the names come from a file.
 fn elections(config: &Config) -> Option<PrintedValue> {
     match &config.election_set {
         None => Some(text(&config.election)),
@@ -204,7 +205,7 @@ fn elections(config: &Config) -> Option<PrintedValue> {
     }
 }
 
-/// The watchdog, if it was given by this name.
+/// The printed value of the watchdog, if it was configured under the key `name`.
 fn watchdog(config: &Config, name: &str) -> Option<PrintedValue> {
     config.watchdog.filter(|_| config.watchdog_name == name).map(|kind: Watchdog| text(kind.word()))
 }
@@ -217,7 +218,7 @@ fn on(is_on: bool) -> Option<PrintedValue> {
     is_on.then_some(PrintedValue::Switch(true))
 }
 
-/// The keys of one voter. All but the first two override the common ones.
+/// The keys of one voter. The `auth` and `tls` keys override the top-level keys of the same name.
 pub const VOTER_KEYS: &[&str] = &[
     "name",
     "url",
@@ -234,13 +235,14 @@ pub const VOTER_KEYS: &[&str] = &[
     "tls.serverName",
 ];
 
-/// The variable that names the file. It is not a key of the file.
+/// The variable that names the configuration file. This variable has no corresponding key.
 pub const CONFIG_ENVIRONMENT: &str = "QUORATE_CONFIG";
 
 /// The variable of a key: words are split at capitals, levels are joined by `_`.
 #[must_use]
 pub fn environment_name(path: &str) -> String {
-    // Clients find the agent by the same variable.
+    // Drop `http.` from the socket's keys, because clients find the agent by the same variable,
+    // `QUORATE_SOCKET`.
     let path = if [SOCKET, SOCKET_MODE].contains(&path) { path.trim_start_matches("http.") } else { path };
     let mut name = String::from("QUORATE_");
     for character in path.chars() {
@@ -262,10 +264,11 @@ pub fn find(path: &str) -> Option<&'static Key> {
     KEYS.iter().find(|key| key.path == path)
 }
 
-/// Longer texts are cut before comparing, in characters: it takes time and memory, and no key is half as long.
+/// The most characters of a text that are compared with known keys. Comparing takes time and memory, and no
+/// key is half as long.
 const COMPARED_LIMIT: usize = 100;
 
-/// Less similar names are not suggested.
+/// The lowest similarity, from 0 to 1, at which a known name is suggested for a typo.
 const MIN_LIKENESS: f64 = 0.5;
 
 /// The candidate that is most similar to `text`, if any is similar enough. Case, `_` and `-` are ignored, and the last
@@ -277,7 +280,7 @@ pub(crate) fn nearest<'a>(text: &str, candidates: impl IntoIterator<Item = &'a s
     let likeness = |candidate: &str| {
         let candidate = plain(candidate);
         let whole = strsim::normalized_damerau_levenshtein(&wanted, &candidate);
-        // The same word at another place counts a little less.
+        // A match of only the last path segment scores a little lower than a match of the whole path.
         let word = strsim::normalized_damerau_levenshtein(&last(&wanted), &last(&candidate)) * 0.95;
         whole.max(word)
     };

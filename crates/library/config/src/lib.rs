@@ -60,7 +60,7 @@ pub use quorate_validation::timing::ElectionTiming;
 pub use quorate_validation::{LONE_VOTER, RISK_OF_ONE_VOTER, risk_of_trust};
 pub use socket::Socket;
 
-/// Read if no other file is named and this one exists.
+/// The configuration file that is read if it exists and no other file is named.
 pub const DEFAULT_FILE: &str = "/etc/quorate/quorate.yaml";
 
 /// A valid configuration.
@@ -69,57 +69,57 @@ pub struct Config {
     /// The name of the election: a line of printable text of at most 200 bytes, in NFC. Empty if there is none: in
     /// a set without names, and with [`ElectionName::Optional`].
     pub election: String,
-    /// All elections, if there are several. `election` is then the first one.
+    /// All elections, if there are several. `election` is then the first name of the set.
     pub election_set: Option<ElectionSet>,
     /// A candidate leads only if no candidate with a higher priority is able to.
     pub priority: u16,
     /// How long this candidate must be able to lead before it replaces a leader with a lower priority; `None`: never.
     pub failback: Option<Duration>,
-    /// What every key on the voters begins with.
+    /// The prefix of every key on the voters.
     pub key_prefix: String,
-    /// The name of this candidate, for people.
+    /// The candidate's display name.
     pub identity: String,
-    /// The name of its cluster.
+    /// The name of the candidate's cluster.
     pub cluster: Option<String>,
     /// Whether pods of other workloads or namespaces are meant to take part in the election.
     pub shared_election: bool,
-    /// The address of its HTTP API, for people.
+    /// The address of the candidate's HTTP API, for display.
     pub advertise: Advertise,
-    /// Those of `voters`, then those that are only in `formerVoters`, with different names and addresses. Each list has
-    /// an odd number from 1 to 9.
+    /// The voters of the key `voters`, then the voters that are only in `formerVoters`, with different names
+    /// and addresses. Each list has an odd number of voters, from 1 to 9.
     pub voters: Vec<VoterSettings>,
     /// Whether a single voter is allowed.
     pub allow_single_voter: bool,
-    /// What is assumed of the voters' servers. Each of [`Self::voters`] has it, too.
+    /// How far the voters' servers are trusted. Each entry of [`Self::voters`] has a copy of this mode.
     pub trust_servers: TrustServers,
-    /// Durations that leave room for one missed renewal.
+    /// The election's durations, validated to tolerate one missed renewal.
     pub timing: ElectionTiming,
     /// When `/readyz` answers 200, unless the request names a role.
     pub readiness: Readiness,
     /// What happens if work has not stopped in time; `None`: the default of the command.
     pub watchdog: Option<Watchdog>,
-    /// The key that gave the watchdog: the present name, or the former one.
+    /// The key under which the watchdog was configured: `watchdog`, or its former name `hardFence`.
     pub watchdog_name: &'static str,
     /// Where the status file is written.
     pub status_file: Option<PathBuf>,
     /// What to do when a majority of voters has lost its data.
     pub on_epoch_reset: ResetPolicy,
-    /// The HTTP API.
+    /// The settings of the HTTP API.
     pub http: Http,
-    /// The metrics of several elections.
+    /// The settings for the metrics of a set of elections.
     pub metrics: MetricsConfig,
-    /// What Kubernetes shows of leadership.
+    /// The Kubernetes objects in which the leader is published.
     pub gates: GateSettings,
     /// The pod of this process, if the environment names one.
     pub pod: Option<PodInfo>,
-    /// How and how much is logged.
+    /// The format and level of the log.
     pub log: Log,
 }
 
-/// The HTTP API.
+/// The settings of the HTTP API.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Http {
-    /// Where it listens; port 0 lets the kernel choose.
+    /// The address on which the HTTP server listens. Port 0 lets the kernel choose.
     pub listen: SocketAddr,
     /// Whether `listen` was configured.
     pub is_listen_given: bool,
@@ -129,23 +129,23 @@ pub struct Http {
     pub socket: Option<Socket>,
 }
 
-/// The metrics of several elections.
+/// The settings for the metrics of a set of elections.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MetricsConfig {
-    /// The label `election` of the metrics that they share.
+    /// The label `election` of the metrics that the set's elections share.
     pub set_name: String,
-    /// With more elections than this, none has metrics of its own.
+    /// The largest size of a set in which each election also gets its own series.
     pub own_series: usize,
 }
 
-/// What identifies the agent of this host.
+/// The settings by which a command finds and recognises the agent on this host.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OwnAgent {
-    /// Its HTTP API.
+    /// The settings of the agent's HTTP API.
     pub http: Http,
-    /// The elections that it takes part in, if they are configured here.
+    /// The agent's elections, if the configuration names any.
     pub elections: BTreeSet<String>,
-    /// Its name, if that is configured here.
+    /// The agent's identity, if the configuration sets one.
     pub identity: Option<String>,
 }
 
@@ -153,10 +153,10 @@ words! {
     /// When `/readyz` answers 200.
     #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
     pub enum Readiness {
-        /// While the candidate is able to take part.
+        /// Ready while the candidate is able to take part in the election.
         #[default]
         Candidate = "candidate",
-        /// While it leads.
+        /// Ready only while the candidate leads.
         Leader = "leader",
     }
 }
@@ -164,26 +164,28 @@ words! {
 /// The command line: the path of the file, and the keys that flags have set.
 #[derive(Clone, Debug, Default)]
 pub struct Flags {
-    /// `--config`.
+    /// The path of the configuration file, from `--config`.
     pub file: Option<PathBuf>,
     /// Keys of [`keys::KEYS`] with their texts, for the flags that were given.
     pub values: Vec<(&'static keys::Key, String)>,
-    /// Each `--voter name=url`. They replace the list of voters, unless there are none.
+    /// The values of all `--voter name=url` flags. If any is given, they replace the configured list of
+    /// voters.
     pub voters: Vec<String>,
-    /// The same for `--former-voter`. One that is empty stands for an empty list.
+    /// The values of all `--former-voter` flags, which replace the configured former voters. An empty value
+    /// stands for an empty list.
     pub former_voters: Vec<String>,
 }
 
 /// A configuration, and what to log about its sources.
 #[derive(Clone, Debug)]
 pub struct Loaded {
-    /// The configuration.
+    /// The validated configuration, merged from all sources.
     pub config: Config,
     /// The file that was read.
     pub file: Option<PathBuf>,
     /// Warnings for the log.
     pub warnings: Vec<String>,
-    /// There is a password on the command line, which every user of this host may read.
+    /// Whether a password is on the command line, which every user of this host may read.
     pub shows_password: bool,
 }
 
@@ -227,7 +229,7 @@ pub fn load_with(
     }
 }
 
-/// Reads from all sources what identifies the agent of this host, and validates nothing else.
+/// Loads only the keys that identify the agent on this host, from all sources. Other keys are not validated.
 ///
 /// # Errors
 ///
@@ -254,7 +256,8 @@ pub fn load_own_agent(flags: &Flags, environment: &Environment) -> Result<OwnAge
     Ok(OwnAgent { http, elections, identity })
 }
 
-/// Reads the file that `--config` names, else that of the variable, else the default one, which may be missing.
+/// Reads the file that `--config` names, else the file that `QUORATE_CONFIG` names, else the default file.
+/// Only the default file may be missing.
 fn read_file(
     flags: &Flags,
     environment: &Environment,
@@ -307,7 +310,8 @@ fn read_flags(flags: &Flags, values: &mut Values) {
     }
 }
 
-/// Validates all keys, and notes every problem. Returns `None` if there is one.
+/// Validates all keys, and records every problem in `problems`. Returns `None` if a problem leaves a value
+/// missing.
 fn validate(
     values: &Values,
     environment: &Environment,
@@ -367,7 +371,7 @@ fn validate(
 
 const RESET_POLICIES: &[ResetPolicy] = &[ResetPolicy::Continue, ResetPolicy::Halt];
 
-/// The word for it in the configuration.
+/// The value of `onEpochReset` that selects `policy`.
 fn reset_policy(policy: ResetPolicy) -> &'static str {
     match policy {
         ResetPolicy::Continue => "continue",

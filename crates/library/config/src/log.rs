@@ -1,23 +1,23 @@
-//! What the log shows.
+//! The settings of the log.
 
 use quorate_proto::words;
 
-/// How and how much is logged.
+/// The format and level of the log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Log {
-    /// The shape of a line.
+    /// The format of each log line.
     pub format: LogFormat,
     /// The least important level that is shown.
     pub level: LogLevel,
 }
 
 words! {
-    /// The shape of a line in the log.
+    /// The format of each log line.
     #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
     pub enum LogFormat {
-        /// One JSON object a line.
+        /// One JSON object per line.
         Json = "json",
-        /// For people.
+        /// Human-readable text.
         Plain = "plain",
         /// Plain on a terminal, JSON elsewhere.
         #[default]
@@ -29,16 +29,16 @@ words! {
     /// The least important level that is shown.
     #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
     pub enum LogLevel {
-        /// Something broke.
+        /// Logs only failures.
         Error = "error",
-        /// Something needs attention.
+        /// Also logs conditions that need attention.
         Warn = "warn",
-        /// Every transition.
+        /// Also logs every change of state.
         #[default]
         Info = "info",
-        /// Every decision.
+        /// Also logs every decision.
         Debug = "debug",
-        /// Every request and response.
+        /// Also logs every request and response.
         Trace = "trace",
     }
 }

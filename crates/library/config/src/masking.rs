@@ -1,18 +1,19 @@
-//! Masks what may be a password in values that messages repeat.
+//! Masks possible passwords in the values that messages quote.
 
 use std::borrow::Cow;
 
 use quorate_redis::MASK;
 
-/// Masks any value, which may be a URL in the wrong place. A path may have an `@` of its own.
+/// Masks credentials in the value of any key, because the value may be a misplaced URL. An `@` in an absolute
+/// path is not taken for credentials.
 #[must_use]
 pub fn masked(text: &str) -> Cow<'_, str> {
     let may_be_url = text.contains("://") || (text.contains('@') && !text.starts_with('/'));
     if may_be_url || is_connection_string(text) { masked_url(text).into() } else { text.into() }
 }
 
-/// Masks a URL, or a text in its place: everything before the last `@`, and after a `?`. A URL parser does not help,
-/// because a raw `/`, `?` or `#` in a password makes it end early.
+/// Masks a URL, or a text that was given as a URL: everything before the last `@`, and after a `?`. A URL
+/// parser does not help, because a raw `/`, `?` or `#` in a password makes the parser stop early.
 #[must_use]
 pub fn masked_url(text: &str) -> String {
     if is_connection_string(text) {
@@ -23,14 +24,14 @@ pub fn masked_url(text: &str) -> String {
         _ => (None, text),
     };
     let (had_credentials, rest) = match rest.rsplit_once('@') {
-        // The `@` may be in a password of the query, which then goes on after it.
+        // The `@` may be inside a password in the query, so mask the text after the `@`, too.
         Some((before, _)) if before.contains('?') => (true, MASK),
         Some((_, rest)) => (true, rest),
         None => (false, rest),
     };
     let mut masked = scheme.map_or_else(String::new, |scheme| format!("{scheme}://"));
     if !had_credentials && !shows_an_address(rest) {
-        // Credentials whose end was cut off, as by a comma in a list.
+        // The text may be credentials whose end was cut off, as by a comma in a list.
         masked.push_str(MASK);
         return masked;
     }
@@ -40,7 +41,7 @@ pub fn masked_url(text: &str) -> String {
     }
     // An `&` in place of the `?` is a common slip.
     match rest.split_once(['?', '&']) {
-        // A database alone is a number, and worth showing.
+        // A query with only a database number holds no secret, and is worth showing.
         Some((_, query)) if query.strip_prefix("db=").is_some_and(is_digits) => masked.push_str(rest),
         Some((path, _)) => masked.extend([path, "?", MASK]),
         None => masked.push_str(rest),
@@ -48,12 +49,12 @@ pub fn masked_url(text: &str) -> String {
     masked
 }
 
-/// Whether it has a password as StackExchange.Redis writes one: `host:6380,password=…,ssl=True`.
+/// Whether `text` has a password in the syntax of StackExchange.Redis: `host:6380,password=…,ssl=True`.
 pub(super) fn is_connection_string(text: &str) -> bool {
     text.split('?').next().unwrap_or_default().to_ascii_lowercase().contains("password=")
 }
 
-/// Whether what stands before the first `/`, `?` or `#` is a host, with a port or without.
+/// Whether the text before the first `/`, `?` or `#` is a host, with a port or without.
 fn shows_an_address(rest: &str) -> bool {
     let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
     let is_host =

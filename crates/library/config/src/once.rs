@@ -1,14 +1,15 @@
-//! What `quorate exec --once` and the manifests of `quorate inject --once` must agree on.
+//! Definitions that `quorate exec --once` shares with the manifests of `quorate inject --once`.
 
 use std::time::Duration;
 
 use quorate_proto::Timing;
 
-/// Half the shortest period of cron, so it fits every schedule. The other half is left for a late start.
+/// How long a job holds its lease at least, by default. Half of cron's shortest period fits every schedule,
+/// and leaves the other half for a late start.
 pub const DEFAULT_HOLD: Duration = Duration::from_secs(30);
 
-/// In the identity of a Job's pod, between the name of the pod and the UID of the Job. The name of a Job would not
-/// do, because it is the same in every cluster.
+/// Separates the pod's name from the Job's UID in the identity of a Job's pod. The Job's name cannot replace
+/// the UID, because the name is the same in every cluster.
 pub const JOB_SEPARATOR: &str = "@job-";
 
 /// The default of `--hold-at-least`, which never contradicts `--hold-at-most`.
@@ -17,7 +18,8 @@ pub fn default_hold(hold_at_most: Option<Duration>) -> Duration {
     hold_at_most.map_or(DEFAULT_HOLD, |limit| limit.min(DEFAULT_HOLD))
 }
 
-/// Nobody repeats a job that was cut off, so a job renews at every poll. That lets it outlast longer stalls of the voters.
+/// The renewal interval of a job. An interrupted job is not repeated, so a job renews at every poll to
+/// survive longer stalls of the voters.
 #[must_use]
 pub fn renew_interval(timing: &Timing) -> Duration {
     timing.observe_interval.max(timing.ttl / 20).min(timing.renew_interval)

@@ -1,4 +1,4 @@
-//! The priority of a candidate, and when it replaces a leader with a lower one.
+//! The priority of a candidate, and when it replaces a leader with a lower priority.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use super::validator::Validator;
 
 const NEVER: &str = "never";
 const AFTER: &str = "after ";
-/// The shortest ttl, and a week.
+/// The allowed range of the failback delay: from the shortest TTL to one week.
 const FAILBACK_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(168));
 
 pub(super) fn priority(validator: &mut Validator<'_>) -> Option<u16> {
@@ -25,7 +25,8 @@ pub(super) fn priority(validator: &mut Validator<'_>) -> Option<u16> {
     priority
 }
 
-/// How long the candidate must be able to lead before it replaces a lower-priority leader. `None`: never, or refused.
+/// How long the candidate must be able to lead before it replaces a lower-priority leader. Returns `None` for
+/// `never`, and for an invalid value.
 pub(super) fn failback(validator: &mut Validator<'_>) -> Option<Duration> {
     let entry = validator.text("failback").filter(|entry| entry.value != NEVER)?;
     let (shortest, longest) = FAILBACK_RANGE;
@@ -38,7 +39,7 @@ pub(super) fn failback(validator: &mut Validator<'_>) -> Option<Duration> {
     after
 }
 
-/// The text for it in the configuration.
+/// Formats a failback delay as the value of the key `failback`.
 pub(super) fn written(after: Duration) -> String {
     format!("{AFTER}{}", duration::format(after))
 }

@@ -11,7 +11,7 @@ use serde::ser::{Serialize, SerializeMap, Serializer};
 use super::Config;
 use super::keys::KEYS;
 
-/// The value of a key.
+/// The value of a key, as `--print-config` prints it.
 #[derive(Clone, Debug, serde::Serialize)]
 #[serde(untagged)]
 pub(super) enum PrintedValue {
@@ -21,7 +21,7 @@ pub(super) enum PrintedValue {
     Voters(Vec<Mapping>),
 }
 
-/// Values by path. Paths with a common beginning have to be next to each other, and become a mapping of their own.
+/// Printed values by dotted path. Paths with a common prefix must be adjacent, and become a nested mapping.
 #[derive(Clone, Debug)]
 pub(super) struct Mapping(Vec<(&'static str, PrintedValue)>);
 
@@ -31,7 +31,7 @@ impl Mapping {
     }
 }
 
-/// The mapping that a path begins with.
+/// The first segment of a dotted path, or `None` for a top-level key.
 fn parent(path: &str) -> Option<&str> {
     path.split_once('.').map(|(parent, _)| parent)
 }
@@ -74,7 +74,7 @@ pub(super) fn path(value: &Path) -> PrintedValue {
     text(value.display().to_string())
 }
 
-/// One of the two lists, unless it is empty.
+/// The printed value of `voters` or `formerVoters`, as `list` selects. `None` if that list is empty.
 pub(super) fn voters(all: &[VoterSettings], list: Listed) -> Option<PrintedValue> {
     let listed: Vec<_> =
         all.iter().filter(|one| [list, Listed::Both].contains(&one.listed)).map(voter).collect();

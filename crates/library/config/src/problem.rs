@@ -1,5 +1,6 @@
-//! Why a configuration is refused. Each problem is a message with key, value, origin, what is allowed and what to do.
-//! A setting is named as the user gave it: by its flag, its variable or its key. What may be a password in a value is masked.
+//! Why a configuration is refused. Each problem is a message with key, value, origin, what is allowed and
+//! what to do. A setting is named as the user gave it: by its flag, its variable or its key. Possible
+//! passwords in values are masked.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -10,7 +11,7 @@ use super::values::Values;
 
 /// The longest value in a message, in characters.
 const SHOWN_VALUE_LIMIT: usize = 100;
-/// Further problems are counted, not printed: nobody reads them, and a file may have a million.
+/// The most problems to print. Further problems are only counted, because a file may have a million.
 const SHOWN_PROBLEMS_LIMIT: usize = 20;
 
 /// Where a value came from. The order is that of precedence: a later origin wins.
@@ -18,21 +19,21 @@ const SHOWN_PROBLEMS_LIMIT: usize = 20;
 pub enum Origin {
     /// The configuration file; line and column count from 1.
     File {
-        /// Its path, as it was given.
+        /// The file's path, as the user gave it.
         path: PathBuf,
-        /// Line.
+        /// The line number, from 1.
         line: usize,
-        /// Column, in characters.
+        /// The column in characters, from 1.
         column: usize,
     },
     /// An environment variable.
     Environment {
-        /// Its whole name.
+        /// The variable's full name.
         name: String,
     },
     /// A flag of the command line.
     Flag {
-        /// Its name, with the dashes.
+        /// The flag's name, with the dashes.
         name: String,
     },
 }
@@ -61,7 +62,7 @@ impl fmt::Display for Origin {
     }
 }
 
-/// One thing that is wrong.
+/// One error in a configuration, with its key, value, origin and remedy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem(Box<ProblemDetails>);
 
@@ -75,14 +76,15 @@ struct ProblemDetails {
 }
 
 impl Problem {
-    /// `key … {rule}: {remedy}`; `rule` continues the error message, as "must be …" or "is not …".
+    /// Creates a problem that prints as `key … {rule}: {remedy}`. Word `rule` to follow the key, as in "must
+    /// be …" or "is not …".
     pub(crate) fn new(key: impl Into<String>, rule: impl Into<String>, remedy: impl Into<String>) -> Self {
         let rule = rule.into();
         let remedy = remedy.into();
         Self(Box::new(ProblemDetails { key: shown(&key.into()), value: None, origin: None, rule, remedy }))
     }
 
-    /// Adds the value, without what may be a password in it.
+    /// Adds the value to the message, with possible passwords masked.
     #[must_use]
     pub(crate) fn with_value(mut self, value: &str) -> Self {
         self.0.value = Some(shown(value));
@@ -103,7 +105,8 @@ impl Problem {
         self
     }
 
-    /// Renames the further keys in the message: each as it was given, or else in the form of the setting that is refused.
+    /// Rewrites the other keys that the message mentions as the flag or variable by which the user set them.
+    /// An unset key takes the form of the refused setting.
     fn in_users_form(mut self, values: &Values) -> Self {
         let ProblemDetails { origin, rule, remedy, .. } = self.0.as_mut();
         let renamed = |word: &str| {
@@ -133,7 +136,8 @@ fn part_of_voter(key: &str) -> Option<(usize, &str)> {
     Some((index.parse::<usize>().ok()? + 1, part))
 }
 
-/// A value fit for one line: passwords masked, control characters escaped, long ones cut.
+/// Formats a value for a one-line message: masks passwords, escapes control characters, and truncates long
+/// values.
 pub(super) fn shown(value: &str) -> String {
     let value = masked(value);
     let mut short: String = value.chars().take(SHOWN_VALUE_LIMIT).flat_map(char::escape_debug).collect();
@@ -196,7 +200,7 @@ impl fmt::Display for ConfigError {
     }
 }
 
-/// There is no value, because of a problem that has been noted.
+/// An error which says that a value is missing because of a problem that is already recorded in `Problems`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ProblemNoted;
 
@@ -209,7 +213,7 @@ impl Problems {
         self.0.push(problem);
     }
 
-    /// The value. If there is none, the problem is noted.
+    /// Returns the value of `result`, or records its problem and returns `None`.
     pub(crate) fn record<T>(&mut self, result: Result<T, Problem>) -> Option<T> {
         result.map_err(|problem| self.push(problem)).ok()
     }

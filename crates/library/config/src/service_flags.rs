@@ -1,6 +1,7 @@
-//! The flags of `exec` and `run` that have a variable, but no key: services and cron jobs share the file of their host.
+//! The flags of `exec` and `run` that have an environment variable but no configuration key, because all
+//! services and cron jobs of a host share one file.
 
-/// All flags of `exec`, except for those of jobs and those that `inject` writes for a pod.
+/// All flags of `exec`, except for the flags for jobs and the flags that `inject` writes for a pod.
 pub const SERVICE_FLAGS: &[&str] = &[
     "--stop-signal",
     "--on-exit",
@@ -30,7 +31,7 @@ pub fn variable(flag: &str) -> String {
     format!("QUORATE_{}", flag.trim_start_matches('-').replace('-', "_").to_ascii_uppercase())
 }
 
-/// The variables of all these flags.
+/// The names of the environment variables of all [`SERVICE_FLAGS`].
 pub fn variables() -> impl Iterator<Item = String> {
     SERVICE_FLAGS.iter().copied().map(variable)
 }

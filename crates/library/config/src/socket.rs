@@ -6,20 +6,20 @@ use super::keys::{SOCKET, SOCKET_MODE};
 use super::problem::ProblemNoted;
 use super::validator::Validator;
 
-/// The kernel takes 107 bytes.
+/// The longest allowed socket path. The kernel accepts at most 107 bytes.
 const MAX_PATH_BYTES: usize = 100;
 const OWNER_ONLY: u32 = 0o600;
 
 /// A Unix socket to listen on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Socket {
-    /// Its file.
+    /// The path of the socket file.
     pub path: PathBuf,
-    /// The permissions of that file.
+    /// The permissions of the socket file.
     pub mode: u32,
 }
 
-/// The socket, if one is given. Whether it can be bound is found when it is bound.
+/// Reads the optional settings of the Unix socket. Does not check whether the socket can be bound.
 pub(super) fn validate(validator: &mut Validator<'_>) -> Result<Option<Socket>, ProblemNoted> {
     let mode = validator.text(SOCKET_MODE).map_or(Some(OWNER_ONLY), |entry| mode(&entry.value));
     if mode.is_none() {

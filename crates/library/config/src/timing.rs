@@ -1,4 +1,4 @@
-//! Reads the durations, which derive from the ttl unless they are given. [`quorate_validation::timing`] has the rules.
+//! Reads the durations, which derive from the TTL unless they are given. [`quorate_validation::timing`] has the rules.
 
 use std::time::Duration;
 
@@ -13,14 +13,14 @@ use super::problem::{Origin, Problem};
 use super::validator::Validator;
 use super::values::SourcedValue;
 
-/// Presets are names for a ttl.
+/// Presets are names for a TTL.
 const PRESETS: [(&str, Duration); 3] =
     [("fast", Duration::from_secs(5)), ("lan", DEFAULT_TTL), ("regions", Duration::from_secs(30))];
 
 /// The configured durations. `None` if a problem was noted.
 pub(super) fn validate(validator: &mut Validator<'_>) -> Option<ElectionTiming> {
     let known = ttl(validator);
-    // Without a valid ttl, the others are still checked as far as possible.
+    // Without a valid TTL, the other durations are still checked as far as possible.
     let ttl = known.unwrap_or(*TTL.end());
     let derived = ElectionTiming::from_ttl(ttl);
     let mut within = |key, default, bounds: Bounds| {
@@ -57,7 +57,8 @@ pub(super) fn validate(validator: &mut Validator<'_>) -> Option<ElectionTiming> 
     validator.record(checked).map(|()| timing)
 }
 
-/// The ttl that was given, or that of the preset. The later source wins; within one source, the ttl wins.
+/// The TTL from `timing.ttl` or from `timing.preset`. The source with the higher precedence wins. Within one
+/// source, `timing.ttl` wins.
 fn ttl(validator: &mut Validator<'_>) -> Option<Duration> {
     let preset = validator.one_of("timing.preset", DEFAULT_TTL, &PRESETS)?;
     let preset_wins = match (validator.written("timing.preset"), validator.written("timing.ttl")) {
@@ -76,7 +77,8 @@ fn ttl(validator: &mut Validator<'_>) -> Option<Duration> {
     None
 }
 
-/// `written` returns what was written for a key, so that the message can name its origin.
+/// Checks that the durations tolerate one missed renewal. `written` returns the raw value of a key, so that
+/// the message can name its origin.
 fn check_ladder<'a>(
     timing: &ElectionTiming,
     written: impl Fn(&str) -> Option<&'a SourcedValue>,

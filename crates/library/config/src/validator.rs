@@ -21,12 +21,12 @@ impl<'a> Validator<'a> {
         Self { values, problems }
     }
 
-    /// What was written for a key.
+    /// The raw value of a key, with its origin.
     pub(super) fn written(&self, key: &str) -> Option<&'a SourcedValue> {
         self.values.get(key)
     }
 
-    /// What was written for a key, unless it is empty.
+    /// The raw value of a key, with its origin. An empty value counts as unset.
     pub(super) fn text(&self, key: &str) -> Option<&'a SourcedValue> {
         self.written(key).filter(|entry| !entry.value.is_empty())
     }
@@ -44,7 +44,7 @@ impl<'a> Validator<'a> {
         });
     }
 
-    /// A duration in this range, which `allowed` names in messages.
+    /// Reads `key` as a duration within `range`. `allowed` describes the range in messages.
     pub(super) fn duration(
         &mut self,
         key: &str,
@@ -69,7 +69,7 @@ impl<'a> Validator<'a> {
         None
     }
 
-    /// A whole number in this range.
+    /// Reads `key` as a whole number within `allowed`.
     pub(super) fn number(&mut self, key: &str, default: u16, allowed: RangeInclusive<u16>) -> Option<u16> {
         let Some(entry) = self.text(key) else { return Some(default) };
         let number = entry.value.parse().ok().filter(|number| allowed.contains(number));
@@ -80,7 +80,7 @@ impl<'a> Validator<'a> {
         number
     }
 
-    /// One of these values, by its word.
+    /// Reads `key` as one of the values in `all`, whose names `word` returns.
     pub(super) fn choice<T: Copy>(
         &mut self,
         key: &str,
@@ -92,7 +92,7 @@ impl<'a> Validator<'a> {
         self.one_of(key, default, &choices)
     }
 
-    /// One of a few words.
+    /// Reads `key` as one of the names in `choices`, and returns the matching value.
     pub(super) fn one_of<T: Copy>(&mut self, key: &str, default: T, choices: &[(&str, T)]) -> Option<T> {
         let Some(entry) = self.written(key) else { return Some(default) };
         if let Some((_, value)) = choices.iter().find(|(name, _)| *name == entry.value) {
@@ -103,7 +103,7 @@ impl<'a> Validator<'a> {
         None
     }
 
-    /// `true` or `false`.
+    /// Reads `key` as `true` or `false`.
     pub(super) fn switch(&mut self, key: &str, default: bool) -> Option<bool> {
         self.one_of(key, default, &[("true", true), ("false", false)])
     }

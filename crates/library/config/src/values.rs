@@ -1,6 +1,7 @@
-//! What the sources say, before it is validated: a text for each key, and its origin.
+//! The raw configuration before validation: a text for each key, and its origin.
 //!
-//! Sources in the order file, environment, flags: a later one replaces single keys, and a list of voters as a whole.
+//! Sources are read in the order file, environment, flags. A later source replaces single keys, but replaces
+//! a list of voters as a whole.
 
 use std::collections::BTreeMap;
 
@@ -11,17 +12,17 @@ use super::problem::Origin;
 /// Separates the items of a list that is kept as one text. No name, path or word may have this character.
 pub const LIST: &str = "\u{1e}";
 
-/// A text, and where it came from.
+/// The raw value of a key, and the source that set it.
 #[derive(Clone, Debug)]
 pub(crate) struct SourcedValue {
     pub(crate) value: String,
     pub(crate) origin: Origin,
 }
 
-/// The texts of one mapping, by path.
+/// The raw values of one mapping, by the path of their keys.
 pub(crate) type SourcedValues = BTreeMap<&'static str, SourcedValue>;
 
-/// One voter as it was written.
+/// The raw keys of one voter, before validation.
 #[derive(Clone, Debug)]
 pub(crate) struct WrittenVoter {
     /// The origin of the whole entry.
@@ -29,7 +30,7 @@ pub(crate) struct WrittenVoter {
     pub(crate) entries: SourcedValues,
 }
 
-/// A list of voters as it was written.
+/// A raw list of voters, before validation.
 #[derive(Clone, Debug)]
 pub(crate) struct WrittenVoters {
     pub(crate) origin: Origin,
@@ -38,11 +39,11 @@ pub(crate) struct WrittenVoters {
     pub(crate) replaces_several: Option<Origin>,
 }
 
-/// Everything that was written.
+/// The raw values from all sources, before validation.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Values {
     pub(crate) entries: SourcedValues,
-    /// By key.
+    /// The lists of voters, by their key: `voters` or `formerVoters`.
     pub(crate) lists: BTreeMap<&'static str, WrittenVoters>,
 }
 
@@ -87,11 +88,11 @@ impl WrittenVoter {
         self.entries.get(key).map(|entry| entry.value.as_str())
     }
 
-    /// From `name=url`, or a URL alone.
+    /// Parses a voter from `name=url`, or from a URL alone.
     pub(crate) fn from_pair(pair: &str, origin: &Origin) -> Self {
         let entry = |value: &str| SourcedValue { value: value.trim().to_owned(), origin: origin.clone() };
-        // A name has no "://", so `redis://host?a=b` is a URL without a name, not a name with one.
-        // Nor has it a comma, as `host,password=…` has.
+        // A name contains neither "://" nor a comma. So the `=` in `redis://host?a=b` or in `host,password=…`
+        // does not end a name.
         let entries = match pair.split_once('=') {
             Some((name, url)) if !name.contains("://") && !name.contains(',') => {
                 SourcedValues::from([("name", entry(name)), ("url", entry(url))])

@@ -31,8 +31,9 @@ pub(super) fn check(present: &WrittenVoters, former: Option<&WrittenVoters>, pro
     }
 }
 
-/// Each voter's name and masked URL, whatever their order. A server keeps its name from either list, and the others get
-/// free letters. `None` if the list has another problem: a text that is not a URL may be a piece of a password.
+/// Suggests a name for each voter, independently of the list's order, and returns the names with the masked
+/// URLs. A server keeps its name from either list, and unnamed servers get unused letters. `None` if the list
+/// has another problem: a text that is not a URL may be a piece of a password.
 fn named(voters: &[WrittenVoter], former: &[WrittenVoter]) -> Option<Vec<(String, String)>> {
     check_voter_count(voters.len()).ok()?;
     let server = |voter: &WrittenVoter| Some(Endpoint::parse(voter.get("url")?).ok()?.0.address.server());
@@ -51,7 +52,7 @@ fn named(voters: &[WrittenVoter], former: &[WrittenVoter]) -> Option<Vec<(String
     Some(named)
 }
 
-/// The list in the syntax of its source.
+/// The remedy that shows the suggested list in the syntax that the user chose: flags, a variable or YAML.
 fn remedy(named: &[(String, String)], written: &WrittenVoters) -> String {
     let each = |write: fn(&str, &str) -> String| -> Vec<String> {
         named.iter().map(|(name, url)| write(name, url)).collect()

@@ -1,4 +1,4 @@
-//! The lists of voters: each an odd number of different servers.
+//! Validates the lists of voters. Each list must have an odd number of different servers.
 
 use quorate_proto::{MAX_VOTERS, TrustServers};
 use quorate_redis::{Credentials, Endpoint, InvalidText, Listed, TlsSettings, VoterSettings, check_voter};
@@ -18,7 +18,7 @@ use super::voter_names;
 const EXAMPLE: &str =
     "`--voter redis://host:6379`, QUORATE_VOTERS=\"a=redis://…,b=redis://…,c=redis://…\" or the key voters";
 
-/// The voters of both lists. Every problem is noted.
+/// Validates `voters` and `formerVoters`, and returns the voters of both lists. Records every problem.
 pub(super) fn validate(
     values: &Values,
     environment: &Environment,
@@ -69,7 +69,7 @@ pub(super) fn validate(
     (auth.is_some() && tls.is_some()).then_some(voters)
 }
 
-/// `voters` together with the former ones. Every problem is noted.
+/// Validates the former voters, and merges them with `voters`. Records every problem.
 fn with_former(
     voters: &[VoterSettings],
     written: &WrittenVoters,
@@ -81,7 +81,7 @@ fn with_former(
         let label = format!("{FORMER_VOTERS}[{index}].");
         let name = former.entries.get("name").map(|entry| &entry.value);
         match voters.iter().find(|voter| Some(&voter.name) == name) {
-            // Its credentials need not be repeated.
+            // A voter that is in both lists need not repeat its credentials.
             Some(same) => {
                 Some(VoterSettings { endpoint: problems.record(url(former, &label))?.0, ..same.clone() })
             }
@@ -118,7 +118,8 @@ fn check_count(written: &WrittenVoters) -> Result<(), Problem> {
     Err(Problem::new(VOTERS, rule, remedy).at(&written.origin))
 }
 
-/// A lone voter in place of a longer list is usually a mistake, such as a `--voter` that was meant to change one address.
+/// Checks whether a single voter is allowed. A single voter in place of a longer list is usually a mistake,
+/// such as a `--voter` that was meant to change one address.
 fn check_single(written: &WrittenVoters, values: &Values) -> Result<(), Problem> {
     let (rule, remedy) = match (values.get(ALLOW_SINGLE_VOTER), &written.replaces_several) {
         _ if written.voters.len() != 1 => return Ok(()),
@@ -215,7 +216,7 @@ fn joined(
         }
         CredentialsError::Sentinels(InvalidText { rule, remedy }) => problem(&rule, remedy),
     })?;
-    // If the username is the common one, this is reported once for all voters.
+    // If the username comes from the top-level `auth`, the missing password is reported once for all voters.
     if lacks_password(&auth) && common.username.is_none() {
         let rule = "must have a password, because the voter has a username";
         let remedy = "give auth.passwordFile or auth.passwordEnv; in a URL a password follows a colon: redis://:PASSWORD@HOST";

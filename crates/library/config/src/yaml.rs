@@ -1,9 +1,10 @@
 //! The file as a source of configuration: every scalar as it was written, with its line and column.
 //!
-//! It is read from the parser's events and not through serde, so that one run reports all unknown keys with their
-//! places, and a text stays as it was written (`007` is not seven). Anchors, aliases, tags and a second document are
-//! refused: a configuration should be readable without following references. The caller limits the size, and this
-//! module the depth. Messages repeat only names of keys, because a value may be a secret.
+//! The file is read from the parser's events and not through serde, so that one run reports all unknown keys
+//! with their places, and a text stays as it was written (`007` is not seven). Anchors, aliases, tags and a
+//! second document are refused: a configuration should be readable without following references. The caller
+//! limits the size, and this module the depth. Messages repeat only names of keys, because a value may be a
+//! secret.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -14,12 +15,14 @@ use super::keys::{self, ELECTION, KEYS, VOTER_KEYS, VOTER_LISTS};
 use super::problem::{ConfigError, Origin, Problem, Problems};
 use super::values::{LIST, SourcedValue, SourcedValues, Values, WrittenVoter};
 
-/// The deepest key is `voters[0].auth.username`: four levels. More is a mistake or an attack.
+/// The deepest nesting allowed. The deepest key, `voters[0].auth.username`, has four levels, so much more is
+/// a mistake or an attack.
 const DEPTH_LIMIT: usize = 8;
 
-/// More entries in one mapping are a mistake: the largest has two dozen keys. Also bounds the search for duplicates.
+/// The most entries in one mapping. The largest valid mapping has two dozen keys. The limit also bounds the
+/// search for duplicates.
 const ENTRIES_LIMIT: usize = 64;
-/// More items than this in a list are a mistake: this is the largest number of elections.
+/// The most items in one list, which equals the largest number of elections.
 const ITEMS_LIMIT: usize = 10_000;
 
 enum Node {
@@ -106,7 +109,8 @@ impl<'a> Document<'a> {
         let marker = error.marker();
         let origin =
             Origin::File { path: self.path.to_path_buf(), line: marker.line(), column: marker.col() + 1 };
-        // Text that was copied from a web page has them, and the parser may fail only in the next line.
+        // Look for no-break spaces, which text copied from a web page often has. The parser may fail only in
+        // the next line.
         let mut lines = self.text.lines().take(marker.line());
         let remedy = match lines.position(|line| line.contains('\u{a0}')) {
             Some(index) => {
@@ -316,7 +320,7 @@ fn not_a_mapping<'a>(path: &str, origin: &Origin, known: impl Iterator<Item = &'
 }
 
 fn unknown<'a>(full: &str, path: &str, origin: &Origin, known: impl Iterator<Item = &'a str>) -> Problem {
-    // `gatez` means `gates`: the names of mappings are candidates, too.
+    // Also suggest the names of mappings, so that `gatez` finds `gates`.
     let candidates: BTreeSet<&str> =
         known.flat_map(|key| key.match_indices('.').map(|(end, _)| &key[..end]).chain([key])).collect();
     let remedy = keys::nearest(path, candidates).map_or_else(

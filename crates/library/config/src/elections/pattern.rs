@@ -42,11 +42,11 @@ impl<'a> Pattern<'a> {
         !self.ranges.is_empty()
     }
 
-    /// How many names it stands for, at most `usize::MAX`.
+    /// How many names the pattern expands to, at most `usize::MAX`.
     ///
     /// # Errors
     ///
-    /// If a range goes down.
+    /// If a range is descending.
     pub(super) fn count(&self) -> Result<usize, InvalidText> {
         self.ranges.iter().try_fold(1_usize, |count, (_, range @ Range { first, last, .. })| {
             if first > last {
@@ -59,7 +59,7 @@ impl<'a> Pattern<'a> {
         })
     }
 
-    /// The names, one at a time; none if a range goes down.
+    /// Iterates over the expanded names. Yields nothing if a range is descending.
     pub(super) fn names(&self) -> impl Iterator<Item = String> {
         (0..self.count().unwrap_or(0)).map(|index| self.name(index))
     }
@@ -94,7 +94,7 @@ impl Range {
     }
 }
 
-/// The number at the beginning, and the rest.
+/// Splits `text` into its leading digits and the rest.
 fn digits(text: &str) -> Option<(&str, &str)> {
     let length = text.bytes().take_while(u8::is_ascii_digit).count();
     (1..=MAX_DIGITS).contains(&length).then(|| text.split_at(length))

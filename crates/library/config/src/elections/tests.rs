@@ -121,7 +121,7 @@ fn a_url_among_the_names_shows_no_password() {
     assert!(!refused.contains("hunter2") && !warnings.contains("hunter2"), "{refused} {warnings}");
 }
 
-/// The rule as commit 8712a15 has it, for texts with small ranges that go up.
+/// The rule of version 0.1.0-pre2, for texts with small ranges that go up.
 fn expanded_by_reference(text: &str) -> Vec<String> {
     let range = text.match_indices('{').find_map(|(start, _)| {
         let (inside, after) = text[start + 1..].split_once('}')?;

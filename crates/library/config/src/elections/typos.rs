@@ -1,28 +1,29 @@
-//! Finds names that are legal and probably mistakes. A candidate with such a name would lead an election of its own,
-//! next to the leader of the intended one.
+//! Finds names that are legal and probably mistakes. A candidate with such a name would lead an election of
+//! its own, next to the leader of the intended election.
 
 use std::fmt::Display;
 
 use super::pattern::Pattern;
 use crate::problem::shown;
 
-/// Further warnings are counted: in a generated file every line has the same mistake.
+/// The most warnings to show. Further warnings are only counted, because every line of a generated file may
+/// have the same mistake.
 const MAX_WARNINGS: usize = 5;
 
 const QUOTES: [char; 10] = ['"', '\'', '`', '“', '”', '„', '‘', '’', '«', '»'];
-/// What begins a comment in other formats.
+/// The markers that begin a comment in other formats.
 const COMMENT_MARKS: [&str; 4] = ["#", "//", ";", "-- "];
-/// What other tools write between the ends of a range, in brackets.
+/// The separators that other tools write between the bounds of a bracketed range.
 const RANGE_MARKS: [char; 6] = ['-', '–', ':', '.', '…', '~'];
 
 /// A kind of mistake.
 struct Typo {
     is_in: fn(&str) -> bool,
-    /// Continues an error message that begins with the name.
+    /// The warning's text, worded to follow the election's name.
     warning: &'static str,
 }
 
-/// The first that applies is reported.
+/// The known kinds of mistake. Only the first match is reported for a name.
 const TYPOS: [Typo; 6] = [
     Typo {
         is_in: has_remark,
@@ -59,7 +60,8 @@ pub(super) fn warnings<'a>(written: impl Iterator<Item = (impl Display, &'a str)
     warnings
 }
 
-/// Checks the first name that the text stands for, so that correct ranges do not count.
+/// Returns the warning for a text that looks like a mistake. Checks the first expanded name, so that correct
+/// ranges cause no warning.
 pub(super) fn typo(text: &str) -> Option<&'static str> {
     let name = Pattern::parse(text).names().next()?;
     TYPOS.iter().find(|typo| (typo.is_in)(&name)).map(|typo| typo.warning)
@@ -74,12 +76,12 @@ fn is_quoted(name: &str) -> bool {
     name.starts_with(QUOTES) && name.trim_end_matches(',').ends_with(QUOTES)
 }
 
-/// As shells, Kubernetes and templates write one.
+/// Whether the name contains an unexpanded variable of a shell, of Kubernetes or of a template.
 fn has_variable(name: &str) -> bool {
     ["${", "$(", "{{", "..$"].iter().any(|beginning| name.contains(beginning))
 }
 
-/// `0..3` anywhere, and `{a..d}`, `{0-3}` or `[0:3]`.
+/// Whether the name contains a malformed range, such as `0..3` without braces, `{a..d}`, `{0-3}` or `[0:3]`.
 fn has_misspelt_range(name: &str) -> bool {
     let is_number = |text: &str| !text.is_empty() && text.chars().all(|c| c.is_ascii_digit());
     let is_end = |text: &str| is_number(text) || text.len() == 1 && text.chars().all(char::is_alphabetic);
