@@ -3,22 +3,23 @@
 
 use quorate_redis::{Credentials, InvalidText};
 
-/// Why the credentials of a URL do not go with those of the settings.
+/// Why the credentials in a URL cannot be combined with the credentials in the settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CredentialsError {
-    /// Both have a username.
+    /// Both the URL and the settings have a username.
     TwoUsernames,
-    /// Both have a password.
+    /// Both the URL and the settings have a password.
     TwoPasswords,
-    /// Those for the Sentinels break this rule.
+    /// The credentials for the Sentinels break the given rule.
     Sentinels(InvalidText),
 }
 
-/// The credentials of the settings, completed by those of the URL.
+/// Merges the credentials from a URL into the credentials from the settings.
 ///
 /// # Errors
 ///
-/// If both have the same part, or the Sentinels have a user without a password.
+/// If both sources have a username or both have a password, or if the Sentinels have a user without a
+/// password.
 pub fn merge_credentials(
     mut settings: Credentials,
     from_url: Credentials,

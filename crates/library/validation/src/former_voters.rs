@@ -1,4 +1,4 @@
-//! The rules for `formerVoters` next to `voters`.
+//! Validates `formerVoters` against `voters`, and merges the two lists.
 
 use quorate_redis::{InvalidText, Listed, VoterSettings};
 

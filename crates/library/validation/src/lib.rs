@@ -1,6 +1,6 @@
-//! The rules for valid settings, each once, for the program's configuration and for the libraries.
+//! The validation rules that the program's configuration and the libraries share.
 //!
-//! A rule says whether a value is valid, or which way it is not. The caller writes the message, because each surface
+//! A rule says whether a value is valid, and if not, why. The caller writes the message, because each surface
 //! has its own names: `timing.stopGrace` in a file is `stop_grace` in Rust and Python.
 //!
 //! The syntax of names and URLs is checked by `quorate_redis`, which builds keys and connections from them.
@@ -20,22 +20,25 @@ pub use self::voters::{
     Duplicate, LONE_VOTER, RISK_OF_ONE_VOTER, VoterCountError, check_voter_count, duplicates,
 };
 
-/// The priorities of a candidate.
+/// The allowed range of a candidate's priority.
 pub const PRIORITY: RangeInclusive<u16> = 0..=1000;
 
-/// The weights of a member of a set. Programs whose capacities differ by more than this factor do not share a set.
+/// The allowed range of a member's weight in a set of elections. Programs whose capacities differ by more
+/// than this factor do not share a set.
 pub const WEIGHT: RangeInclusive<u16> = 1..=1000;
 
-/// How many may hold one lock at a time.
+/// The allowed range of a lock's limit, which is the number of concurrent holders.
 pub const LOCK_LIMIT: RangeInclusive<usize> = 1..=quorate_redis::MAX_SLOTS;
 
-/// Whether the policy asks for a halt that cannot happen: this mode takes voters that lost their data for new ones.
+/// Whether the policy asks for a halt that cannot happen, because `trustServers: all` treats voters that lost
+/// their data as new voters.
 #[must_use]
 pub fn would_never_halt(on_epoch_reset: ResetPolicy, trust: TrustServers) -> bool {
     on_epoch_reset == ResetPolicy::Halt && trust == TrustServers::All
 }
 
-/// What can happen in this mode of `trustServers` and not in the default one; `None` for the default.
+/// Describes the risk that a mode of `trustServers` adds to the default mode. Returns `None` for the default
+/// mode.
 #[must_use]
 pub fn risk_of_trust(trust: TrustServers) -> Option<&'static str> {
     match trust {

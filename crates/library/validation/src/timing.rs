@@ -1,7 +1,8 @@
 //! The durations of an election: their defaults, the range of each, and the inequality that they must satisfy together.
 //!
-//! That inequality is the ladder (docs/configuration.md, Timing): a leader with the ttl L that misses one renewal must
-//! not be in jeopardy already, so `2·renewInterval + voterTimeout + stopGrace + fenceMargin + (L − D) < L`.
+//! The inequality is called the ladder (docs/configuration.md, Timing): a leader with the TTL L that misses
+//! one renewal must not be in jeopardy already, so
+//! `2·renewInterval + voterTimeout + stopGrace + fenceMargin + (L − D) < L`.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -10,11 +11,12 @@ use quorate_proto::{
     MAX_TTL, MIN_TTL, Timing, default_fence_margin, default_stop_grace, required_ttl, words,
 };
 
-/// Shorter intervals would send a voter more than a hundred requests a second; shorter timeouts fail on many networks.
+/// The minimum of intervals and timeouts. Shorter intervals would send a voter more than a hundred requests a
+/// second; shorter timeouts fail on many networks.
 const MIN_INTERVAL: Duration = Duration::from_millis(10);
 const DEFAULT_DRAIN: Duration = Duration::from_secs(30);
 
-/// The range of the ttl. See also [`is_valid_ttl`].
+/// The range of the TTL. See also [`is_valid_ttl`].
 pub const TTL: RangeInclusive<Duration> = MIN_TTL..=MAX_TTL;
 /// The range of the time between two renewals.
 pub const RENEW_INTERVAL: Bounds = Bounds { min: MIN_INTERVAL, max: ShareOfTtl::Half };
@@ -22,35 +24,36 @@ pub const RENEW_INTERVAL: Bounds = Bounds { min: MIN_INTERVAL, max: ShareOfTtl::
 pub const OBSERVE_INTERVAL: Bounds = Bounds { min: MIN_INTERVAL, max: ShareOfTtl::Quarter };
 /// The range of the timeout of one request.
 pub const VOTER_TIMEOUT: Bounds = Bounds { min: MIN_INTERVAL, max: ShareOfTtl::Quarter };
-/// The range of the stop grace in a configuration. In the libraries only the ladder limits it.
+/// The range of the stop grace in a configuration. In the libraries only
+/// [`ElectionTiming::survives_missed_renewal`] limits the stop grace.
 pub const STOP_GRACE: Bounds = Bounds { min: Duration::ZERO, max: ShareOfTtl::Half };
 /// The range of the fence margin.
 pub const FENCE_MARGIN: Bounds = Bounds { min: MIN_INTERVAL, max: ShareOfTtl::Quarter };
 /// The range of the drain timeout.
 pub const DRAIN_TIMEOUT: RangeInclusive<Duration> = Duration::ZERO..=Duration::from_hours(1);
 
-/// A range whose end depends on the ttl. It includes both bounds.
+/// An inclusive range of durations whose upper bound depends on the TTL.
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
-    /// The shortest duration.
+    /// The shortest allowed duration.
     pub min: Duration,
-    /// The longest one.
+    /// The longest allowed duration, as a share of the TTL.
     pub max: ShareOfTtl,
 }
 
 words! {
-    /// A share of the ttl, with its name in messages.
+    /// A share of the TTL, with its name in messages.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum ShareOfTtl {
-        /// L/4.
+        /// A quarter of the TTL.
         Quarter = "a quarter",
-        /// L/2.
+        /// Half of the TTL.
         Half = "half",
     }
 }
 
 impl Bounds {
-    /// The range for this ttl.
+    /// The range for this TTL.
     #[must_use]
     pub fn at(self, ttl: Duration) -> RangeInclusive<Duration> {
         match self.max {
@@ -60,7 +63,7 @@ impl Bounds {
     }
 }
 
-/// Whether it is within [`TTL`], and whole milliseconds, in which the voters count.
+/// Whether `ttl` is within [`TTL`] and is a whole number of milliseconds, the unit in which voters count.
 #[must_use]
 pub fn is_valid_ttl(ttl: Duration) -> bool {
     TTL.contains(&ttl) && ttl.subsec_nanos().is_multiple_of(1_000_000)
@@ -75,12 +78,12 @@ pub struct ElectionTiming {
     pub stop_grace: Duration,
     /// How long before the end of the lease all work must have stopped.
     pub fence_margin: Duration,
-    /// How long the work may take to stop when leadership goes on until then.
+    /// How long the work may take to stop in a voluntary handover, during which the lease is still renewed.
     pub drain_timeout: Duration,
 }
 
 impl ElectionTiming {
-    /// The durations that are derived from a ttl.
+    /// The durations that are derived from a TTL.
     #[must_use]
     pub fn from_ttl(ttl: Duration) -> Self {
         Self {
@@ -91,19 +94,19 @@ impl ElectionTiming {
         }
     }
 
-    /// The left side of the ladder.
+    /// The duration that the TTL must exceed so that the work survives one missed renewal.
     #[must_use]
     pub fn required_ttl(&self) -> Duration {
         required_ttl(&self.core, self.stop_grace, self.fence_margin)
     }
 
-    /// Whether the durations satisfy the ladder.
+    /// Whether the durations let a leader miss one renewal without having to stop its work.
     #[must_use]
     pub fn survives_missed_renewal(&self) -> bool {
         self.required_ttl() < self.core.ttl
     }
 
-    /// The shortest stop grace that does not satisfy the ladder with the other durations.
+    /// The exclusive upper bound of the stop grace at which the work still survives one missed renewal.
     #[must_use]
     pub fn stop_grace_limit(&self) -> Duration {
         self.core.ttl.saturating_sub(Self { stop_grace: Duration::ZERO, ..*self }.required_ttl())

@@ -6,27 +6,28 @@ use quorate_redis::VoterSettings;
 /// The name of a voter that is alone in its list, and was given no name. The Python package uses this name, too.
 pub const LONE_VOTER: &str = "a";
 
-/// The cost of a list of one voter, for warnings.
+/// The warning text that describes the risk of using a single voter.
 pub const RISK_OF_ONE_VOTER: &str =
     "there is one voter, so nobody leads while it is down, and each of its restarts ends the leadership";
 
 /// Why a list cannot have this number of voters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum VoterCountError {
-    /// There is none.
+    /// The list has no voter.
     Empty,
-    /// An even number tolerates no more failures than the odd one below it.
+    /// The number of voters is even, which tolerates no more failures than one voter fewer.
     Even,
-    /// There are more than nine.
+    /// The list has more than nine voters.
     TooMany,
 }
 
-/// What a voter has in common with an earlier one of its list.
+/// What a voter has in common with an earlier voter in its list.
 #[derive(Clone, Copy, Debug)]
 pub enum Duplicate<'a> {
-    /// Its name.
+    /// The two voters have the same name.
     Name,
-    /// The server of this voter, which would vote twice. Another database or scheme does not make another server.
+    /// The voter has the same server as the given earlier voter, so that server would vote twice. Another
+    /// database or scheme does not make another server.
     Server(&'a VoterSettings),
 }
 
