@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_proto::{EndReason, Moment, Term};
 
-/// Every end of a leadership.
+/// Every reason for which an election's leadership can end.
 pub const ENDS: [EndReason; 5] = [
     EndReason::Resigned,
     EndReason::Lapsed,
@@ -13,7 +13,8 @@ pub const ENDS: [EndReason; 5] = [
     EndReason::ClockStood,
 ];
 
-/// How long before its end a leadership is given up. Both are configured, and measured by this host's clocks.
+/// How long before its end a leadership is given up. Both margins are configured, and measured by this host's
+/// clocks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Margins {
     /// Time between telling the work to stop and killing it.
@@ -22,20 +23,20 @@ pub struct Margins {
     pub fence_margin: Duration,
 }
 
-/// A leadership as of its last renewal. Each method takes the instant for which it answers.
+/// A leadership as of its last renewal. Each method takes the instant at which to evaluate the deadlines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Claim {
-    /// Its term.
+    /// The leadership's term, which is the fencing token.
     pub term: Term,
-    /// When it began.
+    /// When the leadership began.
     pub since: Moment,
-    /// When it began, in microseconds since 1970; for people.
+    /// When the leadership began, in microseconds since 1970. Only for display.
     pub since_wall_us: u64,
     /// Nobody else can hold a lease before this instant.
     pub until: Moment,
-    /// From here on work must not run: `until` − fence margin.
+    /// The instant by which the work must have stopped: `until` − fence margin.
     pub hard: Moment,
-    /// From here on work must be stopping: `hard` − stop grace.
+    /// The instant at which the work must begin to stop: `hard` − stop grace.
     pub soft: Moment,
     /// The leadership is being given up: renewals still move `until` and `hard`, but no longer `soft`.
     pub sealed: bool,
@@ -44,16 +45,16 @@ pub struct Claim {
 /// Whether work that cannot resume after a stop has to stop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StopDecision {
-    /// It may go on.
+    /// The work may continue.
     Leads,
-    /// It must stop because `soft` has passed. The caller has to tell the election.
+    /// The work must stop because `soft` has passed. The caller has to notify the election.
     RanOut,
-    /// It must stop because the election gives up the leadership, or is about to.
+    /// The work must stop because the election gives up the leadership, or is about to.
     GivenUp,
 }
 
 impl Claim {
-    /// A leadership that begins.
+    /// Creates the claim of a new leadership, and derives its deadlines from `until` and `margins`.
     #[must_use]
     pub fn new(term: Term, since: Moment, since_wall_us: u64, until: Moment, margins: Margins) -> Self {
         let hard = until.minus(margins.fence_margin);
@@ -61,8 +62,8 @@ impl Claim {
         Self { term, since, since_wall_us, until, hard, soft, sealed: false }
     }
 
-    /// The same leadership after a renewal was acknowledged at `now`. If that is past `hard`, it is sealed: watchers
-    /// were told that it is over, and it must not come back.
+    /// Returns the claim after a renewal was acknowledged at `now`. If `now` is past `hard`, the claim is
+    /// sealed: watchers have already seen the leadership end, so the work must not resume.
     #[must_use]
     pub fn extended(self, now: Moment, until: Moment, margins: Margins) -> Self {
         let renewed = Self::new(self.term, self.since, self.since_wall_us, until, margins);
@@ -72,7 +73,7 @@ impl Claim {
         renewed
     }
 
-    /// The same leadership, being given up from `now` on.
+    /// Returns the claim sealed, so that the work must begin to stop at `now` at the latest.
     #[must_use]
     pub fn given_up(self, now: Moment) -> Self {
         Self { soft: self.soft.earliest(now), sealed: true, ..self }
@@ -109,7 +110,7 @@ impl Claim {
         !now.is_before(self.hard)
     }
 
-    /// The remaining validity, by the clock that gives less.
+    /// The remaining validity, on whichever clock leaves less time.
     #[must_use]
     pub fn remaining(&self, now: Moment) -> Duration {
         self.until.observer_elapsed(now)

@@ -2,35 +2,35 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Why work did not get ready, or did not stay so.
+/// Why the work did not become ready, or stopped being ready.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "camelCase")]
 pub enum FailureCause {
     /// The command ended by itself: with an error, or with 0 before it was ready.
     Exit {
-        /// Its exit code, as a shell shows it.
+        /// The command's exit code, as a shell shows it.
         code: u8,
     },
-    /// Its `postStart` hook failed.
+    /// The command's `postStart` hook failed.
     PostStartHook,
-    /// Its startup probe failed.
+    /// The command's startup probe failed.
     StartupProbe,
-    /// Its liveness probe failed.
+    /// The command's liveness probe failed.
     LivenessProbe,
-    /// Its health check failed.
+    /// The work's health check failed.
     HealthCheck,
-    /// It was not ready at the end of its trial.
+    /// The work was not ready at the end of its revision's trial.
     Timeout {
-        /// The time that it had.
+        /// How long the work was given to become ready.
         seconds: u64,
     },
-    /// Any other cause, also one that only a later version knows.
+    /// Any other cause, including causes that only a later version knows.
     #[serde(other)]
     Other,
 }
 
 impl FailureCause {
-    /// The cause for people.
+    /// A human-readable description of the cause.
     #[must_use]
     pub fn message(self) -> String {
         match self {

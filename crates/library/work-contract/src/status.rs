@@ -1,4 +1,4 @@
-//! Whether a candidate's work is well: one pure state machine.
+//! A pure state machine that tracks the health of a candidate's work.
 //!
 //! Each election has one [`WorkStatus`]. Only a [`WorkEvent`] changes it, and readiness, metrics, the history and rollouts
 //! all read it.
@@ -14,13 +14,14 @@ use crate::{Claim, CutOff, FailureCause, JobEnd, RunResult, WorkState};
 pub enum WorkEvent {
     /// The candidate runs a command while it leads. Reported before the election begins.
     CommandExpected,
-    /// The command has been seen to work, here or elsewhere, or the candidate cannot find that out.
+    /// The command has run successfully on this or another candidate, or the candidate has no way to check.
     Tried,
-    /// Whether the work cannot begin yet.
+    /// Sets whether the work is still being prepared, and so cannot begin yet.
     Preparing(bool),
-    /// Whether a sidecar's worker fails its health check.
+    /// Sets whether a sidecar's worker fails its health check.
     WorkerUnhealthy(bool),
-    /// Whether a leadership has ended, and one of its gates is late to close.
+    /// Sets whether a leadership has ended while a gate, such as a pod label, is overdue to stop publishing
+    /// this candidate as the leader.
     Stuck(bool),
     /// The work of this term has a new state. [`WorkState::Failed`] is final for the term.
     State(Term, WorkState),
@@ -28,15 +29,16 @@ pub enum WorkEvent {
     Failed(Term, FailureCause),
     /// The command of this term has ended by itself with this error code. Its lease may be kept after that.
     Crashed(Term, u8),
-    /// The work has failed, and is not tried again here before then.
+    /// The work has failed, and this candidate does not retry it before the given instant.
     RetryAt(Moment),
-    /// The command of this term has ended with 0. It runs again after a pause, if the term lasts.
+    /// The command of this term has exited with 0. The command runs again after a pause, if the term lasts.
     Restarting(Term, Option<CutOff>),
     /// How the command of this term has ended. Reported before the lease is released.
     Result(Term, RunResult),
     /// The job of this term is not run again. Reported before the lease is released.
     JobEnded(Term, JobEnd),
-    /// A cooldown follows. A request that still lasts stays its cause.
+    /// A cooldown begins, with the given cause. While a requested cooldown is still running, the request
+    /// remains the cause.
     Cooldown(CooldownCause),
     /// The [`WorkResults`] so far have been counted for a rollout.
     ResultsCounted,
@@ -48,15 +50,16 @@ pub struct WorkStatus {
     is_preparing: bool,
     is_worker_unhealthy: bool,
     is_stuck: bool,
-    /// `None` without a command: then only the lease counts.
+    /// The state of the supervised command. `None` if the candidate has no command, so that only the lease
+    /// counts.
     command: Option<Command>,
 }
 
-/// What lasts over all terms of a command.
+/// The state of a supervised command that persists across terms.
 #[derive(Clone, Copy, Debug, Default)]
 struct Command {
     is_tried: bool,
-    /// `None` before the first term.
+    /// The work of the latest term, or `None` before the first term.
     latest: Option<TermWork>,
     retry_at: Option<Moment>,
     crashed_term: Option<Term>,
@@ -71,7 +74,7 @@ struct TermWork {
     term: Term,
     state: WorkState,
     since: Moment,
-    /// When it was first ready.
+    /// When the work first became ready in this term.
     ready_at: Option<Moment>,
     run: RunResult,
 }
@@ -79,29 +82,30 @@ struct TermWork {
 /// Why a candidate with a command does not campaign for a while.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CooldownCause {
-    /// It was asked to resign, until then at least.
+    /// The candidate was asked to resign, and not to campaign before the given instant.
     Request(Moment),
-    /// Its command has ended without an error.
+    /// The candidate's command has exited without an error.
     CommandEnded,
-    /// Its work has failed.
+    /// The candidate's work has failed.
     WorkFailed,
 }
 
 /// How work has ended since [`WorkEvent::ResultsCounted`].
 #[derive(Clone, Copy, Debug, Default)]
 pub struct WorkResults {
-    /// There was work at all, however briefly.
+    /// Whether any work has run, however briefly.
     pub has_run: bool,
-    /// Some of it has failed.
+    /// Whether the work has failed in at least one term.
     pub has_failed: bool,
-    /// Work that was ready has ended with 0.
+    /// Whether a command has exited with 0 after it became ready.
     pub has_completed: bool,
-    /// Why it has failed, or that it ended with 0 before it was ready.
+    /// Why the work last failed. An exit with 0 before the work was ready is also recorded here.
     pub cause: Option<FailureCause>,
 }
 
 impl WorkStatus {
-    /// Returns whether the state or the result of a term's work is new, which gates have to follow.
+    /// Applies an event. Returns whether the state or the result of a term's work has changed, so that the
+    /// gates have to be updated.
     pub fn apply(&mut self, event: WorkEvent, now: Moment) -> bool {
         match (event, &mut self.command) {
             (WorkEvent::Preparing(is_so), _) => self.is_preparing = is_so,
@@ -144,7 +148,8 @@ impl WorkStatus {
         self.is_worker_unhealthy
     }
 
-    /// Whether the work of a leadership has ended, and a gate has not closed in time. The lease is not renewed then.
+    /// Whether the work of a leadership has ended, but a gate has not stopped publishing the leadership in
+    /// time. The lease is not renewed then.
     #[must_use]
     pub fn is_stuck(&self) -> bool {
         self.is_stuck
@@ -156,27 +161,28 @@ impl WorkStatus {
         !(self.is_stuck || self.is_preparing || self.is_worker_unhealthy)
     }
 
-    /// Whether there is a command that has not been seen to work.
+    /// Whether the candidate has a command that is not yet known to have run successfully.
     #[must_use]
     pub fn is_untried(&self) -> bool {
         self.command.is_some_and(|command| !command.is_tried)
     }
 
-    /// Whether the work has failed, and is not tried again here yet. `leads` is the term that the candidate leads.
+    /// Whether the work has failed, and this candidate does not retry it yet. `leads` is the term that the
+    /// candidate leads.
     #[must_use]
     pub fn has_failed(&self, leads: Option<Term>, now: Moment) -> bool {
         self.has_failed_since(now)
             || leads.is_some() && self.command.is_some_and(|command| command.crashed_term == leads)
     }
 
-    /// Whether the work has failed, and was not to be tried again here at some time since then.
+    /// Whether the work has failed, and this candidate's delay before a retry lasted beyond `since`.
     #[must_use]
     pub fn has_failed_since(&self, since: Moment) -> bool {
         self.command.and_then(|command| command.retry_at).is_some_and(|at| since.boot_ns() < at.boot_ns())
     }
 
-    /// The state at `now`, and for how long a leader's work has had it. `None` if only the lease counts: there is no
-    /// command, or the lease is kept after the command has completed.
+    /// The work's state at `now`, and how long a leader's work has been in that state. `None` if only the
+    /// lease counts: there is no command, or the lease is kept after the command has completed.
     #[must_use]
     pub fn state(&self, claim: Option<&Claim>, now: Moment) -> Option<(WorkState, Duration)> {
         self.command?;
@@ -206,7 +212,7 @@ impl WorkStatus {
         self.in_term(term)?.ready_at
     }
 
-    /// How the command of this term has ended, unless a later one has begun.
+    /// How the command of this term has ended, unless a later term has begun.
     #[must_use]
     pub fn run_result(&self, term: Term) -> RunResult {
         self.in_term(term).map(|work| work.run).unwrap_or_default()
@@ -236,7 +242,7 @@ impl WorkStatus {
 }
 
 impl Command {
-    /// Returns whether that is a change.
+    /// Sets the state of the work in `term`. Returns whether the state has changed.
     fn enter(&mut self, term: Term, state: WorkState, now: Moment) -> bool {
         let mut work = match self.latest.filter(|work| work.term == term) {
             Some(work) if work.state == state || work.state == WorkState::Failed => return false,
@@ -251,7 +257,7 @@ impl Command {
         true
     }
 
-    /// Returns whether that is the first failure of this term.
+    /// Marks the work in `term` as failed. Returns whether this is the term's first failure.
     fn fail(&mut self, term: Term, cause: FailureCause, now: Moment) -> bool {
         let is_first = self.enter(term, WorkState::Failed, now);
         if is_first {
@@ -265,7 +271,8 @@ impl Command {
         self.is_tried = true;
         let Some(work) = self.latest.as_mut().filter(|work| work.term == term) else { return };
         work.run.cut_off = cut_off.or(work.run.cut_off);
-        // Its runs may all be shorter than the time that proves a revision.
+        // Count the run as completed, because every run of the command may be shorter than the time that
+        // proves a revision.
         self.results.has_completed |= work.ready_at.is_some();
     }
 
@@ -273,7 +280,8 @@ impl Command {
         let Some(work) = self.latest.as_mut().filter(|work| work.term == term) else { return };
         work.run = RunResult { cut_off: run.cut_off.or(work.run.cut_off), ..run };
         let is_completed = run.exit_code == Some(0);
-        // A server that prints its usage and ends has not worked.
+        // An exit with 0 is a success only after the work was ready: a server may just print its usage and
+        // exit.
         if is_completed && work.ready_at.is_some() {
             self.results.has_completed = true;
         } else if is_completed && work.state != WorkState::Failed {

@@ -7,9 +7,9 @@ words! {
     /// What happens if work has not stopped near the end of the lease.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
     pub enum Watchdog {
-        /// Nothing more.
+        /// No watchdog: the process is not terminated.
         None = "none",
-        /// The process ends itself, if it runs.
+        /// The process exits by itself, which works only if it is not suspended.
         Exit = "exit",
         /// The kernel kills the process, even if it is stopped or frozen.
         Kill = "kill",
