@@ -13,13 +13,14 @@ use crate::election::Candidate;
 use crate::lease::Lease;
 use crate::runtime::Service;
 
-/// How soon to ask again whether a lost leadership is over. A running `verify` keeps it.
+/// The retry interval while a lost leadership is still held, as by a running `verify`.
 const STILL_HELD: Duration = Duration::from_millis(20);
 
-/// How soon to ask again whether the voters' data fits this candidate. It has logged what does not fit.
+/// The retry interval while the voters' data does not match this candidate's configuration. The candidate has
+/// already logged the mismatch.
 const INERT: Duration = Duration::from_millis(200);
 
-/// Campaigns again after each loss, until it is stopped or dropped.
+/// A task that campaigns again after each lost leadership, until the task is stopped or dropped.
 #[derive(Clone)]
 pub struct Background {
     lease: Present,
@@ -27,7 +28,7 @@ pub struct Background {
     ended: CancellationToken,
 }
 
-/// The leadership that it has.
+/// The current leadership of the background campaign, if any.
 #[derive(Clone, Default)]
 struct Present(Arc<Mutex<Option<Lease>>>);
 
@@ -52,17 +53,17 @@ impl Background {
         Self { lease, task: Arc::new(AbortOnDropHandle::new(task)), ended }
     }
 
-    /// Whether it campaigns no more.
+    /// Whether the background task has stopped campaigning.
     pub fn has_ended(&self) -> bool {
         self.task.is_finished()
     }
 
-    /// The leadership, for one more reader.
+    /// Returns a new handle to the current leadership, if any.
     pub fn lease(&self) -> Option<Lease> {
         self.lease.get().as_ref().map(Lease::again)
     }
 
-    /// To be called when the work has stopped.
+    /// Stops campaigning, and releases the leadership. Call this only after the work has stopped.
     pub async fn stop(self) {
         self.task.abort();
         self.ended.cancelled().await;
@@ -93,7 +94,7 @@ async fn lead(candidate: &Candidate, present: &Present, service: &'static Servic
         };
         *present.get() = Some(Lease::for_election(leadership.clone(), service));
         leadership.wait().await;
-        // Nobody has said that the work has stopped.
+        // The program has not reported that its work has stopped, so do not release the lease early.
         let lease = present.get().take();
         if let Some(lease) = lease {
             lease.abandon();

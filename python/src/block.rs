@@ -1,12 +1,13 @@
 //! The `with` blocks of leases, locks, elections and sets.
 //!
-//! They end in native code, because Python may run a signal handler before the first line of any Python function. If
-//! the handler raises, as that of Ctrl-C does, the function has done nothing, and `with` does not call it again: the
-//! lease would stay. So its release begins before any Python code runs.
+//! `__exit__` is native code, because Python may run a signal handler before the first line of any Python
+//! function. If the handler raises, as that of Ctrl-C does, the function has done nothing, and `with` does
+//! not call it again: the lease would stay held. So the release begins before any Python code runs.
 //!
-//! `_native` is asked by the names of its methods, because that of `quorate.testing` is a Python object.
+//! The methods of `_native` are called by name, because in `quorate.testing` that attribute is a Python
+//! object.
 //!
-//! Nothing here is cached by `intern!` or `PyOnceLock`. They let go of the interpreter while they fill their cell, and
+//! Nothing here is cached by `intern!` or `PyOnceLock`. Both release the GIL while they fill their cell, and
 //! the child of a fork at that moment would wait for the cell for ever.
 
 use std::convert::Infallible;
@@ -18,11 +19,11 @@ use pyo3::types::{PyDict, PyList, PyTuple};
 
 use crate::home::PerProcess;
 
-/// Fields of a `Block` of `_blocks.py`.
+/// The indices of the fields of a `Block` tuple in `_blocks.py`.
 const OWNER: usize = 0;
 const LEASE: usize = 1;
 
-/// The base class of Python's leases. Each has a native lease as `_native`.
+/// The base class of Python's leases. Each instance has a native lease as `_native`.
 #[pyclass(frozen, subclass)]
 pub struct LeaseBlock;
 
@@ -41,7 +42,7 @@ impl LeaseBlock {
         _traceback: &Bound<'_, PyAny>,
     ) -> PyResult<()> {
         let native = slf.getattr("_native")?;
-        // A child of a fork may leave a block that its parent entered. It has nothing to release.
+        // A child of a fork may leave a block that its parent entered. The child has nothing to release.
         if !native.call_method0("is_ours")?.is_truthy()? {
             return Ok(());
         }
@@ -51,7 +52,7 @@ impl LeaseBlock {
     }
 }
 
-/// The base class of Python's locks. Its list `_inside` has the blocks that have not ended.
+/// The base class of Python's locks. Its list `_inside` has the `with` blocks that have not ended.
 #[pyclass(frozen, subclass)]
 pub struct LockBlock;
 
@@ -77,7 +78,8 @@ impl LockBlock {
     ) -> PyResult<()> {
         let lease = match leave(&inside(slf)?)? {
             Some(lease) => lease,
-            // The caller is a Python function that a signal could have interrupted as well.
+            // Running Python code adds no risk here: `__exit__` was called by a Python function, which a
+            // signal could have interrupted as well.
             None => slf.call_method1("_leave", (error,))?,
         };
         if lease.is_none() {
@@ -87,10 +89,11 @@ impl LockBlock {
     }
 }
 
-/// The base class of Python's elections and sets. Each has a native one as `_native`.
+/// The base class of Python's elections and sets. Each instance has its native counterpart as `_native`.
 #[pyclass(frozen, subclass)]
 pub struct CandidateBlock {
-    /// How many blocks have not ended. They share the leadership, so only the last one stops the candidate.
+    /// The number of open `with` blocks. The blocks share the leadership, so only the last block to end stops
+    /// the candidate.
     blocks: PerProcess<Arc<AtomicUsize>>,
 }
 
@@ -110,14 +113,16 @@ impl CandidateBlock {
     }
 
     fn __enter__<'py>(slf: &Bound<'py, Self>) -> PyResult<Bound<'py, PyAny>> {
-        // First, so that a block that ends in another thread meanwhile does not stop what this one starts.
+        // Count the block before starting, so that a block that ends in another thread meanwhile does not
+        // stop the candidate.
         slf.get().blocks().fetch_add(1, Ordering::SeqCst);
         slf.call_method0("start").inspect_err(|_| drop(Self::__exit__(slf, &PyTuple::empty(slf.py()))))
     }
 
     #[pyo3(signature = (*_error))]
     fn __exit__(slf: &Bound<'_, Self>, _error: &Bound<'_, PyTuple>) -> PyResult<()> {
-        // The interpreter excludes other threads. A set does not count, and a child of a fork begins at 0.
+        // The GIL excludes other threads. The count may be 0: a set does not count its blocks, and a forked
+        // child begins at 0.
         let blocks = slf.get().blocks();
         let others = blocks.load(Ordering::SeqCst).saturating_sub(1);
         blocks.store(others, Ordering::SeqCst);
@@ -135,7 +140,8 @@ fn inside<'py>(lock: &Bound<'py, LockBlock>) -> PyResult<Bound<'py, PyList>> {
 
 /// Removes the innermost block that a `with` statement of the calling function has entered, and returns its lease.
 ///
-/// A function is known by the address of its frame, which stays the same if a generator goes on in another thread.
+/// A function is identified by the address of its frame, which stays the same if a generator goes on in
+/// another thread.
 fn leave<'py>(inside: &Bound<'py, PyList>) -> PyResult<Option<Bound<'py, PyAny>>> {
     // An error means that no Python function is the caller.
     let Ok(frame) = inside.py().import("sys")?.call_method0("_getframe") else { return Ok(None) };

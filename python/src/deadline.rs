@@ -11,10 +11,12 @@ use tokio::runtime::Handle;
 
 use crate::leaderships::Leaderships;
 
-/// If a lease has just been withdrawn, the runtime's thread gets this long to give the reason. It needs microseconds.
+/// If a lease has just been withdrawn, the runtime's thread gets this long to record the reason. The thread
+/// usually needs microseconds.
 const REASON_TIMEOUT: Duration = Duration::from_millis(10);
 
-/// Keeps the lease from being released until it is dropped.
+/// The deadline of a lease's work, which the waiting thread checks itself. The lease is not released while
+/// this value exists.
 pub struct Deadline {
     leaderships: Leaderships,
     runtime: Handle,
@@ -29,7 +31,7 @@ impl Deadline {
         Self { leaderships, runtime, next_check }
     }
 
-    /// The time until the next check, which is never zero, or why the work must stop.
+    /// Returns the non-zero time until the next check, or as an error the reason why the work must stop.
     pub fn check(&mut self) -> Result<Duration, EndReason> {
         loop {
             let now = Instant::now();

@@ -24,10 +24,10 @@ use crate::voters::Voters;
 /// How much longer than its limit a campaign may take, so that it ends by itself and says why it failed.
 const LATE: Duration = Duration::from_millis(100);
 
-/// Identity, address and term.
+/// A leader's identity, address and term, as passed to Python.
 type Leader = (Option<String>, Option<String>, u64);
 
-/// Each process that uses an election is a candidate of its own.
+/// The native part of a Python election. Each process that uses the object runs its own candidate.
 #[pyclass(frozen)]
 pub struct Election {
     voters: Py<Voters>,
@@ -37,10 +37,11 @@ pub struct Election {
     background: PerProcess<Background>,
 }
 
-/// Ends when its last clone is dropped, or the program ends.
+/// This process's candidate in an election. The candidate ends when its last clone is dropped, or when the
+/// program exits.
 #[derive(Clone)]
 pub struct Candidate {
-    /// `None` once it ends.
+    /// The library's election, or `None` once the candidate is shutting down.
     election: Arc<Mutex<Option<quorate::Election>>>,
     observer: Observer,
     ending: Arc<DropGuard>,
@@ -63,7 +64,8 @@ impl Candidate {
         Self { election, observer, ending: Arc::new(ending.drop_guard()) }
     }
 
-    /// Never returns if the program ends meanwhile: a daemon thread would print the error.
+    /// Campaigns for at most `wait`. Never returns if the program exits meanwhile, because a daemon thread
+    /// would print the error.
     pub async fn campaign(&self, wait: Option<Duration>) -> Result<Leadership, NotAcquired> {
         match self.ending.token().run_until_cancelled(self.campaign_in_turn(wait)).await {
             Some(won) => won,
@@ -81,7 +83,8 @@ impl Candidate {
         }
     }
 
-    /// The error if another thread campaigned with this candidate all the time.
+    /// The error for a campaign that timed out because another thread was using this candidate for the whole
+    /// wait.
     fn in_vain(&self, waited: Duration) -> Error {
         let lock = self.observer.status().election;
         match self.observer.leader() {
@@ -99,7 +102,8 @@ impl Election {
     fn candidate(&self, py: Python<'_>) -> PyResult<Candidate> {
         let voters = self.voters.get().connected(py)?;
         let service = Service::current()?;
-        // A function of `atexit` may use the election after this package has ended it.
+        // An `atexit` handler may use the election after this package has ended the candidate. Start a new
+        // candidate then.
         if runtime::is_closed()
             && self.candidate.made().is_some_and(|made| made.ending.token().is_cancelled())
         {
@@ -119,7 +123,7 @@ impl Election {
     fn campaign(&self, py: Python<'_>, wait: Option<u64>) -> PyResult<Pending> {
         let candidate = self.candidate(py)?;
         let service = Service::current()?;
-        // A single try takes less than a quarter of the ttl.
+        // A single try takes less than a quarter of the TTL.
         let wait = wait.map(Duration::from_millis);
         let longest_try = self.settings.ttl() / 4;
         let campaign = async move {
@@ -136,7 +140,7 @@ impl Election {
         Pending::begin(campaign, Lease::show)
     }
 
-    /// Campaigns in the background from now on, for the work of others.
+    /// Starts to campaign in the background, for work that runs elsewhere in the program.
     fn start(&self, py: Python<'_>) -> PyResult<()> {
         let candidate = self.candidate(py)?;
         let service = Service::current()?;
@@ -146,12 +150,12 @@ impl Election {
         self.background.get(|| Ok(Background::start(candidate, service))).map(drop)
     }
 
-    /// The leadership that the background has, while its work may go on.
+    /// The leadership of the background campaign, as long as its work may continue.
     fn leadership(&self) -> Option<Lease> {
         self.background.made()?.lease().filter(Lease::may_work)
     }
 
-    /// Ends the background. To be called when the work has stopped.
+    /// Ends the background campaign, and releases its leadership. Call this only after the work has stopped.
     fn stop(&self) -> PyResult<Option<Pending>> {
         let Some(background) = self.background.take() else { return Ok(None) };
         Pending::begin(background.stop(), |py, ()| Ok(py.None())).map(Some)
@@ -162,23 +166,23 @@ impl Election {
         Ok(self.candidate(py)?.observer.leader().map(shown))
     }
 
-    /// Everything that this candidate knows, as JSON.
+    /// A snapshot of the candidate's view of the election and the voters, as JSON.
     fn status(&self, py: Python<'_>) -> PyResult<String> {
         json(serde_json::to_string(&self.candidate(py)?.observer.status()))
     }
 
-    /// The present state, then every change.
+    /// Subscribes to the election's events: first the present state, then every change.
     fn events(&self, py: Python<'_>) -> PyResult<Events> {
         Ok(Events::new(self.candidate(py)?.observer.events()))
     }
 }
 
-/// A leader as Python gets it.
+/// Converts a leader into the tuple that Python receives.
 pub fn shown(leader: quorate::Leader) -> Leader {
     (leader.identity, leader.address, leader.term)
 }
 
-/// The result of a conversion to JSON, which fails only by a bug.
+/// Turns an error of JSON serialisation, which only a bug can cause, into a Python exception.
 pub fn json<T>(converted: serde_json::Result<T>) -> PyResult<T> {
     converted.map_err(|error| PyRuntimeError::new_err(error.to_string()))
 }

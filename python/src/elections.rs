@@ -1,7 +1,8 @@
 //! A set of elections that a program takes part in.
 //!
-//! One task owns the set. It keeps the leaderships that the program has not taken yet, and releases those whose work
-//! must stop: so a program that is busy with something else holds up no pause and no handover.
+//! One task owns the set. The task keeps the leaderships that the program has not taken yet, and releases
+//! such a leadership when its work must stop. So a program that is busy with something else delays no pause
+//! and no handover.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -23,17 +24,18 @@ use crate::runtime::Service;
 use crate::settings::Settings;
 use crate::voters::Voters;
 
-/// A call on the set, which its task makes.
+/// A closure to run in the task that owns the set.
 type Request = Box<dyn FnOnce(&quorate::Elections) + Send>;
 
-/// A set belongs to the process that started it. Dropping it hands all elections over.
+/// The native part of a Python set of elections, usable only in the process that started the set. Dropping
+/// the set hands all elections over.
 #[pyclass(frozen)]
 pub struct Elections {
     running: ProcessLocal<Running>,
 }
 
 struct Running {
-    /// Unbounded, because each caller waits for its response.
+    /// Sends calls to the set's task. The channel is unbounded, because each caller waits for its response.
     requests: mpsc::UnboundedSender<Request>,
     inbox: watch::Sender<Inbox>,
     stopping: DropGuard,
@@ -42,12 +44,12 @@ struct Running {
     ttl: Duration,
 }
 
-/// What waits for the program.
+/// The results of the set's task that the Python program has not fetched yet.
 #[derive(Default)]
 struct Inbox {
-    /// The leaderships that it has not taken yet, by election.
+    /// The leaderships that the program has not taken yet, by election.
     leases: BTreeMap<String, Lease>,
-    /// Why no more will come.
+    /// Set once no more leaderships will arrive: `Ok` after a stop, or the cause of a failure.
     end: Option<Result<(), String>>,
 }
 
@@ -56,7 +58,8 @@ impl Elections {
         self.running.get().ok_or_else(|| errors::forked(py))
     }
 
-    /// The result of a call on the set; `None` once it is stopped.
+    /// Runs `call` in the set's task. The returned future yields the result, or `None` once the set is
+    /// stopped.
     fn request<T: Send + 'static, F: FnOnce(&quorate::Elections) -> T + Send + 'static>(
         &self,
         py: Python<'_>,
@@ -102,7 +105,8 @@ impl Elections {
 
 #[pymethods]
 impl Elections {
-    /// Waits for the next leadership: a `Lease`, or `None` once the set is stopped or after this many milliseconds.
+    /// Waits for the next leadership: a `Lease`, or `None` once the set is stopped or after `wait`
+    /// milliseconds.
     fn next(&self, py: Python<'_>, wait: Option<u64>) -> PyResult<Pending> {
         let next = within(wait, take(self.running(py)?.inbox.clone()));
         Pending::begin(next, |py, taken| match taken.unwrap_or(Ok(None)) {
@@ -112,7 +116,7 @@ impl Elections {
         })
     }
 
-    /// Replaces the names, unless the set is stopped.
+    /// Replaces the names of the set's elections, unless the set is stopped.
     fn set_names(&self, py: Python<'_>, names: Vec<String>) -> PyResult<Pending> {
         Pending::begin(self.request(py, |set| set.set_names(names))?, |py, outcome| {
             outcome.transpose().map(|_| py.None()).map_err(|error| errors::raised(py, error))
@@ -131,13 +135,13 @@ impl Elections {
         Pending::begin(status, |py, status| json(serde_json::to_string(&status))?.into_py_any(py))
     }
 
-    /// `Events`, or `None` once the set is stopped.
+    /// Subscribes to the set's events. The result is an `Events`, or `None` once the set is stopped.
     fn events(&self, py: Python<'_>) -> PyResult<Pending> {
         let events = self.request(py, quorate::Elections::events)?;
         Pending::begin(events, |py, events| events.map(Events::new).into_py_any(py))
     }
 
-    /// Hands all elections over, and waits for at most a ttl until the program has released its leaderships. `None` in
+    /// Hands all elections over, and waits for at most a TTL until the program has released its leaderships. `None` in
     /// a child of a fork, which may leave a block that its parent entered.
     fn stop(&self) -> PyResult<Option<Pending>> {
         let Some(running) = self.running.get() else { return Ok(None) };
@@ -194,7 +198,8 @@ async fn take_part(
                 let lease = Lease::for_election(leadership, service);
                 inbox.send_modify(|inbox| drop(inbox.leases.insert(election, lease)));
             }
-            // Dropping a lease releases it. One that the program has taken turns false by itself.
+            // Dropping a lease from the inbox releases the lease. A lease that the program has already taken
+            // reports its end by itself.
             Ok(Assignment::Stop { election, term, .. }) => inbox.send_modify(|Inbox { leases, .. }| {
                 if leases.get(&election).is_some_and(|lease| lease.term == term) {
                     leases.remove(&election);
@@ -204,7 +209,8 @@ async fn take_part(
                 error!(target: "quorate", %cause, "this process does not take part in the elections any more");
                 break Err(cause);
             }
-            // The election has logged what does not fit, and goes on once that is repaired.
+            // The election has logged the mismatch with the voters' data, and resumes once the data is
+            // repaired.
             Ok(_) | Err(_) => {}
         }
     };

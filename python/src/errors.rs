@@ -6,7 +6,7 @@ use pyo3::call::PyCallArgs;
 use pyo3::prelude::*;
 use quorate::{Error, Leader, NotAcquired};
 
-/// The exception for an error.
+/// Converts an error of the library into the matching Python exception.
 pub fn raised(py: Python<'_>, error: impl Into<NotAcquired>) -> PyErr {
     let NotAcquired { error, retry_in, .. } = error.into();
     let retry_in = retry_in.as_ref().map(Duration::as_secs_f64);
@@ -40,25 +40,25 @@ pub fn raised(py: Python<'_>, error: impl Into<NotAcquired>) -> PyErr {
     }
 }
 
-/// Identity, term, and the seconds since the last renewal.
+/// The holder's identity and term, and the seconds since its last renewal.
 fn who(holder: Option<Leader>) -> (Option<String>, Option<u64>, Option<f64>) {
     let Some(Leader { identity, term, renewed_ago, .. }) = holder else { return (None, None, None) };
     (identity, Some(term), renewed_ago.as_ref().map(Duration::as_secs_f64))
 }
 
-/// An object of the parent was used in a child of a fork.
+/// The exception for a forked child that uses an object of its parent.
 pub fn forked(py: Python<'_>) -> PyErr {
     exception(py, "ForkedError", ())
 }
 
-/// Nobody would call the event loop back.
+/// The exception for an asyncio call during interpreter shutdown, when no thread would wake the event loop.
 pub fn closed(py: Python<'_>) -> PyErr {
     let text = "the program ends, so nothing wakes its event loops any more: use a lock without asyncio here, or \
                 register this function with atexit after the import of quorate";
     exception(py, "QuorateError", (text,))
 }
 
-/// There is no result, because the operation was cancelled.
+/// The exception for reading the result of a cancelled operation.
 pub fn cancelled(py: Python<'_>) -> PyErr {
     exception(py, "QuorateError", ("the operation was cancelled",))
 }

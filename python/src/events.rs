@@ -11,7 +11,7 @@ use crate::errors;
 use crate::home::ProcessLocal;
 use crate::pending::{Pending, within};
 
-/// One reader's events, in the process that asked for them.
+/// One reader's stream of events, usable only in the process that subscribed.
 #[pyclass(frozen)]
 pub struct Events {
     events: ProcessLocal<Arc<Mutex<quorate::Events>>>,
@@ -25,7 +25,8 @@ impl Events {
 
 #[pymethods]
 impl Events {
-    /// Waits for the next event: its fields, or `None` after the last one or after this many milliseconds.
+    /// Waits for the next event. The result is a tuple of the event's fields, or `None` after the last event
+    /// or after `wait` milliseconds.
     fn next(&self, py: Python<'_>, wait: Option<u64>) -> PyResult<Pending> {
         let events = Arc::clone(self.events.get().ok_or_else(|| errors::forked(py))?);
         let next = within(wait, async move { events.lock().await.next().await });

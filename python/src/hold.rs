@@ -1,6 +1,6 @@
-//! Locks that are kept after their block has ended, until `hold_at_least` has passed.
+//! Locks that are kept after their `with` block has ended, until `hold_at_least` has passed.
 //!
-//! The voters keep a lock for one ttl at most, so only a running process can hold it for longer.
+//! The voters keep a lock for one TTL at most, so only a running process can hold it for longer.
 
 use std::mem;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -14,14 +14,14 @@ use tokio_util::task::TaskTracker;
 use crate::pending::Pending;
 use crate::runtime::{self, Service};
 
-/// `hold_at_least` and `hold_in_background`.
+/// A lock's minimum holding time, from the settings `hold_at_least` and `hold_in_background`.
 #[derive(Clone, Copy)]
 pub struct MinHold {
     pub duration: Duration,
     pub is_in_background: bool,
 }
 
-/// The same for a lock that was taken.
+/// The running minimum holding time of a lock that has been taken.
 #[derive(Clone, Copy)]
 pub struct Hold {
     pub end: Instant,
@@ -41,13 +41,14 @@ impl Hold {
         Instant::now() < self.end
     }
 
-    /// Whether the caller goes on meanwhile. In a late function of `atexit` it waits, because nobody else would.
+    /// Whether the caller continues while the lock is still held. A late `atexit` handler has to wait,
+    /// because nothing else would keep the process alive.
     pub fn is_in_background(&self) -> bool {
         self.is_in_background && !runtime::is_closed()
     }
 }
 
-/// The holds in the background of this process.
+/// The background tasks that keep this process's locks until `hold_at_least` has passed.
 #[derive(Default)]
 pub struct Holds(Mutex<TaskTracker>);
 
@@ -61,9 +62,11 @@ impl Holds {
     }
 }
 
-/// Waits until the present holds in the background are released; `None` without any.
+/// Waits until the locks that are now held in the background are released. Returns `None` if no lock is held
+/// there.
 ///
-/// Later ones do not count: a daemon thread could keep the program from ending for ever.
+/// Locks that are added later are not awaited, because a daemon thread could otherwise keep the program from
+/// ever exiting.
 #[pyfunction]
 pub fn wait_for_holds() -> PyResult<Option<Pending>> {
     let Some(service) = Service::started() else { return Ok(None) };

@@ -7,7 +7,8 @@ use std::process;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 
-/// The forks between the first process and this one. A process ID is not enough: it may repeat in other PID namespaces.
+/// The number of forks between the first process and this one. A process ID is not enough: it may repeat in
+/// other PID namespaces.
 static FORKS: AtomicU64 = AtomicU64::new(0);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -22,7 +23,7 @@ impl Process {
     }
 }
 
-/// Called in the child of a fork.
+/// Invalidates all values of the parent process. Called in the child of a fork.
 pub fn forked() {
     FORKS.fetch_add(1, Ordering::Relaxed);
 }
@@ -39,7 +40,7 @@ impl<T> ProcessLocal<T> {
         Self { value: Some(value), process: Process::this() }
     }
 
-    /// `None` in a child of a fork.
+    /// Returns the value, or `None` in a forked child of the process that made the value.
     pub fn get(&self) -> Option<&T> {
         self.value.as_ref().filter(|_| self.process == Process::this())
     }
@@ -55,8 +56,8 @@ impl<T> Drop for ProcessLocal<T> {
 
 /// A value that each process makes when it first needs it.
 pub struct PerProcess<T> {
-    /// Only threads that hold the interpreter lock this, and they keep the interpreter until they unlock it. So a fork
-    /// by Python never finds it locked.
+    /// Only threads that hold the GIL lock this mutex, and they keep the GIL until they unlock. So a fork by
+    /// Python never finds the mutex locked.
     current: Mutex<Option<ProcessLocal<T>>>,
 }
 
@@ -79,7 +80,7 @@ impl<T: Clone> PerProcess<T> {
         value
     }
 
-    /// `make` must not run Python code.
+    /// Returns this process's value, which `make` creates on first use. `make` must not run Python code.
     pub fn get<E>(&self, make: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
         let mut current = self.current.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(value) = current.as_ref().and_then(ProcessLocal::get) {

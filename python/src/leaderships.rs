@@ -1,4 +1,4 @@
-//! The names of one lease: one, or several that were locked together.
+//! The leaderships behind one Python lease: one for each name that was locked.
 
 use std::time::Duration;
 
@@ -7,7 +7,8 @@ use futures_util::future::{join_all, select_all};
 use quorate::{EndReason, Leadership};
 use quorate_api::hosting;
 
-/// Never empty. The methods are those of [`Leadership`], and hold for all names together.
+/// A non-empty list of leaderships. Each method combines the results of the [`Leadership`] method of the same
+/// name.
 #[derive(Clone)]
 pub struct Leaderships(pub Vec<Leadership>);
 
@@ -19,7 +20,7 @@ impl Leaderships {
     /// Why the work must stop, if it must. To be called within a runtime.
     pub fn stop_reason(&self) -> Option<EndReason> {
         let ended = self.0.iter().find(|leadership| !leadership.may_work())?;
-        // The reason may follow a moment after the withdrawal of a lost lease.
+        // The reason may be recorded a moment after a lost lease is withdrawn, so default to `Lost`.
         Some(ended.wait().now_or_never().unwrap_or(EndReason::Lost))
     }
 
@@ -34,7 +35,7 @@ impl Leaderships {
 
     pub async fn verify(&self) -> bool {
         let are_confirmed = join_all(self.0.iter().map(Leadership::verify)).await;
-        // One may have ended while another waited for its voters.
+        // One leadership may have ended while another waited for its voters.
         !are_confirmed.contains(&false) && self.0.iter().all(Leadership::holds)
     }
 

@@ -21,31 +21,33 @@ use crate::logs::Record;
 use crate::pending::{Pending, within};
 use crate::runtime::Service;
 
-/// One term. Released by `release`, or in the background when the last reference is gone, unless it `needs_release`.
+/// The lease of one term. The lease is released by `release`, or in the background when the last reference is
+/// gone, unless `needs_release` is set.
 ///
-/// That happens in native code, because a Ctrl-C that arrives while Python runs a `__del__` is lost.
+/// The automatic release is native code, because a Ctrl-C that arrives while Python runs a `__del__` is lost.
 #[pyclass(frozen)]
 pub struct Lease {
     shared: ProcessLocal<Arc<Shared>>,
-    /// Whether it was passed to Python.
+    /// Whether this handle was returned to Python as the result of an acquisition.
     is_shown: bool,
-    /// Whether the program's work may go on without a reference to it, as after `if voters.lock(name).acquire():`.
+    /// Whether the program's work may go on without a reference to the lease, as after
+    /// `if voters.lock(name).acquire():`.
     needs_release: AtomicBool,
-    /// The name of the lock or the election; of several locks, all with commas.
+    /// The name of the lock or the election. For several locks, all names joined by commas.
     #[pyo3(get)]
     name: String,
-    /// The fencing token; of several locks, that of the first.
+    /// The fencing token. For several locks, the token of the first lock.
     #[pyo3(get)]
     pub term: u64,
-    /// Each name with its term.
+    /// The name and term of each lock or election in the lease.
     #[pyo3(get)]
     terms: Vec<(String, u64)>,
-    /// Which slot of a lock with a limit it is.
+    /// The slot's index, for a lock with several holders. Otherwise 0.
     #[pyo3(get)]
     slot: usize,
 }
 
-/// Released when the last reference is gone.
+/// The state that all handles of a lease share. Dropping the state releases the lease.
 pub struct Shared {
     held: Mutex<Option<Held>>,
     service: &'static Service,
@@ -53,11 +55,11 @@ pub struct Shared {
 
 struct Held {
     leaderships: Leaderships,
-    /// Empty for an election. A lock is released more quickly than a leadership.
+    /// The lock guards, which release more quickly than a leadership does. Empty for an election.
     locks: Vec<Lock>,
-    /// A block that ends without an error keeps the lease until this has passed.
+    /// The minimum holding time, which applies if a `with` block ends without an error.
     hold: Option<Hold>,
-    /// Releases the lease after some time.
+    /// The task of `release_after`, which releases the lease after a delay.
     timer: Option<AbortOnDropHandle<()>>,
 }
 
@@ -97,8 +99,8 @@ impl Shared {
         }
     }
 
-    /// Keeps the lease without a reference, until it is released or lost. Nobody learns of a loss, so the work gets all
-    /// the time that remains.
+    /// Keeps a lease that Python no longer references, until the lease is released or lost. The work cannot
+    /// notice a loss, so the release then waits for all remaining validity.
     fn keep(self: &Arc<Self>) {
         let Some(leadership) = self.read_leaderships(Clone::clone) else { return };
         let kept = Arc::clone(self);
@@ -106,13 +108,13 @@ impl Shared {
             leadership.wait().await;
             drop(leadership);
             tokio::time::sleep(kept.read_leaderships(Leaderships::remaining).unwrap_or_default()).await;
-            // Its election may still refer to it.
+            // Release explicitly, because the election may still have a handle to the lease.
             drop(kept.release(true));
         });
     }
 
-    /// Releases the lease in the background, even if the returned future is dropped. That future does not wait for a
-    /// hold in the background.
+    /// Releases the lease in the background, even if the returned future is dropped. That future does not
+    /// wait for a `hold_at_least` that runs in the background.
     fn release(&self, is_at_once: bool) -> impl Future<Output = ()> + use<> {
         let releasing = self.take().and_then(|mut held| {
             held.hold = held.hold.filter(|hold| !is_at_once && hold.lasts());
@@ -165,7 +167,7 @@ impl Lease {
         self.shared.get().ok_or_else(|| errors::forked(py))
     }
 
-    /// To be called when the work has stopped.
+    /// Releases the lease at once. Call this only after the work has stopped.
     pub async fn end(&self) {
         if let Some(shared) = self.shared.get() {
             shared.release(true).await;
@@ -184,7 +186,7 @@ impl Lease {
 
 #[pymethods]
 impl Lease {
-    /// The same lease, for one more reader. It is released when none is left.
+    /// Returns another handle to this lease. The lease is released when no handle is left.
     pub fn again(&self) -> Self {
         let shared = self.shared.clone();
         let name = self.name.clone();
@@ -200,22 +202,22 @@ impl Lease {
         }
     }
 
-    /// Sets whether it stays held when the last reference is gone.
+    /// Sets whether the lease stays held when the last reference is gone.
     fn set_needs_release(&self, needs_release: bool) {
         self.needs_release.store(needs_release, Ordering::SeqCst);
     }
 
-    /// Whether this process has obtained it, released or not: false in a child of a fork.
+    /// Whether this process has obtained the lease, released or not: false in a child of a fork.
     pub fn is_ours(&self) -> bool {
         self.shared.get().is_some()
     }
 
-    /// Whether it was neither released nor abandoned.
+    /// Whether the lease was neither released nor abandoned.
     fn is_kept(&self) -> bool {
         self.read_leaderships(|_| true)
     }
 
-    /// Whether another process can have it although this one has not released it.
+    /// Whether the lease's validity has ended without a release, so that another process may hold the lease.
     pub fn is_lost(&self) -> bool {
         self.read_leaderships(|leadership| leadership.remaining().is_zero())
     }
@@ -225,25 +227,26 @@ impl Lease {
         self.read_leaderships(Leaderships::may_work)
     }
 
-    /// Why the work must stop; `None` if it may go on, or the lease has been released.
+    /// Why the work must stop; `None` if the work may go on, or the lease has been released.
     fn stop_reason(&self) -> Option<&'static str> {
         let _inside = self.shared.get()?.service.runtime.enter();
         self.read_leaderships(Leaderships::stop_reason).map(word)
     }
 
-    /// Logs a warning without waiting for the handlers, which may take longer than the work has to stop.
+    /// Logs a warning without waiting for Python's log handlers, which may take longer than the work has to
+    /// stop.
     fn warn(&self, message: String) {
         if let Some(shared) = self.shared.get() {
             shared.service.queue.log(Record::warning(message));
         }
     }
 
-    /// For how many seconds no other process can have it.
+    /// For how many seconds no other process can hold the lease.
     fn remaining(&self) -> f64 {
         self.read_leaderships(Leaderships::remaining).as_secs_f64()
     }
 
-    /// Asks the voters whether it is still held: a bool.
+    /// Asks the voters whether the lease is still held. The result is a bool.
     fn verify(&self, py: Python<'_>) -> PyResult<Pending> {
         let leadership = self.shared(py)?.read_leaderships(Clone::clone);
         let verify = async move {
@@ -255,7 +258,7 @@ impl Lease {
         Pending::begin(verify, |py, is_held| is_held.into_py_any(py))
     }
 
-    /// Waits until the work must stop: the reason, or `None` after this many milliseconds.
+    /// Waits until the work must stop. The result is the reason, or `None` after `limit` milliseconds.
     #[pyo3(signature = (limit = None))]
     fn wait(&self, py: Python<'_>, limit: Option<u64>) -> PyResult<Pending> {
         let shared = self.shared(py)?;
@@ -269,17 +272,20 @@ impl Lease {
         Pending::begin_until(deadline, wait, |py, reason| reason.into_py_any(py))
     }
 
-    /// To be called when the work has stopped. The release goes on even if nobody waits for it.
+    /// Releases the lease. Call this only after the work has stopped. The release continues even if the
+    /// caller does not wait.
     fn release(&self, py: Python<'_>) -> PyResult<Pending> {
         Pending::begin(self.shared(py)?.release(true), |py, ()| Ok(py.None()))
     }
 
-    /// The same at the end of a block. If its work has not failed, the lease is kept for as long as was wanted.
+    /// Releases the lease at the end of a `with` block. If the block succeeded, the lease is first kept until
+    /// `hold_at_least` has passed.
     pub fn leave(&self, py: Python<'_>, error: &Bound<'_, PyAny>) -> PyResult<Pending> {
         Pending::begin(self.shared(py)?.release(has_failed(error).unwrap_or(true)), |py, ()| Ok(py.None()))
     }
 
-    /// Releases it after this many milliseconds. Until then it is kept, even if nothing refers to it any more.
+    /// Releases the lease after `limit` milliseconds. Until then the lease is kept, even without any
+    /// reference.
     fn release_after(&self, py: Python<'_>, limit: u64) -> PyResult<()> {
         let shared = self.shared(py)?;
         let kept = Arc::clone(shared);
@@ -306,7 +312,7 @@ impl Drop for Lease {
             "stays locked until this program ends,"
         } else {
             if needs_release {
-                // Its election may still refer to it.
+                // Release explicitly, because the election may still have a handle to the lease.
                 drop(shared.release(true));
             }
             "was released"
@@ -326,7 +332,8 @@ impl Drop for Shared {
     }
 }
 
-/// Whether a block that ended with this error, or with `None`, has failed. `sys.exit()` is how many commands succeed.
+/// Whether a `with` block has failed, given its exception or `None`. A `sys.exit()` with 0 or no code is a
+/// success, because many commands end that way.
 fn has_failed(error: &Bound<'_, PyAny>) -> PyResult<bool> {
     if !error.is_instance_of::<PySystemExit>() {
         return Ok(!error.is_none());
@@ -335,7 +342,7 @@ fn has_failed(error: &Bound<'_, PyAny>) -> PyResult<bool> {
     Ok(!code.is_none() && !code.eq(0)?)
 }
 
-/// The word for the reason in Python.
+/// The name of an end reason in the Python API.
 pub fn word(reason: EndReason) -> &'static str {
     match reason {
         EndReason::Resigned => "released",

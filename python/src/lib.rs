@@ -1,13 +1,13 @@
 //! The native part of the Python package `quorate`: the Rust library, with operations that Python can wait for.
 //!
-//! It decides nothing about leases. package/quorate gives it the interface that Python programs expect, and
-//! package/quorate/_native.pyi describes it.
+//! This crate decides nothing about leases. package/quorate adds the interface that Python programs expect,
+//! and package/quorate/_native.pyi describes the native module.
 //!
-//! - An operation that takes time runs on a runtime of the process and is a `pending::Pending`: a thread waits for it
-//!   without the interpreter, an event loop gets a callback.
-//! - No thread of the runtime ever waits for the interpreter, so a busy Python program renews its leases in time. Calls
-//!   to Python go through queues to threads that may wait for it (`runtime::serve`).
-//! - In a child of a fork nothing of the parent exists (`home`).
+//! - An operation that takes time runs on a runtime of the process and is a `pending::Pending`: a thread
+//!   waits for it without the GIL, an event loop gets a callback.
+//! - No thread of the runtime ever waits for the GIL, so a busy Python program renews its leases in time.
+//!   Calls to Python go through queues to threads that may wait for the GIL (`runtime::serve`).
+//! - A forked child neither uses nor drops its parent's native values (`home`).
 
 mod background;
 mod block;

@@ -1,4 +1,4 @@
-//! The settings of a lock, as the library takes them.
+//! Converts Python's settings of a lock into the library's builders.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::hold::MinHold;
 use crate::settings::item;
 use crate::voters::set_if_given;
 
-/// From a dictionary. Durations are in milliseconds.
+/// The settings of a lock, read from a Python dictionary. Durations are in milliseconds.
 pub struct LockSettings {
     wait: Option<u64>,
     pub only_if_free: bool,
@@ -41,13 +41,13 @@ impl FromPyObject<'_, '_> for LockSettings {
     }
 }
 
-/// A lock that is described, and not taken yet.
+/// The builder for one lock or for several locks, ready to be taken.
 pub enum Request {
     One(LockBuilder),
     Several(LocksBuilder),
 }
 
-/// Sets what both builders have.
+/// Applies the settings that `LockBuilder` and `LocksBuilder` have in common.
 macro_rules! describe {
     ($builder:expr, $settings:expr) => {{
         let LockSettings { wait, hold_at_most, ttl, identity, key_prefix, .. } = $settings;
@@ -87,7 +87,7 @@ impl Request {
         Ok(match self {
             Self::One(lock) if only_if_free => vec![lock.try_take_explained().await?],
             Self::One(lock) => vec![lock.take_explained().await?],
-            // Boxed, so that thousands of plain locks that wait stay small.
+            // Boxed, so that the futures of thousands of waiting single locks stay small.
             Self::Several(locks) if only_if_free => {
                 Box::pin(locks.try_take_explained()).await?.into_iter().collect()
             }

@@ -1,4 +1,4 @@
-//! The library's logs, for Python's `logging`.
+//! Forwards the library's logs to Python's `logging`.
 
 use std::cell::OnceCell;
 use std::fmt::{Debug, Write};
@@ -14,7 +14,7 @@ use crate::runtime::Queue;
 /// The level WARNING of Python's `logging`.
 const WARNING: u8 = 30;
 
-/// One line, with the level's number in `logging`.
+/// One log line, with its numeric level in Python's `logging`.
 pub struct Record {
     level: u8,
     message: String,
@@ -25,14 +25,15 @@ impl Record {
         Self { level: WARNING, message }
     }
 
-    /// Passes it to the logger `quorate`.
+    /// Passes the record to the Python logger `quorate`.
     pub fn write(self, py: Python<'_>) -> PyResult<()> {
         py.import("quorate._green")?.call_method1("log", (self.level, self.message)).map(drop)
     }
 }
 
 thread_local! {
-    /// Where this thread's logs go. Only the threads of a runtime log, and a child of a fork has others.
+    /// The queue for this thread's logs. Only the runtime's threads log, and a forked child starts its own
+    /// threads.
     static QUEUE: OnceCell<Queue> = const { OnceCell::new() };
 }
 
@@ -44,9 +45,10 @@ pub fn send_to(queue: &Queue) {
     });
 }
 
-/// Called only when the module is loaded: it takes a lock, which a later fork might find locked.
+/// Installs the subscriber that forwards logs to Python. Called only when the module is loaded, because
+/// installing takes a lock that a fork might otherwise find locked.
 pub fn install() {
-    // An error means that another interpreter of this process has installed it.
+    // An error means that another interpreter of this process has installed the subscriber.
     let _ = tracing::subscriber::set_global_default(ToPython);
 }
 
@@ -83,7 +85,7 @@ impl Subscriber for ToPython {
     fn exit(&self, _: &Id) {}
 }
 
-/// The message, and then its fields as `name=value`.
+/// A log line being formatted: the message, and then its fields as `name=value`.
 #[derive(Default)]
 struct Line {
     message: String,

@@ -7,7 +7,7 @@ use pyo3::prelude::*;
 use crate::home::PerProcess;
 use crate::voters::Voters;
 
-/// Each process has the series of its own elections.
+/// The native part of Python's `Metrics`. Each process has the series of its own elections.
 #[pyclass(frozen)]
 pub struct Metrics {
     metrics: PerProcess<quorate::Metrics>,
@@ -30,13 +30,13 @@ impl Metrics {
         Self { metrics: PerProcess::new() }
     }
 
-    /// Shows the queue of this process for these voters.
+    /// Adds metrics of the requests that this process queues for `voters`.
     fn watch(&self, py: Python<'_>, voters: &Voters) -> PyResult<()> {
         self.for_this_process().watch(&voters.connected(py)?);
         Ok(())
     }
 
-    /// All series in the text format. Keeps the interpreter, so that no thread forks meanwhile.
+    /// Renders all series in Prometheus's text format. Keeps the GIL, so that no thread forks meanwhile.
     fn render(&self) -> String {
         self.for_this_process().render()
     }

@@ -1,9 +1,10 @@
-//! What admission control knows about the caller of a lock.
+//! Backpressure from a Python event loop to the admission control for locks.
 
 use pyo3::prelude::*;
 use quorate_runtime::admission;
 
-/// The pace of one event loop: no more locks are won for it while it does not take those that it has won.
+/// The backpressure of one event loop: no further locks are acquired for the loop while it falls behind in
+/// collecting acquired locks.
 #[pyclass(frozen)]
 #[derive(Default)]
 pub struct Pace(pub admission::Pace);

@@ -19,7 +19,7 @@ const SIGNALS: Duration = Duration::from_millis(50);
 /// Converts a result to a Python value.
 type Answer = Box<dyn FnOnce(Python<'_>) -> PyResult<Py<PyAny>> + Send>;
 
-/// An operation that runs, has ended, or was cancelled.
+/// Python's handle to an asynchronous operation that is running, has ended, or was cancelled.
 #[pyclass(frozen)]
 pub struct Pending {
     home: ProcessLocal<(Arc<Outcome>, AbortHandle)>,
@@ -30,7 +30,7 @@ struct Slot {
     is_over: bool,
     response: Option<Answer>,
     callback: Option<Py<PyAny>>,
-    /// Dropped when the operation ends.
+    /// The lease deadline at which the waiting thread ends the operation. Dropped when the operation ends.
     deadline: Option<Deadline>,
 }
 
@@ -50,7 +50,8 @@ impl Pending {
         Self::begin_until(None, operation, show)
     }
 
-    /// The same, but the thread that waits ends the operation at `deadline`. The result is then why the work must stop.
+    /// Starts an operation like `begin`, but the waiting thread ends the operation at `deadline`. The result
+    /// is then why the work must stop.
     pub fn begin_until<T: Send + 'static>(
         deadline: Option<Deadline>,
         operation: impl Future<Output = T> + Send + 'static,
@@ -72,8 +73,8 @@ impl Pending {
 
 #[pymethods]
 impl Pending {
-    /// Waits without the interpreter, and returns the result. The main thread also handles signals, and cancels the
-    /// operation if a handler raises.
+    /// Waits without holding the GIL, and returns the result. The main thread also handles signals, and
+    /// cancels the operation if a handler raises.
     fn wait(&self, py: Python<'_>, is_main_thread: bool) -> PyResult<Py<PyAny>> {
         let (outcome, _) = self.home.get().ok_or_else(|| errors::forked(py))?;
         let wait = || {
@@ -104,14 +105,14 @@ impl Pending {
         Ok(())
     }
 
-    /// Ends the operation if its deadline has passed. Returns the seconds until the next check, or 0 once the operation has
-    /// ended. It is always `None` for an operation without a deadline, and in a child of a fork.
+    /// Ends the operation if its deadline has passed. Returns the seconds until the next check, or 0 once the
+    /// operation has ended. Returns `None` for an operation without a deadline, and in a child of a fork.
     fn check_deadline(&self) -> Option<f64> {
         let (outcome, _) = self.home.get()?;
         outcome.check_deadline().map(|left| left.as_secs_f64())
     }
 
-    /// The result, which can be taken once.
+    /// Takes the operation's result, which is available only once.
     fn result(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
         let (outcome, _) = self.home.get().ok_or_else(|| errors::forked(py))?;
         let response = outcome.slot().response.take();
@@ -126,7 +127,7 @@ impl Pending {
             let callback = outcome.slot().callback.take();
             drop(callback);
             outcome.end(None);
-            // Not while the slot is locked, because this may drop a lease.
+            // Drop the response after unlocking the slot, because the response may own a lease.
             let response = outcome.slot().response.take();
             drop(response);
         }
@@ -179,7 +180,7 @@ impl Outcome {
     }
 }
 
-/// The result of an operation, or `None` after this many milliseconds.
+/// Awaits `operation`, or returns `None` after `limit` milliseconds.
 pub async fn within<T>(limit: Option<u64>, operation: impl Future<Output = T>) -> Option<T> {
     match limit {
         None => Some(operation.await),
@@ -187,7 +188,7 @@ pub async fn within<T>(limit: Option<u64>, operation: impl Future<Output = T>) -
     }
 }
 
-/// Ends an operation that was aborted or panicked.
+/// A guard that marks an operation as ended if its task is aborted or panics.
 struct End(Arc<Outcome>);
 
 impl Drop for End {

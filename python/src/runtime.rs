@@ -1,4 +1,4 @@
-//! The threads of this process: one that keeps its leases, and two that call Python.
+//! The package's threads in this process: one thread renews the leases, and two threads call Python.
 
 use std::cell::Cell;
 use std::collections::HashMap;
@@ -26,27 +26,30 @@ use crate::logs::{self, Record};
 
 /// How long a fork waits for the current step of the runtime's thread: microseconds, unless the machine is busy.
 const MAX_STEP: Duration = Duration::from_secs(1);
-/// How long the end of the interpreter waits for leases to be released, which is longer than a voter takes to respond;
-/// and how long for each queue to Python.
+/// How long interpreter shutdown waits for leases to be released, and for each drain of the queues to Python.
+/// The time is longer than a voter takes to respond.
 const LAST_RELEASES: Duration = Duration::from_secs(1);
-/// How long it then waits for the last notes of candidates, which the library limits to 200 ms. All of it passes only
-/// if a daemon thread keeps a leadership.
+/// How long interpreter shutdown waits for candidates to write their last notes to the voters, which the
+/// library limits to 200 ms. The timeout is reached only if a daemon thread keeps a leadership.
 const LAST_NOTES_TIMEOUT: Duration = Duration::from_millis(500);
-/// The interpreter ends. A thread that attached to it from now on could crash the process.
+/// Set when the interpreter shuts down. A thread that attached to the interpreter afterwards could crash the
+/// process.
 static IS_CLOSED: AtomicBool = AtomicBool::new(false);
-/// How many logs may wait for Python. More are dropped: a program that cannot keep up has seen enough of them.
+/// How many log records may be queued for Python. Further records are dropped while the program cannot keep
+/// up.
 const LOG_QUEUE_CAPACITY: usize = 1000;
 
 static CURRENT: PerProcess<&'static Service> = PerProcess::new();
 
-/// Never dropped: its threads run until the process ends.
+/// The tokio runtime and the queues to Python of one process. Never dropped: the threads run until the
+/// process exits.
 pub struct Service {
     pub runtime: Runtime,
     pub queue: Queue,
-    /// The program ends, so nobody campaigns in the background any more.
+    /// Cancelled when the program exits, which stops all background campaigns.
     pub ending: CancellationToken,
     pub holds: Holds,
-    /// Closed once the threads that call Python are attached to it.
+    /// A channel that closes once the threads that call Python are attached to the interpreter.
     attaching: Mutex<Receiver<Infallible>>,
     releases: TaskTracker,
     /// The tasks that end elections and sets.
@@ -57,12 +60,12 @@ pub struct Service {
 /// The leases that were not dropped yet, by address.
 type Leases = HashMap<usize, Weak<Shared>>;
 
-/// Passes calls and logs to Python, without waiting for it.
+/// Passes callbacks and log records to Python, without waiting for the GIL.
 #[derive(Clone)]
 pub struct Queue {
     calls: Sender<Py<PyAny>>,
     logs: SyncSender<Record>,
-    /// How many of them are not handled yet.
+    /// The number of callbacks and log records that Python has not handled yet.
     waiting: Arc<AtomicUsize>,
 }
 
@@ -81,7 +84,7 @@ impl Queue {
         }
     }
 
-    /// Waits until all of them are handled, for a limited time.
+    /// Waits for a limited time until Python has handled all queued callbacks and log records.
     fn drain(&self) {
         for _ in 0..LAST_RELEASES.as_millis() {
             if self.waiting.load(Ordering::SeqCst) == 0 {
@@ -98,7 +101,7 @@ impl Service {
         CURRENT.get(|| Self::start().map(|service| &*Box::leak(Box::new(service))))
     }
 
-    /// The same, if this process has used it.
+    /// The service of this process, or `None` if it has not been started.
     pub fn started() -> Option<&'static Self> {
         CURRENT.made()
     }
@@ -110,7 +113,8 @@ impl Service {
         let queue = Queue { calls, logs, waiting: Arc::clone(&waiting) };
         let for_logs = queue.clone();
         let runtime = Builder::new_multi_thread()
-            // One is enough, because elections only wait for voters. A fork has to pause it.
+            // One worker thread is enough, because elections only wait for voters. A fork has to pause that
+            // thread.
             .worker_threads(1)
             .thread_name("quorate")
             .enable_all()
@@ -119,7 +123,8 @@ impl Service {
         let (attaches, attaching) = channel();
         let call = |py: Python<'_>, callback: Py<PyAny>| callback.call0(py).map(drop);
         serve("quorate-calls", callbacks, Arc::clone(&waiting), attaches.clone(), call)?;
-        // A thread of its own, because a log handler may be slow, and callbacks that stop work must not wait for it.
+        // Logs get their own thread, because a log handler may be slow, and callbacks that stop work must not
+        // wait for it.
         serve("quorate-logs", records, waiting, attaches, |py, record: Record| record.write(py))?;
         Ok(Self {
             runtime,
@@ -133,17 +138,17 @@ impl Service {
         })
     }
 
-    /// Waits until the threads that call Python are attached to it.
+    /// Waits until the threads that call Python are attached to the interpreter.
     fn wait_for_threads(&self) {
         let attaching = self.attaching.lock().unwrap_or_else(PoisonError::into_inner);
-        // An error means that they are, or that the machine is too busy.
+        // An error means that the threads are attached, or that the wait timed out on a busy machine.
         let _ = attaching.recv_timeout(MAX_STEP);
     }
 
     /// Calls a function that needs the runtime.
     ///
-    /// uWSGI ends the interpreter from C's `exit`, which has destroyed the thread's local variables by then. Tokio
-    /// panics without its own, so another thread makes the call.
+    /// uWSGI ends the interpreter from C's `exit`, which has destroyed the thread's local variables by then.
+    /// Tokio panics without its thread-local variables, so another thread makes the call.
     pub fn within_runtime<T: Send>(&self, call: impl FnOnce() -> T + Send) -> T {
         let entered = || {
             let _runtime = self.runtime.enter();
@@ -161,26 +166,30 @@ impl Service {
         self.leases.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// A token for a candidate to end by. The end of the program cancels it, unless the candidate starts after that,
-    /// in a function of `atexit`.
+    /// Returns a shutdown token for a candidate. The program's exit cancels the token, unless the candidate
+    /// starts later, in an `atexit` handler.
     pub fn candidate_token(&self) -> CancellationToken {
         if is_closed() { CancellationToken::new() } else { self.ending.child_token() }
     }
 
-    /// Runs a task that lasts until a candidate has written its last notes. The end of the interpreter waits for it.
+    /// Runs a task that lasts until a candidate has written its last notes. Interpreter shutdown waits for
+    /// the task.
     pub fn spawn_candidate(&self, task: impl Future<Output = ()> + Send + 'static) {
         self.candidates.spawn_on(task, self.runtime.handle());
     }
 
-    /// Goes on with a release even if nobody waits for it. The end of the interpreter waits for it.
+    /// Runs a release in a task, which continues even if the caller does not wait. Interpreter shutdown waits
+    /// for the task.
     pub fn release(&self, release: impl Future<Output = ()> + Send + 'static) -> JoinHandle<()> {
         self.releases.spawn_on(release, self.runtime.handle())
     }
 }
 
-/// Calls Python for each event in turn. A thread made by Python could be a greenlet, and would block all others.
+/// Spawns a native thread that calls Python for each event in turn. A thread made by Python could be a
+/// greenlet, and would block all other greenlets.
 ///
-/// It stays attached: before Python 3.12, a child hangs if another thread attaches or detaches as its parent forks.
+/// The thread stays attached to the interpreter: before Python 3.12, a child hangs if another thread attaches
+/// or detaches as its parent forks.
 fn serve<T: Send + 'static>(
     name: &str,
     mut inbox: Receiver<T>,
@@ -204,7 +213,7 @@ fn serve<T: Send + 'static>(
     thread::Builder::new().name(name.to_owned()).spawn(serve).map(drop)
 }
 
-/// Waits for the next event that Python can still be called for.
+/// Waits for the next event. Discards events once the interpreter is shutting down.
 fn next<T>(inbox: &Receiver<T>, waiting: &AtomicUsize) -> Option<T> {
     loop {
         let event = inbox.recv().ok()?;
@@ -215,7 +224,7 @@ fn next<T>(inbox: &Receiver<T>, waiting: &AtomicUsize) -> Option<T> {
     }
 }
 
-/// Whether Python calls nobody back any more.
+/// Whether the interpreter is shutting down, so that callbacks are no longer delivered.
 #[pyfunction]
 pub fn is_closed() -> bool {
     IS_CLOSED.load(Ordering::SeqCst)
@@ -226,8 +235,9 @@ thread_local! {
     static HELD: Cell<Option<Sender<()>>> = const { Cell::new(None) };
 }
 
-/// Python calls this before a fork. It waits until no thread attaches to Python, and pauses the runtime's thread between
-/// two steps, where that thread holds no lock and initialises nothing that the child would wait for in vain.
+/// Python calls this before a fork. The function waits until no thread attaches to Python, and pauses the
+/// runtime's thread between two steps, where that thread holds no lock and initialises nothing that the child
+/// would wait for indefinitely.
 #[pyfunction]
 pub fn before_fork(py: Python<'_>) {
     let Some(service) = CURRENT.made() else { return };
@@ -245,30 +255,31 @@ pub fn before_fork(py: Python<'_>) {
     HELD.set(Some(go_on));
 }
 
-/// Python calls this in the parent after a fork.
+/// Resumes the runtime's thread. Python calls this in the parent after a fork.
 #[pyfunction]
 pub fn after_fork() {
     drop(HELD.take());
 }
 
-/// Python calls this in each child of a fork.
+/// Discards the parent's state. Python calls this in each child of a fork.
 #[pyfunction]
 pub fn forked() {
-    // The child does not have the thread that waits for this.
+    // Leak the sender, because the thread that waits on its channel does not exist in the child.
     mem::forget(HELD.take());
-    // Its parent may have forked as it ended.
+    // The parent may have forked during its shutdown.
     IS_CLOSED.store(false, Ordering::SeqCst);
     home::forked();
 }
 
-/// Must be called before a thread other than the main one takes the interpreter again. Does not return if it has ended.
+/// Blocks for ever if the interpreter is shutting down. Every thread but the main thread must call this
+/// before it takes the GIL again.
 pub fn stay_away_from_the_end() {
     while is_closed() {
         thread::park();
     }
 }
 
-/// The program ends. Ends its candidates, and begins to release everything if its work is over.
+/// Ends all candidates when the program exits. If `is_work_over`, also begins to release all leases.
 #[pyfunction]
 pub fn end_work(py: Python<'_>, is_work_over: bool) {
     let Some(service) = CURRENT.made() else { return };
@@ -284,7 +295,8 @@ pub fn end_work(py: Python<'_>, is_work_over: bool) {
     });
 }
 
-/// The interpreter ends, after `end_work`. Waits for releases, the last notes of candidates, and their logs.
+/// Called at interpreter shutdown, after `end_work`. Waits for releases, the last notes of candidates, and
+/// their logs.
 #[pyfunction]
 pub fn close(py: Python<'_>) {
     let Some(service) = CURRENT.made() else {
@@ -293,7 +305,8 @@ pub fn close(py: Python<'_>) {
     };
     py.detach(|| {
         service.wait_for_threads();
-        // A lease that is not released by then expires, and so does the note about a candidate.
+        // A lease that is not released within the limit expires, and so does a candidate's note at the
+        // voters.
         for (tasks, limit) in [(&service.releases, LAST_RELEASES), (&service.candidates, LAST_NOTES_TIMEOUT)]
         {
             tasks.close();
@@ -301,7 +314,7 @@ pub fn close(py: Python<'_>) {
         }
         service.queue.drain();
         IS_CLOSED.store(true, Ordering::SeqCst);
-        // Waits for what is being handled, such as a log in a slow handler.
+        // Wait for calls that are still running, such as a slow log handler.
         service.queue.drain();
     });
 }

@@ -1,4 +1,4 @@
-//! What an election and a set have in common.
+//! The settings that an election and a set of elections have in common.
 
 use std::time::Duration;
 
@@ -43,7 +43,7 @@ impl Settings {
         Duration::from_millis(self.ttl)
     }
 
-    /// Describes a candidate of this process.
+    /// Applies these settings to the builder of a candidate in this process.
     pub fn describe(&self, builder: ElectionBuilder) -> ElectionBuilder {
         let Self { ttl: _, stop_grace, identity, address, key_prefix, priority, failback_after, metrics } =
             self;

@@ -1,4 +1,4 @@
-//! The voters of a program, and what it begins with them.
+//! A program's voters, from which it starts locks, elections and sets.
 
 use std::path::PathBuf;
 
@@ -19,7 +19,7 @@ use crate::pending::Pending;
 use crate::runtime::Service;
 use crate::settings::Settings;
 
-/// Each process that uses these voters has connections of its own.
+/// The native part of Python's `Voters`. Each process that uses these voters has connections of its own.
 #[pyclass(frozen)]
 pub struct Voters {
     builder: VotersBuilder,
@@ -66,11 +66,11 @@ impl Voters {
             builder.client_certificate(chain, key)
         });
         builder = set_if_given(builder, server_name, VotersBuilder::server_name);
-        // The package has checked the word.
+        // The Python package has already validated `trust_servers`.
         let trust = TrustServers::ALL.iter().find(|trust| Some(trust.word()) == trust_servers.as_deref());
         builder = set_if_given(builder, trust.copied(), VotersBuilder::trust_servers);
         let voters = Self { builder, connected: PerProcess::new() };
-        // Reports wrong settings now.
+        // Build the voters now, so that invalid settings raise at once.
         voters.connected(py)?;
         Ok(voters)
     }
@@ -100,7 +100,7 @@ impl Voters {
         Pending::begin(take, |py, (lease, _untaken)| Lease::show(py, lease))
     }
 
-    /// Starts to ask whether a try would find the lock taken: a bool.
+    /// Starts a query of whether the lock is held. The result is a bool.
     fn is_locked(&self, py: Python<'_>, name: String, settings: LockSettings) -> PyResult<Pending> {
         let lock = settings.one(&self.connected(py)?, name);
         Pending::begin(async move { lock.is_locked().await }, |py, is_locked| {
@@ -108,7 +108,8 @@ impl Voters {
         })
     }
 
-    /// Starts to ask who has the lock: identity, term, name and slot of each holder.
+    /// Starts a query of the lock's holders. The result lists the identity, term, name and slot of each
+    /// holder.
     fn holders(&self, py: Python<'_>, name: String, settings: LockSettings) -> PyResult<Pending> {
         let lock = settings.one(&self.connected(py)?, name.clone());
         Pending::begin(async move { (name, lock.holders().await) }, |py, (name, holders)| {
@@ -117,7 +118,7 @@ impl Voters {
             };
             match holders {
                 Ok(holders) => holders.into_iter().enumerate().filter_map(fields).collect(),
-                // Another kind of Redis lock.
+                // The holder is another kind of Redis lock, which has no identity or term.
                 Err(Error::Locked { .. }) => vec![(None, None, &name, 0)],
                 Err(error) => return Err(errors::raised(py, error)),
             }
@@ -129,7 +130,7 @@ impl Voters {
         Election::new(slf, name, settings)
     }
 
-    /// Starts a set.
+    /// Starts to take part in a set of elections.
     fn elections(
         &self,
         py: Python<'_>,
@@ -142,14 +143,16 @@ impl Voters {
         Elections::new(py, self, names, name, weight, is_balanced, &settings)
     }
 
-    /// Raises what `lock` would raise for wrong names or settings, without a request. For `quorate.testing`.
+    /// Raises the exception that `lock` would raise for wrong names or settings, without a request. For
+    /// `quorate.testing`.
     fn check_lock(&self, py: Python<'_>, names: Vec<String>, settings: LockSettings) -> PyResult<()> {
         let request = settings.without_wait().request(&self.connected(py)?, names, Caller::Prompt);
         let refused = request.take(true).now_or_never().and_then(Result::err);
         wrong_setting(py, refused.map(|refused| refused.error))
     }
 
-    /// The same for an election.
+    /// Raises the exception for an election's invalid name or settings, without a request. For
+    /// `quorate.testing`.
     fn check_election(&self, py: Python<'_>, name: String, settings: Settings) -> PyResult<()> {
         wrong_setting(
             py,
@@ -158,7 +161,8 @@ impl Voters {
     }
 }
 
-/// The library checks the settings first, and then finds that a thread of Python has no runtime.
+/// Raises `error` only if it reports an invalid setting. With valid settings the library fails with
+/// `NoRuntime`, because a Python thread has no tokio runtime.
 fn wrong_setting(py: Python<'_>, error: Option<Error>) -> PyResult<()> {
     match error {
         Some(error @ Error::Setting { .. }) => Err(errors::raised(py, error)),
