@@ -42,7 +42,7 @@ impl<T> ProcessLocal<T> {
 
     /// Returns the value, or `None` in a forked child of the process that made the value.
     pub fn get(&self) -> Option<&T> {
-        self.value.as_ref().filter(|_| self.process == Process::this())
+        if self.process == Process::this() { self.value.as_ref() } else { None }
     }
 }
 

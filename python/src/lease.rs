@@ -302,7 +302,10 @@ impl Lease {
 
 impl Drop for Lease {
     fn drop(&mut self) {
-        let Some(shared) = self.shared.get().filter(|_| self.is_shown) else { return };
+        if !self.is_shown {
+            return;
+        }
+        let Some(shared) = self.shared.get() else { return };
         if shared.held().as_ref().is_none_or(|held| held.timer.is_some()) {
             return;
         }

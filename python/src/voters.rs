@@ -94,7 +94,7 @@ impl Voters {
         let service = Service::current()?;
         let take = async move {
             let locks = request.take(only_if_free).await;
-            let untaken = pace.filter(|_| locks.is_ok()).map(|pace| pace.won());
+            let untaken = if locks.is_ok() { pace.map(|pace| pace.won()) } else { None };
             (locks.map(|locks| Lease::of_locks(locks, min_hold, service)), untaken)
         };
         Pending::begin(take, |py, (lease, _untaken)| Lease::show(py, lease))

@@ -199,7 +199,9 @@ impl Election {
                 progress.borrow_and_update().clone();
             // If a majority has this candidate's list, a voter with another list blocks the campaign only
             // while it shows a holder.
-            if let Some(foreign) = foreign.filter(|_| is_outvoted || give_up != GiveUp::Never) {
+            if let Some(foreign) = foreign
+                && (is_outvoted || give_up != GiveUp::Never)
+            {
                 return Err(inner.in_vain(&foreign));
             }
             if (is_taken || is_queued) && give_up != GiveUp::Never

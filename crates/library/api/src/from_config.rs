@@ -20,7 +20,7 @@ pub fn settings(config: &Config, bound: SocketAddr) -> ElectionSettings {
             identity: config.identity.clone(),
             cluster: config.cluster.clone(),
             namespace: config.pod.as_ref().map(|pod| pod.namespace.clone()),
-            owner: config.pod.as_ref().filter(|_| !config.shared_election).map(PodInfo::owner),
+            owner: if config.shared_election { None } else { config.pod.as_ref().map(PodInfo::owner) },
             node: config.pod.as_ref().and_then(|pod| pod.node.clone()),
             address: Some(advertised(&config.advertise, bound.port(), config.http.is_listen_given)),
             voters: VoterLists::from_settings(&config.voters),

@@ -82,7 +82,7 @@ async fn run_while_allowed<W: Future>(
     tokio::select! {
         // Work that loops on `may_work` also returns when it must stop. Such work has not finished, so
         // discard its result.
-        result = allowed => result.filter(|_| leadership.may_work()),
+        result = allowed => if result.is_some() && leadership.may_work() { result } else { None },
         _ = leadership.wait() => None,
     }
 }

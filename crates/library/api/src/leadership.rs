@@ -256,6 +256,6 @@ impl Drop for LeadershipGuard {
         let until = promised.into_iter().chain(claimed).reduce(Moment::latest);
         // In this order: once the slot is free, another campaign may begin, which `end` would stop.
         self.inner.control.end(self.term);
-        self.inner.slot.let_go(until.filter(|_| !is_resigned));
+        self.inner.slot.let_go(if is_resigned { None } else { until });
     }
 }

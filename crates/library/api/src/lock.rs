@@ -245,7 +245,7 @@ impl LockBuilder {
     ) -> Result<Leadership, NotAcquired> {
         let begun = clock::now().at;
         let is_one_try = is_one_try(if_held, wait);
-        let wait = wait.filter(|_| !is_one_try);
+        let wait = if is_one_try { None } else { wait };
         let waits_in_room = if_held == IfHeld::Wait && !is_one_try;
         let takes_turns = waits_in_room || if_held == IfHeld::Yield;
         let request = Box::new(self.candidate.for_lock(None, slot).lock_request(

@@ -9,9 +9,11 @@ use super::error::{Error, NotAcquired};
 /// Replaces an error without a known cause by the reason for the queue, usually overload, if requests are
 /// queued in this process.
 pub(super) fn name_overload(node: &Node, refused: NotAcquired, waited: Duration) -> NotAcquired {
-    match undecided(&refused).filter(|_| node.admission().load().queued > 0) {
-        Some(lock) => why_not_admitted(node, lock.to_owned(), waited).into(),
-        None => refused,
+    match undecided(&refused) {
+        Some(lock) if node.admission().load().queued > 0 => {
+            why_not_admitted(node, lock.to_owned(), waited).into()
+        }
+        _ => refused,
     }
 }
 

@@ -207,7 +207,10 @@ fn elections(config: &Config) -> Option<PrintedValue> {
 
 /// The printed value of the watchdog, if it was configured under the key `name`.
 fn watchdog(config: &Config, name: &str) -> Option<PrintedValue> {
-    config.watchdog.filter(|_| config.watchdog_name == name).map(|kind: Watchdog| text(kind.word()))
+    if config.watchdog_name != name {
+        return None;
+    }
+    config.watchdog.map(|kind: Watchdog| text(kind.word()))
 }
 
 fn time(value: Duration) -> PrintedValue {

@@ -302,7 +302,9 @@ impl VoterChange {
 
     /// The term floor to give all voters: an upper bound on every term of the former list.
     fn floor(&self) -> Term {
-        let highest = self.shown.iter().flatten().map(|shown| shown.memory.highest).max();
-        highest.filter(|_| !self.settings.planted.has(Bug::FloorsNotRaised)).unwrap_or_default()
+        if self.settings.planted.has(Bug::FloorsNotRaised) {
+            return 0;
+        }
+        self.shown.iter().flatten().map(|shown| shown.memory.highest).max().unwrap_or_default()
     }
 }

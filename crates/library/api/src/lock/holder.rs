@@ -114,9 +114,9 @@ impl Tally {
                 return;
             }
         };
-        match (shown.key, shown.seen.holder.filter(|_| !shown.seen.released)) {
+        match (shown.key, shown.seen.holder) {
             (LeaseKey::Foreign { .. }, _) => self.foreign.insert(index),
-            (LeaseKey::Holders { .. }, Some(ballot)) => {
+            (LeaseKey::Holders { .. }, Some(ballot)) if !shown.seen.released => {
                 if let Some((_, holder, voters)) = self.held.iter_mut().find(|(known, ..)| *known == ballot) {
                     // An adopted voter may store a later term. Each quorum has a voter that elected the holder.
                     holder.term = holder.term.min(shown.term);

@@ -69,6 +69,9 @@ impl Deferral {
 
     /// When the delay is over; `None` if it is endless or has not begun.
     pub(super) fn ends(&self) -> Option<Moment> {
-        self.free_since.filter(|_| self.by < Duration::MAX).map(|since| since.plus(self.by))
+        if self.by == Duration::MAX {
+            return None;
+        }
+        self.free_since.map(|since| since.plus(self.by))
     }
 }

@@ -30,7 +30,10 @@ impl GrantBasis {
 /// Returns the basis for a grant, if polls show that the voter can grant the lease now.
 pub(super) fn eligible(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<GrantBasis> {
     let tracked = &voters[voter];
-    let watch = tracked.record().filter(|_| tracked.is_usable() && tracked.polls.is_up_to_date())?;
+    if !tracked.is_usable() || !tracked.polls.is_up_to_date() {
+        return None;
+    }
+    let watch = tracked.record()?;
     let shown = &watch.observation;
     let is_blank = shown.location == RecordLocation::Nowhere;
     if shown.standing != Standing::Member || is_blank && !memory_age::is_free(voters, &shown.memory) {
@@ -55,8 +58,12 @@ pub(super) fn eligible_voters(voters: &Voters, now: Moment) -> VoterSet {
 pub(super) fn grantable(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<GrantBasis> {
     let tracked = &voters[voter];
     // The notified version is later than the observed one.
-    let notified = tracked.notified_release().filter(|_| tracked.may_grant_after_release());
-    notified.map(|release| GrantBasis::of(release.seen)).or_else(|| eligible(voters, voter, now))
+    if let Some(release) = tracked.notified_release()
+        && tracked.may_grant_after_release()
+    {
+        return Some(GrantBasis::of(release.seen));
+    }
+    eligible(voters, voter, now)
 }
 
 pub(super) fn grantable_voters(voters: &Voters, now: Moment) -> VoterSet {
@@ -68,7 +75,8 @@ pub(super) fn census(voters: &Voters, now: Moment) -> VoterCensus {
     let mut census = VoterCensus::default();
     for voter in voters.list().asked().iter() {
         let tracked = &voters[voter];
-        let set = match tracked.record().filter(|_| tracked.polls.is_reachable()) {
+        let record = if tracked.polls.is_reachable() { tracked.record() } else { None };
+        let set = match record {
             _ if eligible(voters, voter, now).is_some() => &mut census.eligible,
             None if tracked.polls.is_unheard() => &mut census.awaited,
             None => &mut census.unreachable,

@@ -307,7 +307,7 @@ impl Engine {
         // A leader adopts a voter only on the basis of its own polls. A candidate that backs off polls
         // afterwards, because another candidate may have taken the lease by then.
         let may_ask = self.state.role() != Role::Leading && !self.campaign.is_suspended(now);
-        self.poller.on_release_notification(cx, voter, released.filter(|_| may_ask));
+        self.poller.on_release_notification(cx, voter, if may_ask { released } else { None });
     }
 
     fn on_resign(&mut self, cx: &mut Context<'_>, cooldown: Cooldown) {
@@ -344,7 +344,7 @@ impl Engine {
             return;
         };
         let fresh = Ballot(cx.randomness.bits_128());
-        let reused = self.releaser.last_dead().filter(|_| cx.planted().has(Bug::BallotReused));
+        let reused = if cx.planted().has(Bug::BallotReused) { self.releaser.last_dead() } else { None };
         let mut attempt = Box::new(Attempt::new(cx, reused.unwrap_or(fresh), plan));
         let progress = attempt.request_grants(cx);
         self.state = State::Electing(attempt);

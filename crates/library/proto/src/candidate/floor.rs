@@ -55,7 +55,7 @@ pub(super) fn seen_joining(voters: &Voters, voter: VoterIndex) -> Option<Incarna
     let responds = tracked.polls.is_reachable() || voters.planted().has(Bug::UnansweredPollCollected);
     let counts =
         responds && tracked.lacks_floor() && tracked.shows_last_join() && tracked.same_server().is_none();
-    tracked.incarnation().filter(|_| counts)
+    if counts { tracked.incarnation() } else { None }
 }
 
 /// How long a leader may still rely on data that a voter lost (O(T) in protocol.md).

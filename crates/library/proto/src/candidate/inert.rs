@@ -103,8 +103,11 @@ fn other_electorate(voters: &mut Voters, now: Moment) -> Option<Mismatch> {
     }
     let max_age = voters.settings().wait_for(2 * voters.timing().ttl);
     voters.iter_mut().for_each(|tracked| tracked.expire_odd(now, max_age));
+    if planted.has(Bug::OddHolderIgnored) {
+        return None;
+    }
     let has_holder = |tracked: &VoterTracker| tracked.odd().is_some_and(|odd| odd.has_holder);
-    let voter = voters.iter().position(has_holder).filter(|_| !planted.has(Bug::OddHolderIgnored))?;
+    let voter = voters.iter().position(has_holder)?;
     Some(Mismatch::Electorate { voter })
 }
 

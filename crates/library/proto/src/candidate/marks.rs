@@ -31,7 +31,8 @@ pub(super) fn poll_options(voters: &mut Voters, role: Role, voter: VoterIndex, n
     let tracked = &voters[voter];
     // With `trustServers: data`, the time for which a record was watched before a failed poll does not count.
     let counts = tracked.polls.is_reachable() || voters.settings().trust_servers != TrustServers::Data;
-    let unchanged = unmarked_record(tracked).filter(|_| counts).and_then(|watch| {
+    let record = if counts { unmarked_record(tracked) } else { None };
+    let unchanged = record.and_then(|watch| {
         let unchanged = now.observer_elapsed(watch.unchanged_since);
         // Mark a record only after half a TTL, within which a live leader would have renewed.
         (is_last || Some(2 * unchanged) >= watch.observation.ttl).then_some(unchanged)

@@ -140,7 +140,10 @@ pub(super) fn quiet_until(voters: &Voters, role: Role) -> Option<Moment> {
     let after_renewal = |tracked: &VoterTracker| {
         let shown = &tracked.record().filter(|watch| watch.is_held_by(holder))?.observation;
         let LeaseKey::Holders { left } = shown.key else { return None };
-        let polled = tracked.polls.responded().filter(|_| tracked.is_usable() && !tracked.lacks_floor())?;
+        if !tracked.is_usable() || tracked.lacks_floor() {
+            return None;
+        }
+        let polled = tracked.polls.responded()?;
         let to_renewal = timing.renew_interval.checked_sub(shown.ttl?.saturating_sub(left))?;
         // `tick` rounds to the nearest instant.
         let margin = timing.observe_interval / 2 + timing.observe_interval / LATE_RENEWAL_OF_INTERVAL;

@@ -53,7 +53,10 @@ impl WaitEstimate {
     /// Estimates the wait at one voter. Returns `None` if waiting does not help there.
     fn at(voters: &Voters, releaser: &Releaser, voter: VoterIndex, now: Moment) -> Option<Self> {
         let tracked = &voters[voter];
-        let watch = tracked.record().filter(|_| tracked.is_usable())?;
+        if !tracked.is_usable() {
+            return None;
+        }
+        let watch = tracked.record()?;
         let shown = &watch.observation;
         let since_poll = now.observer_elapsed(tracked.polls.responded().unwrap_or(now));
         if let LeaseKey::Foreign { left } = shown.key {

@@ -198,9 +198,11 @@ impl Grants {
     /// The voters that are expected to become free, because the last holder or a losing rival is releasing
     /// them.
     fn awaited(&self) -> VoterSet {
+        if self.is_beaten() {
+            return VoterSet::EMPTY;
+        }
         let silent = self.not_granted.without(self.denied);
-        let release = self.plan.release.filter(|_| !self.is_beaten());
-        release.map_or(VoterSet::EMPTY, |release| release.voters().without(silent))
+        self.plan.release.map_or(VoterSet::EMPTY, |release| release.voters().without(silent))
     }
 
     /// Voters that have granted or may still respond.

@@ -78,7 +78,10 @@ pub(super) fn wakes(voters: &Voters, wake: &mut Wake) {
 fn remedy(cx: &Context<'_>, lease: &OwnLease, voter: VoterIndex) -> Option<Remedy> {
     let now = cx.now();
     let tracked = &cx.voters[voter];
-    let watch = tracked.record().filter(|_| tracked.is_usable() && tracked.polls.responded().is_some())?;
+    if !tracked.is_usable() || tracked.polls.responded().is_none() {
+        return None;
+    }
+    let watch = tracked.record()?;
     if lease.counts(voter)
         || watch.is_held_by(lease.ballot())
         || cx.is_asking(voter, |asked| matches!(asked, RequestKind::Adopt(_) | RequestKind::Grant(_)))
