@@ -4,7 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
-/// A sample covers at least so many periods in which the group has run: half a second, at the usual period.
+/// The minimum number of quota periods in a sample, counting only periods in which the control group ran.
+/// Five periods usually take half a second.
 const MIN_PERIODS: u64 = 5;
 
 const THROTTLING: &str =
@@ -21,12 +22,12 @@ pub struct Quota(PathBuf);
 struct Sample {
     periods: u64,
     throttled: u64,
-    /// In the periods since the sample before.
+    /// Whether the control group was throttled in at least half of the periods since the previous sample.
     was_mostly_throttled: bool,
 }
 
 impl Quota {
-    /// The group of this process, if the quota is set on that group itself.
+    /// The control group of this process, if it has a CPU quota. Quotas of parent groups are ignored.
     #[must_use]
     pub fn of_this_process() -> Option<Self> {
         #[cfg(feature = "simulation")]
@@ -47,10 +48,10 @@ impl Quota {
                 }
                 _ => return None,
             };
-            // A container may see its own group at the mount point, under whichever name.
+            // In a container, the process's group may be the mount point itself, regardless of its name.
             let named = mount.join(group.trim_start_matches('/'));
             let folder = if named.exists() { named } else { mount };
-            // No quota is written `max` or `-1`.
+            // Without a quota, the file starts with `max` or `-1`.
             let quota = fs::read_to_string(folder.join(file)).ok()?;
             quota.starts_with(|first: char| first.is_ascii_digit()).then_some(Self(folder))
         })
@@ -69,7 +70,7 @@ impl Quota {
         let counter = |name| stat.lines().find_map(|line| line.strip_prefix(name)?.parse::<u64>().ok());
         let periods = counter("nr_periods ")?;
         let throttled = counter("nr_throttled ")?;
-        // The thread that kills the work must not wait for another.
+        // Do not block on the lock: the caller may be the thread that has to kill the work on time.
         let mut last = LAST_SAMPLE.try_lock().ok()?;
         let new_periods = periods.saturating_sub(last.periods);
         if new_periods >= MIN_PERIODS {
@@ -80,7 +81,7 @@ impl Quota {
     }
 }
 
-/// Cause and remedy for the log, if this process is being throttled.
+/// A log hint with cause and remedy, if the CPU quota is throttling this process.
 #[must_use]
 pub fn throttling() -> Option<&'static str> {
     Quota::of_this_process()?.sample_throttling()?.then_some(THROTTLING)

@@ -1,7 +1,8 @@
 //! Reads files that the configuration names: secrets, certificates, and the configuration itself. Also replaces files.
 //!
-//! The configuration reads them once, so that a missing one is reported at the start and not at the first rotation. The
-//! voters read them again at every connection. All calls but [`store`] block.
+//! Loading the configuration reads each file once, so that a missing file is reported at startup instead of
+//! at the first rotation. Secrets and certificates are read again for every connection to a voter. All
+//! functions except [`store`] block.
 //!
 //! Text may be in UTF-8, UTF-16 or UTF-32, with a byte-order mark or without: editors and shells on Windows write all
 //! of these, and YAML allows them.
@@ -16,31 +17,32 @@ use std::path::{Path, PathBuf};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
-/// The most bytes that are read. The largest file in use, a bundle of all public authorities, has about 230 KiB.
+/// The maximum size of a file to read. The largest file in use, a bundle of all public certificate
+/// authorities, has about 230 KiB.
 pub const FILE_LIMIT_BYTES: u64 = 1024 * 1024;
 
 /// Marks a key in PEM that needs a passphrase.
 const ENCRYPTED: &[u8] = b"ENCRYPTED";
 
-/// Why a file cannot be used; continues an error message that begins with the file.
+/// Why a file cannot be used. Each message is worded to follow the file's name, as in "… is empty".
 #[derive(Debug, thiserror::Error)]
 pub enum FileError {
-    /// It does not exist, is not a regular file, is too long, or may not be read.
+    /// The file does not exist, is not a regular file, is too large, or may not be read.
     #[error("cannot be read, {0}")]
     Unreadable(#[source] io::Error),
-    /// A pipe can be read only once, and these files are read at every connection.
+    /// The file is a pipe. A pipe can be read only once, but the file is needed for every connection.
     #[error("is a pipe, and it is read again at every connection")]
     Pipe,
-    /// A password that is not text.
+    /// The password file does not contain valid text.
     #[error("is not text in UTF-8 or UTF-16")]
     NotText,
-    /// An empty password.
+    /// The password file is empty.
     #[error("is empty")]
     Empty,
-    /// No certificate, or a broken one.
+    /// The file contains no certificate, or a malformed certificate.
     #[error("holds no certificate in PEM")]
     NoCertificate,
-    /// No private key.
+    /// The file contains no private key in PEM format.
     #[error("holds no private key in PEM")]
     NoPrivateKey,
     /// A private key that needs a passphrase.
@@ -49,7 +51,7 @@ pub enum FileError {
 }
 
 impl FileError {
-    /// What to do about it.
+    /// Advice for the user on how to fix the error.
     #[must_use]
     pub fn remedy(&self) -> &'static str {
         match self {
@@ -75,7 +77,7 @@ impl FileError {
 ///
 /// # Errors
 ///
-/// The system's error, or that the file is too long or no regular file.
+/// If the file cannot be read, is too large, or is not a regular file.
 pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     #[cfg(feature = "simulation")]
     if let Some(process) = crate::simulated::current() {
@@ -84,7 +86,7 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     read_at_most(path, FILE_LIMIT_BYTES)
 }
 
-/// Like [`read`], with another limit.
+/// Reads a whole file of at most `limit_bytes`.
 ///
 /// # Errors
 ///
@@ -96,7 +98,8 @@ pub fn read_at_most(path: &Path, limit_bytes: u64) -> io::Result<Vec<u8>> {
     read_to_end(path, limit_bytes)
 }
 
-/// Like [`read`], for a file that is read once and may be a pipe (`/dev/stdin`, `<(…)` in a shell). Waits for its end.
+/// Like [`read`], but also accepts a pipe (`/dev/stdin`, or `<(…)` in a shell), and blocks until the writer
+/// closes the pipe. Use this function only for files that are read once.
 ///
 /// # Errors
 ///
@@ -116,7 +119,7 @@ pub fn put_back(path: &Path, text: &[u8]) -> io::Result<()> {
     OpenOptions::new().write(true).custom_flags(flags).open(path)?.write_all(text)
 }
 
-/// Whether this is a pipe.
+/// Whether `path` refers to a pipe.
 #[must_use]
 pub fn is_pipe(path: &Path) -> bool {
     std::fs::metadata(path).is_ok_and(|metadata| metadata.file_type().is_fifo())
@@ -132,9 +135,9 @@ fn read_to_end(path: &Path, limit_bytes: u64) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Replaces a file at once: at any instant there is either the old or the new one, whole, and after an error only the
-/// old one. The new file is first written next to it, under a random name: nobody can have put a link there, and no two
-/// processes write into one file.
+/// Replaces a file atomically. Readers see either the complete old file or the complete new file, and an
+/// error leaves the old file in place. `fill` writes to a temporary file in the same directory. The temporary
+/// name is random, so nobody can plant a link there, and two processes never write to one file.
 ///
 /// # Errors
 ///
@@ -145,12 +148,12 @@ pub fn replace(path: &Path, fill: impl FnOnce(&mut File) -> io::Result<()>) -> i
     let fresh = path.with_file_name(format!(".{name}.{number:016x}"));
     let mut new = OpenOptions::new().write(true).create_new(true).open(&fresh)?;
     fill(&mut new).and_then(|()| fs::rename(&fresh, path)).inspect_err(|_| {
-        // The first error is the one to report.
+        // Ignore a failed cleanup, so that the original error is reported.
         let _ = fs::remove_file(&fresh);
     })
 }
 
-/// As [`replace`], on a thread that may block.
+/// Atomically replaces a file with `bytes`, by running [`replace`] on tokio's blocking pool.
 ///
 /// # Errors
 ///
@@ -182,8 +185,8 @@ pub fn without_line_end(value: &str) -> &str {
     value.strip_suffix('\r').unwrap_or(value)
 }
 
-/// Decodes a text and removes its byte-order mark. Its first character must be in ASCII: then the zeros in the first
-/// four bytes show the encoding (YAML 1.2, section 5.2).
+/// Decodes UTF-8, UTF-16 or UTF-32, and removes the byte-order mark. Without a mark, the first character must
+/// be ASCII, so that the zeros in the first four bytes show the encoding (YAML 1.2, section 5.2).
 #[must_use]
 pub fn text(bytes: Vec<u8>) -> Option<String> {
     let (width, is_little, mark) = match bytes.as_slice() {
@@ -213,12 +216,13 @@ pub fn text(bytes: Vec<u8>) -> Option<String> {
         .ok()
 }
 
-/// Reads a file that is read at every connection.
+/// Reads a file that is needed again for every connection, and therefore must not be a pipe.
 fn read_again(path: &Path) -> Result<Vec<u8>, FileError> {
     if is_pipe(path) { Err(FileError::Pipe) } else { read(path).map_err(FileError::Unreadable) }
 }
 
-/// The PEM in a file. Between its sections may be anything, so the file need not be text.
+/// Reads a PEM file, and converts it to UTF-8 if possible. PEM allows arbitrary bytes between sections, so a
+/// file that is not valid text is returned unchanged.
 fn read_pem(path: &Path) -> Result<Vec<u8>, FileError> {
     let bytes = read_again(path)?;
     Ok(text(bytes.clone()).map_or(bytes, String::into_bytes))

@@ -1,10 +1,11 @@
-//! What Quorate uses of the machine that it runs on: clocks, timers, tasks, random bits, connections, files and the
+//! Quorate's access to the operating system: clocks, timers, tasks, random bits, connections, files and the
 //! terminal.
 
 #[cfg(not(any(target_os = "linux", target_os = "macos")))]
 compile_error!("Quorate needs Linux, or macOS for its libraries: it knows the clocks of no other system");
 
-// Here, because every other crate waits for this one: no error about a missing system call comes first.
+// This crate compiles before the program's crates, so users see this message instead of an error about a
+// missing system call.
 #[cfg(all(feature = "program", target_os = "macos"))]
 compile_error!(
     "the program `quorate` runs on Linux only: use its image, or a virtual machine. The Rust library builds for macOS \

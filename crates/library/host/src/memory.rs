@@ -1,9 +1,10 @@
-//! How much memory the control groups of this process allow it, as in a container or a systemd unit.
+//! The memory limit of this process's control groups, as in a container or a systemd unit.
 
 use std::fs;
 use std::path::Path;
 
-/// The lowest limit in bytes of its control group and those above it, if there is one that it can read.
+/// The lowest memory limit of this process's control group and its ancestors, in bytes. `None` if no limit
+/// can be read.
 #[must_use]
 pub fn limit() -> Option<u64> {
     limit_below(Path::new("/sys/fs/cgroup"), &fs::read_to_string("/proc/self/cgroup").ok()?)
@@ -18,7 +19,8 @@ fn limit_below(mounts: &Path, groups: &str) -> Option<u64> {
             "memory" => (mounts.join("memory"), "memory.limit_in_bytes"),
             _ => return None,
         };
-        // A container may see its own group at the mount point, under whichever name. No limit is written `max`.
+        // In a container, the process's group may be the mount point itself, regardless of its name. Without
+        // a limit the file contains `max`, which does not parse and is skipped.
         let read = |group: &Path| fs::read_to_string(mount.join(group).join(file)).ok()?.trim().parse().ok();
         Path::new(group.trim_start_matches('/')).ancestors().filter_map(read).min()
     };

@@ -1,4 +1,4 @@
-//! The name service, and connections by TCP.
+//! Name resolution and TCP connections.
 
 use std::io;
 use std::net::SocketAddr;
@@ -14,7 +14,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
 ///
 /// # Errors
 ///
-/// The name service does not know it, or has failed.
+/// If the host name is unknown, or the lookup fails.
 pub async fn resolve(host: String, port: u16) -> io::Result<Vec<SocketAddr>> {
     #[cfg(feature = "simulation")]
     if let Some(process) = crate::simulated::current() {
@@ -23,11 +23,11 @@ pub async fn resolve(host: String, port: u16) -> io::Result<Vec<SocketAddr>> {
     Ok(lookup_host((host, port)).await?.collect())
 }
 
-/// Opens a connection for small requests, which do not wait until there is more to send.
+/// Opens a TCP connection with `TCP_NODELAY`, so that small requests are sent at once.
 ///
 /// # Errors
 ///
-/// The address cannot be reached, or refuses.
+/// If the address is unreachable, or the connection is refused.
 pub async fn connect(address: SocketAddr) -> io::Result<Box<dyn Stream>> {
     #[cfg(feature = "simulation")]
     if let Some(process) = crate::simulated::current() {

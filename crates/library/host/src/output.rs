@@ -1,4 +1,4 @@
-//! Standard output and standard error. It is not an error if their reader has gone.
+//! Writes to standard output and standard error. A closed pipe is not an error.
 
 use std::fs::File;
 use std::io::{self, Write};
@@ -10,8 +10,9 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 /// journald removes this prefix, and stores the line as a warning: see sd-daemon(3).
 pub const JOURNAL_WARNING: &str = "<4>";
 
-/// Whether systemd has connected standard error to the journal. The variable alone does not show that, because a process
-/// with a redirected standard error inherits it, too: see systemd.exec(5).
+/// Whether systemd has connected standard error to the journal. The presence of `JOURNAL_STREAM` is not
+/// enough, because a process with a redirected standard error also inherits the variable: see
+/// systemd.exec(5).
 #[must_use]
 pub fn is_stderr_the_journal() -> bool {
     std::env::var("JOURNAL_STREAM").is_ok_and(|stream| {
@@ -32,13 +33,13 @@ pub fn print(text: &str) -> io::Result<()> {
 /// Whether standard output has a reader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reader {
-    /// There is one, as far as is known.
+    /// Standard output still has a reader, as far as this process can tell.
     There,
     /// The pipe is closed.
     Gone,
 }
 
-/// As [`print()`], for commands that write until there is no reader.
+/// Like [`print()`], but also reports a closed pipe, so that a streaming command can stop.
 ///
 /// # Errors
 ///
@@ -54,7 +55,7 @@ pub fn print_to_reader(text: &str) -> io::Result<Reader> {
     }
 }
 
-/// For commands that have nothing to write now: finds out whether the reader has gone.
+/// Checks whether standard output still has a reader, without writing anything.
 #[must_use]
 pub fn reader() -> Reader {
     let out = io::stdout();
@@ -65,10 +66,10 @@ pub fn reader() -> Reader {
     }
 }
 
-/// Writes an error to standard error, each of its lines with the program's name.
+/// Writes an error to standard error, and prefixes each line with the program's name.
 pub fn print_error(text: &str) {
     let priority = if is_stderr_the_journal() { JOURNAL_WARNING } else { "" };
     let lines = text.lines().flat_map(|line| [priority, "quorate: ", line, "\n"]).collect::<String>();
-    // In one piece, so that no other process writes in between. If it fails, there is no other place to report it.
+    // A single write keeps other processes' output from interleaving. A failure cannot be reported anywhere.
     let _ = io::stderr().write_all(lines.as_bytes());
 }

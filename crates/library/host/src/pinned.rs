@@ -1,8 +1,9 @@
-//! Trusts the certificates in a file of authorities also if a server presents one of them as its own.
+//! Certificate pinning: accepts a server whose own certificate is listed in the CA file.
 //!
-//! Then it does not matter who signed it, or that it is an authority's, as `openssl req -x509` makes them. The dates and
-//! the proof that the server has the key are checked as for other certificates, and so is the name if it has any. One
-//! without names gains nothing by that: as a trusted authority, its key could sign a certificate for any name.
+//! A pinned certificate may have any issuer, and may be a CA certificate, such as `openssl req -x509`
+//! creates. The validity dates and the server's possession of the key are checked as usual. The server name
+//! is checked only if the certificate contains names. Skipping that check grants nothing new: as a trusted
+//! CA, the key could sign a certificate for any name.
 
 use std::sync::Arc;
 
@@ -12,22 +13,23 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, DigitallySignedStruct, Error, SignatureScheme};
 
-/// A verifier of servers.
+/// A TLS verifier that also accepts a server whose own certificate is listed in the CA file.
 #[derive(Debug)]
 pub struct Pinned {
-    /// Has the trusted certificates among its roots.
+    /// The standard verifier. Its roots must include the certificates in `trusted`.
     pub webpki: Arc<WebPkiServerVerifier>,
-    /// The certificates of the file.
+    /// The certificates from the CA file.
     pub trusted: Vec<CertificateDer<'static>>,
 }
 
-/// Whether this is the error of webpki with that name, for which rustls has no variant.
+/// Whether `error` wraps the webpki error called `name`. Needed for errors that have no variant in rustls.
 #[must_use]
 pub fn is_webpki(error: &Error, name: &str) -> bool {
     matches!(error, Error::InvalidCertificate(CertificateError::Other(cause)) if cause.to_string() == name)
 }
 
-/// Whether a certificate was refused for its issuer, or for being one. webpki checks the dates before both.
+/// Whether a certificate was rejected because of its issuer, or because it is a CA certificate. In both cases
+/// webpki has already checked the validity dates.
 fn is_about_issuer(error: &Error) -> bool {
     use CertificateError::{
         BadSignature, UnknownIssuer, UnsupportedSignatureAlgorithmContext,

@@ -1,10 +1,10 @@
-//! Static variables that each process has for itself, also a simulated one.
+//! Static variables with a separate value in each simulated process.
 
-/// The type of such a static.
+/// Wraps the value of a `static`, so that simulated processes do not share the value.
 pub struct ProcessLocal<T>(T);
 
 impl<T: Default + Send + Sync + 'static> ProcessLocal<T> {
-    /// `default` has to equal `T::default()`, which a constant cannot call.
+    /// Wraps `default`, which must equal `T::default()`. A `const fn` cannot call that method itself.
     pub const fn new(default: T) -> Self {
         Self(default)
     }

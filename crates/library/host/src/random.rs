@@ -7,6 +7,8 @@ pub use getrandom::Error;
 /// Hashes with a secret key, so that nobody can choose names that collide.
 pub struct KeyedHasher(u64);
 
+/// Fills `bytes` with random bits from the operating system.
+///
 /// # Errors
 ///
 /// The operating system gives no random bits.
@@ -19,6 +21,8 @@ pub fn fill(bytes: &mut [u8]) -> Result<(), Error> {
     getrandom::fill(bytes)
 }
 
+/// Returns 64 random bits from the operating system.
+///
 /// # Errors
 ///
 /// As [`fill`].
@@ -27,10 +31,10 @@ pub fn u64() -> Result<u64, Error> {
     fill(&mut bytes).map(|()| u64::from_le_bytes(bytes))
 }
 
-/// For a use that can do with weaker bits if the operating system refuses.
+/// Returns 64 random bits. Falls back to a weaker source if the operating system provides none.
 #[must_use]
 pub fn u64_or_weaker() -> u64 {
-    // A child of a fork inherits the seeds of its parent's hashers.
+    // Hash the process id, because a forked child inherits the seeds of its parent's hashers.
     u64().unwrap_or_else(|_| RandomState::new().hash_one(std::process::id()))
 }
 

@@ -1,4 +1,5 @@
-//! Lets one thread run many simulated processes. While one of them is current, this crate asks it instead of the system.
+//! Lets one thread run many simulated processes. While a simulated process is current, this crate calls its
+//! [`Process`] methods instead of the operating system.
 
 use std::any::Any;
 use std::cell::RefCell;
@@ -18,27 +19,27 @@ use crate::net::Stream;
 /// The outcome of a request to the simulated network.
 pub type Pending<T> = Pin<Box<dyn Future<Output = io::Result<T>> + Send>>;
 
-/// What a simulated process has instead of an operating system.
+/// The operating system services of one simulated process.
 pub trait Process: Send + Sync {
-    /// Its clocks.
+    /// Reads the simulated clocks.
     fn now(&self) -> Now;
-    /// Its random bits.
+    /// Fills `bytes` from the simulation's random number generator.
     fn fill_random(&self, bytes: &mut [u8]);
-    /// Its name service.
+    /// Resolves a host name in the simulated network.
     fn resolve(&self, host: &str, port: u16) -> Pending<Vec<SocketAddr>>;
-    /// Opens a connection.
+    /// Opens a connection in the simulated network.
     fn connect(&self, address: SocketAddr) -> Pending<Box<dyn Stream>>;
-    /// Reads a file of its volume.
+    /// Reads a file from the process's simulated volume. `None` if the file does not exist.
     fn read_file(&self, path: &Path) -> Option<Vec<u8>>;
-    /// Replaces such a file.
+    /// Replaces a file on the process's simulated volume.
     fn replace_file(&self, path: PathBuf, bytes: Vec<u8>);
-    /// Registers a task, until the result is dropped.
+    /// Registers a task with the simulated scheduler. Dropping the result unregisters the task.
     fn new_task(self: Arc<Self>) -> Box<dyn Task>;
-    /// How many of its tasks wait for the processor.
+    /// How many of the process's tasks are waiting for the CPU.
     fn run_queue_length(&self) -> usize;
     /// The CPU time that the process has used.
     fn cpu_time(&self) -> Duration;
-    /// Its static variables.
+    /// The process's values of all `ProcessLocal` statics.
     fn locals(&self) -> &Locals;
 }
 
@@ -52,21 +53,22 @@ pub trait Task: Send {
 #[derive(Default)]
 pub struct Locals(Mutex<BTreeMap<usize, Arc<dyn Any + Send + Sync>>>);
 
-/// A future that is polled and dropped as a task of the process that has made it, if one has.
+/// A future that is polled and dropped inside the simulated process that created it. Outside a simulation the
+/// wrapper has no effect.
 pub(crate) struct InProcess<F> {
-    /// `None` only while it is dropped.
+    /// The wrapped future. `None` only during `drop`.
     future: Option<Pin<Box<F>>>,
     owner: Option<(Arc<dyn Process>, Box<dyn Task>)>,
 }
 
-/// Makes the process before it current again, also after a panic.
+/// A guard that makes the previous simulated process current again when dropped, even after a panic.
 struct Restore(Option<Arc<dyn Process>>);
 
 thread_local! {
     static CURRENT: RefCell<Option<Arc<dyn Process>>> = const { RefCell::new(None) };
 }
 
-/// Runs `act` with this process as the current one.
+/// Runs `act` with `process` as this thread's current simulated process.
 pub fn enter<T>(process: Arc<dyn Process>, act: impl FnOnce() -> T) -> T {
     let _restore = Restore(CURRENT.replace(Some(process)));
     act()
@@ -80,7 +82,7 @@ impl Locals {
     pub(crate) fn get<T: Default + Send + Sync + 'static>(&self, address: usize) -> Arc<T> {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let value = all.entry(address).or_insert_with(|| Arc::new(T::default()));
-        // A static has only one type.
+        // The downcast cannot fail, because each address belongs to one static of one type.
         Arc::clone(value).downcast().unwrap_or_default()
     }
 }

@@ -1,4 +1,4 @@
-//! Tables and marks, for people: aligned columns, colours on a terminal only.
+//! Formats human-readable output: tables with aligned columns, and colours on terminals.
 
 use std::io::IsTerminal;
 
@@ -9,40 +9,40 @@ pub fn is_coloured(is_terminal: bool) -> bool {
     is_terminal && !is_dumb && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
 }
 
-/// How text is marked on a terminal.
+/// Whether output is styled with colours.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Paint {
-    /// Not at all.
+    /// Plain text without escape sequences.
     Plain,
-    /// By ANSI escape sequences.
+    /// Text styled with ANSI escape sequences.
     Colours,
 }
 
-/// What a piece of text means.
+/// The role of a piece of text, which determines its colour or weight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mark {
-    /// Nothing special.
+    /// Ordinary text, without styling.
     None,
-    /// A heading.
+    /// A heading, shown in bold.
     Bold,
-    /// A detail.
+    /// A minor detail, shown dimmed.
     Faint,
-    /// As it should be.
+    /// A success or a healthy state, shown in green.
     Good,
-    /// A warning.
+    /// A warning, shown in yellow.
     Warn,
-    /// An error.
+    /// An error, shown in red.
     Bad,
 }
 
 impl Paint {
-    /// Colours only if standard output takes them.
+    /// Chooses colours if standard output is a terminal for which [`is_coloured`] allows them.
     #[must_use]
     pub fn for_stdout() -> Self {
         if is_coloured(std::io::stdout().is_terminal()) { Self::Colours } else { Self::Plain }
     }
 
-    /// The text with its mark.
+    /// Returns `text` in the style of `mark`, or unchanged if colours are off.
     #[must_use]
     pub fn on(self, text: &str, mark: Mark) -> String {
         let code = match (self, mark) {
@@ -56,7 +56,7 @@ impl Paint {
         format!("\x1b[{code}m{text}\x1b[0m")
     }
 
-    /// Lines for the headings and the rows; each column is as wide as its widest cell.
+    /// Formats a table with one line of headings. Each column is as wide as its widest cell.
     pub fn table<const N: usize>(
         self,
         headings: [&str; N],

@@ -1,9 +1,9 @@
-//! The tasks of this process.
+//! Spawns tasks in a way that the simulation can control.
 
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
-/// As [`tokio::spawn`].
+/// Like [`tokio::spawn`], but in a simulation the task belongs to the current simulated process.
 #[track_caller]
 pub fn spawn<F>(future: F) -> JoinHandle<F::Output>
 where
@@ -12,7 +12,7 @@ where
     tokio::spawn(own(future))
 }
 
-/// Marks a future as a task of this process. Every future that is not started by [`spawn`] needs that.
+/// Binds a future to the current simulated process, if any. Wrap every task that is not started by [`spawn`].
 pub fn own<F: Future>(future: F) -> impl Future<Output = F::Output> {
     #[cfg(feature = "simulation")]
     return crate::simulated::InProcess::new(future);
@@ -30,7 +30,7 @@ pub fn run_queue_length() -> usize {
     Handle::current().metrics().global_queue_depth()
 }
 
-/// Lets other tasks and threads run first, and returns.
+/// Yields to other tasks, and then to other threads.
 pub async fn yield_to_others() {
     tokio::task::yield_now().await;
     #[cfg(feature = "simulation")]

@@ -1,17 +1,20 @@
-//! The timer of systems without `timerfd`: it sleeps on tokio's timers, and reads the boot clock in between.
+//! The timer for systems without `timerfd`. Sleeps on tokio's timers, and reads the boot clock between
+//! sleeps.
 //!
-//! tokio's timers stop while the host is suspended. So no sleep is long, and what became due in a suspend expires soon
-//! after it. The timer is up to about two milliseconds late, because tokio counts whole ones.
+//! tokio's timers stop while the host is suspended. Each sleep is therefore short, so that a deadline that
+//! passed during a suspend is noticed soon after the host resumes. The timer is up to about 2 ms late,
+//! because tokio counts whole milliseconds.
 
 use std::time::Duration;
 
 use tokio::sync::watch;
 
-/// How late the timer can be after a suspend: the fence margin of the shortest ttl.
+/// The longest single sleep, which limits how late the timer fires after a suspend. Equals the fence margin
+/// of the shortest TTL.
 const MAX_SLEEP: Duration = Duration::from_millis(50);
 
 pub(super) struct PollingTimer {
-    /// When it expires, in nanoseconds of the boot clock, if it is set.
+    /// When the timer expires, in nanoseconds of the boot clock. `None` if the timer is not set.
     expires: watch::Sender<Option<u64>>,
     read_boot_ns: fn() -> u64,
 }
@@ -59,7 +62,7 @@ mod tests {
         let mut expired = pin!(timer.expired());
         BOOT_NS.store(HOUR_NS - 1_000_000_000_000, Ordering::SeqCst);
         assert!(timeout(MAX_SLEEP * 2, &mut expired).await.is_err());
-        // tokio's clock has not moved with it.
+        // Simulate a suspend: the boot clock jumps, and tokio's clock does not.
         BOOT_NS.store(HOUR_NS, Ordering::SeqCst);
         assert!(timeout(Duration::from_secs(30), expired).await.is_ok());
         assert!(timeout(MAX_SLEEP * 2, timer.expired()).await.is_err());

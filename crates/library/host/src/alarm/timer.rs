@@ -1,4 +1,4 @@
-//! One timer on the boot clock, of whichever kind the system has.
+//! A timer on the boot clock: `timerfd` on Linux, and a polling timer elsewhere.
 
 use std::io;
 
@@ -18,7 +18,7 @@ pub(super) enum Timer {
     expect(clippy::unnecessary_wraps, reason = "only the kernel's timer fails")
 )]
 impl Timer {
-    /// The most exact one.
+    /// Creates the most precise kind of timer that the system supports.
     pub(super) fn new() -> io::Result<Self> {
         #[cfg(feature = "simulation")]
         if crate::simulated::current().is_some() {
@@ -34,7 +34,7 @@ impl Timer {
         Self::Polling(PollingTimer::new(|| clock::now().at.boot_ns()))
     }
 
-    /// Replaces the time at which it expires, in nanoseconds of the boot clock.
+    /// Sets the timer to expire at `boot_ns` on the boot clock, replacing any earlier setting.
     pub(super) fn set(&self, boot_ns: u64) -> io::Result<()> {
         match self {
             #[cfg(target_os = "linux")]
@@ -44,7 +44,7 @@ impl Timer {
         Ok(())
     }
 
-    /// Returns once for each time that it expires. Fails when the runtime shuts down.
+    /// Waits until the timer expires. Each expiry is reported once. Fails when the runtime shuts down.
     pub(super) async fn expired(&self) -> io::Result<()> {
         match self {
             #[cfg(target_os = "linux")]

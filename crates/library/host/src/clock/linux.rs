@@ -15,12 +15,13 @@ pub(super) fn describe_clocks() -> io::Result<Vec<u8>> {
         return Err(io::Error::other("the boot id is masked"));
     }
     match fs::read_link("/proc/self/ns/time") {
-        // The file of offsets describes the namespace of future children.
+        // `timens_offsets` describes the namespace of future children, so both namespaces must be equal.
         Ok(own) if own == fs::read_link("/proc/self/ns/time_for_children")? => {
             text.extend(fs::read("/proc/self/timens_offsets")?);
         }
         Ok(_) => return Err(io::Error::other("the offsets are those of another namespace")),
-        // A kernel without time namespaces, unless this process is missing in `/proc`.
+        // Either the kernel has no time namespaces, or `/proc` does not show this process. Reading the PID
+        // namespace rules out the second case.
         Err(error) if error.kind() == io::ErrorKind::NotFound => drop(fs::read_link("/proc/self/ns/pid")?),
         Err(error) => return Err(error),
     }

@@ -1,4 +1,4 @@
-//! The clocks of macOS, whose names mean something else than on Linux (`man 3 clock_gettime` there).
+//! The clocks of macOS. Their names have different meanings than on Linux: see `man 3 clock_gettime`.
 
 use std::io;
 use std::process::Command;
@@ -6,20 +6,22 @@ use std::process::Command;
 #[cfg(target_os = "macos")]
 use nix::{libc, time::ClockId};
 
-/// Goes on while the host sleeps. So does `CLOCK_MONOTONIC`, but that is computed from the wall clock.
+/// The boot clock, which keeps running while the host sleeps. `CLOCK_MONOTONIC` also keeps running, but is
+/// computed from the wall clock.
 #[cfg(target_os = "macos")]
 pub(super) const BOOT: ClockId = ClockId::from_raw(libc::CLOCK_MONOTONIC_RAW);
-/// Stops while the host sleeps, as the raw clock of Linux does.
+/// The raw clock, which stops while the host sleeps, as on Linux.
 #[cfg(target_os = "macos")]
 pub(super) const RAW: ClockId = ClockId::from_raw(libc::CLOCK_UPTIME_RAW);
 
-/// The UUID that the kernel draws at each boot. A program reads it, because `sysctlbyname` needs `unsafe`.
+/// The UUID that the kernel generates at each boot. Runs `sysctl`, because `sysctlbyname` needs `unsafe`.
 #[cfg(target_os = "macos")]
 pub(super) fn describe_clocks() -> io::Result<Vec<u8>> {
     printed_uuid(Command::new("/usr/sbin/sysctl").args(["-n", "kern.bootsessionuuid"]))
 }
 
-/// Refuses all other output, which other hosts might print, too.
+/// Runs `command`, and returns the digits of the UUID that it prints. Any other output is an error, because
+/// two hosts could print the same text and get the same clock id.
 fn printed_uuid(command: &mut Command) -> io::Result<Vec<u8>> {
     let printed = command.output()?.stdout;
     let digits: Vec<u8> = printed.trim_ascii().iter().copied().filter(|&byte| byte != b'-').collect();
