@@ -1,4 +1,4 @@
-//! One request to each voter, without waiting again for one that is known to be silent.
+//! Sends a request to each voter, without waiting a full timeout for voters that are known to be down.
 
 use std::time::Duration;
 
@@ -10,11 +10,13 @@ use tokio::sync::watch;
 
 use crate::ScopedVoter;
 
-/// A voter that may be back gets this long after the quorum, and the quorum's time once more, and two of its round trips.
+/// How long to wait for a previously failing voter after a quorum has responded, in case it has recovered.
+/// The quorum's response time and two of the voter's round trips are added.
 const GRACE: Duration = Duration::from_millis(30);
 
-/// The result of each request, in their order. A voter whose last poll has failed is given up soon after a quorum has
-/// given an answer. Its result is then that last failure.
+/// Runs the requests concurrently, and returns the results in the same order. If a voter's previous request
+/// failed, its new request is abandoned soon after `is_answer` has accepted the results of a quorum. The
+/// result for that voter is then the previous error.
 pub async fn ask_all<F: Future>(
     requests: Vec<(&ScopedVoter, F)>,
     is_answer: fn(&F::Output) -> bool,
@@ -44,7 +46,8 @@ async fn ask<F: Future>(
     Ok(output)
 }
 
-/// `None` at once for a voter that gets its whole timeout.
+/// Waits until the request to a failing voter should be abandoned, and returns the voter's previous error.
+/// Returns `None` at once for a healthy voter, which gets the full timeout.
 async fn given_up(
     ScopedVoter { voter, scope }: &ScopedVoter,
     mut answered: watch::Receiver<VoterSet>,

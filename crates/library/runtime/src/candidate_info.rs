@@ -1,4 +1,4 @@
-//! What does not change about a candidate.
+//! The constant properties of a candidate, such as its identity and TTL.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,21 +14,22 @@ use crate::Margins;
 pub struct CandidateInfo {
     /// The name of the election.
     pub election: String,
-    /// The candidate's name, for people.
+    /// The candidate's display name.
     pub identity: String,
-    /// The name of its cluster.
+    /// The name of the candidate's cluster.
     pub cluster: Option<String>,
-    /// Its namespace in that cluster, for people.
+    /// The candidate's Kubernetes namespace, for display.
     pub namespace: Option<String>,
-    /// Its workload as `NAMESPACE/KIND/NAME`, or else its namespace, unless it shares the election with others on purpose.
+    /// The candidate's workload as `NAMESPACE/KIND/NAME`, or only its namespace if the workload is unknown.
+    /// `None` if several workloads share the election on purpose.
     pub owner: Option<String>,
-    /// The node that it is on, for people.
+    /// The node that the candidate runs on, for display.
     pub node: Option<String>,
-    /// The address of its agent, for people.
+    /// The address of the candidate's agent, for display.
     pub address: Option<String>,
-    /// The voters, which it shares with its node.
+    /// The voter lists, shared with the other elections of the same `Node`.
     pub voters: Arc<VoterLists>,
-    /// The ttl of its lease (L).
+    /// The TTL of the candidate's lease (L in protocol.md).
     pub ttl: Duration,
     /// How long before the end of its validity a leadership is given up.
     pub margins: Margins,
@@ -36,7 +37,7 @@ pub struct CandidateInfo {
 
 #[cfg(any(test, feature = "test-support"))]
 impl CandidateInfo {
-    /// A candidate with three voters, which gives up its leadership at the last moment.
+    /// A candidate for tests, with three voters and margins of zero.
     #[must_use]
     pub fn example(election: &str, ttl: Duration) -> Self {
         Self {
@@ -55,7 +56,7 @@ impl CandidateInfo {
 }
 
 impl CandidateInfo {
-    /// The size of the smallest quorum, to be shown.
+    /// The size of the smallest quorum, for display.
     #[must_use]
     pub fn quorum(&self) -> usize {
         self.voters.list().for_leases().quorum_size()

@@ -1,7 +1,7 @@
-//! Lets the owner of a candidate say whether it should lead, and see how far the election has followed.
+//! Lets a candidate's owner (the code that started it) control campaigning and watch the progress.
 //!
-//! The desired state is a value, not a message. So it can be set without waiting, also in a `drop`, and the election's
-//! task acts on the latest one.
+//! The desired state is a shared value instead of a message. Setting the value never waits, so it works in
+//! `drop`. The election's task acts on the latest value.
 
 use std::time::Duration;
 
@@ -10,14 +10,14 @@ use tokio::sync::watch;
 
 use super::inbox::{Inbox, InboxReader};
 
-/// What the owner of a candidate wants.
+/// Whether and when a candidate should lead, as requested through [`CandidateControl`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DesiredState {
     /// Whether to campaign.
     pub campaign: bool,
     /// Leaderships up to this term must end: the work is stopped, and then the lease is released.
     pub over: Term,
-    /// How long this candidate leaves a free election to others before it asks for the lease.
+    /// How long this candidate waits before it requests a free lease, so that other candidates can win first.
     pub defer: Duration,
 }
 
@@ -26,7 +26,7 @@ impl DesiredState {
     pub(crate) const INITIAL: Self = Self { campaign: true, over: 0, defer: Duration::ZERO };
 }
 
-/// How far the election has followed.
+/// The progress of a campaign or release, as the election's task reports it to the candidate's owner.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
 pub struct ElectionProgress {
@@ -34,51 +34,55 @@ pub struct ElectionProgress {
     pub released: Term,
     /// The latest leadership whose release has ended at every voter, by an acknowledgement or a timeout.
     pub settled: Term,
-    /// Others hold so many voters that nobody can be elected before one of these leases ends.
+    /// Other clients hold so many voters that nobody can be elected until one of their leases ends.
     pub is_taken: bool,
-    /// Others are or were ahead of this lock in its queue.
+    /// Other waiters are or were ahead of this candidate in the lock's queue.
     pub is_queued: bool,
-    /// A single try need not go on: young voters, or a holder that may have crashed, have to be waited for.
+    /// A try-lock should give up, because it would have to wait for recently started voters, or for the lease
+    /// of a holder that may have crashed.
     pub cannot_succeed: bool,
-    /// A lock campaigns, or has given up and waits for the voters to take its marks.
+    /// The candidate is a lock that is still campaigning, or has given up and is finishing its last requests,
+    /// such as storing how long it has waited.
     pub is_trying: bool,
-    /// The data of another configuration, for as long as it makes this candidate inert.
+    /// How a voter's record conflicts with the configuration, while the conflict keeps this candidate from
+    /// being elected.
     pub foreign: Option<ForeignRecord>,
-    /// This candidate is inert, and no majority shows its list of voters: a person has to act.
+    /// This candidate cannot be elected, and no majority agrees with its voter list. An operator has to
+    /// intervene.
     pub is_outvoted: bool,
 }
 
 /// How a record differs from the configuration of this candidate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ForeignRecord {
-    /// Its electorate: the generation and the names.
+    /// The record was written for another voter list. Contains that list's generation and names.
     Voters(String),
-    /// Its format.
+    /// The record has another storage format. Contains the name of that format.
     Format(String),
-    /// Its mode of `trustServers`.
+    /// The record was written with another `trustServers` mode.
     Trust {
-        /// The mode that wrote it.
+        /// The mode with which the record was written.
         theirs: quorate_proto::TrustServers,
-        /// This candidate's.
+        /// The mode that this candidate is configured with.
         ours: quorate_proto::TrustServers,
     },
 }
 
-/// The owner's side.
+/// Starts and stops a candidate's campaign, ends its leaderships, and reports its progress.
 #[derive(Clone, Debug)]
 pub struct CandidateControl {
     inbox: Inbox,
     progress: watch::Receiver<ElectionProgress>,
 }
 
-/// The side of the election's task.
+/// The counterpart of [`CandidateControl`], owned by the election's task.
 pub(super) struct ControlReceiver {
     pub(super) inbox: InboxReader,
     pub(super) progress: watch::Sender<ElectionProgress>,
 }
 
 impl CandidateControl {
-    /// Both sides. The candidate campaigns until told otherwise.
+    /// Creates a control and its receiver. The candidate campaigns by default.
     pub(super) fn new() -> (Self, ControlReceiver) {
         let (inbox, reader) = Inbox::new();
         let (progress, progressed) = watch::channel(ElectionProgress::default());
@@ -89,7 +93,7 @@ impl CandidateControl {
         self.inbox.clone()
     }
 
-    /// Campaigns from now on.
+    /// Makes the candidate start or resume campaigning.
     pub fn campaign(&self) {
         self.inbox.change_desired(|desired| desired.campaign = true);
     }
@@ -99,55 +103,59 @@ impl CandidateControl {
         self.inbox.change_desired(|desired| desired.campaign = false);
     }
 
-    /// Ends the leadership of this term, if there still is one, and does not campaign until told to.
+    /// Ends the leadership of `term` if it is still running, and stops campaigning until [`Self::campaign`].
     pub fn end(&self, term: Term) {
         self.inbox.change_desired(|desired| {
             *desired = DesiredState { campaign: false, over: desired.over.max(term), ..*desired };
         });
     }
 
-    /// Ends the leadership of this term, if there still is one, and goes on campaigning as before.
+    /// Ends the leadership of `term` if it is still running, without changing whether the candidate
+    /// campaigns.
     pub fn hand_over(&self, term: Term) {
         self.inbox.change_desired(|desired| desired.over = desired.over.max(term));
     }
 
-    /// Sets how long to leave a free election to others before asking for the lease; [`Duration::MAX`]: for ever.
+    /// Sets how long the candidate waits before it requests a free lease, so that other candidates can win
+    /// first. With [`Duration::MAX`] it waits indefinitely.
     pub fn defer(&self, by: Duration) {
         if self.inbox.desired().defer != by {
             self.inbox.change_desired(|desired| desired.defer = by);
         }
     }
 
-    /// The same for a leader, which need not wake for it. A new member of a set changes the deferral of thousands.
+    /// Like [`Self::defer`], but does not wake the election's task. A leader needs the value only after its
+    /// leadership ends, and a new member of a set changes the value for thousands of elections.
     pub fn defer_after_leadership(&self, by: Duration) {
         self.inbox.defer_quietly(by);
     }
 
-    /// Whether the owner wants it to lead.
+    /// Whether the candidate is currently asked to campaign.
     #[must_use]
     pub fn is_campaigning(&self) -> bool {
         self.inbox.desired().campaign
     }
 
-    /// Whether the owner campaigns with limited waits, one right after the other.
+    /// Whether the application runs campaigns with a timeout back to back. Such a candidate also counts as a
+    /// standby between two campaigns.
     #[must_use]
     pub fn repeats_campaigns(&self) -> bool {
         self.inbox.repeats_campaigns()
     }
 
-    /// See [`Self::repeats_campaigns`].
+    /// Sets the flag that [`Self::repeats_campaigns`] returns.
     pub fn set_repeats_campaigns(&self, repeats: bool) {
         self.inbox.set_repeats_campaigns(repeats);
     }
 
-    /// One that no task follows.
+    /// A control for tests, which is not connected to an election's task.
     #[cfg(any(test, feature = "test-support"))]
     #[must_use]
     pub fn detached() -> Self {
         Self::new().0
     }
 
-    /// Notifies about progress. An error means that the election's task has ended.
+    /// Subscribes to the election's progress. The channel closes when the election's task ends.
     #[must_use]
     pub fn progress(&self) -> watch::Receiver<ElectionProgress> {
         self.progress.clone()

@@ -7,38 +7,38 @@ use jiff::Timestamp;
 use quorate_proto::Term;
 use serde::{Deserialize, Serialize};
 
-/// What can be said about a leader. Only the term is certain: the rest is what the leader wrote about itself.
+/// A description of a leader. Only the term is authoritative: the leader reports the other details itself.
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
 pub struct Leader {
-    /// Its name.
+    /// The leader's name.
     pub identity: Option<String>,
-    /// Its cluster.
+    /// The name of the leader's cluster.
     pub cluster: Option<String>,
-    /// Its namespace there.
+    /// The leader's Kubernetes namespace.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,
-    /// The node that it is on.
+    /// The node that the leader runs on.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
-    /// The address of its agent.
+    /// The address of the leader's agent.
     pub address: Option<String>,
-    /// The number of its leadership.
+    /// The leadership's term, which serves as a fencing token.
     pub term: Term,
-    /// Only in `Error::Locked`: how long ago it last renewed its lease, if the voters know.
+    /// How long ago the holder last renewed its lease, if the voters know. Set only in `Error::Locked`.
     #[serde(skip)]
     pub renewed_ago: Option<Duration>,
-    /// Only in `Error::Locked`: from when a try on this host can succeed, unless the lease is
-    /// renewed or released before.
+    /// How long until a retry on this host can succeed, unless the lease is renewed or released first. Set
+    /// only in `Error::Locked`.
     #[serde(skip)]
     pub retry_in: Option<Duration>,
-    /// Which member of a set it is, if it takes part in one.
+    /// The leader's member id, if it takes part in a set of elections.
     #[serde(skip)]
     pub(crate) member: Option<u64>,
 }
 
 impl Leader {
-    /// Its number among the members of a set.
+    /// The leader's member id, if it takes part in a set of elections.
     #[doc(hidden)]
     #[must_use]
     pub fn member(&self) -> Option<u64> {
@@ -46,7 +46,7 @@ impl Leader {
     }
 }
 
-/// The same leadership is equal to itself whenever it was seen, so the two durations are not compared.
+/// Ignores `renewed_ago` and `retry_in`, so that two observations of one leadership are equal.
 impl PartialEq for Leader {
     fn eq(&self, other: &Self) -> bool {
         let Self {
@@ -67,37 +67,39 @@ impl PartialEq for Leader {
 
 impl Eq for Leader {}
 
-/// What a holder writes about itself into the record, for people; no rule uses it.
+/// The description that a holder stores about itself in a voter's record. No rule of the election uses it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HolderInfo {
-    /// Its name.
+    /// The holder's name.
     #[serde(default)]
     pub identity: Option<String>,
-    /// Its cluster.
+    /// The name of the holder's cluster.
     #[serde(default)]
     pub cluster: Option<String>,
-    /// Its namespace there.
+    /// The holder's Kubernetes namespace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,
-    /// The node that it is on.
+    /// The node that the holder runs on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
-    /// The address of its agent.
+    /// The address of the holder's agent.
     #[serde(default)]
     pub address: Option<String>,
-    /// When its attempt to be elected began: RFC 3339 with milliseconds.
+    /// When the holder's attempt to be elected began, in RFC 3339 with milliseconds.
     #[serde(default)]
     pub since: Option<String>,
-    /// Which member of a group it is, if it takes part in a set of elections.
+    /// The holder's member id, if it takes part in a set of elections.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub member: Option<u64>,
-    /// Its lists of voters, as `a,b,c>d,e,f`, if it has former ones. A change of voters waits for holders without.
+    /// The holder's former and new voter lists, as `a,b,c>d,e,f`, if it has `formerVoters`. A change of
+    /// voters waits until all holders have both lists.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lists: Option<String>,
 }
 
 impl HolderInfo {
-    /// Reads the text of a record, and makes it printable. Empty if the text is something else.
+    /// Parses the JSON from a voter's record, and makes the display fields safe to print. Invalid JSON leaves
+    /// all fields `None`.
     #[must_use]
     pub fn parse(text: &str) -> Self {
         let Self { identity, cluster, namespace, node, address, since, member, lists } =
@@ -115,7 +117,7 @@ impl HolderInfo {
         }
     }
 
-    /// The same, as a leader with a term.
+    /// Describes this holder as the leader of `term`.
     #[must_use]
     pub fn leading(self, term: Term) -> Leader {
         let Self { identity, cluster, namespace, node, address, since: _, member, lists: _ } = self;
@@ -139,68 +141,68 @@ words! {
     pub enum ElectionEventKind {
         /// This candidate leads.
         Elected = "elected",
-        /// It still leads, but its work must stop.
+        /// This candidate still leads, but its work must stop.
         Jeopardy = "jeopardy",
-        /// A renewal has ended the jeopardy.
+        /// A renewal has succeeded after a `Jeopardy` event, so work may run again.
         Safe = "safe",
-        /// It lost its leadership.
+        /// This candidate lost its leadership.
         Lost = "lost",
-        /// It released its leadership.
+        /// This candidate released its leadership.
         Released = "released",
         /// Another candidate leads, or nobody does.
         LeaderChanged = "leader-changed",
     }
 }
 
-/// One event on `/watch`; everything but id and kind is its data.
+/// One event on `/watch`. All fields except `id` and `kind` form the JSON payload.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ElectionEvent {
-    /// Grows by one with each event of this process.
+    /// The event's sequence number, which increases by one with each event of this candidate.
     #[serde(skip)]
     pub id: u64,
-    /// What happened.
+    /// The event's type, such as `elected` or `lost`.
     #[serde(skip)]
     pub kind: ElectionEventKind,
-    /// The term of the leadership in question.
+    /// The term of the leadership that the event concerns.
     pub term: Option<Term>,
     /// The remaining validity of this candidate when the event was sent; 0 if it does not lead.
     pub validity_remaining_ms: u64,
-    /// Why.
+    /// The cause of the event, such as `expired` or `renewed`.
     pub reason: Option<&'static str>,
     /// Who leads now, as far as this candidate knows.
     pub leader: Option<Leader>,
 }
 
-/// One of the latest changes, in `/status`.
+/// A recent change of the election's state, as listed in `/status`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Transition {
-    /// When: RFC 3339 with milliseconds.
+    /// The time of the change, in RFC 3339 with milliseconds.
     pub at: String,
-    /// What: a kind of event on `/watch`, or another change, such as `epoch-reset`.
+    /// The kind of change: an event type of `/watch`, or another word such as `epoch-reset`.
     pub event: &'static str,
-    /// The term of the leadership in question.
+    /// The term of the leadership that the change concerns.
     pub term: Option<Term>,
-    /// Why.
+    /// The cause of the change, such as `expired` or `renewed`.
     pub reason: Option<&'static str>,
-    /// For `leader-changed`: the identity of the new leader, if there is one and it has one.
+    /// The new leader's identity, if known. Set only for `leader-changed`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub leader: Option<String>,
 }
 
-/// Unix microseconds as people read them: RFC 3339 with milliseconds.
+/// Formats a Unix time in microseconds as RFC 3339 with milliseconds.
 #[must_use]
 pub fn rfc3339(wall_us: u64) -> String {
     let at = i64::try_from(wall_us).ok().and_then(|us| Timestamp::from_microsecond(us).ok());
     format!("{:.3}", at.unwrap_or(Timestamp::UNIX_EPOCH))
 }
 
-/// How many characters of a text by somebody else are shown; a DNS name has at most as many.
+/// How many characters of untrusted text are shown. Equals the maximum length of a DNS name.
 const SHOWN_LIMIT: usize = 253;
 
-/// Makes a text that anybody may have written safe for one line of a terminal: cuts off what is too long, and escapes
-/// characters that move the cursor or change the direction of reading, as `\u{1b}`.
+/// Makes untrusted text safe for one line of a terminal. Truncates long text, and escapes characters that
+/// move the cursor or change the reading direction, as in `\u{1b}`.
 #[must_use]
 pub fn printable(text: &str) -> String {
     let mut shown = String::new();

@@ -1,11 +1,11 @@
-//! What the rest of the program can read: whether this candidate leads, until when, who else leads, and events.
+//! Read access to an election: whether this candidate leads, until when, who else leads, and events.
 //!
-//! Leadership is a function of time, never a flag: each call compares the claim with the given instant. So a leadership
-//! ends by itself, even if the election's task never runs again. Reading the claim takes no lock. Everything else is
-//! behind a lock that is held for the time of a copy.
+//! Leadership is a function of time, never a flag: each call compares the claim (the term and its deadlines)
+//! with the given instant. So a leadership ends even if the election's task never runs again. Reading the
+//! claim takes no lock. Other state is locked only while it is copied.
 //!
-//! An [`ElectionHandle`] only reads. Each of the three parties that write has a handle of its own, which cannot be made
-//! from a reader's: [`DriverHandle`], [`WorkHandle`] and [`SteeringHandle`].
+//! An [`ElectionHandle`] is read-only. Writers use a [`DriverHandle`], [`WorkHandle`] or [`SteeringHandle`],
+//! which cannot be created from an [`ElectionHandle`].
 
 mod driver;
 mod state;
@@ -32,28 +32,29 @@ use super::observed::{Observations, Rival};
 use super::status::{InertReason, Pause, Phase, Role, Snapshot};
 use super::waiting::Wait;
 
-/// How many events a watcher may lag behind before it is dropped. A change of leader makes two or three, so this covers
-/// a quarter of a minute of the fastest changes that the election's pauses allow at the shortest ttl. Each watched
-/// election needs this memory, and there may be thousands.
+/// How many events a watcher may lag behind before it is dropped. A change of leader causes two or three
+/// events, so the buffer covers 15 s of the fastest possible changes at the shortest TTL. The buffer is small
+/// because a process may watch thousands of elections.
 const MAX_EVENT_LAG: usize = 16;
 
 static HAS_ANY_BEEN_WATCHED: ProcessLocal<AtomicBool> = ProcessLocal::new(AtomicBool::new(false));
 
-/// Reads the state of an election. Clones share it.
+/// A read-only view of an election's state. Clones share the state.
 #[derive(Clone)]
 pub struct ElectionHandle {
     shared: Arc<SharedState>,
 }
 
 impl ElectionHandle {
-    /// What does not change about this candidate.
+    /// The candidate's constant properties, such as its identity and TTL.
     #[must_use]
     pub fn candidate_info(&self) -> &CandidateInfo {
         &self.shared.candidate_info
     }
 
-    /// Whether a leader is seen to renew, if only at a minority of the voters. That is all that a passive cluster sees
-    /// while its link to the active one is cut. It proves no leadership, so only metrics may use it.
+    /// Whether another leader is seen to renew its lease, even at a minority of the voters. A passive cluster
+    /// sees only a minority while its link to the active cluster is down. The result does not prove a
+    /// leadership, so only metrics may use it.
     #[must_use]
     pub fn sees_renewals(&self, now: Moment) -> bool {
         let idle_ns = now.boot_ns().saturating_sub(self.shared.stepped_boot_ns.load(Ordering::Relaxed));
@@ -61,31 +62,32 @@ impl ElectionHandle {
             && self.observations().shows_renewals(self.list())
     }
 
-    /// The holder of each responding voter that another candidate has taken and not released.
+    /// The other candidates that hold an unreleased record, with one entry per responding voter.
     #[must_use]
     pub fn rivals(&self) -> Vec<Rival> {
         self.observations().rivals(self.list())
     }
 
-    /// The candidates of other clusters, as the voters listed them last.
+    /// How many candidates run in other clusters, as last read from the voters.
     #[must_use]
     pub fn other_clusters(&self) -> OtherClusters {
         self.observations().operator_state.other_clusters
     }
 
-    /// The claim as of the last renewal. It may have lapsed.
+    /// This candidate's term and deadlines as of the last renewal. The claim may have expired since.
     #[must_use]
     pub fn claim(&self) -> Option<Arc<Claim>> {
         self.shared.claim.load_full()
     }
 
-    /// Whether this candidate leads at `now`. Call it before every act, with clocks read just then.
+    /// Whether this candidate leads at `now`. Check before every action, with a fresh reading of the clocks.
     #[must_use]
     pub fn holds(&self, now: Moment) -> bool {
         self.shared.claim.load().as_ref().is_some_and(|claim| claim.holds(now))
     }
 
-    /// Whether this candidate leads at `now`, with enough time left to begin something.
+    /// Whether this candidate leads at `now` and has not reached the soft deadline, so that new work may
+    /// start.
     #[must_use]
     pub fn leads_before_soft(&self, now: Moment) -> bool {
         self.shared.claim.load().as_ref().is_some_and(|claim| claim.leads_before_soft(now))
@@ -97,7 +99,7 @@ impl ElectionHandle {
         self.shared.claim.load().as_ref().map_or(Duration::ZERO, |claim| claim.remaining(now))
     }
 
-    /// The term led at `now`.
+    /// This candidate's term, if it leads at `now`.
     #[must_use]
     pub fn term(&self, now: Moment) -> Option<Term> {
         self.shared.term(now)
@@ -109,8 +111,9 @@ impl ElectionHandle {
         self.shared.claim.load().as_ref().map(|claim| claim.until)
     }
 
-    /// Whether the election's task ran within the last ttl, and does not lead past `hard`. A process that sheds load leaves
-    /// tasks waiting on purpose, and a restart would cost it the leases that it keeps.
+    /// The liveness check: whether the election's task ran within the last TTL, and has no claim past the
+    /// hard deadline. Always true while the process sheds load, because tasks are then delayed on purpose,
+    /// and a restart would lose the remaining leases.
     #[must_use]
     pub fn is_alive(&self, now: Moment) -> bool {
         let stepped = self.shared.stepped_boot_ns.load(Ordering::Relaxed);
@@ -119,7 +122,7 @@ impl ElectionHandle {
         idle < self.shared.candidate_info.ttl && !is_late || self.shared.is_shedding_load(now)
     }
 
-    /// Why this candidate is inert, if it is.
+    /// Why this candidate is inert (running, but unable to be elected). `None` if it is not inert.
     #[must_use]
     pub fn inert_reason(&self) -> Option<InertReason> {
         self.observations().inert_reason.or_else(|| self.work().is_stuck().then_some(InertReason::Stuck))
@@ -137,7 +140,7 @@ impl ElectionHandle {
         self.shared.leader_by(&self.observations(), now)
     }
 
-    /// Whether [`Self::leader`] has one, without a copy of its texts.
+    /// Whether [`Self::leader`] would return a leader. Avoids cloning the leader's strings.
     pub(crate) fn has_leader(&self, now: Moment) -> bool {
         self.observations().observed.as_ref().is_some_and(|observed| observed.is_live(now)) || self.holds(now)
     }
@@ -149,7 +152,7 @@ impl ElectionHandle {
         Some(rfc3339(now.wall_us.saturating_add(u64::try_from(left.as_micros()).unwrap_or(u64::MAX))))
     }
 
-    /// The lists whose majorities this candidate needs.
+    /// The voter lists in which this candidate needs a majority for a lease.
     pub(super) fn list(&self) -> VoterList {
         self.shared.candidate_info.voters.list().for_leases()
     }
@@ -173,19 +176,19 @@ impl ElectionHandle {
         self.list().is_quorum(self.observations().voters_able())
     }
 
-    /// What this standby waits for, if the voters show that.
+    /// Why and how long this standby has to wait, if the voters' responses allow an estimate.
     #[must_use]
     pub fn wait(&self) -> Option<Wait> {
         self.observations().wait.as_deref().cloned()
     }
 
-    /// Whether others hold so many voters that nobody can be elected before one of these leases ends.
+    /// Whether other clients hold so many voters that nobody can be elected until one of their leases ends.
     #[must_use]
     pub fn is_taken(&self) -> bool {
         self.list().blocks(self.observations().voters_taken())
     }
 
-    /// The whole status, for people.
+    /// The candidate's full status, as served on `/status`.
     #[must_use]
     pub fn snapshot(&self, now: Now) -> Snapshot {
         let claim = self.claim().filter(|claim| claim.holds(now.at));
@@ -219,7 +222,7 @@ impl ElectionHandle {
         }
     }
 
-    /// When its role last changed: RFC 3339.
+    /// When this candidate last became leader or standby, in RFC 3339.
     #[must_use]
     pub fn role_since(&self) -> String {
         rfc3339(self.observations().role_since_us)
@@ -231,7 +234,7 @@ impl ElectionHandle {
         self.observations().voters_held(self.list(), self.holds(now), now)
     }
 
-    /// The present pause, if there is one.
+    /// The pause that currently applies to the election, if any.
     #[must_use]
     pub fn pause(&self) -> Option<Pause> {
         self.observations().operator_state.pause.clone()
@@ -247,38 +250,40 @@ impl ElectionHandle {
         ends.map(|end| end.as_duration().as_secs_f64()).collect()
     }
 
-    /// Whether this candidate can take part: a quorum of voters has responded once, and it is not ending, stuck,
-    /// preparing or unhealthy.
+    /// Whether this candidate can take part in the election. A quorum of voters must have responded at least
+    /// once, the process must not be shutting down, and the work must not be stuck, preparing or unhealthy.
     #[must_use]
     pub fn is_able(&self) -> bool {
         self.shared.able.load(Ordering::Relaxed) && !self.is_ending() && self.work().can_begin()
     }
 
-    /// Cause and remedy, if this candidate has `formerVoters` and lacks a majority of the new list.
+    /// A message with cause and remedy, if this candidate has `formerVoters` and lacks a majority of the new
+    /// voters.
     #[must_use]
     pub fn new_list_obstacle(&self) -> Option<String> {
         crate::voter_change::new_list_obstacle(&self.candidate_info().voters, &self.observations())
     }
 
-    /// Whether the process is ending.
+    /// Whether the process is shutting down.
     #[must_use]
     pub fn is_ending(&self) -> bool {
         self.shared.draining.load(Ordering::Relaxed)
     }
 
-    /// Whether this leadership ends for a pause, a switchover, a priority or the balance of a set.
+    /// Whether `term` is handed over because of a pause, a switchover, a preferred candidate or the
+    /// rebalancing of a set.
     #[must_use]
     pub fn is_handed_over(&self, term: Term) -> bool {
         self.observations().operator_state.cause.as_ref().is_some_and(|(of, ..)| *of == term)
     }
 
-    /// All that is known about the work.
+    /// The status of the work that this candidate runs while it leads.
     #[must_use]
     pub fn work(&self) -> WorkStatus {
         *self.shared.work()
     }
 
-    /// [`WorkStatus::state`] with the present claim.
+    /// The state of the work at `now`, as [`WorkStatus::state`] computes it from the current claim.
     #[must_use]
     pub fn work_state_for(&self, now: Moment) -> Option<(WorkState, Duration)> {
         self.work().state(self.shared.claim.load().as_deref(), now)
@@ -291,15 +296,15 @@ impl ElectionHandle {
         Some(self.work_state_for(now)?.0)
     }
 
-    /// Whether its work has failed, and is not tried again here yet.
+    /// Whether this candidate's work has failed, and is not being retried yet.
     #[must_use]
     pub fn has_failed_work(&self, now: Moment) -> bool {
         self.work().has_failed(self.term(now), now)
     }
 
-    /// Whether the command may still crash at start: since the process began it has not ended well here, and no leader
-    /// has renewed its lease for a few seconds. False once a pause, or what makes this candidate inert, has kept it from
-    /// finding out.
+    /// Whether the command might still turn out to crash at startup. True until the command has succeeded in
+    /// this process, or any leader has kept renewing its lease for a few seconds. Also false once a pause or
+    /// an inert state has kept the command from being tried.
     #[must_use]
     pub fn has_untried_work(&self, now: Moment) -> bool {
         let observations = self.observations();
@@ -312,7 +317,8 @@ impl ElectionHandle {
         self.leads_before_soft(now) && self.work_state(now).is_none_or(|state| state == WorkState::Ready)
     }
 
-    /// The present state as an event, and all events from now on, without a gap between the two.
+    /// Returns the current state as an event, and a receiver for all later events. No event is lost in
+    /// between.
     #[must_use]
     pub fn watch(&self, now: Moment) -> (ElectionEvent, broadcast::Receiver<ElectionEvent>) {
         let observations = self.observations();
@@ -350,17 +356,18 @@ impl ElectionHandle {
         self.shared.events.get().is_some_and(|events| events.receiver_count() > 0)
     }
 
-    /// When to call [`WorkHandle::report_jeopardy`]: at `soft`, unless that is after `limit` or has been reported.
+    /// When to call [`WorkHandle::report_jeopardy`]: at the claim's soft deadline. `None` if the deadline is
+    /// after `limit`, or has already been reported.
     #[must_use]
     pub fn next_jeopardy(&self, limit: Moment) -> Option<Moment> {
         let soft = self.shared.claim.load().as_ref()?.soft;
         (!limit.is_before(soft) && !self.observations().is_jeopardy_reported).then_some(soft)
     }
 
-    /// Notifies when `soft` or `hard` may have moved, or the state of the work has changed.
+    /// Subscribes to possible changes of the soft and hard deadlines, and to changes of the work's state.
     #[must_use]
     pub fn deadline_changes(&self) -> watch::Receiver<()> {
-        // Under the lock, so that no change is missed.
+        // Subscribe while holding the lock, so that no change is missed.
         let _board = self.observations();
         self.shared.moved.get_or_init(|| watch::Sender::new(())).subscribe()
     }

@@ -1,4 +1,4 @@
-//! Polls the voters of a process that may have no election, and gives the responses to the monitor of voters.
+//! Polls the voters to track their health, even while the process runs no election.
 //!
 //! Liveness, readiness, metrics and the log then show the voters as they do for an election, and the connections are
 //! ready for the first lease. These polls write nothing, and do not count as a use of a new server.
@@ -13,7 +13,8 @@ use crate::in_flight::{CompletedRequest, SentRequest};
 use crate::voter_health::VoterHealth;
 use crate::{DriverHandle, MetricsSink, OperationKind, ScopedVoter};
 
-/// Polls each voter until it is retired. `handle` belongs to no running election, and shows the results.
+/// Polls each voter until the voter is retired, and publishes the results through `handle`. The handle must
+/// not belong to a running election.
 pub async fn poll_voters(
     voters: Vec<ScopedVoter>,
     handle: DriverHandle,
@@ -44,7 +45,7 @@ pub async fn poll_voters(
 }
 
 async fn poll(index: VoterIndex, voter: &ScopedVoter, timing: Timing) -> CompletedRequest {
-    // Only the core needs an id to match a response with its request.
+    // Any id will do, because only the core matches responses to requests by id.
     let id = RequestId(0);
     let sent = SentRequest {
         id,

@@ -1,7 +1,8 @@
-//! The requests on their way to voters.
+//! An election's requests to voters that have not completed yet.
 //!
-//! All of them are polled together, so that no voter delays another, and dropped with their owner. They are not tasks:
-//! to start and to join one took longer than to write the request. So a panic in one would end the election.
+//! The requests are polled concurrently, so that no voter delays another, and are cancelled when the
+//! election's task ends. They are plain futures, because spawning and joining a task takes longer than
+//! writing a request. As a result, a panic in a request would end the election.
 
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -21,11 +22,11 @@ use super::pauses::{CopyPlan, Pauses};
 use super::port::{BoxFuture, ScopedVoter};
 use super::randomness::SystemRandomness;
 
-/// How many requests may be on their way to one voter. Within one voter timeout a candidate sends one or two polls, a
-/// renewal, and, to a silent voter, a grant and a release per attempt; attempts leave silent voters out and pause
-/// longer and longer. A request beyond the limit ends as silent at once: the core repeats what matters.
+/// The maximum number of requests in flight to one voter. Within one voter timeout a candidate sends one or
+/// two polls and a renewal, plus a grant and a release per attempt. Attempts skip unresponsive voters and
+/// back off. A request beyond the limit fails at once as unanswered, and the core retries if necessary.
 const IN_FLIGHT_PER_VOTER: usize = 16;
-/// The part of the ttl for which a renewal waits for a slow voter. After that the work has had to stop.
+/// A renewal waits for a slow voter for the TTL divided by this number. By then the work has had to stop.
 const SLOW_RENEWAL_OF_TTL: u32 = 2;
 
 #[derive(Clone, Copy, Debug)]
@@ -36,9 +37,9 @@ pub(super) struct SentRequest {
     pub(super) at: Moment,
     /// For a grant after a release: the ballot that was released.
     pub(super) over: Option<Ballot>,
-    /// For a release: its ballot.
+    /// The ballot to release, if the request is a release.
     pub(super) releases: Option<Ballot>,
-    /// It is a join with a floor.
+    /// Whether the request is a join that gives the voter a floor (a bound on all earlier terms).
     pub(super) gives_floor: bool,
 }
 
@@ -48,17 +49,18 @@ pub(super) struct CompletedRequest {
     pub(super) reply: Reply,
 }
 
-/// What a request needs besides being sent.
+/// The special treatment that a request needs when it is sent.
 #[derive(Clone, Copy)]
 pub(super) enum Handling {
     Plain,
-    /// A release that waits for so long.
+    /// A release that is sent after the given delay.
     Delayed(Duration),
-    /// The confirm of an attempt, which must not be won in a pause.
+    /// The confirm request of an attempt to be elected, which must fail if the election is paused.
     Confirmation,
-    /// The confirm of a leader.
+    /// A leader's confirm request, which gets a longer timeout at a slow voter.
     Renewal,
-    /// A join with a floor, after which the voter speaks for the pauses.
+    /// A join that gives a voter its floor. The pauses are copied to the voter first, because candidates rely
+    /// on its list of pauses afterwards.
     Floor(CopyPlan),
 }
 
@@ -71,7 +73,7 @@ pub(super) struct InFlight {
     pauses: Box<dyn Pauses>,
     randomness: SystemRandomness,
     open: Vec<(SentRequest, BoxFuture<Reply>)>,
-    /// How many of them, from the oldest on, have been sent.
+    /// How many requests at the front of `open` have been sent.
     sent_count: usize,
 }
 
@@ -93,7 +95,8 @@ impl InFlight {
         })
     }
 
-    /// Adds a request. [`next`](Self::next) sends it, and returns its response. `wanted_timeout` is the core's.
+    /// Queues a request. [`next`](Self::next) sends the request, and returns the response. `wanted_timeout`
+    /// is the timeout that the core asks for.
     pub(super) fn send(
         &mut self,
         sent: SentRequest,
@@ -104,7 +107,8 @@ impl InFlight {
     ) {
         self.randomness.complete(&mut request);
         let in_flight = self.open.iter().filter(|(open, _)| open.voter == sent.voter).count();
-        // A late acknowledgement still proves a renewal from when it was sent (rule 6). Half of the places are left to others.
+        // Wait longer for a slow voter: a late acknowledgement still renews the lease, counted from the time
+        // of sending (protocol.md rule 6). Half of the in-flight limit is reserved for other requests.
         let waits_longer = matches!(handling, Handling::Renewal)
             && self.slow.contains(sent.voter)
             && in_flight < IN_FLIGHT_PER_VOTER / 2;
@@ -116,7 +120,7 @@ impl InFlight {
         } else if wanted_timeout > self.timeout && place.voter.is_connected() {
             wanted_timeout
         } else {
-            // Also during an outage: short attempts to connect find its end sooner.
+            // Keep the short timeout while disconnected, so that a recovered voter is noticed sooner.
             self.timeout
         };
         let asking = place.send_request(request, who, timeout);
@@ -132,12 +136,12 @@ impl InFlight {
         self.open.push((sent, asking));
     }
 
-    /// Returns the next request that ends. Never returns if there is none. Dropping the future loses nothing.
+    /// Waits for the next request to complete. Stays pending if no request is in flight. Cancel-safe.
     pub(super) fn next(&mut self) -> impl Future<Output = Box<CompletedRequest>> {
         poll_fn(|context| self.poll_next(context))
     }
 
-    /// Sends new requests first, in their order.
+    /// Sends the new requests in order, and then polls the requests that were sent earlier.
     fn poll_next(&mut self, context: &mut Context<'_>) -> Poll<Box<CompletedRequest>> {
         let waited_for = self.sent_count;
         while self.sent_count < self.open.len() {
@@ -154,7 +158,7 @@ impl InFlight {
         let Poll::Ready(reply) = self.open[place].1.as_mut().poll(context) else { return None };
         let (sent, _) = self.open.remove(place);
         if self.open.is_empty() {
-            // Frees memory: of thousands of elections hardly one has open requests at a time.
+            // Free the buffer: a process may run thousands of elections, and few have open requests at once.
             self.open = Vec::new();
         }
         self.sent_count -= 1;
@@ -176,7 +180,8 @@ impl InFlight {
         }
     }
 
-    /// Leaves a release that has not reached its voter to the process. The result reports its acknowledgement.
+    /// Retries a release in the background if it did not reach its voter. The returned channel reports the
+    /// acknowledgement.
     pub(super) fn repeat_if_missed(
         &self,
         CompletedRequest { sent, reply }: &CompletedRequest,
@@ -187,7 +192,7 @@ impl InFlight {
         Some(voter.repeat_release(scope.clone(), ballot, self.timeout, self.ttl))
     }
 
-    /// What another election has read from a voter, if that can replace a poll.
+    /// Another election's reading of the voter's clock, if that reading can replace a poll.
     pub(super) fn share_poll(
         &self,
         voter: VoterIndex,
@@ -206,17 +211,17 @@ impl InFlight {
         (0..self.voters.len()).filter(is_within).collect()
     }
 
-    /// What other elections of this process know about a voter.
+    /// The voter's state as last seen by any election of this process.
     pub(super) fn known(&self, voter: VoterIndex) -> Option<KnownVoter> {
         self.voters.get(voter)?.known()
     }
 
-    /// The warnings about a voter that responds.
+    /// The voter's problems that do not fail requests, such as a failed subscription.
     pub(super) fn warnings(&self, voter: VoterIndex) -> Warnings {
         self.voters.get(voter).map(ScopedVoter::warnings).unwrap_or_default()
     }
 
-    /// The voters with a request that has not ended.
+    /// The voters that have a request in flight.
     pub(super) fn asked(&self) -> VoterSet {
         self.open.iter().map(|(sent, _)| sent.voter).collect()
     }
@@ -225,7 +230,7 @@ impl InFlight {
         self.open.iter().any(|(sent, _)| sent.gives_floor)
     }
 
-    /// How many requests of one operation have not ended.
+    /// How many requests of the given kind are in flight.
     pub(super) fn open(&self, operation: OperationKind) -> usize {
         self.open.iter().filter(|(sent, _)| sent.operation == operation).count()
     }

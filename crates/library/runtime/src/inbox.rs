@@ -1,7 +1,7 @@
-//! What others ask of an election's task: the desired state, resignations and verifications.
+//! Requests to an election's task: the desired state, resignations and verifications.
 //!
-//! They share one small allocation and one waker. A channel for each would take more memory than the rest of the driver,
-//! and each would be polled at every wakeup.
+//! All three kinds share one small allocation and one waker. Separate channels would take more memory than
+//! the rest of the driver, and would all be polled at every wakeup.
 
 use std::future::poll_fn;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -14,11 +14,11 @@ use super::control::DesiredState;
 use super::resigner::Resignation;
 use super::verify::Caller;
 
-/// The side of those who ask. Clones are the same inbox.
+/// Sends requests to an election's task. Clones share the inbox.
 #[derive(Clone, Debug)]
 pub(crate) struct Inbox(Arc<Mutex<InboxState>>);
 
-/// The side of the task. Dropping it closes the inbox.
+/// The receiving end of an [`Inbox`], owned by the election's task. Dropping the reader closes the inbox.
 pub(crate) struct InboxReader(Inbox);
 
 #[derive(Debug)]
@@ -26,25 +26,27 @@ pub(crate) struct InboxReader(Inbox);
 struct InboxState {
     desired: DesiredState,
     resignations: Vec<Resignation>,
-    /// Those that wait for a round of verification to begin.
+    /// The callers that wait for the next round of verification.
     callers: Vec<Caller>,
     /// Something was posted since the task last took the desired state.
     has_update: bool,
-    /// The deferral has changed, and the task was not woken for that.
+    /// Whether `desired.defer` has changed without waking the task.
     has_quiet_defer: bool,
-    /// The owner campaigns with limited waits, one right after the other. Only steering reads this.
+    /// Whether the application runs campaigns with a timeout back to back. Only the steering crate reads this
+    /// flag.
     repeats_campaigns: bool,
     is_closed: bool,
     task: Option<Waker>,
 }
 
-/// How many resignations may wait. A further one is not needed: those that wait hand over as well.
+/// How many resignations may be queued. More are dropped, because the queued requests already cause a
+/// handover.
 const MAX_RESIGNATIONS: usize = 4;
-/// How many callers may wait for a verification; further ones get `Unknown` at once. The HTTP server admits fewer.
+/// How many callers may wait for a verification. Further callers get `Unknown` at once. The HTTP server's own
+/// limit is lower.
 const MAX_CALLERS: usize = 1024;
 
 impl Inbox {
-    /// Both sides.
     pub(crate) fn new() -> (Self, InboxReader) {
         let inbox = Self(Arc::new(Mutex::new(InboxState {
             desired: DesiredState::INITIAL,
@@ -63,7 +65,7 @@ impl Inbox {
         self.state().desired
     }
 
-    /// Wakes the task even if the state stays the same.
+    /// Updates the desired state, and wakes the task even if nothing has changed.
     pub(crate) fn change_desired(&self, change: impl FnOnce(&mut DesiredState)) {
         self.post(|state| change(&mut state.desired));
     }
@@ -72,7 +74,7 @@ impl Inbox {
         self.post(|_| ());
     }
 
-    /// Changes the deferral, which the task applies before its next event.
+    /// Sets `desired.defer` without waking the task. The task applies the value before its next event.
     pub(crate) fn defer_quietly(&self, by: Duration) {
         let mut state = self.state();
         state.has_quiet_defer |= std::mem::replace(&mut state.desired.defer, by) != by;
@@ -94,7 +96,7 @@ impl Inbox {
         });
     }
 
-    /// Drops the caller if too many wait, or if the task has ended.
+    /// Queues a request for verification. Drops the request if the queue is full or the task has ended.
     pub(crate) fn add_caller(&self, caller: Caller) {
         self.post(|state| {
             if !state.is_closed && state.callers.len() < MAX_CALLERS {
@@ -124,14 +126,14 @@ impl Inbox {
 }
 
 impl InboxReader {
-    /// The desired state. [`Self::changed`] returns only after the next post.
+    /// Returns the desired state and marks it as seen, so that [`Self::changed`] waits for the next update.
     pub(crate) fn take_desired(&self) -> DesiredState {
         let mut state = self.0.state();
         state.has_update = false;
         state.desired
     }
 
-    /// The deferral, if it has changed quietly.
+    /// Returns `desired.defer` if [`Inbox::defer_quietly`] has changed it since the last call.
     pub(crate) fn take_quiet_defer(&self) -> Option<Duration> {
         let mut state = self.0.state();
         std::mem::take(&mut state.has_quiet_defer).then_some(state.desired.defer)
@@ -141,7 +143,7 @@ impl InboxReader {
         std::mem::take(&mut self.0.state().resignations)
     }
 
-    /// Returns the desired state once anything has been posted. Dropping the future loses nothing.
+    /// Waits until any request has been posted, and returns the desired state. Cancel-safe.
     pub(crate) fn changed(&self) -> impl Future<Output = DesiredState> {
         // Cooperative, so that a flood of posts cannot keep other tasks from running.
         cooperative(poll_fn(|context| {
@@ -161,7 +163,7 @@ impl Drop for InboxReader {
     fn drop(&mut self) {
         let mut state = self.0.state();
         state.is_closed = true;
-        // Dropped without the lock: each wakes or frees a task.
+        // Drop the waker and the callers after unlocking, because dropping them may wake or free a task.
         let abandoned = (state.task.take(), std::mem::take(&mut state.callers));
         drop(state);
         drop(abandoned);

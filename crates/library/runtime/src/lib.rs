@@ -1,4 +1,4 @@
-//! One candidate in one election: connects the core with real clocks and voters.
+//! Runs one candidate in one election, by connecting the protocol core to real clocks and voters.
 //!
 //! Promise: an [`ElectionHandle`] never reports "leader" after the end of the validity, even if the election's task
 //! hangs. The task owns timers and requests; the core makes all decisions.
@@ -82,17 +82,17 @@ pub use quorate_work_contract::{
     WorkResults, WorkState, WorkStatus,
 };
 
-/// How many release notifications may wait for the election's task: several from each of nine voters. Further ones are
-/// dropped, and the next poll finds the release.
+/// How many release notifications may be queued for the election's task: enough for several from each of nine
+/// voters. Further notifications are dropped, and the next poll detects the release instead.
 pub const NOTIFICATION_QUEUE_CAPACITY: usize = 64;
 
-/// The requests that a single try waits for: connect, poll, grant and confirm.
+/// How many consecutive requests a try-lock needs: connect, poll, grant and confirm.
 pub const REQUESTS_OF_ONE_TRY: u32 = 4;
 
 /// The settings of an election.
 #[derive(Clone, Debug)]
 pub struct ElectionSettings {
-    /// Who the candidate is.
+    /// The candidate's identity, voters and TTL.
     pub candidate_info: CandidateInfo,
     /// Intervals and timeouts of requests to voters.
     pub timing: Timing,
@@ -100,13 +100,13 @@ pub struct ElectionSettings {
     pub on_epoch_reset: ResetPolicy,
     /// How long the work may take to stop when the process ends.
     pub drain_timeout: Duration,
-    /// Whether it behaves as an election or as a lock.
+    /// Whether the candidate behaves as in an election or as a lock.
     pub policy: LeasePolicy,
 }
 
 #[cfg(any(test, feature = "test-support"))]
 impl ElectionSettings {
-    /// The default settings for this candidate, whose work stops at once.
+    /// Default settings for tests, with a drain timeout of zero.
     #[must_use]
     pub fn example(candidate_info: CandidateInfo) -> Self {
         Self {
@@ -130,20 +130,21 @@ pub enum ElectionError {
     /// The operating system gives no random bits.
     #[error("the operating system gives no random bits for ballots")]
     Randomness(#[from] random::Error),
-    /// The task that follows pauses, switchovers and balance has ended.
+    /// The task that handles pauses, switchovers and rebalancing has ended unexpectedly.
     #[error("the task that follows pauses and switchovers has failed, which is a bug: please report it")]
     Steering,
 }
 
-/// Where a lock of the library logs its few warnings. Its task runs under a subscriber that discards all other lines.
+/// The destination for the warnings of a lock taken through the library. The lock's task runs under a
+/// subscriber that discards all other lines.
 pub struct LockLog {
-    /// The subscriber of the caller.
+    /// The tracing subscriber of the code that requested the lock.
     pub dispatch: tracing::Dispatch,
-    /// The lock does not wait, so it logs no wait.
+    /// Whether the request is a try-lock, which neither waits for a holder nor logs a wait.
     pub is_one_try: bool,
 }
 
-/// An election that is ready to [`run`](Self::run). Its handles work before that.
+/// An election that is ready to [`run`](Self::run). The handles can be used before the election runs.
 pub struct ElectionTask {
     /// Reads the state of the election.
     pub handle: ElectionHandle,
@@ -164,27 +165,28 @@ pub struct ElectionTask {
     lookouts: driver::Lookouts,
 }
 
-/// What an election needs from its caller.
+/// The resources that the caller supplies to [`ElectionTask::run`].
 pub struct Dependencies<W> {
-    /// In the order of [`CandidateInfo::voters`].
+    /// The connections to the voters, in the order of [`CandidateInfo::voters`].
     pub voters: Arc<[ScopedVoter]>,
     /// Release notifications of the voters.
     pub notifications: mpsc::Receiver<Box<Notification>>,
-    /// Runs while this candidate leads, and must stop before the lease is released.
+    /// The work that runs while this candidate leads, and must stop before the lease is released.
     pub work: W,
     /// Receives events for metrics.
     pub metrics_sink: Arc<dyn MetricsSink>,
-    /// Cancelled when the process is to end.
+    /// Cancel this token to shut the election down.
     pub shutdown: CancellationToken,
 }
 
 impl ElectionTask {
-    /// An election that does not run yet: it has no leader, and [`ElectionHandle::is_alive`] is false after a ttl.
+    /// Creates an election without starting it. Until it runs, no leader is reported, and
+    /// [`ElectionHandle::is_alive`] becomes false after one TTL.
     #[must_use]
     pub fn new(settings: ElectionSettings, pauses: impl Pauses + 'static) -> Self {
         let (control, control_receiver) = CandidateControl::new();
         let resigner = Resigner::new(control.inbox());
-        // Two quorum rounds: the one under way, and the requested one.
+        // A verification may wait for two quorum rounds: the round in flight, and then its own round.
         let timeout = settings.timing.voter_timeout * 2 + Duration::from_millis(100);
         let verifier = Verifier::new(control.inbox(), timeout);
         let driver_handle =
@@ -212,36 +214,38 @@ impl ElectionTask {
         self.driver_handle.for_work()
     }
 
-    /// The handle for steering.
+    /// The handle for the steering crate, which manages pauses, switchovers and history.
     #[must_use]
     pub fn steering_handle(&self) -> SteeringHandle {
         self.driver_handle.for_steering()
     }
 
-    /// For a test that takes the place of the election's task.
+    /// The driver's write handle, for tests that take the place of the election's task.
     #[cfg(any(test, feature = "test-support"))]
     #[must_use]
     pub fn driver_handle(&self) -> DriverHandle {
         self.driver_handle.clone()
     }
 
-    /// Sets the number by which the other members of its group recognize this candidate.
+    /// Sets the id by which the other members of a set of elections recognize this candidate.
     #[must_use]
     pub fn as_member(self, member: Option<u64>) -> Self {
         Self { member, ..self }
     }
 
-    /// Makes it the task of a lock, which has been admitted already. To be called after [`NodeResources::attach`].
+    /// Configures the task as a lock that already has an admission permit. Call [`NodeResources::attach`]
+    /// first.
     pub fn start_as_lock(&mut self, lock_log: LockLog, permit: admission::Permit) {
         self.lock_log = Some(lock_log);
         self.admitted.start_with(permit);
     }
 
-    /// Campaigns, leads and campaigns again until the shutdown token is cancelled. Then stops the work, releases, and
-    /// returns when the voters have acknowledged that or the voter timeout has passed; without a quorum, after 2 s. A
-    /// standby returns at once, a lock once it has left its marks.
+    /// Campaigns, leads and campaigns again until the shutdown token is cancelled. A leader then stops the
+    /// work, releases the lease, and returns when the voters have acknowledged the release or timed out. If
+    /// no quorum acknowledges, the leader retries for up to 2 s. A standby returns at once, and a waiting
+    /// lock returns after storing at the voters how long it has waited.
     ///
-    /// Must be called within the tokio runtime that runs it.
+    /// Call this method inside the tokio runtime that will poll the future.
     ///
     /// # Errors
     ///
@@ -250,7 +254,8 @@ impl ElectionTask {
         self,
         dependencies: Dependencies<W>,
     ) -> impl Future<Output = Result<(), ElectionError>> + Send {
-        // One box for everything: otherwise the future would store its arguments next to what it makes of them.
+        // Build the boxed state outside the `async` block. Otherwise the future would store both the
+        // arguments and the state built from them.
         let offset = tick_offset::TickOffset::new();
         let phase = offset.phase(self.settings.timing.observe_interval);
         let running = self.begin(phase, dependencies);

@@ -1,7 +1,8 @@
-//! Leaves this host's mark on held records, for candidates that have not started yet (protocol.md §3).
+//! Stores a mark (this host's clock reading) on held records, which shortens the wait of candidates that
+//! start later on this host (protocol.md §3).
 //!
-//! Promise: a mark claims no time. It only says that the version existed when the clocks were read, so a candidate that
-//! later finds this version counts from there.
+//! Promise: these marks claim no time already waited. A mark only says that the record's version existed when
+//! the clocks were read. A candidate that later finds the same version counts its wait from that reading.
 
 use std::time::Duration;
 
@@ -13,12 +14,12 @@ use quorate_proto::{
 
 use crate::port::ScopedVoter;
 
-/// How many names are asked about at a time: enough to fill batches, too few to delay a renewal.
+/// How many names are polled concurrently: enough to fill batches, but too few to delay a renewal.
 const MAX_CONCURRENT: usize = 64;
 
 impl ScopedVoter {
-    /// Marks the record of each of these names that is held. Returns `false` at the first request that fails: a silent
-    /// voter costs one `timeout`, however many names there are.
+    /// Stores this host's clock reading on each held record among `names`. Returns `false` at the first
+    /// failed request, so an unresponsive voter costs only one `timeout`.
     pub async fn mark_held(&self, names: &[String], timeout: Duration) -> bool {
         let mark = |index: usize| {
             let voter = self.for_election(&names[index]);
@@ -38,7 +39,8 @@ impl ScopedVoter {
         let request = VoterRequest {
             operation: Operation::Observe { proposal: Some(proposal), options },
             high_water: Some(HighWater { instance: seen.instance, version: seen.version }),
-            // After the version was received: an earlier reading could be from before the holder's renewal.
+            // Read the clocks after receiving the version. An earlier reading could predate the holder's
+            // renewal.
             sent: Some(HostReading::from(clock::now())),
             list: None,
         };

@@ -1,7 +1,7 @@
-//! Events of an election for metrics, with closed sets of values.
+//! The events that an election reports for metrics. Label values come from closed enums.
 //!
-//! The election depends on no metrics library: `metrics` implements [`MetricsSink`]. It is called by the election's
-//! task, so it must not block.
+//! The election depends on no metrics library: the `metrics` module implements [`MetricsSink`]. The
+//! election's task calls the sink, so the sink must not block.
 
 use quorate_proto::{EndReason, Operation, ResetKind, VoterIndex};
 use quorate_redis::VoterErrorKind;
@@ -12,12 +12,12 @@ use std::time::Duration;
 
 use super::gate_metrics::{GateErrorKind, GateName};
 
-/// How an attempt ended.
+/// How an attempt to be elected ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AttemptResult {
-    /// It became a leadership.
+    /// The candidate was elected.
     Won,
-    /// It did not.
+    /// The candidate was not elected.
     Failed,
 }
 
@@ -25,9 +25,9 @@ words! {
     /// Why a new leader could be elected.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum ElectionReason {
-        /// The leader before released a quorum of voters in time.
+        /// The previous leader released its lease at a quorum of voters before the lease expired.
         Released = "released",
-        /// The lease of the leader before expired.
+        /// The previous leader's lease expired.
         Expired = "expired",
         /// No leader had been seen before.
         Vacant = "vacant",
@@ -48,14 +48,14 @@ pub fn reset_word(kind: ResetKind) -> &'static str {
 }
 
 words! {
-    /// The five operations, without their parameters.
+    /// The kind of a request to a voter, without its parameters.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum OperationKind {
         /// Read the record.
         Observe = "observe",
-        /// Take, or adopt.
+        /// Acquire the lease at a voter, during an attempt or as a leader that does not hold the voter yet.
         Grant = "grant",
-        /// Raise, verify, renew.
+        /// Confirm the holder's term, to complete an election, verify the leadership or renew the lease.
         Confirm = "confirm",
         /// Release the lease.
         Release = "release",
@@ -85,84 +85,86 @@ pub enum MetricEvent {
     Elected(ElectionReason),
     /// This candidate ceased to be leader.
     Ended(EndReason),
-    /// This candidate was elected after another leader, and knows when that one ended.
+    /// This candidate succeeded another leader, and knows when the previous leadership ended.
     FailedOver {
-        /// Whether that leader released the lease or it expired; never [`ElectionReason::Vacant`].
+        /// Whether the previous lease was released or expired. Never [`ElectionReason::Vacant`].
         kind: ElectionReason,
-        /// Time from the release, or else from the last sign of life, to the election.
+        /// The time from the previous leader's release, or else its last renewal, to the election.
         took: Duration,
     },
     /// A quorum acknowledged a renewal.
     Renewed {
-        /// From sending to the acknowledgement that completed the quorum.
+        /// The time from sending the renewal to the acknowledgement that completed the quorum.
         took: Duration,
-        /// Validity left at that time, as a share of the ttl.
+        /// The validity that was left when the renewal completed, as a fraction of the TTL.
         headroom: f64,
     },
     /// A renewal did not reach a quorum before the next one began, or before the leadership ended.
     RenewalFailed,
-    /// The election's task did not run during the whole fence margin: it woke up after its validity had ended.
+    /// The leader's task was suspended or starved of CPU from before the hard deadline until its validity had
+    /// ended.
     Overrun,
     /// A voter responded.
     VoterResponse {
-        /// The voter.
+        /// The voter that responded.
         voter: VoterIndex,
-        /// The operation.
+        /// The kind of request that the voter responded to.
         operation: OperationKind,
-        /// From sending to receiving.
+        /// The time from sending the request to receiving the response.
         took: Duration,
     },
     /// A request to a voter failed.
     VoterError {
-        /// The voter.
+        /// The voter to which the failed request was sent.
         voter: VoterIndex,
         /// The kind of error.
         kind: VoterErrorKind,
     },
     /// A voter lost its data.
     Amnesia {
-        /// The voter.
+        /// The voter that lost its data.
         voter: VoterIndex,
     },
-    /// One Sentinel of a voter decides from now on, because the others cannot be asked; or no longer.
+    /// A voter has begun or ceased to rely on a single Sentinel, because its other Sentinels cannot be
+    /// queried.
     HiddenSentinels {
-        /// The voter.
+        /// The voter that the Sentinels monitor.
         voter: VoterIndex,
-        /// Whether one decides.
+        /// Whether a single Sentinel now decides which server is the primary.
         are_hidden: bool,
     },
-    /// The work of a term ended, and nothing of it is left.
+    /// The work of a term has ended completely.
     WorkEnded(WorkEnd),
     /// The work of a term ended by itself with an error.
     WorkFailed {
         /// The exit code, as a shell shows it.
         code: u8,
     },
-    /// The standing of this candidate's revision has changed.
+    /// The trial status of this candidate's workload revision has changed.
     Revision {
-        /// It has been tried in vain.
+        /// Whether the revision has failed its trial.
         has_failed: bool,
     },
     /// A new epoch was begun by this candidate.
     EpochReset(ResetKind),
     /// The election's task woke up this much later than planned.
     LoopDelay(Duration),
-    /// Whether a quorum of voters responds from now on.
+    /// A quorum of voters has started (`true`) or stopped (`false`) responding.
     Quorum(bool),
-    /// A gate requested a change from the API server.
+    /// A gate, which publishes the leader in a Kubernetes object, sent a write to the API server.
     GateWrote(GateName),
-    /// A request of a gate failed.
+    /// A request to publish the leader in a Kubernetes object failed.
     GateFailed {
-        /// Which gate.
+        /// The publisher whose request failed.
         gate: GateName,
-        /// Why.
+        /// Why the request failed.
         kind: GateErrorKind,
     },
-    /// Whether the API server does not show what a gate wants it to show, for longer than one request takes.
+    /// A Kubernetes object that shows the leader has become out of date, or is up to date again.
     GateFailing {
-        /// Which gate.
+        /// The publisher that maintains the object.
         gate: GateName,
-        /// Whether that is so.
+        /// Whether the object has been out of date for longer than one request takes.
         is_failing: bool,
     },
 }

@@ -1,4 +1,4 @@
-//! What the drivers of all elections and locks of one key prefix share.
+//! The resources shared by all elections and locks of one key prefix.
 
 use std::sync::Arc;
 
@@ -10,7 +10,8 @@ use crate::driver::{Admitted, Lookouts};
 use crate::turns::{Queues, Turns};
 use crate::{ElectionTask, ReleaseListener, ScopedVoter};
 
-/// Admission control, the queues of locks, and the leaders that poll for the others.
+/// State shared between elections: admission control, lock queues, and the choice of leaders that poll on
+/// behalf of other leaders.
 pub struct NodeResources {
     admission: Admission,
     queues: Arc<Queues>,
@@ -18,7 +19,7 @@ pub struct NodeResources {
 }
 
 impl NodeResources {
-    /// For so many voters.
+    /// Creates the shared resources for the given number of voters.
     #[must_use]
     pub fn new(voters: usize, admission: Admission) -> Self {
         Self { admission, queues: Arc::new(Queues::new(voters)), lookouts: Lookouts::default() }
@@ -30,7 +31,8 @@ impl NodeResources {
         &self.admission
     }
 
-    /// Lets a task use them. Returns its listener, which has not subscribed yet, and the notifications that it will get.
+    /// Connects `task` to the shared resources. Returns a release listener that has not subscribed yet, and
+    /// the receiver for its notifications.
     pub fn attach(
         &self,
         task: &mut ElectionTask,

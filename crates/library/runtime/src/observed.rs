@@ -1,4 +1,4 @@
-//! What is known about an election besides the claim: its voters, the other leader, and the latest changes.
+//! The observed state of an election: the voters, any other leader, and the latest transitions.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -25,7 +25,7 @@ pub(crate) enum CandidateActivity {
     Observing,
     Electing,
     Stopping,
-    /// Does not campaign until then; `None`: for good.
+    /// The candidate does not campaign until the given time, or indefinitely if `None`.
     Resigned(Option<Moment>),
 }
 
@@ -46,63 +46,63 @@ impl CandidateActivity {
 /// A leader as the voters show it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ObservedLeader {
-    /// Its ballot.
+    /// The ballot with which the leader was elected.
     pub ballot: Ballot,
-    /// Who it is.
+    /// The leader's identity and term.
     pub leader: Leader,
-    /// When a voter last showed that it had renewed.
+    /// When a voter last showed a renewal by the leader.
     pub last_seen_alive: Moment,
-    /// Its ttl, by its record.
+    /// The TTL stored in the leader's record.
     pub ttl: Duration,
-    /// Which member of a group it is.
+    /// The leader's member id, if it takes part in a set of elections.
     pub member: Option<u64>,
 }
 
 impl ObservedLeader {
-    /// Whether it may still lead: it renewed within O.
+    /// Whether the leader may still lead: its last renewal was less than a TTL plus the drift margin ago.
     pub(super) fn is_live(&self, now: Moment) -> bool {
         now.observer_elapsed(self.last_seen_alive) < observer_wait(self.ttl)
     }
 
-    /// How long its lease lasts at most unless it is renewed.
+    /// The longest that the leader's lease can still last without a renewal.
     pub(super) fn lease_left(&self, now: Moment) -> Duration {
         self.last_seen_alive.plus(self.ttl).observer_elapsed(now)
     }
 }
 
-/// Another candidate that holds a voter. It may lead, or only be attempting.
+/// Another candidate that holds the lease at one voter. A rival may lead, or only be trying to be elected.
 #[derive(Clone, Debug)]
 pub struct Rival {
-    /// Who it is, with its term at that voter.
+    /// The rival's identity, and its term at the voter.
     pub holder: Leader,
     /// The rival was seen to renew at that voter, which only a leader does.
     pub has_renewed: bool,
     /// The rival's lease key at that voter is gone, although it has not released the voter.
     pub has_expired: bool,
-    /// False if the other voters show that it has had no quorum.
+    /// Whether the rival may have been elected. False if the other voters show that it never had a quorum.
     pub may_have_led: bool,
 }
 
-/// What an election knows about one voter.
+/// The state of one voter, as an election has observed it.
 #[derive(Clone, Debug, Default)]
 pub struct VoterState {
-    /// What the core knows.
+    /// The protocol core's view of the voter.
     pub view: VoterView,
-    /// Its record is of a ballot of this candidate.
+    /// Whether the voter's record names one of this candidate's ballots.
     pub is_own: bool,
-    /// What the holder of its record has stored about itself.
+    /// The holder's description in the voter's record: a [`HolderInfo`] as JSON.
     pub who: Option<Arc<str>>,
-    /// Its clock minus this host's, in seconds.
+    /// The voter's wall clock minus this host's wall clock, in seconds.
     pub clock_offset: Option<f64>,
     /// The server's version.
     pub version: Option<Arc<str>>,
-    /// The node of a bundled voter.
+    /// The Kubernetes node that the voter runs on, if the chart has installed the voter.
     pub node: Option<Arc<str>>,
-    /// Why its latest request failed.
+    /// Why the latest request to the voter failed.
     pub error: Option<Arc<str>>,
 }
 
-/// The part of [`VoterState`] that is needed later. It is small, because there is one for each voter of each election.
+/// The stored subset of a [`VoterState`]. Kept small, because every election stores one per voter.
 #[derive(Default)]
 struct Voter {
     is_reachable: bool,
@@ -117,7 +117,7 @@ struct Voter {
     error: Option<Arc<str>>,
 }
 
-/// The part of a voter's last observation that is needed later.
+/// The stored subset of a voter's last observation.
 #[derive(Clone, Copy)]
 struct LastObservation {
     standing: Standing,
@@ -131,7 +131,8 @@ struct LastObservation {
     changes: u8,
 }
 
-/// After its grant, an attempt changes a record at most twice (protocol.md §4, rules 4 and 5). Only a leader goes on.
+/// How often an attempt can change a record after the grant (protocol.md §4, rules 4 and 5). More changes
+/// show that the holder is a leader that renews.
 const MAX_CHANGES_BY_ATTEMPT: u8 = 2;
 
 impl Voter {
@@ -171,20 +172,20 @@ pub(super) struct Observations {
     pub(super) activity: CandidateActivity,
     pub(super) inert_reason: Option<InertReason>,
     pub(super) role_since_us: u64,
-    /// Boxed, because a leader has none.
+    /// The other candidate that leads. Boxed to save memory in leaders, where the field is `None`.
     pub(super) observed: Option<Box<ObservedLeader>>,
     /// When this candidate first saw the observed leader.
     pub(super) leader_since: Option<Moment>,
     pub(super) is_jeopardy_reported: bool,
     pub(super) event_id: u64,
     pub(super) operator_state: OperatorState,
-    /// Boxed, because a leader has none.
+    /// Why this standby has to wait. Boxed to save memory in leaders, where the field is `None`.
     pub(super) wait: Option<Box<Wait>>,
     voters: Vec<Voter>,
     transitions: VecDeque<StoredTransition>,
 }
 
-/// A [`Transition`] whose time is not formatted yet: most are never shown.
+/// A [`Transition`] with an unformatted time, because most transitions are never displayed.
 struct StoredTransition {
     wall_us: u64,
     event: &'static str,
@@ -194,7 +195,8 @@ struct StoredTransition {
 }
 
 impl Observations {
-    /// Whether the other leader's lease keys show no renewal within the default interval. The first poll shows that.
+    /// Whether the other leader has not renewed within the default renewal interval. Uses the remaining TTL
+    /// of the lease keys, so a single poll is enough.
     pub(super) fn is_leader_late(&self) -> bool {
         let Some(&ObservedLeader { ballot, ttl, .. }) = self.observed.as_deref() else { return false };
         let is_fresh = |shown: LastObservation| {
@@ -220,11 +222,11 @@ impl Observations {
         }
     }
 
-    /// What this candidate does. If it would not lead now because of a pause, it is `Paused`.
+    /// The candidate's phase at `now`. `Paused` if a pause keeps the candidate from leading.
     pub(super) fn phase(&self, claim: Option<&Claim>, now: Moment) -> Phase {
         let is_paused = self.operator_state.pause.is_some();
         match (self.activity, self.activity.phase(claim, now)) {
-            // A program that has stopped campaigning is shown the pause, too.
+            // Report the pause even if the application has stopped campaigning.
             (_, Phase::Observing) | (CandidateActivity::Resigned(None), Phase::Resigned) if is_paused => {
                 Phase::Paused
             }
@@ -252,14 +254,14 @@ impl Observations {
         let leader = observed
             .filter(|leader| event == ElectionEventKind::LeaderChanged.word() && Some(leader.term) == term)
             .and_then(|leader| leader.identity.as_deref().map(Box::from));
-        // An election that has only ever led has two.
+        // Save memory: a candidate that is elected once and keeps leading records only two transitions.
         if self.transitions.is_empty() {
             self.transitions.reserve_exact(2);
         }
         self.transitions.push_back(StoredTransition { wall_us: now.wall_us, event, term, reason, leader });
     }
 
-    /// The last round trip of each voter that counts.
+    /// The last round-trip time of each voter that responds and is not a duplicate.
     pub(super) fn round_trips(&self) -> impl Iterator<Item = (VoterIndex, Duration)> {
         self.voters_answering().iter().filter_map(|voter| Some((voter, self.voters[voter].round_trip?)))
     }
@@ -292,13 +294,13 @@ impl Observations {
         (0..self.voters.len()).filter(|&voter| is_wanted(&self.voters[voter])).collect()
     }
 
-    /// The voters that respond now. Those that are one server do not count.
+    /// The voters that currently respond, excluding voters that are the same server as another voter.
     pub(super) fn voters_answering(&self) -> VoterSet {
         self.voters_that(Voter::counts)
     }
 
-    /// The voters that count for readiness. Before a change, new voters count only once they can vote: a rollout
-    /// must not replace the leader by a candidate that cannot be elected yet.
+    /// The voters that count for readiness. Before a change of voters begins, new voters count only once they
+    /// can vote. Otherwise a rollout could replace the leader with a candidate that cannot be elected yet.
     pub(super) fn voters_usable(&self, list: VoterList) -> VoterSet {
         let added = if list.version().stage == ListStage::Former { list.added() } else { VoterSet::EMPTY };
         self.voters_answering().without(added.among(self.voters_joining()))
@@ -314,12 +316,12 @@ impl Observations {
         self.observed.as_deref().map(key) == observed.map(key)
     }
 
-    /// How many voters hold this leader's lease. A voter whose last acknowledgement has lapsed does not.
+    /// How many voters hold this leader's lease, excluding voters whose last acknowledgement has expired.
     pub(super) fn voters_held(&self, list: VoterList, leads: bool, now: Moment) -> usize {
         self.voters_that(|voter| leads && voter.holds_us(now)).among(list.deciding()).len()
     }
 
-    /// The voters that have another candidate's lease that has not expired, or a lock of another kind.
+    /// The voters that hold another candidate's unexpired lease, or the lock of a client other than Quorate.
     pub(super) fn voters_taken(&self) -> VoterSet {
         let is_taken = |voter: &Voter| {
             let shown = voter.shown.filter(|_| voter.counts());
@@ -332,7 +334,8 @@ impl Observations {
         self.voters_that(is_taken)
     }
 
-    /// Whether another candidate renews a lease at voters that are a quorum together with those out of reach.
+    /// Whether another candidate renews its lease at enough voters to form a quorum with the unreachable
+    /// voters.
     pub(super) fn shows_renewals(&self, list: VoterList) -> bool {
         let is_renewed = |shown: &LastObservation| !shown.is_own && shown.changes > MAX_CHANGES_BY_ATTEMPT;
         let holder =
@@ -346,7 +349,7 @@ impl Observations {
         let rival = |voter: &Voter| {
             let shown = voter.shown?;
             let ballot = shown.holder?;
-            // A voter that has confirmed a term never shows a smaller one.
+            // A voter that has confirmed a term never reports a lower term afterwards.
             let may_have_confirmed = |other: &Voter| {
                 !other.counts()
                     || other.shown.is_none_or(|theirs| {
@@ -393,7 +396,7 @@ impl Voter {
         self.held_until.is_some_and(|until| now.is_before(until))
     }
 
-    /// Whether its last observation showed a lease of this ballot.
+    /// Whether the voter's last observation showed a lease held by `ballot`.
     fn holds(&self, ballot: Ballot) -> bool {
         let shown = self.shown.filter(|_| self.counts());
         shown.is_some_and(|shown| {
@@ -402,7 +405,7 @@ impl Voter {
         })
     }
 
-    /// `other`: the ballot of another candidate that leads.
+    /// The voter's entry in `/status`. `other` is the leader's ballot, if another candidate leads.
     fn status(&self, name: &str, leads: bool, other: Option<Ballot>, now: Moment) -> VoterStatus {
         let holds_us = leads && self.holds_us(now);
         VoterStatus {
@@ -424,7 +427,7 @@ impl Voter {
     }
 }
 
-/// Rounds to two decimals, for people.
+/// Rounds to two decimals for display.
 fn to_hundredth(value: f64) -> f64 {
     (value * 100.0).round() / 100.0
 }

@@ -1,4 +1,5 @@
-//! The two requests to voters that depend on pauses (protocol.md §8). Pauses are notes, which only steering can read.
+//! Hooks for the two voter requests that depend on pauses (protocol.md §8). Only the steering crate can read
+//! the pauses stored at the voters.
 
 use std::time::Duration;
 
@@ -7,9 +8,9 @@ use quorate_redis::Reply;
 
 use crate::port::{BoxFuture, ScopedVoter};
 
-/// What the driver needs from steering.
+/// The hooks through which the steering crate makes the driver respect paused elections.
 pub trait Pauses: Send + Sync {
-    /// The reply to the `confirm` of an attempt, unless the election may be paused.
+    /// Wraps the `confirm` request of an attempt, so that it does not succeed if the election may be paused.
     fn guard(
         &self,
         voter: VoterIndex,
@@ -18,7 +19,7 @@ pub trait Pauses: Send + Sync {
         confirm: BoxFuture<Reply>,
     ) -> BoxFuture<Reply>;
 
-    /// Sends `join`, which gives a voter its floor, once that voter has the pauses.
+    /// Copies the pauses to a voter that has lost its data, and then sends `join` to let the voter rejoin.
     fn copy_before(
         &self,
         plan: CopyPlan,
@@ -28,20 +29,20 @@ pub trait Pauses: Send + Sync {
     ) -> BoxFuture<Reply>;
 }
 
-/// From where one memory gets the pauses.
+/// The plan for copying the pauses to a voter that has lost its data.
 #[derive(Clone, Copy)]
 pub struct CopyPlan {
     /// The voter that has lost its data.
     pub target: VoterIndex,
-    /// Its new memory.
+    /// Identifies the new data that the target has stored since the loss.
     pub memory: Instance,
-    /// Which voters are a quorum.
+    /// The voter list, which defines the quorums.
     pub list: VoterList,
-    /// The voters to read.
+    /// The reachable voters from which the pauses are read.
     pub sources: VoterSet,
-    /// The other voters that have a floor, and so have the pauses.
+    /// The other voters that have already joined (have a floor), and therefore store the pauses.
     pub informed: VoterSet,
-    /// Else all that respond are enough.
+    /// Whether the pauses must be read from a quorum. If false, the voters that respond are enough.
     pub needs_quorum: bool,
 }
 
@@ -53,7 +54,8 @@ impl CopyPlan {
         let informed: VoterSet =
             others.clone().filter(|&voter| shown(voter).is_some_and(|one| one.has_floor)).collect();
         let sources = others.filter(|&voter| core.voter(voter).reachable).collect();
-        // A young memory cannot grant anyway. Later, a voter that has died since its last poll must not delay elections.
+        // For one TTL after its data loss the target cannot grant a lease, so waiting for a quorum costs
+        // nothing. After that, a voter that has failed since its last poll must not delay elections.
         let is_young = shown(target).is_none_or(|one| one.age < core.settings().timing.ttl);
         let needs_quorum = list.is_quorum(if is_young { informed } else { informed.among(sources) });
         Self { target, memory, list, sources, informed, needs_quorum }

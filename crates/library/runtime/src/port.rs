@@ -1,4 +1,4 @@
-//! What an election needs from outside: voters that take requests, and work that can be stopped.
+//! An election's external interfaces: voters that take requests, and work that can be stopped.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -13,14 +13,15 @@ pub type BoxFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
 /// Work that must have stopped before the lease is released.
 pub trait Work: Send + 'static {
-    /// This candidate leads from now on. Must not block.
+    /// Called when this candidate becomes the leader. Must not block.
     fn start(&mut self, _term: Term) {}
 
-    /// Stops the work. The future returns when no act of this leadership can follow, and limits its own duration.
+    /// Stops the work. The future must complete only when the work can no longer act for this leadership, and
+    /// must enforce its own timeout.
     fn stop(&mut self, reason: EndReason) -> BoxFuture<()>;
 }
 
-/// No work has to stop: those who act check the leadership before each act.
+/// A [`Work`] with nothing to stop, for applications that check the leadership before each action.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NoWork;
 
@@ -33,20 +34,20 @@ impl Work for NoWork {
 /// A voter, and the election to which requests refer.
 #[derive(Clone)]
 pub struct ScopedVoter {
-    /// Its connection.
+    /// The connection to the voter.
     pub voter: Voter,
-    /// The election there.
+    /// Identifies the election's keys on the voter.
     pub scope: Scope,
 }
 
 impl ScopedVoter {
-    /// Whether a change of voters has ended its part, as far as this process knows.
+    /// Whether a change of voters has removed this voter, as far as this process knows.
     #[must_use]
     pub fn is_retired(&self) -> bool {
         self.scope.lists().is_retired(self.voter.name())
     }
 
-    /// The same voter for another election.
+    /// Returns a handle to the same voter, scoped to `election`.
     #[must_use]
     pub fn for_election(&self, election: &str) -> Self {
         Self { voter: self.voter.clone(), scope: self.scope.for_election(election) }
@@ -67,7 +68,7 @@ impl ScopedVoter {
         self.voter.warnings(&self.scope)
     }
 
-    /// What other elections of this process know about the voter.
+    /// The voter's state as last seen by any election of this process.
     pub(crate) fn known(&self) -> Option<KnownVoter> {
         self.voter.known(&self.scope)
     }

@@ -1,9 +1,9 @@
-//! How the leadership before a new one ended, as far as this candidate saw it: released or expired.
+//! Tracks whether the previous leader's lease was released or expired. Used only for reports and metrics.
 //!
-//! For people and metrics only. A leadership counts as released if a quorum of voters shows its release while the lease
-//! may still have been valid: a later release, or one at fewer voters, did not speed up the next election. It also
-//! counts as released if the next election comes too soon for anybody to have waited for the end of the lease, even if
-//! another attempt has overwritten the records; but not if a voter has cleared up the record of a crashed leader.
+//! A lease counts as released if a quorum of voters shows the release while the lease may still be valid. A
+//! later release, or a release at fewer voters, does not speed up the next election. A lease also counts as
+//! released if the next election comes too soon for an expiry, even if another attempt has overwritten the
+//! records. The exception is a crashed leader whose record a voter has cleaned up.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -14,13 +14,14 @@ use quorate_redis::VoterLists;
 
 use super::metrics_sink::ElectionReason;
 
-/// How many of this candidate's ballots are remembered. If a quorum still showed an older one as a live leader, this
-/// candidate would not have made later attempts.
+/// How many of this candidate's ballots are remembered. Older ballots are not needed: if a quorum still
+/// showed such a ballot as a live leader, this candidate would not have made the later attempts.
 const MAX_OWN_BALLOTS: usize = 16;
 
-/// An election within this part of the ttl after the last renewal follows a release: a leader that hands over has
-/// renewed within a fifth of the ttl, and after a crash the others wait for more than a whole one. A leader that shows
-/// no renewal for this long may have crashed, because it renews at least twice per ttl.
+/// The TTL divided by this number separates a handover from a crash. An election within that time after the
+/// last renewal implies a release: a leader that hands over has renewed within a fifth of the TTL, whereas
+/// after a crash standbys wait for more than a TTL. A leader with no renewal for that time may have crashed,
+/// because leaders renew at least twice per TTL.
 const SOON_OF_TTL: u32 = 2;
 
 /// The leader that this candidate saw last.
@@ -29,11 +30,13 @@ struct PreviousLeader {
     ballot: Ballot,
     ttl: Duration,
     last_seen_alive: Moment,
-    /// It was seen to live at `last_seen_alive`. Else a voter showed its record then, which may be that of a crashed leader.
+    /// Whether the leader was known to be running at `last_seen_alive`. If false, only its record was seen,
+    /// which a crashed leader may have left behind.
     was_seen_alive: bool,
-    /// The memory in which each voter last showed the leader's record.
+    /// Each voter's data instance when it last showed the leader's record. The instance changes if data is
+    /// lost.
     records: BTreeMap<VoterIndex, Instance>,
-    /// A voter has cleared up its record, because it had not been renewed for longer than its ttl.
+    /// Whether a voter has cleaned up the leader's record, because the record was not renewed within its TTL.
     is_cleared_up: bool,
     is_silence_logged: bool,
     end: End,
@@ -54,14 +57,15 @@ impl PreviousLeader {
     }
 }
 
-/// Whether and how it has ended.
+/// Whether and how the previous leadership has ended.
 #[derive(Clone, Debug)]
 enum End {
-    /// Not known to have ended. These voters show its release, the first one since `released`.
+    /// The leadership is not known to have ended. The voters in `by` show a release, first seen at
+    /// `released`.
     Open { released: Option<Moment>, by: VoterSet },
-    /// It released the lease, at this time.
+    /// The leader released the lease at the given time.
     Released(Moment),
-    /// It had not released the lease when its validity ended.
+    /// The leader's validity ended without a release.
     Lapsed,
 }
 
@@ -76,17 +80,17 @@ pub(super) struct ObservedRecord<'a> {
     pub(super) voter: VoterIndex,
     pub(super) observation: &'a Observation,
     pub(super) received: Moment,
-    /// Its holder has changed the record since the voter last showed it.
+    /// Whether the holder has changed the record since the voter's previous response.
     pub(super) renewed: bool,
 }
 
-/// Follows the leader before.
+/// Tracks the previous leader, to report how and when its leadership ended.
 #[derive(Debug)]
 pub(super) struct Predecessor {
     voters: Arc<VoterLists>,
-    /// For leaders whose records have no ttl.
+    /// The TTL to assume if a leader's record contains no TTL.
     ttl: Duration,
-    /// Boxed, because a leader has none.
+    /// The last leader seen. Boxed to save memory in leaders, where the field is `None`.
     seen: Option<Box<PreviousLeader>>,
     notified: Option<Moment>,
     /// The latest ballots of this candidate.
@@ -98,7 +102,8 @@ impl Predecessor {
         Self { voters, ttl, seen: None, notified: None, own: VecDeque::new() }
     }
 
-    /// Records a release notification: if it proves true, the leadership was released now.
+    /// Records the time of a release notification, which counts as the time of the release if voters confirm
+    /// it.
     pub(super) fn notified(&mut self, now: Moment) {
         self.notified.get_or_insert(now);
     }
@@ -142,7 +147,7 @@ impl Predecessor {
         self.notified = None;
     }
 
-    /// Records the record that a voter showed.
+    /// Updates the tracked leader from a voter's response to a poll.
     pub(super) fn observed(&mut self, leader: Option<Ballot>, poll: ObservedRecord<'_>) {
         let ObservedRecord { voter, observation, received, renewed } = poll;
         if let Some(ballot) =
@@ -157,7 +162,7 @@ impl Predecessor {
         let life = observation.memory.instance;
         let shown = observation.seen;
         if shown.released && shown.holder.is_none() && seen.records.get(&voter) == Some(&life) {
-            // A release leaves the holder's ballot in the record; clearing up removes it.
+            // The record was cleaned up after expiry: a release would have kept the holder's ballot.
             seen.is_cleared_up = true;
             return;
         }
@@ -185,14 +190,15 @@ impl Predecessor {
         }
     }
 
-    /// Records that this leader last renewed at `latest` or before. A mark may prove that of a time before the first poll.
+    /// Records that the leader with `ballot` last renewed no later than `latest`. A mark that an earlier
+    /// process left at a voter may prove a time before this candidate's first poll.
     pub(super) fn renewed_by(&mut self, ballot: Ballot, latest: Moment) {
         if let Some(seen) = self.seen.as_mut().filter(|seen| seen.ballot == ballot) {
             seen.last_seen_alive = seen.last_seen_alive.earliest(latest);
         }
     }
 
-    /// When the leader with this ballot last showed that it lives.
+    /// When the leader with `ballot` was last seen alive.
     pub(super) fn last_seen_alive(&self, ballot: Ballot) -> Option<Moment> {
         self.seen.as_ref().filter(|seen| seen.ballot == ballot).map(|seen| seen.last_seen_alive)
     }
@@ -205,7 +211,8 @@ impl Predecessor {
         seen.is_silence_logged
     }
 
-    /// Why this candidate could be elected, and how long nobody had led, if that is known. Forgets the leader before.
+    /// Returns why this candidate could be elected, and how long there was no leader, if known. Forgets the
+    /// previous leader.
     pub(super) fn succeeded(&mut self, now: Moment) -> (ElectionReason, Option<Duration>) {
         let notified = self.notified.take();
         let Some(PreviousLeader { ttl, last_seen_alive, was_seen_alive, is_cleared_up, end, .. }) =
@@ -214,7 +221,8 @@ impl Predecessor {
             return (ElectionReason::Vacant, None);
         };
         let since = |ended: Moment| Some(now.leader_elapsed(ended));
-        // A refused grant also leaves a record without a holder. So any sign of a release counts more.
+        // A refused grant also leaves a record without a holder, so any sign of a release overrides
+        // `is_cleared_up`.
         let has_released = notified.is_some() || matches!(end, End::Open { released: Some(_), .. });
         let is_soon =
             now.leader_elapsed(last_seen_alive) < ttl / SOON_OF_TTL && (has_released || !is_cleared_up);
@@ -242,7 +250,6 @@ mod tests {
         Moment::default().plus(Duration::from_secs(seconds))
     }
 
-    /// Of three voters.
     fn predecessor() -> Predecessor {
         Predecessor::new(VoterLists::for_names(["a", "b", "c"]), TTL)
     }
@@ -313,7 +320,7 @@ mod tests {
             (0..3).for_each(|voter| show(&mut predecessor, voter, 10, false, true));
             predecessor.notified(at(11));
             predecessor.attempted(Ballot(3));
-            // Another candidate had taken them, and released them.
+            // Another candidate had acquired and released these voters.
             (0..2).for_each(|voter| predecessor.taken_over(Ballot(2), voter, at(second)));
             assert_eq!(predecessor.succeeded(at(second)), (why, Some(Duration::from_secs(gap))));
         }

@@ -3,25 +3,28 @@
 use quorate_host::random;
 use quorate_proto::{Operation, Randomness, VoterRequest};
 
-/// Random bits of the operating system, and a seed in case it refuses later.
+/// Random bits from the operating system, with a seeded generator as a fallback if a later call fails.
 pub struct SystemRandomness {
     seed: u64,
     refused: u64,
 }
 
-/// The bits of an election's core, except for proposals: most polls of a leader are never sent, and each proposal costs
-/// a system call. [`SystemRandomness::complete`] draws it for a poll that is sent.
+/// The core's source of randomness, which returns zero for a poll's proposal (a random id for an empty
+/// voter). Each proposal costs a system call, and most polls of a leader are never sent.
+/// [`SystemRandomness::complete`] fills in the proposal when a poll is sent.
 pub(super) struct CoreRandomness(pub(super) SystemRandomness);
 
 impl SystemRandomness {
+    /// Seeds the fallback generator from the operating system.
+    ///
     /// # Errors
     ///
-    /// The operating system gives none.
+    /// If the operating system provides no random bits.
     pub fn new() -> Result<Self, random::Error> {
         Ok(Self { seed: random::u64()?, refused: 0 })
     }
 
-    /// Draws the proposal that [`CoreRandomness`] has left out.
+    /// Fills in a poll's random proposal, which [`CoreRandomness`] has left at zero.
     pub(super) fn complete(&mut self, request: &mut VoterRequest) {
         if let Operation::Observe { proposal: Some(proposal), .. } = &mut request.operation {
             *proposal = self.bits_128();
@@ -32,7 +35,7 @@ impl SystemRandomness {
 impl Randomness for SystemRandomness {
     fn bits(&mut self) -> u64 {
         random::u64().unwrap_or_else(|_| {
-            // SplitMix64: every value of the counter gives another one, and the seed is this process's alone.
+            // Fall back to SplitMix64: each counter value gives a distinct output, and the seed is random.
             self.refused = self.refused.wrapping_add(0x9e37_79b9_7f4a_7c15);
             let mut z = self.seed.wrapping_add(self.refused);
             z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -41,7 +44,7 @@ impl Randomness for SystemRandomness {
         })
     }
 
-    /// With one system call, because each poll needs so many bits.
+    /// Gets all 128 bits with one system call, because every poll needs that many.
     fn bits_128(&mut self) -> u128 {
         let mut bytes = [0; 16];
         match random::fill(&mut bytes) {

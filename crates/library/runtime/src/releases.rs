@@ -9,7 +9,7 @@ use tokio::sync::mpsc;
 
 use crate::{NOTIFICATION_QUEUE_CAPACITY, ScopedVoter};
 
-/// Clones share the subscriptions.
+/// Subscribes to an election's release notifications at its voters. Clones share the subscriptions.
 #[derive(Clone)]
 pub struct ReleaseListener {
     voters: Arc<[ScopedVoter]>,
@@ -18,7 +18,7 @@ pub struct ReleaseListener {
 }
 
 impl ReleaseListener {
-    /// Does not subscribe yet.
+    /// Creates a listener and the receiver for its notifications, without subscribing yet.
     pub(super) fn new(
         voters: impl Iterator<Item = ScopedVoter>,
     ) -> (Self, mpsc::Receiver<Box<Notification>>) {
@@ -44,8 +44,8 @@ impl ReleaseListener {
         }
     }
 
-    /// The same for a candidate that polls next, unless it has subscribed already. Returns when a quorum of voters has
-    /// responded: one of them will report any release, and the others may hang.
+    /// Subscribes before a candidate's next poll, unless already subscribed. Waits only for a quorum of
+    /// voters: at least one voter of a quorum reports any release, and the remaining voters may hang.
     pub(crate) async fn subscribe_first(&self) {
         if self.is_subscribed.swap(true, Ordering::Relaxed) {
             return;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_proto::{Moment, leader_validity};
 
-/// The renewal round that is under way.
+/// Tracks the renewal round that is in flight, for metrics.
 #[derive(Debug)]
 pub(super) struct Renewals {
     ttl: Duration,
@@ -16,7 +16,8 @@ impl Renewals {
         Self { ttl, open: None }
     }
 
-    /// Records that a leader sent confirms to at least a quorum. Returns whether the round before has failed.
+    /// Records that a leader sent confirms to at least a quorum. Returns whether the previous round has
+    /// failed.
     pub(super) fn sent(&mut self, at: Moment) -> bool {
         self.open.replace(at).is_some()
     }
@@ -26,9 +27,10 @@ impl Renewals {
         self.open.take().is_some()
     }
 
-    /// Records that the validity was extended. If that completes the round under way, returns how long the renewal took,
-    /// and how much of the validity before was left, as a share of the ttl. Later responses may extend the validity a
-    /// little more, but a round counts once. (`until` is D after the deciding request was sent.)
+    /// Records that the validity was extended from `before` to `until`. If the current round is now complete,
+    /// returns its duration and the old validity that was left, as a fraction of the TTL. Each round counts
+    /// once, even if later responses extend the validity further. `until` is [`leader_validity`] after the
+    /// deciding request was sent.
     pub(super) fn on_acknowledged(
         &mut self,
         now: Moment,

@@ -1,4 +1,4 @@
-//! Requests a handover while the process goes on.
+//! Requests a handover without shutting the process down.
 
 use quorate_proto::{Cooldown, Term};
 
@@ -7,9 +7,9 @@ use super::inbox::Inbox;
 /// Why a leadership is to be handed over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Resignation {
-    /// On request. Afterwards this candidate does not campaign for a while.
+    /// A handover was requested. The candidate does not campaign during the given cooldown.
     Asked(Cooldown),
-    /// `soft` of this term has passed, and the work is being stopped, which cannot be undone.
+    /// The soft deadline of the given term has passed, and the work is being stopped irreversibly.
     RanOut(Term),
 }
 
@@ -24,12 +24,13 @@ impl Resigner {
         Self { inbox }
     }
 
-    /// Hands over if this candidate leads. In any case it does not campaign for a while.
+    /// Hands over if this candidate leads. Leader or not, the candidate stops campaigning for `stand_back`.
     pub fn resign(&self, stand_back: Cooldown) {
         self.inbox.add_resignation(Resignation::Asked(stand_back));
     }
 
-    /// The work of this term is being stopped because `soft` has passed: no renewal may bring it back.
+    /// Reports that the work of `term` is being stopped at the soft deadline. The leadership then ends, even
+    /// if a later renewal succeeds.
     pub fn ran_out(&self, term: Term) {
         self.inbox.add_resignation(Resignation::RanOut(term));
     }

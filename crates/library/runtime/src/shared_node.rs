@@ -1,10 +1,10 @@
-//! Whether the loss of one node would end the quorum. Pure.
+//! Detects whether the failure of one node would leave the voters without a quorum.
 
 use quorate_proto::{VoterIndex, VoterList, VoterSet};
 
-/// The node that has so many voters that the others are not a quorum, and those voters.
+/// Finds a node whose failure would leave no quorum. Returns the node's name and the voters on that node.
 ///
-/// `node_of` gives the node of a voter, if that is known. A single voter shares its node with none.
+/// `node_of` returns a voter's node, if known. A node with only one voter is never reported.
 pub fn shared_node<'a>(
     list: VoterList,
     node_of: impl Fn(VoterIndex) -> Option<&'a str>,

@@ -12,13 +12,13 @@ pub use self::tenure::Tenure;
 use super::events::{Leader, Transition};
 use super::voter_change::VoterChangeStatus;
 
-/// What a candidate is.
+/// Whether a candidate is the leader or a standby.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Role {
-    /// It leads: its validity has not ended.
+    /// The candidate leads, and its validity has not ended.
     Leader,
-    /// It does not lead.
+    /// The candidate does not lead.
     Standby,
 }
 
@@ -35,7 +35,7 @@ pub enum Phase {
     Leading,
     /// Leading, but too near to the end of validity for work to run.
     Jeopardy,
-    /// Its work is being stopped.
+    /// The candidate's work is being stopped.
     Stopping,
     /// Not campaigning, because it was asked to hand over.
     Resigned,
@@ -48,9 +48,9 @@ pub enum Phase {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum VoterStanding {
-    /// It has its data and may vote.
+    /// The voter has its data and may vote.
     Member,
-    /// It lost its data and may not vote yet.
+    /// The voter is new or lost its data, and may not vote yet.
     Joining,
 }
 
@@ -59,12 +59,12 @@ pub enum VoterStanding {
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct ForeignKey {
-    /// Its remaining ttl; null: it has none, and stays until somebody deletes it.
+    /// The key's remaining TTL. Null if the key never expires.
     pub ttl_ms: Option<u64>,
 }
 
 impl ForeignKey {
-    /// The key that a voter shows, if it is foreign.
+    /// Returns `Some` if `key` belongs to a client other than Quorate.
     #[doc(hidden)]
     #[must_use]
     pub fn of(key: LeaseKey) -> Option<Self> {
@@ -74,7 +74,7 @@ impl ForeignKey {
         }
     }
 
-    /// Whether it has no ttl. Then this voter cannot vote until somebody deletes it.
+    /// Whether the key never expires. The voter then cannot vote until somebody deletes the key.
     #[must_use]
     pub fn is_endless(self) -> bool {
         self.ttl_ms.is_none()
@@ -82,24 +82,24 @@ impl ForeignKey {
 }
 
 words! {
-    /// Why a candidate that reaches a quorum takes no part.
+    /// Why a candidate cannot be elected although it reaches a quorum of voters.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum InertReason {
-        /// A record belongs to other voters.
+        /// A voter's record was written for a different list of voters.
         Electorate = "electorate",
-        /// A record has another format.
+        /// A voter's record has the format of another version of Quorate, or of another `trustServers` mode.
         Format = "format",
-        /// The leader's ttl and this candidate's differ by more than a factor of two.
+        /// The leader's TTL and this candidate's TTL differ by more than a factor of two.
         Ttl = "ttl",
         /// A majority of voters lost its data, and `onEpochReset` is `halt`.
         Halted = "halted",
-        /// A gate of its last leadership has not closed in time.
+        /// The candidate's last leadership was not cleaned up in time: one of its gates has not closed.
         Stuck = "stuck",
     }
 }
 
 impl InertReason {
-    /// The reason as a message, for people.
+    /// A human-readable explanation of the reason.
     #[must_use]
     pub fn message(self) -> &'static str {
         match self {
@@ -117,32 +117,32 @@ impl InertReason {
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct VoterStatus {
-    /// Its configured name.
+    /// The voter's configured name.
     pub name: String,
-    /// It responded to the last poll that ended, and is not the same server as another voter.
+    /// Whether the voter responded to the last completed poll, and is not the same server as another voter.
     pub reachable: bool,
-    /// Whether it may vote; null if it has never responded.
+    /// Whether the voter may vote. Null if the voter has never responded.
     pub standing: Option<VoterStanding>,
-    /// This candidate leads, and this voter counts towards its validity.
+    /// Whether this candidate leads, and the voter holds its lease.
     pub holds_us: bool,
-    /// It holds the lease of the known leader, which may be this candidate.
+    /// Whether the voter holds the lease of the known leader, which may be this candidate.
     pub holds_leader: bool,
-    /// The round trip of the last poll that it answered.
+    /// The round-trip time of the last poll that the voter responded to.
     pub round_trip_ms: Option<f64>,
-    /// Its wall clock minus that of this host.
+    /// The voter's wall clock minus this host's wall clock.
     pub clock_offset_ms: Option<f64>,
     /// The version of the server.
     pub version: Option<String>,
-    /// The node on which it was last seen, if it is a bundled voter.
+    /// The Kubernetes node on which the voter was last seen, if the chart has installed the voter.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
-    /// The lock of another client in the place of its lease key.
+    /// Set if a client other than Quorate occupies the lease key at this voter.
     pub foreign_key: Option<ForeignKey>,
-    /// Why it does not respond.
+    /// The voter's current error, if any.
     pub error: Option<String>,
 }
 
-/// Everything about one candidate, for people and scripts.
+/// The full status of one candidate, as served on `/status`.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
@@ -151,42 +151,42 @@ pub struct Snapshot {
     pub election: String,
     /// This candidate's name.
     pub identity: String,
-    /// Its namespace in its cluster.
+    /// The candidate's Kubernetes namespace.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,
-    /// The node that it is on.
+    /// The node that the candidate runs on.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
-    /// Whether it leads.
+    /// Whether the candidate is the leader or a standby.
     pub role: Role,
-    /// What it is doing.
+    /// The candidate's current activity, in more detail than `role`.
     pub phase: Phase,
-    /// The term that it leads; null if it does not lead.
+    /// The candidate's term. Null unless the candidate leads.
     pub term: Option<Term>,
-    /// When its role last changed: RFC 3339 with milliseconds.
+    /// When the candidate's role last changed, in RFC 3339 with milliseconds.
     pub since: String,
-    /// Its remaining validity; 0 if it does not lead.
+    /// How long the candidate may still lead without a renewal. 0 unless the candidate leads.
     pub validity_remaining_ms: u64,
     /// The remaining lease of the known leader unless it is renewed; 0 without a leader.
     pub lease_remaining_ms: u64,
-    /// The ttl of the lease (L).
+    /// The TTL of the lease (L in protocol.md).
     pub ttl_ms: u64,
-    /// How many voters are a majority (q).
+    /// How many voters form a majority (q in protocol.md).
     pub quorum: usize,
-    /// How many voters there are (N).
+    /// The number of voters (N in protocol.md).
     pub voters: usize,
-    /// How many voters count towards its validity.
+    /// How many voters hold this candidate's lease. 0 unless the candidate leads.
     pub voters_held: usize,
     /// Who leads, as far as this candidate knows.
     pub leader: Option<Leader>,
-    /// Each voter that has not been retired.
+    /// The status of each voter, except voters that a change of voters has removed.
     pub voter: Vec<VoterStatus>,
-    /// The change of voters, if this candidate has former ones.
+    /// The progress of the change of voters, if `formerVoters` is configured.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub voter_change: Option<VoterChangeStatus>,
     /// The latest changes, oldest first; at most 16.
     pub last_transitions: Vec<Transition>,
-    /// The present pause, if there is one.
+    /// The pause that currently applies to the election, if any.
     pub pause: Option<Pause>,
     /// The latest leaderships of this election by any candidate, oldest first; at most a hundred.
     pub history: Vec<Tenure>,

@@ -1,4 +1,4 @@
-//! What needs no voters. The driver is tested in crates/testing/sim.
+//! Tests that need no voters. The driver is tested in crates/testing/sim.
 
 #![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
 

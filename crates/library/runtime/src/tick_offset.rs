@@ -1,7 +1,7 @@
-//! At which instants an election polls and renews.
+//! Chooses the time offset of an election's polls and renewals.
 //!
-//! Elections with the same offset share their commands. So those of a process have the same one, in groups: if thousands
-//! asked at one instant, each would wait behind all the others.
+//! Elections with the same offset share Redis commands, so a process gives one offset to a whole group of
+//! elections. Groups have a limited size, because thousands of simultaneous requests would delay each other.
 
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -11,14 +11,16 @@ use quorate_host::process_local::ProcessLocal;
 use quorate_host::random;
 use quorate_proto::MAX_TTL;
 
-/// Each instant begins with cold caches, so there are few. Permits and paced alarms limit the requests under way.
+/// How many elections share an offset. Groups are large, because each group wakes up with cold CPU caches.
+/// Admission control and the pacing of renewals limit the requests in flight.
 const GROUP_SIZE: u32 = 1000;
-/// Steps of this part of an interval spread any number of groups evenly.
+/// The distance between consecutive groups' offsets, as a fraction of the poll interval. The golden ratio
+/// spreads any number of groups evenly.
 const GOLDEN_RATIO: f64 = 0.618_033_988_749_895;
 
 static RUNNING_ELECTIONS: ProcessLocal<AtomicU32> = ProcessLocal::new(AtomicU32::new(0));
 
-/// The group of one running election.
+/// Assigns a running election to a group of elections that poll and renew at the same instants.
 pub(super) struct TickOffset {
     group: u32,
 }
@@ -40,7 +42,7 @@ impl Drop for TickOffset {
     }
 }
 
-/// Drawn once, so that processes differ.
+/// A random base offset, chosen once per process, so that processes poll at different instants.
 fn phase_of_process() -> Duration {
     static PHASE: ProcessLocal<OnceLock<Duration>> = ProcessLocal::new(OnceLock::new());
     let draw = || Duration::from_nanos_u128(u128::from(random::u64_or_weaker()) % MAX_TTL.as_nanos());

@@ -1,7 +1,8 @@
-//! Waiters for a lock take turns: one voter keeps their queue, and only the first of them asks for the lease.
+//! The queue of a lock's waiters. One voter stores the queue, and only the first waiter has the *turn* to
+//! request the lease.
 //!
-//! A turn decides who asks, never who holds. So nothing here has to be right, and if no queue works, all have the turn:
-//! the waiters then race. A turn is never taken back.
+//! The queue never decides who holds the lease, so safety does not depend on this module. If no queue works,
+//! every waiter gets the turn, and the waiters race. A turn is never revoked.
 
 use std::hash::BuildHasher;
 use std::pin::pin;
@@ -20,27 +21,30 @@ use crate::ScopedVoter;
 use crate::driver::candidate_span;
 use crate::releases::ReleaseListener;
 
-/// How often a waiter checks on the first one. With the grace of `queue.lua` this is what a stopped waiter costs.
+/// How often a waiter checks whether the first waiter has stalled. A stalled waiter delays the queue by this
+/// interval plus the grace period in `queue.lua`.
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
-/// Far back in a long queue it checks less often: all together send a few hundred requests a second at most.
+/// The check interval per waiter ahead in a long queue. Keeps all waiters together at a few hundred requests
+/// per second.
 const CHECK_INTERVAL_PER_PLACE: Duration = Duration::from_millis(4);
-/// The longest time between two visits, well within the time that a queue lasts.
+/// The longest time between a waiter's requests to the queue, well below the queue's expiry time.
 const MAX_VISIT_INTERVAL: Duration = Duration::from_secs(2);
-/// How long to wait for the queue's voter, besides four round trips. A free lock is delayed by this if that voter hangs.
+/// The timeout for a request to the queue, in addition to four round trips. If the queue's voter hangs, a
+/// free lock is delayed by this timeout.
 const QUEUE_TIMEOUT: Duration = Duration::from_millis(250);
-/// For how long the queues of the next voter are used after a failure.
+/// How long a voter's queues are avoided after a failed request, in favour of the next voter.
 const FAILURE_COOLDOWN: Duration = Duration::from_secs(10);
-/// How many names that it has held a process remembers at most.
+/// How many recently held lock names a process remembers.
 const MAX_RECENT_NAMES: usize = 256;
 
-/// What the locks of a node share.
+/// The queueing state shared by all locks of one key prefix in this process.
 pub(crate) struct Queues {
     hasher: KeyedHasher,
     process: u64,
     tickets: AtomicU32,
     /// Hashes of names that this process has held.
     held: [AtomicU64; MAX_RECENT_NAMES],
-    /// When a visit to each voter has last failed.
+    /// When a queue request last failed at each voter.
     failed: Mutex<Vec<Option<Moment>>>,
 }
 
@@ -58,14 +62,15 @@ impl Queues {
         (&self.held[usize::from(hash.to_le_bytes()[0]) % MAX_RECENT_NAMES], hash)
     }
 
-    /// The voters whose queues to try, in the order of their names, so that all processes choose the same. Those that
-    /// have failed lately count only if there is no other.
+    /// The voters whose queues to try, sorted by name so that all processes choose the same queue. A voter
+    /// that has failed recently is used only if no other voter is left.
     fn voters_in_order(&self, voters: &[ScopedVoter]) -> Vec<usize> {
         let now = clock::now().at;
         let failed = self.failed.lock().unwrap_or_else(PoisonError::into_inner);
         let has_failed =
             |index: &usize| failed[*index].is_some_and(|at| now.observer_elapsed(at) < FAILURE_COOLDOWN);
-        // Before a change of voters begins, processes that lack the new ones may wait, too.
+        // Use only the deciding voters: before a change of voters begins, some waiters may not know the new
+        // voters.
         let deciding = voters.first().map(|one| one.scope.lists().list().deciding()).unwrap_or_default();
         let mut all: Vec<_> = deciding.iter().filter(|&index| !voters[index].voter.is_silent()).collect();
         all.sort_by_key(|&index| voters[index].voter.name());
@@ -78,7 +83,7 @@ impl Queues {
     }
 }
 
-/// What a waiter has learnt.
+/// The queue position that a [`Waiter`] reports to its candidate.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum QueueUpdate {
     Nothing,
@@ -88,22 +93,22 @@ enum QueueUpdate {
     Turn,
 }
 
-/// The turns of one candidate.
+/// One candidate's state in the queue of a lock's waiters.
 pub(crate) struct Turns {
     queues: Arc<Queues>,
     releases: ReleaseListener,
-    /// Is in the queue for as long as this exists.
+    /// Keeps the [`Waiter`] task running. Dropping the guard leaves the queue.
     waiter: Option<DropGuard>,
-    /// Until the turn has come.
+    /// Updates from the [`Waiter`] task. `Some` only while the candidate waits for its turn.
     update: Option<watch::Receiver<QueueUpdate>>,
-    /// Ends the wait whatever the queue says.
+    /// Cancelling this token gives the candidate its turn, regardless of its position in the queue.
     stop_waiting: CancellationToken,
     /// Since when all polls have shown the lease free, and with which term.
     idle: Option<(Moment, Term)>,
-    /// Shared with the waiter: as far as the candidate knows, another one holds the lease.
+    /// Whether another candidate is known to hold the lease. Shared with the [`Waiter`] task.
     is_held: Arc<AtomicBool>,
     has_begun: bool,
-    /// Others are or were ahead in the queue.
+    /// Whether other waiters are or were ahead of this candidate in the queue.
     pub(crate) has_met_others: bool,
 }
 
@@ -122,14 +127,15 @@ impl Turns {
         }
     }
 
-    /// Records that this process holds the name, or has until now.
+    /// Remembers that this process has held the lock `name`, so that its next request checks the queue first.
     pub(crate) fn record_held(&self, name: &str) {
         let (slot, hash) = self.queues.slot(name);
         slot.store(hash, Ordering::Relaxed);
     }
 
-    /// Before the first attempt. A process that has held the name must not pass those who began to wait meanwhile.
-    /// Others ask at once, so a free lock costs nothing more.
+    /// Checks the queue before the first attempt, if this process has recently held `name`: a previous holder
+    /// must not overtake the waiters. Other processes request the lease at once, so a free lock needs no
+    /// extra request.
     pub(crate) fn begin(&mut self, name: &str) -> Option<Event> {
         if std::mem::replace(&mut self.has_begun, true) {
             return None;
@@ -138,13 +144,14 @@ impl Turns {
         (slot.load(Ordering::Relaxed) == hash).then(|| self.enter(QueueVisit::Peek))
     }
 
-    /// Enters the queue behind another holder, unless it has. Returns the event for the core.
+    /// Enters the queue to wait for the holder, unless already queued. Returns the event for the core.
     pub(crate) fn wait(&mut self) -> Option<Event> {
         self.waiter.is_none().then(|| self.enter(QueueVisit::WaitForHolder))
     }
 
-    /// Records the latest term if the polls show the lease free. A waiter takes the turn once that has stayed the same
-    /// for `limit`: the queue's voter cannot see that, if it has a lease key that the others have not.
+    /// Records the latest `term` while polls show a free lease, or `None` while the lease is held. The
+    /// candidate stops waiting once the lease has stayed free with the same term for `limit`. The queue's
+    /// voter cannot detect that state if it alone still has a lease key.
     pub(crate) fn record_free(&mut self, term: Option<Term>, limit: Duration) {
         let now = clock::now().at;
         let unchanged = self.idle.filter(|&(_, before)| Some(before) == term);
@@ -154,7 +161,8 @@ impl Turns {
         }
     }
 
-    /// While another candidate holds the lease, the first waiter is not passed over for leaving it untaken.
+    /// Records whether another candidate holds the lease. While the lease is held, the first waiter is not
+    /// skipped as stalled.
     pub(crate) fn record_other_holder(&self, is_held: bool) {
         self.is_held.store(is_held, Ordering::Relaxed);
     }
@@ -163,13 +171,13 @@ impl Turns {
         self.update.is_some()
     }
 
-    /// Leaves the queue. Returns the event for a core that still waited for its turn.
+    /// Leaves the queue. Returns an event for the core if the candidate was still waiting for its turn.
     pub(crate) fn leave(&mut self) -> Option<Event> {
         self.waiter = None;
         self.update.take().map(|_| Event::Turn { has_waited: false })
     }
 
-    /// Returns the event for the core when there is news. Dropping the future loses nothing.
+    /// Waits for an update from the queue, and returns it as an event for the core. Cancel-safe.
     pub(crate) async fn next(&mut self) -> Event {
         let Some(update) = &mut self.update else { return std::future::pending().await };
         let update =
@@ -202,13 +210,13 @@ impl Turns {
     }
 }
 
-/// The task that keeps one place in a queue.
+/// The background task that keeps one candidate's position in a lock's queue.
 struct Waiter {
     queues: Arc<Queues>,
     releases: ReleaseListener,
     update: watch::Sender<QueueUpdate>,
     is_held: Arc<AtomicBool>,
-    /// Also cancelled with `left`.
+    /// Ends the wait for the turn. A child token of `left`.
     stop_waiting: CancellationToken,
     left: CancellationToken,
 }
@@ -224,7 +232,8 @@ impl Waiter {
             let Err(error) = self.queue(&ticket, first_visit, timeout).await else { return };
             tracing::debug!(parent: &self.span(), voter = voter.name(), %error, "cannot use the queue of a voter");
             self.queues.record_failure(index);
-            // A voter that was merely slow has the ticket. If this fails, too, the next waiter passes over it.
+            // A slow voter may still have queued the ticket, so remove it. If the removal fails too, the next
+            // waiter skips the ticket.
             task::spawn(async move { ticket.visit(QueueVisit::Leave, timeout).await });
             if self.left.is_cancelled() {
                 return;
@@ -233,7 +242,8 @@ impl Waiter {
         self.give_turn().await;
     }
 
-    /// Returns when it has left this queue. After an error the turn is still to come.
+    /// Waits for the turn in one voter's queue, and stays queued until the candidate leaves. An error means
+    /// that the candidate has not been given its turn yet.
     async fn queue(
         &self,
         ticket: &Ticket,
@@ -259,15 +269,16 @@ impl Waiter {
         }
         self.give_turn().await;
         while tokio::time::timeout(MAX_VISIT_INTERVAL, self.left.cancelled()).await.is_err() {
-            // If it fails, later waiters may begin a queue of their own.
+            // Ignore a failure: at worst the queue expires, and later waiters start a new queue.
             let _ = ticket.visit(QueueVisit::Stay, timeout).await;
         }
-        // If it fails, the next waiter passes over this one.
+        // Ignore a failure: the next waiter then skips this ticket.
         let _ = ticket.visit(QueueVisit::Leave, timeout).await;
         Ok(())
     }
 
-    /// Waits at this place. Returns `false` when the turn has come or is not needed any more.
+    /// Waits until the queue has to be checked again. Returns `false` if the turn has come or is no longer
+    /// needed.
     async fn has_to_check(&self, ticket: &Ticket, QueuePlace { ahead, check_in }: QueuePlace) -> bool {
         if ahead == 0 {
             return false;
@@ -277,7 +288,8 @@ impl Waiter {
         let mut check = pin!(tokio::time::sleep(check_in.unwrap_or(usual)));
         let mut is_second = ahead == 1;
         loop {
-            // Now, so that the turn does not wait for it. Waiters further back would be woken by every release.
+            // Subscribe to releases in second place, so that subscribing does not delay the turn. Waiters
+            // further back do not subscribe, because every release would wake them.
             if is_second {
                 self.subscribe().await;
             }
@@ -302,13 +314,15 @@ impl Waiter {
         candidate_span(self.releases.scoped().first().map_or("", |voter| voter.scope.election()), None)
     }
 
-    /// It may wait behind a command on a connection that has died. Polls then make up for a missed release.
+    /// Subscribes to release notifications. Needs a timeout, because the request may be stuck behind a
+    /// command on a dead connection. Polls then detect any missed release.
     async fn subscribe(&self) {
         let subscribing = tokio::time::timeout(self.timeout(), self.releases.subscribe_first());
         self.left.run_until_cancelled(subscribing).await;
     }
 
-    /// The core polls when it gets the turn, so no release may pass unheard after that.
+    /// Gives the candidate its turn. Subscribes first, because the core polls at once and must be notified of
+    /// every release after that poll.
     async fn give_turn(&self) {
         self.subscribe().await;
         self.report(QueueUpdate::Turn);

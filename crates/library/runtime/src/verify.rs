@@ -1,7 +1,8 @@
 //! Verifies the leadership by quorum rounds, which simultaneous callers share.
 //!
-//! At most one round is under way. Calls during a round wait for the next one: a result must rest on requests that were
-//! sent after the call. The core records each caller's promise before that caller gets its response.
+//! At most one round is in flight. Calls during a round wait for the next round, because a result must be
+//! based on requests sent after the call. A caller may be *promised* a time for which the lease is not
+//! released. The core records each promise before the caller gets its response.
 
 use std::time::Duration;
 
@@ -10,14 +11,15 @@ use tokio::sync::oneshot;
 
 use super::inbox::Inbox;
 
-/// The response to a caller that asks for a promise.
+/// The result of [`Verifier::verify`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verification {
-    /// q voters confirmed the term after the call, and nobody else leads for this long, counted from the call.
+    /// A quorum confirmed the term after the call. No other candidate leads for the given time, counted from
+    /// the call.
     Promised(Duration),
-    /// They confirmed the term, but the leadership is being given up.
+    /// A quorum confirmed the term, but the leadership is being given up.
     Stopping,
-    /// They confirmed this other term.
+    /// A quorum confirmed the given term, which differs from the requested term.
     OtherTerm(Term),
     /// This candidate does not lead, or was not confirmed in time.
     Unknown,
@@ -35,13 +37,14 @@ impl Verifier {
         Self { inbox, timeout }
     }
 
-    /// Whether q voters confirmed `term` after this call. It promises no time, so it is for callers whose own work delays
-    /// the release.
+    /// Whether a quorum of voters confirms `term` after this call begins. Does not delay the release, so use
+    /// this method only from work that the release already waits for.
     pub async fn confirms(&self, term: Term) -> bool {
         matches!(self.verify(term, Duration::ZERO).await, Verification::Promised(_))
     }
 
-    /// Verifies `term`, and delays its release for `at_most`, or for all of its validity if that is less.
+    /// Verifies `term` with a quorum, and promises not to release the lease for `at_most`, capped at the
+    /// remaining validity.
     pub async fn verify(&self, term: Term, at_most: Duration) -> Verification {
         let (reply_to, response) = oneshot::channel();
         self.inbox.add_caller(Caller { term, at_most, reply_to });
@@ -50,7 +53,7 @@ impl Verifier {
     }
 }
 
-/// A call of [`Verifier::verify`]. Dropping it answers `Unknown`.
+/// A pending call of [`Verifier::verify`]. If this value is dropped, the call returns `Unknown`.
 #[derive(Debug)]
 pub(crate) struct Caller {
     term: Term,
@@ -58,11 +61,11 @@ pub(crate) struct Caller {
     reply_to: oneshot::Sender<Verification>,
 }
 
-/// The rounds of one election's task.
+/// The verification rounds of one election's task.
 pub(super) struct Rounds {
     last_request: u64,
     in_flight: Option<Box<Round>>,
-    /// Has the callers of the next round.
+    /// The inbox in which callers wait for the next round.
     inbox: Inbox,
 }
 
@@ -82,7 +85,8 @@ impl Rounds {
         self.in_flight.is_none()
     }
 
-    /// Returns a request for the core if callers wait and no round is under way that began less than `longest` ago.
+    /// Starts a round if callers are waiting, and returns its request id for the core. A round in flight
+    /// blocks the new round until it is older than `longest`.
     pub(super) fn begin(&mut self, now: Moment, longest: Duration) -> Option<u64> {
         if self.in_flight.as_ref().is_some_and(|round| now.leader_elapsed(round.begun) <= longest) {
             return None;
@@ -97,8 +101,9 @@ impl Rounds {
         Some(self.last_request)
     }
 
-    /// Ends a round in which q voters have `confirmed` a term, or not. `promise` is called for each caller that wants
-    /// time in that term. [`begin`](Self::begin) may begin the next round then.
+    /// Ends a round, and responds to its callers. `confirmed` is the term that a quorum confirmed, if any.
+    /// `promise` is called for each caller that asked to delay the release of that term. Afterwards
+    /// [`begin`](Self::begin) can start the next round.
     pub(super) fn on_response(
         &mut self,
         request: u64,

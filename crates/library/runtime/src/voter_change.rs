@@ -1,4 +1,4 @@
-//! How far a change of voters has come, for people and scripts.
+//! The progress of a change of voters, as the status reports it.
 
 use quorate_proto::{ListStage, VoterSet, quorum_of};
 use quorate_redis::VoterLists;
@@ -6,20 +6,20 @@ use serde::Serialize;
 
 use crate::observed::Observations;
 
-/// Which voters decide.
+/// The stage of a change of voters, which determines whose majority is needed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum VoterChangeStage {
-    /// The former ones: `quorate change-voters` has not begun.
+    /// The former voters decide: `quorate change-voters` has not begun.
     Prepared,
-    /// A majority of each list.
+    /// Decisions need a majority of the former voters and a majority of the new voters.
     Joint,
-    /// The new ones: `formerVoters` can be removed.
+    /// The new voters decide, and `formerVoters` can be removed.
     Finished,
 }
 
 impl VoterChangeStage {
-    /// Its word in labels and JSON.
+    /// The stage's name in metric labels and JSON.
     #[must_use]
     pub const fn word(self) -> &'static str {
         match self {
@@ -34,15 +34,15 @@ impl VoterChangeStage {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct VoterChangeStatus {
-    /// How far it has come.
+    /// How far the change has progressed.
     pub stage: VoterChangeStage,
     /// The sorted names of the former voters.
     pub from: Vec<String>,
-    /// Those of the new list.
+    /// The sorted names of the new voters.
     pub to: Vec<String>,
 }
 
-/// `None` without former voters.
+/// The status of the change of voters. `None` unless `formerVoters` is configured.
 #[must_use]
 pub fn voter_change(lists: &VoterLists) -> Option<VoterChangeStatus> {
     let list = lists.list();
@@ -59,7 +59,8 @@ pub fn voter_change(lists: &VoterLists) -> Option<VoterChangeStatus> {
     })
 }
 
-/// Cause and remedy, if this candidate has `formerVoters` and lacks a majority of the new list.
+/// A message with cause and remedy, if this candidate has `formerVoters` and lacks a majority of the new
+/// voters.
 pub(crate) fn new_list_obstacle(lists: &VoterLists, observations: &Observations) -> Option<String> {
     let list = lists.list();
     let usable = observations.voters_usable(list);

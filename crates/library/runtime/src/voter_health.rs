@@ -1,6 +1,6 @@
-//! The monitor of voters: what each voter last reported, and its errors, which are logged when its state changes.
+//! Tracks each voter's last response and errors, and logs when a voter's health changes.
 //!
-//! It sends no requests. It gets the responses of an election's driver, or those of `idle_polls`.
+//! This module sends no requests. The responses come from an election's driver or from `idle_polls`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,7 +18,7 @@ use super::metrics_sink::{MetricEvent, MetricsSink, OperationKind};
 use super::observed::VoterState;
 use super::status::ForeignKey;
 
-/// Errors of one voter are logged no more often than this, even if they come and go or change their kind.
+/// The minimum time between two logged errors of one voter, even if the voter flaps or the error changes.
 pub(super) const MIN_LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 const SUBSCRIPTION_FAILED: &str =
@@ -33,7 +33,7 @@ struct VoterEntry {
     name: Arc<str>,
     log: Arc<SharedLog>,
     last: Option<(Instance, u64)>,
-    /// Boxed, because most voters never fail, and each election has an entry for each voter.
+    /// The voter's errors. Boxed, because most voters never fail, and each election has an entry per voter.
     errors: Option<Box<VoterErrors>>,
     version: Option<Arc<str>>,
     node: Option<Arc<str>>,
@@ -42,22 +42,22 @@ struct VoterEntry {
     foreign_format: Option<String>,
     clock_offset: Option<f64>,
     is_duplicate: bool,
-    /// At least one request to it has ended.
+    /// Whether at least one request to the voter has succeeded or failed.
     is_heard: bool,
     /// The warnings that were last logged.
     warnings: Warnings,
-    /// Another client's lease key without a ttl is in its place, and this was logged.
+    /// Whether another client's key without a TTL blocks the voter, as last logged.
     is_blocked: bool,
-    /// Its memory was too young to vote when it was first seen, and still is.
+    /// Whether the voter was seen to lose its data, and may not vote again yet.
     is_joining: bool,
-    /// It has lost the memory of `last` and has not begun another one, and this was reported.
+    /// Whether the voter was reported to have lost its data, and has stored no new data since.
     is_empty: bool,
 }
 
 #[derive(Debug, Default)]
 struct VoterErrors {
     ongoing: Option<OngoingError>,
-    /// The text of the ongoing one.
+    /// The message of the ongoing error.
     text: Option<Arc<str>>,
     /// When an error was last logged.
     logged: Option<Moment>,
@@ -76,7 +76,7 @@ struct OngoingError {
 impl OngoingError {
     /// Whether a response to this operation at `at` shows that the error is over.
     fn is_over(&self, operation: OperationKind, at: Moment) -> bool {
-        // For example, a full server answers reads and refuses writes.
+        // Some errors affect only some operations: a full server, for example, still serves reads.
         let hits_some_operations = matches!(
             self.kind,
             VoterErrorKind::NoPerm
@@ -91,15 +91,17 @@ impl OngoingError {
     }
 }
 
-/// The election that logs. Messages about the server are logged by one election of the process only.
+/// The election on whose behalf lines are logged. Only one election per process logs each message about a
+/// server.
 struct LogSource {
     election: String,
     ttl: Duration,
 }
 
 impl LogSource {
-    /// Within a ttl every other election has noticed the same. The task of a lock discards its log, so it leaves each
-    /// message to others.
+    /// Whether this election should log `message`. Duplicates are suppressed for at least one TTL, within
+    /// which all other elections notice the same change. Always false for a lock's task, whose log is
+    /// discarded.
     fn is_first(&self, log: &SharedLog, message: Message, at: Moment) -> bool {
         tracing::enabled!(tracing::Level::ERROR)
             && log.is_first(&self.election, message, at, self.ttl.max(MIN_LOG_INTERVAL))
@@ -119,7 +121,8 @@ impl VoterHealth {
         Self { log_source: LogSource { election: info.election.clone(), ttl: info.ttl }, voters }
     }
 
-    /// Whether to log this message about all voters, or leave it to another election of this process.
+    /// Whether to log a message about the voters as a whole. False if another election has recently logged
+    /// it.
     pub(super) fn is_first(&self, message: Message, at: Moment) -> bool {
         self.voters.first().is_none_or(|entry| self.log_source.is_first(&entry.log, message, at))
     }
@@ -165,7 +168,7 @@ impl VoterHealth {
         self.voters.get(voter)?.electorate.as_deref()
     }
 
-    /// The format of its record, if it is not the one of this program.
+    /// The format of the voter's record, if it differs from the format that this candidate uses.
     pub(super) fn foreign_format(&self, voter: VoterIndex) -> Option<&str> {
         self.voters.get(voter)?.foreign_format.as_deref()
     }
@@ -175,8 +178,9 @@ impl VoterHealth {
         voters.iter().all(|voter| self.voters[voter].is_heard)
     }
 
-    /// Whether a silent voter is a former one, and the present ones have not denied that it is retired. To report it would
-    /// make people start it again.
+    /// Whether the request went unanswered by a former voter that may have been retired. A former voter
+    /// counts as possibly retired until the current voters have shown otherwise. Reporting such a voter as
+    /// down would lead operators to restart it.
     pub(super) fn may_be_retired(&self, completed: &CompletedRequest, list: VoterList) -> bool {
         let voter = completed.sent.voter;
         let is_denied = || list.asked().contains(voter) && self.is_complete(list.present());
@@ -220,7 +224,7 @@ impl VoterHealth {
             }
             None => {}
         }
-        // A candidate's poll would have begun a new memory. This one has written nothing.
+        // Only read-only polls get `Amnesia`. A candidate's poll would have initialized the empty voter.
         if sent.operation == OperationKind::Observe && reply.response == VoterResponse::Amnesia {
             entry.record_empty(&self.log_source, (sent.voter, reply.received), report);
         }
@@ -231,7 +235,8 @@ impl VoterHealth {
         entry.remember(&self.log_source, observation, (sent.voter, reply.received), report)
     }
 
-    /// A text that a voter sent. Most voters send the same, which is stored once.
+    /// Interns a string from a voter's response. Most voters send identical strings, which share one
+    /// allocation.
     fn stored(&self, text: &str, of: fn(&VoterEntry) -> Option<&Arc<str>>) -> Arc<str> {
         let mut stored = self.voters.iter().filter_map(of);
         stored.find(|stored| ***stored == *text).map_or_else(|| Arc::from(text), Arc::clone)
@@ -293,10 +298,10 @@ impl VoterHealth {
         }
     }
 
-    /// What is known about a voter now. Logs if it turns out to be the same server as another one.
+    /// Returns the voter's current state. Logs an error if two voters turn out to be the same server.
     pub(super) fn state(&mut self, now: Now, voter: VoterIndex, view: &VoterView) -> VoterState {
         let duplicate = view.same_server.map(|other| self.name(other).to_owned());
-        // One message names both voters.
+        // Log once per pair of duplicates, because the message names both voters.
         let is_reported =
             view.same_server.and_then(|other| self.voters.get(other)).is_some_and(|other| other.is_duplicate);
         let Some(entry) = self.voters.get_mut(voter) else { return VoterState::default() };
@@ -340,7 +345,7 @@ impl VoterEntry {
             errors.logged = Some(at);
             let election = &source.election;
             let kind = error.kind.word();
-            // These may concern the record or a key of this election alone.
+            // These kinds of error may concern only this election's keys, so each election logs them.
             let is_own = matches!(error.kind, VoterErrorKind::Malformed | VoterErrorKind::Other);
             if is_own || source.is_first(&self.log, ("error", kind), at) {
                 let throttling = if error.kind == VoterErrorKind::Timeout { cpu::throttling() } else { None };
@@ -374,7 +379,7 @@ impl VoterEntry {
         }
     }
 
-    /// A voter that was never seen with a memory is new, and has lost nothing.
+    /// Reports once that an empty voter has lost its data. A voter that was never seen with data is only new.
     fn record_empty(
         &mut self,
         source: &LogSource,
@@ -417,7 +422,8 @@ impl VoterEntry {
         let memory = &observation.memory;
         let is_young = !memory.has_floor || !memory.missing_age(source.ttl).is_zero();
         if last.is_none() || is_another_memory {
-            // At a first start all voters join together, which the messages `waiting` and `elected` show.
+            // Track rejoining only after a data loss. At the first start all voters join together, which the
+            // log lines `waiting` and `elected` already show.
             self.is_joining = is_young && is_another_memory;
         } else if self.is_joining && !is_young {
             self.is_joining = false;

@@ -1,4 +1,4 @@
-//! What a standby waits for, for errors and logs. No decision of the protocol uses it.
+//! Describes a standby's wait for error messages and logs. The protocol does not depend on this module.
 
 use std::time::Duration;
 
@@ -9,11 +9,11 @@ use super::events::Leader;
 /// Why a standby cannot be elected yet, and until when.
 #[derive(Clone, Debug)]
 pub struct Wait {
-    /// From when an attempt can succeed, unless the name is renewed or released before.
+    /// The earliest time at which an attempt can succeed, unless the lease is renewed or released first.
     pub(crate) ends: Moment,
     /// When the holder last renewed, by a voter's clock.
     pub(crate) renewed: Option<Moment>,
-    /// The holder of a voter that is needed, if no quorum shows a leader.
+    /// The candidate that holds a voter needed for a quorum. Set only if no leader is known.
     pub holder: Option<Box<Leader>>,
 }
 
@@ -31,7 +31,7 @@ impl Wait {
     }
 }
 
-/// For people, rounded up to a tenth of a second.
+/// Formats a duration like `1.5 s`, rounded up to a tenth of a second.
 #[must_use]
 pub fn seconds(duration: Duration) -> String {
     let tenths = duration.as_millis().div_ceil(100);

@@ -1,7 +1,8 @@
 //! Polls a source of events only after that source has woken the task.
 //!
-//! A task polls all its sources at each wakeup. For one that is seldom ready, such as a cancellation token, that takes
-//! locks in vain, and reads memory that thousands of other elections have pushed out of the processor's cache.
+//! A task normally polls all its sources at each wakeup. Polling a source that is rarely ready, such as a
+//! cancellation token, takes locks needlessly. It also reads memory that thousands of other elections have
+//! evicted from the CPU cache.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -9,11 +10,12 @@ use std::task::{Context, Poll, Wake, Waker};
 
 use futures_util::task::AtomicWaker;
 
-/// For one source, which must keep the waker of its last poll: a pinned future, or a receiver.
+/// Skips polls of an event source until the source wakes the task. The source must keep the waker of its last
+/// poll, as a pinned future or a channel receiver does.
 #[derive(Default)]
 pub(crate) struct WakeFilter {
     waker: Arc<SourceWaker>,
-    /// The number of wakeups before the last poll, if that was in vain.
+    /// The wakeup count before the last poll, if that poll returned `Pending`.
     pending_at: Option<u64>,
 }
 
@@ -35,7 +37,8 @@ impl Wake for SourceWaker {
 }
 
 impl WakeFilter {
-    /// For another source of the same task. They share their memory, so each is also polled after a wakeup by the other.
+    /// Creates a filter for another source of the same task. Both filters share one waker to save memory, so
+    /// a wakeup by either source causes both to be polled.
     pub(crate) fn sibling(&self) -> Self {
         Self { waker: Arc::clone(&self.waker), pending_at: None }
     }

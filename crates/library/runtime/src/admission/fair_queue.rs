@@ -1,15 +1,16 @@
-//! A queue in which names take turns, so that many requests for one name do not delay the others.
+//! A round-robin queue over lock names, so that many requests for one name do not delay other names.
 
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
 
-/// So many names have room without a new allocation.
+/// The capacity, in names, that an empty queue keeps allocated.
 const KEPT_NAMES: usize = 256;
 
-/// Each name has one place in the line. Its further items come to the end of it, one after the other.
+/// A round-robin queue. `line` has one item per name. When that item is popped, the name's next item joins
+/// the end of the line.
 pub(super) struct FairQueue<T> {
     line: VecDeque<(u64, T)>,
-    /// For each name in the line.
+    /// The remaining items of each name that has an item in `line`.
     further: HashMap<u64, VecDeque<T>>,
 }
 
@@ -24,7 +25,7 @@ impl<T> FairQueue<T> {
         self.line.is_empty()
     }
 
-    /// `name` is a hash of the name.
+    /// Appends an item. `name` is the hash of the lock's name.
     pub(super) fn push(&mut self, name: u64, item: T) {
         match self.further.entry(name) {
             Entry::Occupied(further) => further.into_mut().push_back(item),

@@ -1,18 +1,20 @@
-//! Holds requests back while their caller does not take the locks that it has won.
+//! Backpressure: delays new lock requests while the caller has not collected the locks already acquired.
 //!
-//! An event loop that starts thousands of tasks sees its first result seconds later. Each lock that is won until then
-//! has to be renewed, and keeps its name from others.
+//! An event loop that starts thousands of tasks sees its first result seconds later. Meanwhile each acquired
+//! lock has to be renewed, and blocks other processes that want the same name.
 
 use std::sync::Arc;
 
 use tokio::sync::{Semaphore, SemaphorePermit, watch};
 
-/// How many locks may wait for their caller. It may release them all at once, and renewals then wait behind that.
+/// How many acquired locks may wait to be collected by the caller. The caller may release all these locks at
+/// once, which delays renewals.
 const MAX_UNTAKEN: usize = 64;
-/// How many requests that have passed may wait for a permit. They are won even if the caller falls behind meanwhile.
+/// How many requests may be past the backpressure check and waiting for an admission permit. These requests
+/// proceed even if the caller falls behind meanwhile.
 const MAX_PASSING: usize = 32;
 
-/// The pace of one caller. Clones are the same.
+/// Delays one caller's lock requests while too many acquired locks are uncollected. Clones share the state.
 #[derive(Clone, Debug)]
 pub struct Pace(Arc<Shared>);
 
@@ -22,7 +24,7 @@ struct Shared {
     untaken: watch::Sender<usize>,
 }
 
-/// A lock that waits for its caller, until this is dropped.
+/// A guard that counts an acquired lock as uncollected. Drop the guard when the caller receives the lock.
 pub struct Untaken(Pace);
 
 impl Default for Pace {
@@ -32,7 +34,7 @@ impl Default for Pace {
 }
 
 impl Pace {
-    /// Records that a lock was won.
+    /// Counts a newly acquired lock as uncollected until the returned guard is dropped.
     #[must_use]
     pub fn won(&self) -> Untaken {
         self.0.untaken.send_if_modified(|untaken| {
@@ -42,14 +44,16 @@ impl Pace {
         Untaken(self.clone())
     }
 
-    /// Whether a request has to wait.
+    /// Whether a new request has to wait, because too many locks are uncollected or earlier requests are
+    /// waiting.
     pub(super) fn is_behind(&self) -> bool {
         *self.0.untaken.borrow() >= MAX_UNTAKEN || self.0.passing.available_permits() < MAX_PASSING
     }
 
-    /// Returns when the caller has caught up. Keep the result while waiting for a permit.
+    /// Waits until fewer than `MAX_UNTAKEN` locks are uncollected. Hold the result while waiting for an
+    /// admission permit.
     pub(super) async fn pass(&self) -> Option<SemaphorePermit<'_>> {
-        // Neither is ever closed.
+        // Neither wait can fail, because the semaphore and the channel are never closed.
         let passing = self.0.passing.acquire().await.ok();
         let _ = self.0.untaken.subscribe().wait_for(|&untaken| untaken < MAX_UNTAKEN).await;
         passing

@@ -1,4 +1,4 @@
-//! A limit for open requests, of which one name may use only a part.
+//! Limits the number of open requests, in total and per lock name.
 
 use std::collections::HashMap;
 use std::hash::BuildHasher;
@@ -6,10 +6,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use quorate_host::random::KeyedHasher;
 
-/// So many names have room without a new allocation.
+/// The capacity, in names, that stays allocated while no request is open.
 const KEPT_NAMES: usize = 256;
 
-/// Clones are the same places.
+/// Limits open requests, in total and per name. A place is one unit of the limit. Clones share the counts.
 #[derive(Clone)]
 pub struct Places(Arc<Shared>);
 
@@ -23,38 +23,38 @@ struct Shared {
 #[derive(Default)]
 struct Counts {
     all: usize,
-    /// By the hash of the name.
+    /// The number of places taken for each name, keyed by the name's hash.
     of_name: HashMap<u64, usize>,
 }
 
-/// Places that are taken, until this is dropped.
+/// A reservation in [`Places`], which is freed when dropped.
 pub struct Place {
     places: Places,
     name: u64,
     count: usize,
 }
 
-/// Which limit a request has met, and how many places that allows.
+/// The limit that a request would exceed, with the limit's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Full {
-    /// That of all names.
+    /// The total limit across all names.
     All(usize),
-    /// That of its name.
+    /// The limit for a single name.
     Name(usize),
 }
 
 impl Places {
-    /// `max` places, and `max_per_name` of them for one name.
+    /// Creates a limit of `max` places in total, and `max_per_name` places per name.
     #[must_use]
     pub fn new(max: usize, max_per_name: usize) -> Self {
         Self(Arc::new(Shared { max, max_per_name, hasher: KeyedHasher::default(), counts: Mutex::default() }))
     }
 
-    /// Takes `count` places, or as many as one name may have.
+    /// Reserves `count` places for `name`. `count` is capped at the limit per name.
     ///
     /// # Errors
     ///
-    /// If they are not free.
+    /// If the reservation would exceed the total limit or the limit per name.
     pub fn take(&self, name: &str, count: usize) -> Result<Place, Full> {
         let Shared { max, max_per_name, .. } = *self.0;
         let name = self.0.hasher.hash_one(name);

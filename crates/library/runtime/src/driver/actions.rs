@@ -1,4 +1,4 @@
-//! Hands each action of the core to the part that carries it out.
+//! Dispatches each action of the protocol core to the part of the driver that executes it.
 
 use quorate_proto::{
     Action, EndReason, Moment, Now, Operation, RecordVersion, RequestId, Term, VoterIndex, VoterRequest,
@@ -15,10 +15,11 @@ use crate::pauses::CopyPlan;
 use crate::port::Work;
 
 impl<W: Work> Driver<W> {
-    /// Carries out an action. If that sends a confirm, adds its voter to `asked_to_confirm`.
+    /// Executes an action of the core. If a confirm request is sent, adds the voter to `asked_to_confirm`.
     pub(super) fn act(&mut self, now: Now, action: &Action, asked_to_confirm: &mut VoterSet) {
         match *action {
-            // The lease has to expire (protocol.md rule 10). For the core these requests are lost.
+            // While the work is stuck, the lease has to expire (protocol.md rule 10). Drop confirms and
+            // grants, which the core treats as lost requests.
             Action::Ask {
                 request: VoterRequest { operation: Operation::Confirm { .. } | Operation::Grant { .. }, .. },
                 ..
@@ -63,7 +64,8 @@ impl<W: Work> Driver<W> {
         }
     }
 
-    /// The result of a request that need not be sent, because other elections of the process have sent the same.
+    /// Answers a request locally if another election of this process has already sent an equivalent request.
+    /// `None` if the request has to be sent.
     fn result_without_request(
         &self,
         at: Moment,
@@ -77,8 +79,9 @@ impl<W: Work> Driver<W> {
                     Some(memory) => {
                         self.in_flight.share_poll(voter, memory, self.timing().observe_interval)?
                     }
-                    // A poll that became due together with a renewal or a release, while others wait for permits. The
-                    // core takes the reading as no news of the voter, and polls again when this candidate has a permit.
+                    // This poll became due together with a renewal or release, and would overtake candidates
+                    // that wait for admission permits. Reuse the last reading instead. The core learns
+                    // nothing new from that reading, and polls again once this candidate has a permit.
                     None if self.leadership.has_lease() && self.admitted.would_pass_others() => {
                         self.in_flight.known(voter)?.reading
                     }
@@ -86,8 +89,8 @@ impl<W: Work> Driver<W> {
                 };
                 Some(FollowUp::SharedPoll { id, at, reading })
             }
-            // It adds waiting time that another election has added already. The voter would refuse it, and a poll would
-            // follow.
+            // Skip a join that reports waiting time which another election has already reported. The voter
+            // would refuse the join, and the refusal would cause another poll.
             Operation::Join { instance, floor: None, waited, .. } if self.admitted.is_process_busy() => {
                 let memory = self.in_flight.known(voter)?.memory;
                 (memory.instance == instance && memory.waited > waited)

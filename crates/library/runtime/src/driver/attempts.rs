@@ -10,7 +10,7 @@ use crate::events::{HolderInfo, rfc3339};
 use crate::in_flight::CompletedRequest;
 
 pub(super) struct Attempts {
-    /// The number of this candidate in its group.
+    /// This candidate's member id, if it takes part in a set of elections.
     member: Option<u64>,
     latest: Option<Attempt>,
 }

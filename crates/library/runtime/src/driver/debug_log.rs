@@ -1,6 +1,6 @@
 //! The debug log of one candidate: its inputs, each response of a voter, the core's decisions, and each wait.
 //!
-//! News is logged at `debug`, and what repeats at `trace`: renewals and polls with the same outcome as before. While
+//! Changes are logged at `debug`. Renewals and polls with an unchanged outcome are logged at `trace`. While
 //! `debug` is disabled, nothing is formatted or stored.
 //!
 //! Each line has a span `candidate` with the election and the term as its parent. The span is never entered, so lines
@@ -28,28 +28,29 @@ macro_rules! debug_if {
     };
 }
 
-/// Empty until the first line is logged.
+/// The debug log of one candidate. Allocates nothing until the first line is logged.
 #[derive(Default)]
 pub(super) struct DebugLog(Option<Box<History>>);
 
-/// What was last logged, to tell news from repetitions.
+/// The most recently logged values, used to distinguish changes from repetitions.
 #[derive(Default)]
 struct History {
     /// The highest term that a voter has shown.
     term: Option<Term>,
-    /// By voter and operation.
+    /// The last logged outcome for each voter and operation.
     outcomes: BTreeMap<(VoterIndex, &'static str), String>,
     wait_reason: Option<WaitReason>,
     timed_wait: Option<&'static str>,
 }
 
-/// The parent of the debug lines about an election. `term` is the candidate's own, or else the highest that it has seen.
+/// Creates the parent span for an election's debug lines. `term` is the candidate's own term if it leads, and
+/// otherwise the highest term seen.
 pub(crate) fn candidate_span(election: &str, term: Option<Term>) -> Span {
     tracing::debug_span!("candidate", %election, term)
 }
 
 impl DebugLog {
-    /// An event that the core is about to handle. [`Self::response`] logs the responses of voters.
+    /// Logs an event that the core is about to handle. Voter responses are left to [`Self::response`].
     pub(super) fn event(&mut self, event: &Event, reporter: &Reporter) {
         if matches!(event, Event::Wake | Event::Response { .. }) {
             return;
@@ -80,7 +81,7 @@ impl DebugLog {
         });
     }
 
-    /// A decision of the core. A reason to wait is logged once for as long as it lasts.
+    /// Logs a decision of the core. Consecutive decisions to wait for the same reason are logged once.
     pub(super) fn decision(&mut self, decision: Decision, reporter: &Reporter) {
         self.log(reporter, |history, span| {
             if let Decision::Wait(reason) = decision {
@@ -96,7 +97,8 @@ impl DebugLog {
         });
     }
 
-    /// A wait whose end is known. A holder that renews its lease has no such end.
+    /// Logs why and how long the candidate has to wait. Logs nothing while the holder keeps renewing its
+    /// lease, because that wait has no known end.
     pub(super) fn wait(&mut self, wait_estimate: &WaitEstimate, reporter: &Reporter) {
         self.log(reporter, |history, span| {
             let message = match wait_estimate {
@@ -120,7 +122,8 @@ impl DebugLog {
         });
     }
 
-    /// The candidate begins to wait for a permit. For a leader, that only delays polls.
+    /// Logs that the candidate starts waiting for an admission permit. A leader logs at `trace`, because only
+    /// its polls are delayed.
     pub(super) fn held_back(&mut self, admission: &Admission, is_leading: bool, reporter: &Reporter) {
         self.log(reporter, |_, span| {
             let Load { queued, window, .. } = admission.load();
@@ -142,7 +145,8 @@ impl DebugLog {
         });
     }
 
-    /// The end of a request. Each grant, each release, and each confirm of an attempt is news.
+    /// Logs the outcome of a request. Grants, releases and the confirms of an attempt always use `debug`.
+    /// Other requests use `trace` unless their outcome has changed.
     pub(super) fn response(&mut self, completed: &CompletedRequest, is_electing: bool, reporter: &Reporter) {
         let CompletedRequest { sent, reply } = completed;
         self.log(reporter, |history, span| {
@@ -178,7 +182,8 @@ impl DebugLog {
     }
 }
 
-/// The core knows voters only by number. Its messages have them as `voter 1`, or in lists such as `[0, 2]`.
+/// Replaces voter indexes with names in a message of the core. Indexes appear as `voter 1`, or in lists such
+/// as `[0, 2]`.
 fn with_names(message: &str, names: &[impl AsRef<str>]) -> String {
     let mut words = Vec::new();
     let mut is_in_list = false;
@@ -206,7 +211,8 @@ fn term_of(response: &VoterResponse) -> Option<Term> {
     }
 }
 
-/// A response without its times and versions, so that it stays the same while the voter's state does.
+/// Describes a response without times and versions, so that the text changes only if the voter's state
+/// changes.
 fn outcome(response: &VoterResponse) -> String {
     let text = match *response {
         VoterResponse::Observed(ref observation) => return observed(observation),

@@ -1,11 +1,12 @@
-//! Events that the driver's own actions cause. The core handles them before any others.
+//! Events that the driver's own actions cause. The core handles these follow-ups before any new event.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use quorate_proto::{ClockReading, Cooldown, Event, Moment, RequestId, VoterResponse};
 
-/// A fifth of the size of an [`Event`]: each round of polls of an idle leader queues one for each voter.
+/// A queued event for the core, at a fifth of the size of an [`Event`]. The size matters because an idle
+/// leader queues one follow-up per voter in every round of polls.
 pub(super) enum FollowUp {
     /// A poll that was not sent, because another election's reading replaces it.
     SharedPoll {
@@ -24,13 +25,13 @@ pub(super) enum FollowUp {
     Verify {
         request: u64,
     },
-    /// An event that came while follow-ups of an earlier turn were still waiting.
+    /// A new event that has to wait behind earlier follow-ups.
     Postponed(Box<Event>),
 }
 
 impl FollowUp {
-    /// Whether it is the result of a request that was never sent. No time passes for that, so it needs no new reading of
-    /// the clocks.
+    /// Whether the follow-up is the result of a request that was never sent. Such a result takes no time, so
+    /// the driver need not read the clocks again.
     pub(super) fn is_immediate(&self) -> bool {
         matches!(self, Self::SharedPoll { .. } | Self::Skipped { .. })
     }
@@ -53,7 +54,7 @@ impl From<FollowUp> for Event {
     }
 }
 
-/// The follow-ups that wait, oldest first.
+/// The queue of pending follow-ups, oldest first.
 #[derive(Default)]
 pub(super) struct FollowUps(VecDeque<FollowUp>);
 
@@ -69,7 +70,7 @@ impl FollowUps {
     pub(super) fn pop(&mut self) -> Option<FollowUp> {
         let next = self.0.pop_front();
         if self.0.is_empty() {
-            // Frees memory: of thousands of elections hardly one has follow-ups at a time.
+            // Free the buffer: a process may run thousands of elections, and few have follow-ups at once.
             self.0 = VecDeque::new();
         }
         next

@@ -1,4 +1,5 @@
-//! Reports voters' data that is lost or does not fit the configuration: *inert*, *halted* and epoch resets.
+//! Reports when the voters' data conflicts with the configuration (the candidate is *inert*), or a majority
+//! has lost its data (the candidate is *halted*, or begins a new epoch).
 
 use std::time::Duration;
 
@@ -13,7 +14,7 @@ use crate::control::ForeignRecord;
 use crate::metrics_sink::{MetricEvent, reset_word};
 use crate::status::InertReason;
 
-/// Why this candidate cannot be elected before a person acts, as last reported.
+/// The last reported reasons why this candidate cannot be elected until an operator intervenes.
 #[derive(Default)]
 pub(super) struct Inertness {
     mismatch: Option<Box<MismatchedSetting>>,
@@ -21,7 +22,8 @@ pub(super) struct Inertness {
     is_halted: bool,
 }
 
-/// A [`Mismatch`] without the voter: any voter may be the first to show it.
+/// A [`Mismatch`] without the voter's index, so that the same mismatch at another voter is not reported
+/// again.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum MismatchedSetting {
     Electorate,
@@ -51,7 +53,8 @@ impl Inertness {
              to begin a new epoch stop all candidates, run `quorate reset`, and start them");
     }
 
-    /// Ends *halted* once this candidate leads, or every voter had a floor at its last response.
+    /// Clears the halted state once this candidate leads, or every voter's last response had a floor (a bound
+    /// on all earlier terms).
     pub(super) fn end_halt_if_over(&mut self, is_leading: bool, core: &Candidate, reporter: &Reporter) {
         let has_all_floors = || observations(core).all(|seen| seen.memory.has_floor);
         if self.is_halted && !core.is_halted() && (is_leading || has_all_floors()) {
@@ -60,7 +63,7 @@ impl Inertness {
         }
     }
 
-    /// Reports that this candidate has become inert, or is not any more.
+    /// Reports that a configuration mismatch has begun or ceased to keep this candidate from being elected.
     pub(super) fn set_mismatch(
         &mut self,
         now: Now,
@@ -128,7 +131,7 @@ fn report_foreign_record(now: Now, voter: VoterIndex, core: &Candidate, reporter
     });
 }
 
-/// Warns that the last holder of the name had a very different ttl.
+/// Warns that the previous holder's TTL differs from this candidate's TTL by more than a factor of two.
 pub(super) fn report_ttls_apart(now: Now, theirs: Duration, ours: Duration, reporter: &Reporter) {
     reporter.log_rate_limited(("lock", "former ttl"), now.at, || {
         tracing::warn!(target: ACTIONS_TARGET, election = %reporter.election(), theirs_ms = whole_ms(theirs),

@@ -1,4 +1,4 @@
-//! Turns what woke the task into events for the core: responses, notifications, and the requests of its owner.
+//! Converts voter responses, release notifications and the application's requests into events for the core.
 
 use std::time::Duration;
 
@@ -15,12 +15,13 @@ use crate::observed::CandidateActivity;
 use crate::port::Work;
 use crate::resigner::Resignation;
 
-/// What woke the task. Large values are boxed, because it is moved several times at each wakeup.
+/// Why the election's task woke up. Large payloads are boxed, because the enum is moved several times per
+/// wakeup.
 pub(super) enum WakeReason {
     Responded(Box<CompletedRequest>),
     WorkStopped(EndReason),
     Notified(Box<Notification>),
-    /// News from the queue for a lock.
+    /// An update from the queue of a lock's waiters.
     Turn(Box<Event>),
     Desired(DesiredState),
     Resign(Resignation),
@@ -28,7 +29,7 @@ pub(super) enum WakeReason {
     Timer,
     /// The core has nothing to do, but a deadline of the claim has passed or the next wait may have changed.
     Recheck,
-    /// The permit has come for which the task has waited.
+    /// The task has received the admission permit that it was waiting for.
     Permitted,
 }
 
@@ -39,7 +40,7 @@ impl WakeReason {
 }
 
 impl<W: Work> Driver<W> {
-    /// `now` was read after the task woke, and after the last turn.
+    /// Handles one wakeup. `now` must have been read after the wakeup, and after the core's last step.
     pub(super) fn handle_wake(&mut self, now: Now, woken: WakeReason) {
         match woken {
             WakeReason::Responded(completed) => self.on_response(now, &completed),
@@ -90,7 +91,8 @@ impl<W: Work> Driver<W> {
         }
         let event = Event::Response { id: sent.id, received: *received, response: *response };
         let list = self.reporter.handle.candidate_info().voters.list();
-        // After a later list the voter has done and shown nothing, and the core asks again.
+        // A voter that responds with a later voter list has not executed the request, and the core retries.
+        // Neither that response nor the silence of a possibly retired voter is reported.
         if matches!(response, VoterResponse::LaterList(_))
             || self.reporter.voters.may_be_retired(completed, list)
         {
@@ -113,9 +115,10 @@ impl<W: Work> Driver<W> {
         if let (Some(holder), VoterResponse::Granted { .. }) = (sent.over, response) {
             self.predecessor.taken_over(holder, sent.voter, *received);
         }
-        // With a new reading of the clocks: the program's subscriber may have blocked on a log line above.
+        // `turn` reads the clocks again, because the tracing subscriber may have blocked on a log line above.
         self.turn(event);
-        // Before the holder shows: a job on another thread gives up at that, and says when to try again.
+        // Publish the wait estimate before the holder. A job on another thread gives up as soon as it sees a
+        // holder, and needs the estimate to say when to retry.
         if !(is_same_holder && self.waits.is_for_holder()) {
             self.waits.publish(now.at, &self.core, &self.reporter);
         }
@@ -133,12 +136,13 @@ impl<W: Work> Driver<W> {
         }
     }
 
-    /// The confirm of a sleeper, which is the only response that most of thousands of leaders get.
+    /// The fast path for a confirm to a leader that sleeps between renewals. In a process with thousands of
+    /// leaders, most get no other kind of response.
     fn on_routine_confirm(&mut self, now: Now, completed: &CompletedRequest, event: Event) {
         let voter = completed.sent.voter;
-        // The program's subscriber may have blocked on the line about this response.
+        // Read the clocks again if the response was logged, because the tracing subscriber may have blocked.
         let now = if self.reporter.is_debug_enabled() { clock::now() } else { now };
-        // In a process that is short of time, a round of polls has become due since the request.
+        // In an overloaded process, a round of polls may have become due since the request was sent.
         self.core.share_round(now.at, |voter| self.in_flight.known(voter));
         self.turn_at(now, event);
         self.reporter.record_response(now, completed, self.in_flight.warnings(voter));
@@ -149,7 +153,7 @@ impl<W: Work> Driver<W> {
         }
     }
 
-    /// Publishes what the core knows about a voter after its response, and what that means for the quorum.
+    /// Publishes a voter's state after its response, and reports whether a quorum still responds.
     fn publish_voter(&mut self, now: Now, completed: &CompletedRequest) {
         let voter = completed.sent.voter;
         let mut state = self.reporter.voters.state(now, voter, &self.core.voter(voter));
@@ -165,7 +169,8 @@ impl<W: Work> Driver<W> {
     }
 
     fn on_notification(&mut self, now: Now, notification: &Notification) {
-        // A process that ends gets the notification of its own release. Polls would only delay the next election.
+        // During shutdown the process is notified of its own release. Ignore the notification, because the
+        // resulting polls would only delay the successor's election.
         if self.shutdown.is_some() && !self.leadership.is_leading() {
             return;
         }
@@ -175,14 +180,14 @@ impl<W: Work> Driver<W> {
         self.turn_at(now, Event::ReleaseNotification { voter, released: notification.released });
     }
 
-    /// Applies the desired state. The same state twice changes nothing.
+    /// Passes changes of the desired state to the core. Applying the same state again has no effect.
     pub(super) fn apply_desired(&mut self, desired: DesiredState) {
         if self.shutdown.is_some() {
             return;
         }
         let DesiredState { campaign, over, defer } = desired;
         let before = std::mem::replace(&mut self.desired, desired);
-        // Before the core may campaign.
+        // A lock must check the queue of waiters before the core starts campaigning.
         if campaign && let Some(event) = self.queueing.begin(self.reporter.election()) {
             self.turn(event);
         }
@@ -204,26 +209,29 @@ impl<W: Work> Driver<W> {
         if !campaign {
             self.resign(Cooldown::ForGood);
         } else if is_over && !self.leadership.is_resigning() {
-            // During a handover, other changes of the desired state come here, too. They must not resign again.
+            // The check of `is_resigning` prevents a second resignation if the desired state changes again
+            // during the handover.
             self.resign(NO_COOLDOWN);
         }
     }
 
-    /// Applies a deferral that has changed without waking the task.
+    /// Passes a new campaign delay (`DesiredState::defer`) to the core, if it was set without waking the
+    /// task.
     pub(super) fn apply_defer(&mut self, by: Duration) {
         if std::mem::replace(&mut self.desired.defer, by) != by {
             self.turn(Event::Defer { by });
         }
     }
 
-    /// Begins a quorum round if somebody waits for one.
+    /// Starts a round of leadership verification if a caller is waiting and no round is in flight.
     pub(super) fn verify(&mut self) {
         if let Some(request) = self.rounds.begin(clock::now().at, self.timing().voter_timeout * 2) {
             self.turn(Event::Verify { request });
         }
     }
 
-    /// Does nothing while the process ends: the core has resigned for good then.
+    /// Handles a request to resign. Does nothing during shutdown, when the core has already resigned
+    /// permanently.
     fn on_resignation(&mut self, resignation: Resignation) {
         match resignation {
             _ if self.shutdown.is_some() => {}

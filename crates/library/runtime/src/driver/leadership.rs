@@ -21,23 +21,23 @@ pub(super) struct Leadership<W> {
     work_state: WorkState,
     /// How long the work may take to stop when the process ends.
     drain_timeout: Duration,
-    /// From `Action::Elected` to `Action::Ended`.
+    /// The current term, set from `Action::Elected` until `Action::Ended`.
     term: Option<Term>,
-    /// A leadership that has ended, and whose owner has not been notified of the release yet.
+    /// The term of an ended leadership whose release has not been reported as settled yet.
     unsettled: Option<Term>,
-    /// A resignation was requested, and the leadership has not ended yet.
+    /// The cooldown of a requested resignation, until the leadership has ended.
     resigning: Option<Cooldown>,
-    /// This leadership is given up because `soft` has passed, not on request.
+    /// Whether the leadership is ending because its soft deadline has passed, instead of on request.
     ran_out: bool,
     renewals: Renewals,
 }
 
 enum WorkState {
-    /// None, or stopped.
+    /// The work has not started, or has stopped.
     Idle,
-    /// It may be acting.
+    /// The work has started, and has not been asked to stop.
     Running,
-    /// It was told to stop because leadership ends for this reason.
+    /// The work was asked to stop for the given reason. The future completes when the work has stopped.
     Stopping(BoxFuture<()>, EndReason),
 }
 
@@ -45,12 +45,12 @@ enum WorkState {
 #[derive(Clone, Copy)]
 pub(super) struct Victory {
     pub(super) term: Term,
-    /// The end of its validity.
+    /// When the leadership's validity ends unless the lease is renewed.
     pub(super) until: Moment,
     /// How long the attempt took.
     pub(super) took: Duration,
     pub(super) reason: ElectionReason,
-    /// How long nobody had led, if that is known.
+    /// How long the election had no leader, if known.
     pub(super) gap: Option<Duration>,
 }
 
@@ -76,7 +76,7 @@ impl<W: Work> Leadership<W> {
         self.term.is_some()
     }
 
-    /// Whether it leads, or has led and the release has not ended yet.
+    /// Whether this candidate leads, or is still releasing the lease of its last leadership.
     pub(super) fn has_lease(&self) -> bool {
         self.term.is_some() || self.unsettled.is_some()
     }
@@ -98,13 +98,13 @@ impl<W: Work> Leadership<W> {
         self.drain_timeout
     }
 
-    /// Whether work or a promise keeps the last leadership from being released.
+    /// Whether the release has to wait, for the work to stop or for the time that `/verify` has promised.
     pub(super) fn holds_release_back(&self, core: &Candidate) -> bool {
         !self.is_work_idle() || core.awaits_release()
     }
 
-    /// The term of a leadership that has ended, and whose release nothing holds back. It is returned once, even if the
-    /// next leadership has begun by then.
+    /// Takes the term of the last ended leadership, once nothing delays its release. Each term is returned
+    /// once, even if the next leadership has already begun.
     pub(super) fn take_unsettled(&mut self, core: &Candidate) -> Option<Term> {
         let is_over = self.is_leading() || !self.holds_release_back(core);
         self.unsettled.take_if(|_| is_over)
@@ -129,14 +129,15 @@ impl<W: Work> Leadership<W> {
             took_ms = milliseconds(took), validity_ms = whole_ms(until.observer_elapsed(now.at)), "elected");
     }
 
-    /// Records that a quorum of voters was asked to confirm. Does nothing during an attempt.
+    /// Records the start of a renewal round, and counts an unfinished previous round as failed. Does nothing
+    /// unless this candidate leads.
     pub(super) fn record_renewal_sent(&mut self, now: Moment, reporter: &Reporter) {
         if self.is_leading() && self.renewals.sent(now) {
             reporter.count(MetricEvent::RenewalFailed);
         }
     }
 
-    /// Moves the end of the claim after a renewal.
+    /// Extends the claim after a renewal. Returns a handover if the renewal came too late to continue.
     pub(super) fn extend(&mut self, now: Now, until: Moment, reporter: &Reporter) -> Option<FollowUp> {
         let before = reporter.handle.claim()?;
         if let Some((took, headroom)) = self.renewals.on_acknowledged(now.at, before.until, until) {
@@ -144,7 +145,7 @@ impl<W: Work> Leadership<W> {
         }
         let claim = reporter.handle.extended(now, until)?;
         if claim.sealed && !before.sealed {
-            // Past `hard` watchers count this leadership as over. It must not come back under the same term.
+            // After the hard deadline, watchers consider the leadership over, so the term must not resume.
             tracing::warn!(target: ACTIONS_TARGET, election = %reporter.election(), term = claim.term,
                 "a renewal was acknowledged too late to continue: handing over");
             self.resigning.get_or_insert(NO_COOLDOWN);
@@ -157,22 +158,22 @@ impl<W: Work> Leadership<W> {
         None
     }
 
-    /// Records a request to resign. Of several cooldowns the longest counts.
+    /// Records a request to resign. If there are several requests, the longest cooldown applies.
     pub(super) fn begin_resigning(&mut self, cooldown: Cooldown) {
         self.resigning = self.resigning.max(Some(cooldown));
     }
 
-    /// The owner wants to campaign again, and a resignation may still be under way.
+    /// Removes the cooldown from a pending resignation, because the candidate was asked to campaign again.
     pub(super) fn cancel_cooldown(&mut self) {
         self.resigning = self.resigning.map(|_| NO_COOLDOWN);
     }
 
-    /// Records that the coming resignation is not a choice: `soft` has passed.
+    /// Records that the soft deadline forces the next resignation, which is therefore reported as a loss.
     pub(super) fn record_ran_out(&mut self) {
         self.ran_out = true;
     }
 
-    /// If a resignation was requested and the leadership is over, shows that this candidate does not campaign.
+    /// Publishes the cooldown of a requested resignation in the status, once the leadership has ended.
     pub(super) fn show_cooldown(&mut self, reporter: &Reporter) {
         if self.is_leading() {
             return;
@@ -185,7 +186,8 @@ impl<W: Work> Leadership<W> {
         reporter.handle.set_activity(CandidateActivity::Resigned(end));
     }
 
-    /// Asks running work to stop. Unless it stops at once, [`Self::poll_work_stopped`] reports when it has.
+    /// Asks running work to stop. Returns a follow-up if the work stops at once. Otherwise
+    /// [`Self::poll_work_stopped`] reports the stop later.
     pub(super) fn stop_work(
         &mut self,
         now: Now,
@@ -207,7 +209,7 @@ impl<W: Work> Leadership<W> {
         None
     }
 
-    /// Pending unless work is being stopped.
+    /// Polls for the work to finish stopping. Always pending if no stop is in progress.
     pub(super) fn poll_work_stopped(&mut self, context: &mut Context<'_>) -> Poll<EndReason> {
         match &mut self.work_state {
             WorkState::Stopping(stop, reason) => stop.as_mut().poll(context).map(|()| *reason),
@@ -215,7 +217,8 @@ impl<W: Work> Leadership<W> {
         }
     }
 
-    /// Withdraws the claim, unless a promise delays the release: for others that is work that takes longer to stop.
+    /// Records that the work has stopped, and withdraws the claim. If a promise of `/verify` still delays the
+    /// release, the claim is only sealed, so watchers see the work as still stopping.
     pub(super) fn record_work_stopped(
         &mut self,
         now: Now,
@@ -255,7 +258,8 @@ impl<W: Work> Leadership<W> {
         reason
     }
 
-    /// For the core, a leader that ran out of time resigns; for people, it lost its leadership.
+    /// The end reason for logs and metrics. A missed deadline is a resignation to the core, but is reported
+    /// as a lapsed lease.
     fn reported_reason(&self, reason: EndReason) -> EndReason {
         if self.ran_out && reason == EndReason::Resigned { EndReason::Lapsed } else { reason }
     }

@@ -1,4 +1,5 @@
-//! The short wait of a lock that stops campaigning: voters still have to take its marks or a floor, or to release its grants.
+//! Lets a lock that stops campaigning wait briefly for its last requests. These requests store how long the
+//! lock has waited (marks), let a voter rejoin, or release grants.
 
 use std::time::Duration;
 
@@ -8,10 +9,10 @@ use super::voter_views;
 use crate::in_flight::InFlight;
 use crate::metrics_sink::OperationKind;
 
-/// How long a lock that gives up waits for its last requests, besides two round trips. A busy machine needs that long,
-/// and a voter that has just fallen silent costs no more.
+/// How long a lock that gives up waits for its last requests, in addition to the round trips. The timeout is
+/// long enough for a busy machine, and limits the delay from a voter that has just stopped responding.
 const LINGER_TIMEOUT: Duration = Duration::from_millis(100);
-/// To copy the pauses and give a floor, with the scripts that have to be loaded for that.
+/// The round trips needed to let a voter rejoin: loading scripts, copying the pauses and setting the floor.
 const FLOOR_ROUND_TRIPS: u32 = 9;
 
 #[derive(Default)]
@@ -20,7 +21,8 @@ pub(super) struct Linger {
 }
 
 impl Linger {
-    /// The candidate stops campaigning. The process of a lock may end as soon as it is told so.
+    /// Starts the wait for a lock's last requests when it stops campaigning. The wait is needed because the
+    /// process may exit as soon as the caller gets the result.
     pub(super) fn begin(&mut self, now: Moment, core: &Candidate, in_flight: &InFlight) {
         if !core.settings().policy.hands_on_waiting() {
             return;

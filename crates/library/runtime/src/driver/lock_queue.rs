@@ -1,4 +1,4 @@
-//! When a lock enters the queue of its waiters, and when it leaves it.
+//! Decides when a lock's candidate enters and leaves the queue of waiters.
 
 use quorate_proto::{Candidate, Event};
 
@@ -6,10 +6,10 @@ use super::observations;
 use super::reporter::Reporter;
 use crate::turns::Turns;
 
-/// Does nothing unless the candidate is a lock that waits.
+/// A candidate's use of the queue of waiters. Does nothing unless the candidate is a lock that waits.
 pub(super) struct Queueing(Option<Box<Turns>>);
 
-/// What a candidate wants of the lease.
+/// Whether a candidate holds the lease, wants it, or neither.
 #[derive(Clone, Copy)]
 pub(super) enum Interest {
     Holds,
@@ -22,18 +22,20 @@ impl Queueing {
         Self(turns)
     }
 
-    /// Whether others are or were ahead in the queue.
+    /// Whether other waiters are or were ahead of this candidate in the queue.
     pub(super) fn has_met_others(&self) -> bool {
         self.0.as_ref().is_some_and(|turns| turns.has_met_others)
     }
 
-    /// Must come before the core may campaign. Returns the event for the core.
+    /// Checks the queue first if this process has recently held `name`. Call this method before the core
+    /// campaigns, and pass the returned event to the core.
     pub(super) fn begin(&mut self, name: &str) -> Option<Event> {
         self.0.as_mut()?.begin(name)
     }
 
-    /// A lock is in the queue from when it sees another holder until it has the lease or gives up. So the next waiter
-    /// gets ready while this one works. Returns the event for the core.
+    /// Enters or leaves the queue according to `interest`, and returns any event for the core. A candidate
+    /// enters when it sees another holder. It leaves when it gives up or gets the lease, so that the next
+    /// waiter can prepare while the holder works.
     pub(super) fn keep_place(
         &mut self,
         interest: Interest,
@@ -51,7 +53,7 @@ impl Queueing {
                 let term =
                     observations(core).map(|shown| shown.term).max().filter(|_| !reporter.handle.is_taken());
                 turns.record_other_holder(reporter.handle.is_taken() && !core.has_notified_release());
-                // So long that a further poll has confirmed it.
+                // Wait 1.5 poll intervals, so that a second poll confirms that the lease is free.
                 turns.record_free(term, core.settings().timing.standby_interval * 3 / 2);
                 None
             }
@@ -64,11 +66,11 @@ impl Queueing {
         }
     }
 
-    /// Returns the event for the core when there is news. Never returns unless a turn is awaited. Dropping the future
-    /// loses nothing.
+    /// Waits for an update from the queue, and returns it as an event for the core. Stays pending unless the
+    /// candidate is waiting for its turn. Cancel-safe.
     pub(super) async fn next(&mut self) -> Box<Event> {
         match &mut self.0 {
-            // Boxed, so that the tasks of elections need no room for it.
+            // Box the future, so that it does not enlarge the tasks of elections, which never queue.
             Some(turns) if turns.is_awaited() => Box::new(Box::pin(turns.next()).await),
             _ => std::future::pending().await,
         }

@@ -1,4 +1,4 @@
-//! What a standby sees of the leader: publishes who leads, and logs when that changes or the leader stops renewing.
+//! A standby's view of the leader. Publishes who leads, and logs when the leader changes or stops renewing.
 
 use quorate_proto::{Ballot, Candidate, Moment, Now, Term, VoterIndex, VoterResponse};
 
@@ -14,12 +14,13 @@ use crate::predecessor::{ObservedRecord, Predecessor};
 pub(super) struct Sighting {
     ballot: Ballot,
     term: Term,
-    /// One that stores who it is.
+    /// A voter that stores the leader's identity.
     voter: VoterIndex,
     last_seen_alive: Moment,
 }
 
-/// Who leads after this response. `renewed`: the response showed that the holder had changed its record.
+/// Records a response in `predecessor`, and returns the other candidate that leads, if any. `renewed` says
+/// whether the holder has changed its record since the voter's previous response.
 pub(super) fn find(
     now: Now,
     completed: &CompletedRequest,
@@ -52,7 +53,8 @@ fn describe(sighting: Sighting, core: &Candidate, reporter: &Reporter) -> Observ
     ObservedLeader { ballot, leader: who.leading(term), last_seen_alive, ttl, member }
 }
 
-/// Publishes what [`find`] has found, and logs news. `is_same_holder`: the voter has described the holder as before.
+/// Publishes the leader that [`find`] returned, and logs changes. `is_same_holder` says whether the voter's
+/// description of the holder is unchanged.
 pub(super) fn report(
     now: Now,
     sighting: Option<Sighting>,
@@ -79,7 +81,7 @@ pub(super) fn report(
             leader = leader.identity.as_deref().unwrap_or("unknown"), until = until(), "leader changed"),
         LeaderChange::ToNobody => tracing::info!(target: ACTIONS_TARGET, %election, "no leader is seen"),
     }
-    // If a caller waits, `WaitReport` logs this as a warning.
+    // For a lock with a waiting caller, `WaitReport` already warns about a holder that stops renewing.
     if !core.settings().policy.has_waiting_caller()
         && ballot.is_some_and(|ballot| predecessor.becomes_silent(ballot, now.at))
         && let Some(leader) = reporter.handle.leader(now.at)

@@ -15,17 +15,17 @@ const MAX_BURST: usize = 4;
 #[derive(Debug, Default)]
 pub(super) struct QuorumLog {
     logged: Option<bool>,
-    /// When that was, within the last [`MIN_LOG_INTERVAL`].
+    /// The times of the lines that were logged within the last [`MIN_LOG_INTERVAL`].
     lines: VecDeque<Moment>,
 }
 
 impl QuorumLog {
-    /// Whether its last word is that a quorum responds.
+    /// Whether the most recently logged state is that a quorum responds.
     pub(super) fn has_logged_quorum(&self) -> bool {
         self.logged == Some(true)
     }
 
-    /// Reports whether a quorum of the `asked` voters responds, if that is news.
+    /// Reports whether a quorum of the `asked` voters responds, if the state has changed.
     pub(super) fn report(&mut self, now: Now, is_quorate: bool, asked: VoterSet, reporter: &Reporter) {
         if !self.is_due(now.at, is_quorate, reporter.voters.is_complete(asked)) {
             return;
@@ -48,8 +48,8 @@ impl QuorumLog {
         reporter.handle.remember(now, if is_quorate { "quorum" } else { "no-quorum" }, None, "voters");
     }
 
-    /// Whether to log this state now. If there were too many changes, it is logged later, if it lasts. A missing quorum
-    /// is not logged before all voters were `asked` once.
+    /// Whether to log the quorum's state now. After too many changes, a state is logged only if it outlasts
+    /// the rate limit. At startup a missing quorum is not logged until all voters have been `asked` once.
     fn is_due(&mut self, now: Moment, is_quorate: bool, asked: bool) -> bool {
         let is_too_early = self.logged.is_none() && !is_quorate && !asked;
         if self.logged == Some(is_quorate) || is_too_early {
@@ -76,7 +76,7 @@ mod tests {
         let mut log = QuorumLog::default();
         let at = |tenths: u32| Moment::default().plus(Duration::from_millis(100) * tenths);
         assert!(!log.is_due(at(0), false, false), "not all were asked");
-        // Half a second each, for six seconds.
+        // The state flips every half second, for six seconds.
         let logged = (0..12).filter(|&turn| log.is_due(at(5 * turn), turn % 2 == 0, true)).count();
         assert_eq!((logged, log.logged), (MAX_BURST, Some(false)));
         assert!(!log.is_due(at(60), true, true));

@@ -1,5 +1,5 @@
-//! Follows a release, and logs its result once all voters have responded or timed out.
-//! A process that ends waits a little longer if no successor could be elected.
+//! Tracks the release of a lease, and logs the result once all voters have responded or timed out. An exiting
+//! process waits a little longer if too few voters are released to elect a successor.
 
 use std::time::Duration;
 
@@ -15,13 +15,16 @@ use tokio::sync::oneshot;
 use super::reporter::Reporter;
 use crate::in_flight::{CompletedRequest, InFlight, SentRequest};
 
-/// A leader that hands over releases a quorum of voters first, and the rest this much later. On a local network the
-/// next leader is elected by then, and releases that it does not need take no CPU time from the election (ADR 0005).
+/// The delay between releasing a quorum of voters and releasing the remaining voters. On a local network the
+/// successor is elected within this time, so the remaining releases take no CPU time from that election (ADR
+/// 0005).
 pub(super) const REMAINING_RELEASES_DELAY: Duration = Duration::from_millis(5);
-/// Only voters with at most this round trip let the rest wait. An election at others outlasts [`REMAINING_RELEASES_DELAY`], and the
-/// rest may be nearer.
+/// Releases are delayed only if a quorum of voters with at most this round trip is already being released.
+/// With slower voters the election would outlast [`REMAINING_RELEASES_DELAY`], and the remaining voters may
+/// be faster.
 const MAX_NEAR_ROUND_TRIP: Duration = Duration::from_millis(2);
-/// For how long after its release a process that ends keeps trying. The chart and `inject` leave that much of a grace period.
+/// How long an exiting process keeps retrying a release. The chart and `inject` reserve this time in the
+/// pod's grace period.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A leadership whose lease is being released.
@@ -34,7 +37,7 @@ pub(super) struct Releasing {
     missed: Vec<MissedRelease>,
 }
 
-/// A release that the process repeats.
+/// A release that a voter has not acknowledged, and that is retried in the background.
 struct MissedRelease {
     voter: VoterIndex,
     sent: Moment,
@@ -53,8 +56,8 @@ impl Releasing {
         }
     }
 
-    /// Records a request that is about to be sent. Returns a delay for a release if enough others are under way to elect the
-    /// next leader.
+    /// Records a request that is about to be sent. Returns a delay if the request is a release, and the
+    /// releases already sent are enough to elect the next leader.
     pub(super) fn record_request(
         &mut self,
         voter: VoterIndex,
@@ -83,10 +86,12 @@ impl Releasing {
             .then_some(REMAINING_RELEASES_DELAY)
     }
 
-    /// Records the end of a request. It may be the release after which another candidate can be elected.
+    /// Records a response, and publishes the term as released once enough voters are free to elect a
+    /// successor.
     ///
-    /// Only voters that had `granted` count. The process may end as soon as it is told, and its other releases may then be
-    /// lost. So any other voter may still be held by a process that has ended in this way.
+    /// Only voters that `granted` this ballot count. A process may exit as soon as its term is published as
+    /// released, and its remaining releases may then be lost. So a voter that did not grant this ballot may
+    /// still be held by an earlier process that exited in this way.
     pub(super) fn record_response(
         &mut self,
         CompletedRequest { sent, reply }: &CompletedRequest,
@@ -94,7 +99,7 @@ impl Releasing {
         core: &Candidate,
         reporter: &Reporter,
     ) {
-        // A voter that lost its data holds nothing any more. A voter may be asked twice.
+        // A voter that lost its data holds no lease, so it counts as released. A voter may be asked twice.
         let is_heard = matches!(reply.response, VoterResponse::Released | VoterResponse::Amnesia);
         if is_heard && sent.releases == Some(self.ballot) && self.asked.contains(sent.voter) {
             self.heard.insert(sent.voter);
@@ -115,7 +120,7 @@ impl Releasing {
         !self.missed.is_empty()
     }
 
-    /// Waits until a quorum of voters is free of the ballot, within [`EXIT_TIMEOUT`].
+    /// Waits until a quorum of voters no longer holds the ballot, for at most [`EXIT_TIMEOUT`].
     pub(super) fn outlast_outage(self, core: &Candidate) -> impl Future<Output = ()> + use<> {
         let list = core.list().for_leases();
         let never_held = list.asked().without(self.asked);
@@ -137,7 +142,7 @@ impl Releasing {
         tokio::time::timeout(EXIT_TIMEOUT.saturating_sub(waited), freeing).map(drop)
     }
 
-    /// Logs the result of the first try, once.
+    /// Logs which voters acknowledged the release before any retries. Later calls do nothing.
     pub(super) fn log_result(&mut self, reporter: &Reporter) {
         if std::mem::replace(&mut self.is_logged, true) {
             return;
@@ -187,7 +192,7 @@ mod tests {
         let foreign = LeaseKey::Foreign { left: None };
         for (observation, can) in [
             (shown(Standing::Member, LeaseKey::Free, Some(ours), false), true),
-            // Observed before this candidate held it.
+            // The voter was observed before it granted this candidate's ballot.
             (shown(Standing::Member, LeaseKey::Free, another, true), true),
             (shown(Standing::Member, LeaseKey::Free, another, false), false),
             (shown(Standing::Member, foreign, Some(ours), false), false),

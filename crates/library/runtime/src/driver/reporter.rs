@@ -1,4 +1,4 @@
-//! Where the parts of the driver report to: the handle, the owner, the metrics and the log.
+//! The driver's outputs: the election's handle, the progress channel, the metrics and the log.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,10 +15,10 @@ use crate::in_flight::CompletedRequest;
 use crate::metrics_sink::{MetricEvent, MetricsSink};
 use crate::voter_health::{HIDDEN_SENTINELS, VoterHealth};
 
-/// The `target` of the log lines about the core's actions. JSON logs show it and filters match it, so it does not follow
-/// the module that logs.
+/// The `target` of log lines about the core's actions. The target is fixed instead of derived from the
+/// module, because it appears in JSON logs and in users' filters.
 pub(super) const ACTIONS_TARGET: &str = "quorate_runtime::driver::actions";
-/// The same for the lines about what a candidate waits for.
+/// The fixed `target` of log lines about why a candidate waits.
 pub(super) const WAITING_TARGET: &str = "quorate_runtime::driver::waiting";
 
 pub(super) struct Reporter {
@@ -26,9 +26,9 @@ pub(super) struct Reporter {
     pub(super) voters: VoterHealth,
     metrics_sink: Arc<dyn MetricsSink>,
     progress: watch::Sender<ElectionProgress>,
-    /// As last published. Comparing with this copy spares each turn the lock of `progress`.
+    /// The last published obstacles. Comparing with this copy avoids locking `progress` at every wakeup.
     obstacles: Obstacles,
-    /// `None` unless this is a lock of the library.
+    /// The caller's log settings if the candidate is a lock taken through the library, otherwise `None`.
     caller: Option<Box<LockCaller>>,
 }
 
@@ -43,7 +43,8 @@ pub(super) struct Obstacles {
     pub(super) is_trying: bool,
 }
 
-/// The caller of a lock of the library. The lock's task runs under a subscriber that discards every line.
+/// The log settings of the code that takes a lock through the library. The caller's subscriber is kept
+/// because the lock's task runs under a subscriber that discards every line.
 struct LockCaller {
     subscriber: Dispatch,
     is_debug_enabled: bool,
@@ -81,7 +82,7 @@ impl Reporter {
         self.caller.is_some()
     }
 
-    /// Whether this is a lock whose caller does not wait for another holder.
+    /// Whether the candidate is a try-lock, which gives up if the lock is held.
     pub(super) fn is_one_try(&self) -> bool {
         self.caller.as_ref().is_some_and(|caller| caller.is_one_try)
     }
@@ -104,17 +105,17 @@ impl Reporter {
         });
     }
 
-    /// See [`ElectionProgress::foreign`].
+    /// Sets [`ElectionProgress::foreign`], and notifies the subscribers.
     pub(super) fn publish_foreign(&self, foreign: Option<ForeignRecord>) {
         self.progress.send_modify(|progress| progress.foreign = foreign);
     }
 
-    /// See [`ElectionProgress::released`].
+    /// Publishes that enough voters have released `term` for a successor to be elected.
     pub(super) fn publish_released(&self, term: Term) {
         self.progress.send_if_modified(|progress| std::mem::replace(&mut progress.released, term) != term);
     }
 
-    /// See [`ElectionProgress::settled`].
+    /// Publishes that every voter has acknowledged the release of `term`, or has timed out.
     pub(super) fn publish_settled(&self, term: Term) {
         self.progress.send_modify(|progress| progress.settled = term);
     }
@@ -123,7 +124,8 @@ impl Reporter {
         self.caller.as_ref().map_or_else(is_debug_enabled, |caller| caller.is_debug_enabled)
     }
 
-    /// Logs also for a lock of the library, whose other lines are discarded.
+    /// Runs `log`. For a library lock, uses the caller's subscriber, because the task's subscriber discards
+    /// all lines.
     pub(super) fn log_to_caller(&self, log: impl FnOnce()) {
         match &self.caller {
             Some(caller) => tracing::dispatcher::with_default(&caller.subscriber, log),
@@ -131,7 +133,8 @@ impl Reporter {
         }
     }
 
-    /// The same, but of the thousands of locks that a process may take only the first one logs the message.
+    /// Like [`Self::log_to_caller`], but a library lock skips a message that was logged recently. A process
+    /// may take thousands of locks.
     pub(super) fn log_rate_limited(&self, message: Message, now: Moment, log: impl FnOnce()) {
         if self.caller.is_none() || self.voters.is_new(message, now) {
             self.log_to_caller(log);
@@ -156,7 +159,8 @@ impl Reporter {
         renewed
     }
 
-    /// A lock succeeds next to a voter with data of another configuration, so no error would show that voter.
+    /// Warns a lock's caller about a voter with data from another configuration. The lock can succeed without
+    /// that voter, so no error would reveal the problem.
     fn log_mismatch(&self, completed: &CompletedRequest) {
         let error = completed.reply.error.as_ref();
         let Some(error) = error.filter(|error| error.kind == VoterErrorKind::Mismatch) else { return };
@@ -166,7 +170,8 @@ impl Reporter {
         });
     }
 
-    /// A lock has no metrics, and its other warnings about voters are discarded.
+    /// Warns a lock's caller that a single Sentinel decides on a voter's primary. The caller would not find
+    /// out otherwise: a lock has no metrics, and its usual warnings about voters are discarded.
     fn log_hidden_sentinels(&self, voter: VoterIndex, now: Moment) {
         let Some(error) = self.voters.hidden_sentinels(voter) else { return };
         self.log_rate_limited(("lock", "hidden sentinels"), now, || {
@@ -176,7 +181,7 @@ impl Reporter {
     }
 }
 
-/// For people, rounded to a microsecond.
+/// Converts a duration to milliseconds for the log, rounded to a microsecond.
 pub(super) fn milliseconds(duration: Duration) -> f64 {
     (duration.as_secs_f64() * 1e6).round() / 1e3
 }

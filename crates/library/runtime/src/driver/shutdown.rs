@@ -1,4 +1,4 @@
-//! The deadlines of a task whose process ends: it stops leading, releases the lease, and waits for the acknowledgements.
+//! The deadlines of a shutdown, in which the task stops leading, releases the lease and waits for the voters.
 
 use std::time::Duration;
 
@@ -8,8 +8,8 @@ use super::release::REMAINING_RELEASES_DELAY;
 use super::reporter::Reporter;
 
 pub(super) struct Shutdown {
-    /// By this instant the leadership is over in any case: the work was killed after its drain timeout, every promise
-    /// has passed, and a lease that was not released has expired.
+    /// The final deadline of the shutdown. By then the work has been killed after its drain timeout, every
+    /// promise of `/verify` has ended, and an unreleased lease has expired.
     last: Moment,
     /// Until when to wait for the releases to be sent. Set when the leadership has ended.
     release_deadline: Option<Moment>,
@@ -28,7 +28,7 @@ impl Shutdown {
         self.release_deadline.unwrap_or(self.last)
     }
 
-    /// Whether the last deadline has passed, which it logs.
+    /// Whether the final deadline of the shutdown has passed. Logs a warning if so.
     pub(super) fn gives_up(&self, now: Moment, reporter: &Reporter) -> bool {
         let is_overdue = !now.is_before(self.last);
         if is_overdue {
@@ -42,7 +42,8 @@ impl Shutdown {
         self.release_deadline = None;
     }
 
-    /// Until when to wait for a release that has not been sent yet, counted from the first call. `None` if none is owed.
+    /// The deadline for sending the outstanding release, fixed at the first call. `None` if no release is
+    /// outstanding.
     pub(super) fn release_deadline(&mut self, now: Moment, timing: &Timing) -> Option<Moment> {
         let deadline = now.plus(REMAINING_RELEASES_DELAY + timing.voter_timeout);
         self.owes_release.then(|| *self.release_deadline.get_or_insert(deadline))

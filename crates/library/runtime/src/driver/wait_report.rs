@@ -1,4 +1,4 @@
-//! A standby that cannot attempt: reports to its owner and the log what it waits for.
+//! Publishes and logs why a standby cannot try to be elected yet, and how long it has to wait.
 
 use std::time::Duration;
 
@@ -8,20 +8,20 @@ use super::reporter::{Reporter, WAITING_TARGET};
 use crate::events::{HolderInfo, Leader};
 use crate::waiting::{Wait, seconds};
 
-/// Marks and lease keys count whole milliseconds, each rounded by itself.
+/// The tolerance for rounding errors: stored waiting times and lease keys are each rounded to milliseconds.
 const ROUNDING: Duration = Duration::from_millis(5);
 
-/// Which waits have been reported, and have not ended since.
+/// Remembers which ongoing waits have been reported, so that each wait is logged once.
 #[derive(Debug, Default)]
 pub(super) struct WaitReport {
-    /// Others can read that this candidate waits, and whether for a holder.
+    /// Whether the published wait is for a holder's lease. `None` if no wait is published.
     published_is_held: Option<bool>,
     logged_young_voters: bool,
     logged_silent_holder: bool,
 }
 
 impl WaitReport {
-    /// Publishes how long this candidate has to wait, and returns that.
+    /// Publishes and returns the estimate of how long this candidate has to wait.
     pub(super) fn publish(
         &mut self,
         now: Moment,
@@ -38,12 +38,12 @@ impl WaitReport {
         wait_estimate
     }
 
-    /// Whether others can read that this candidate waits for a holder.
+    /// Whether the published wait is for another holder's lease.
     pub(super) fn is_for_holder(&self) -> bool {
         self.published_is_held == Some(true)
     }
 
-    /// Logs each wait once. A holder that renews its lease is not new.
+    /// Logs each wait once. The ordinary wait for a holder that keeps renewing is not logged.
     pub(super) fn log(
         &mut self,
         now: Moment,
@@ -56,7 +56,8 @@ impl WaitReport {
         if has_caller && (!is_campaigning || reporter.is_one_try()) {
             return;
         }
-        // Next to a leader a young voter may be the last to become eligible, but nobody waits for that.
+        // While there is a leader, a recently started voter may be the last to become eligible, but that
+        // voter delays no election.
         let is_young = !wait_estimate.is_held && !reporter.handle.has_leader(now);
         let is_news = !std::mem::replace(&mut self.logged_young_voters, is_young) && is_young;
         let election = reporter.election();
@@ -89,15 +90,16 @@ impl WaitReport {
         }
     }
 
-    /// The candidate leads, so its next wait is news again.
+    /// Allows the next wait to be logged again. Called when the candidate leads.
     pub(super) fn forget_logged(&mut self) {
         self.logged_young_voters = false;
         self.logged_silent_holder = false;
     }
 }
 
-/// Whether a single try should give up. It waits out the margin for the clocks' speed, so that the first try after a ttl
-/// succeeds. It also waits for a voter that was just granted: that attempt may fail and release it.
+/// Whether a try-lock should give up. A wait within the margin for clock drift is accepted, so that the first
+/// try after one TTL succeeds. A very recent grant to a rival is also waited for, because the rival's attempt
+/// may fail and release the voter.
 pub(super) fn cannot_succeed(wait_estimate: &WaitEstimate, timing: &Timing) -> bool {
     let margin = observer_wait(timing.ttl).saturating_sub(timing.ttl) + ROUNDING;
     wait_estimate.wait > margin && wait_estimate.renewed_ago.is_none_or(|ago| ago >= timing.voter_timeout)

@@ -1,4 +1,4 @@
-//! What the election's task writes: the claim, and what it sees at the voters.
+//! Write access for the election's task, which publishes the claim and the state of the voters.
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -19,28 +19,29 @@ use crate::observed::{CandidateActivity, ObservedLeader, VoterState};
 use crate::status::InertReason;
 use crate::waiting::Wait;
 
-/// The only handle that can begin or extend a leadership. All others are made from it.
+/// The only handle that can begin or extend a leadership. All other handles are created from this handle.
 #[derive(Clone)]
 pub struct DriverHandle(ElectionHandle);
 
 /// Whether the leader has changed.
 pub enum LeaderChange {
-    /// It has not.
+    /// There is no change of leader to report.
     None,
-    /// This one leads now.
+    /// The given candidate is the new leader.
     To(Leader),
     /// Nobody leads now.
     ToNobody,
 }
 
 impl DriverHandle {
-    /// A standby that has heard from no voter yet.
+    /// Creates the state of a standby that has no response from any voter yet.
     #[must_use]
     pub fn new(info: CandidateInfo, now: Now) -> Self {
         Self(ElectionHandle { shared: Arc::new(SharedState::new(info, now)) })
     }
 
-    /// Lets the first watcher wake the task, which keeps no alarm for events that nobody gets.
+    /// Connects the inbox, so that the first watcher can wake the election's task. Without watchers the task
+    /// sets no timer just to publish events.
     pub(crate) fn with_inbox(self, inbox: Inbox) -> Self {
         self.shared.inbox.get_or_init(|| inbox);
         self
@@ -51,7 +52,7 @@ impl DriverHandle {
         self.shared.admission.get_or_init(|| admission.clone());
     }
 
-    /// A handle that only reads.
+    /// Returns a read-only handle to the same election.
     #[must_use]
     pub fn for_reading(&self) -> ElectionHandle {
         self.0.clone()
@@ -63,7 +64,7 @@ impl DriverHandle {
         WorkHandle(self.0.clone())
     }
 
-    /// The handle for steering.
+    /// The handle for the steering crate, which manages pauses, switchovers and history.
     #[must_use]
     pub fn for_steering(&self) -> SteeringHandle {
         SteeringHandle(self.0.clone())
@@ -73,12 +74,12 @@ impl DriverHandle {
         self.shared.report_jeopardy(now);
     }
 
-    /// Records that the task of this handle runs, for [`is_alive`](ElectionHandle::is_alive).
+    /// Records a heartbeat of the election's task, for [`is_alive`](ElectionHandle::is_alive).
     pub(crate) fn stepped(&self, now: Moment) {
         self.shared.stepped_boot_ns.store(now.boot_ns(), Ordering::Relaxed);
     }
 
-    /// Never shortens the cooldown after a resignation.
+    /// Sets the activity that the status reports. A second resignation never shortens the reported cooldown.
     pub(crate) fn set_activity(&self, activity: CandidateActivity) {
         let mut observations = self.observations();
         observations.activity = match (observations.activity, activity) {
@@ -89,7 +90,8 @@ impl DriverHandle {
         };
     }
 
-    /// To be called before the event about the election of this term.
+    /// Records how long the election had no leader before `term`. Call this method before [`Self::elected`]
+    /// publishes the event.
     pub(crate) fn record_gap(&self, term: Term, gap: Duration) {
         self.observations().operator_state.gap = Some((term, gap));
     }
@@ -101,7 +103,7 @@ impl DriverHandle {
         let claim = Claim::new(term, now.at, now.wall_us, until, self.shared.candidate_info.margins);
         self.shared.claim.store(Some(Arc::new(claim)));
         observations.begin_role(now);
-        // After a release notification, no poll has shown the end of the former leader.
+        // Forget the previous leader: after a release notification, no poll has cleared these fields.
         (observations.observed, observations.leader_since) = (None, None);
         self.shared.publish(&mut observations, now, ElectionEventKind::Elected, Some(term), Some(why.word()));
         drop(observations);
@@ -156,9 +158,10 @@ impl DriverHandle {
         Some(claim)
     }
 
-    /// To be called before the event about the end of the present leadership.
+    /// Records for the history how the current leadership ended. Must run before the end is published as an
+    /// event.
     fn record_end(&self, now: Now, reason: EndReason) {
-        // A lock has no history.
+        // Locks have no steering sink, and keep no history.
         let Some(claim) = self.shared.steering.get().and_then(|_| self.claim()) else { return };
         let late_us = u64::try_from(now.at.observer_elapsed(claim.until).as_micros()).unwrap_or(u64::MAX);
         let term = claim.term;
@@ -169,10 +172,10 @@ impl DriverHandle {
         self.observations().operator_state.ended = Some(EndedTerm { term, from_us, to_us, why, by, run });
     }
 
-    /// Why this leadership ended, and who requested it. More exact than `reason`, which the election's task gives.
+    /// Why the leadership of `term` ended, and who requested the end. Refines the driver's `reason`.
     fn cause_of_end(&self, term: Term, reason: EndReason) -> (&'static str, Option<String>) {
         let job = self.work().job_end(term);
-        // What happens to the lease after the end of a job does not change its result.
+        // A finished job keeps its result, even if the lease is lost afterwards.
         if let Some(end @ (JobEnd::Completed | JobEnd::Failed)) = job {
             return (end.word(), None);
         }
@@ -201,13 +204,15 @@ impl DriverHandle {
         if list.is_quorum(observations.voters_usable(self.candidate_info().voters.list())) {
             self.shared.able.store(true, Ordering::Relaxed);
         } else if !list.is_quorum(observations.voters_distinct()) {
-            // They never were a quorum, which shows only once both names of one server have responded.
+            // Too many voters are the same server, so the earlier quorum was not real. A duplicate is
+            // detected only after the server has responded under both names.
             self.shared.able.store(false, Ordering::Relaxed);
         }
         is_quorate
     }
 
-    /// The part of [`Self::set_voter`] that a renewal changes.
+    /// Updates until when a voter holds this leader's lease. Cheaper than [`Self::set_voter`] after a
+    /// renewal.
     pub(crate) fn set_held_until(&self, voter: VoterIndex, until: Option<Moment>) {
         self.observations().set_held_until(voter, until);
     }
@@ -230,8 +235,8 @@ impl DriverHandle {
         leader.map_or(LeaderChange::ToNobody, LeaderChange::To)
     }
 
-    /// Stores when the leader with this ballot and term has last renewed. Returns `false` if [`Self::observe`] has news to
-    /// store instead: it knows another leader, or the lease of this one has ended.
+    /// Updates when the known leader last renewed. Returns `false` if the ballot or term differs from the
+    /// known leader's, or the lease has ended. The caller must then use [`Self::observe`].
     pub(crate) fn observe_again(
         &self,
         now: Moment,
@@ -260,7 +265,7 @@ impl DriverHandle {
         self.observations().wait = wait.map(Box::new);
     }
 
-    /// Records a change that is not an event of `/watch`.
+    /// Adds a transition to `/status` without publishing an event on `/watch`.
     pub(crate) fn remember(&self, now: Now, event: &'static str, term: Option<Term>, reason: &'static str) {
         self.observations().remember(now, event, term, Some(reason));
     }

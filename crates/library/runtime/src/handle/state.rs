@@ -1,4 +1,4 @@
-//! What all handles of an election share, and the changes that more than one of them makes.
+//! The state that all handles of an election share, and the updates that several handles need.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -17,7 +17,7 @@ use crate::inbox::Inbox;
 use crate::metrics_sink::end_word;
 use crate::observed::{CandidateActivity, Observations};
 
-/// A command that crashes at start ends sooner than this.
+/// How long a leadership must last to show that the command does not crash at startup.
 const STEADY_AFTER: Duration = Duration::from_secs(3);
 
 pub(super) struct SharedState {
@@ -25,21 +25,22 @@ pub(super) struct SharedState {
     pub(super) claim: ArcSwapOption<Claim>,
     /// `CLOCK_BOOTTIME` of the election's last step, in nanoseconds.
     pub(super) stepped_boot_ns: AtomicU64,
-    /// A quorum of voters has responded once.
+    /// Whether a quorum of voters has responded at least once.
     pub(super) able: AtomicBool,
-    /// The process is ending.
+    /// Whether the process is shutting down.
     pub(super) draining: AtomicBool,
     observed: Mutex<Observations>,
-    /// No other lock is taken while this one is held.
+    /// The status of the work. Never take another lock while holding this mutex.
     work: Mutex<WorkStatus>,
-    /// Made for the first watcher: its queue is larger than all else that is kept for an election.
+    /// The channel to watchers. Created lazily, because its buffer is larger than the rest of an election's
+    /// state.
     pub(super) events: OnceLock<broadcast::Sender<ElectionEvent>>,
     /// Wakes the election's task.
     pub(super) inbox: OnceLock<Inbox>,
     pub(super) admission: OnceLock<Admission>,
-    /// Gets every event, for the candidacy of this election.
+    /// Forwards every event of this election to the steering crate.
     pub(super) steering: OnceLock<Box<dyn EventSink>>,
-    /// Notified whenever `soft` or `hard` has moved; made for the first subscriber.
+    /// Notifies subscribers when the soft or hard deadline changes. Created for the first subscriber.
     pub(super) moved: OnceLock<watch::Sender<()>>,
 }
 
@@ -69,7 +70,7 @@ impl SharedState {
         self.observed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The term led at `now`.
+    /// This candidate's term, if it leads at `now`.
     pub(super) fn term(&self, now: Moment) -> Option<Term> {
         self.claim.load().as_ref().filter(|claim| claim.holds(now)).map(|claim| claim.term)
     }
@@ -98,16 +99,18 @@ impl SharedState {
                 Some(claim.term),
                 Some(end_word(reason)),
             );
-            // The work's thread may reach `soft` before the election's task does.
+            // Log here too, because the work's thread may notice the soft deadline before the election's
+            // task.
             if reason == EndReason::Lapsed {
                 self.log_jeopardy(&claim, now.at);
             }
         }
     }
 
-    /// Reports to watchers and the log that `soft` has passed. Any task may call this, at any time and repeatedly.
+    /// Notifies watchers and logs a warning, once, if the soft deadline has passed. Safe to call from any
+    /// task at any time.
     pub(super) fn report_jeopardy(self: &Arc<Self>, now: Now) {
-        // Called at every step, and nearly always in vain.
+        // Check without the lock first: this function runs at every step, and rarely has anything to report.
         if self.claim.load().as_ref().is_none_or(|claim| claim.leads_before_soft(now.at)) {
             return;
         }
@@ -122,7 +125,7 @@ impl SharedState {
 
     fn log_jeopardy(&self, claim: &Claim, now: Moment) {
         if self.is_shedding_load(now) || self.work().is_stuck() {
-            // The candidate does not try to renew, and has logged that.
+            // The candidate skips renewals on purpose, and has already logged the reason.
             return;
         }
         tracing::warn!(election = %self.candidate_info.election, term = claim.term,
@@ -130,7 +133,7 @@ impl SharedState {
             "in jeopardy: no renewal has been acknowledged for too long");
     }
 
-    /// Whether this process lets leases lapse to keep others.
+    /// Whether this process is overloaded, and lets some leases expire in order to renew the others.
     pub(super) fn is_shedding_load(&self, now: Moment) -> bool {
         let since = now.minus(self.candidate_info.ttl / 2);
         self.admission.get().is_some_and(|admission| admission.load().has_shed_since(since))
@@ -171,11 +174,12 @@ impl SharedState {
         }
     }
 
-    /// Whether the present leader has lasted, or this candidate is kept from finding out whether its command works.
+    /// Whether the command counts as tried: the current leader has lasted for `STEADY_AFTER`, or a pause or
+    /// an inert state keeps this candidate from running the command.
     pub(super) fn shows_tried_work(&self, observations: &Observations, now: Moment) -> bool {
         let steady = match self.claim.load().as_deref().filter(|claim| claim.holds(now)) {
             Some(claim) => now.observer_elapsed(claim.since),
-            // A crashed leader is shown as one until its lease is over.
+            // Count only up to the last renewal, because a crashed leader stays visible until its lease ends.
             None => observations
                 .observed
                 .as_ref()
@@ -187,10 +191,11 @@ impl SharedState {
             || observations.inert_reason.is_some()
     }
 
-    /// Once is enough. To be called before a change of the claim, the leader, the pause, the inertness or the work.
+    /// Permanently marks the command as tried if [`Self::shows_tried_work`] holds now. Call this method
+    /// before changing the claim, leader, pause, inert reason or work status, which may erase the evidence.
     pub(super) fn remember_tried_work(&self, observations: &Observations, now: Moment) {
         let mut work = self.work();
-        // A lease may be kept for work that has failed.
+        // A long leadership proves nothing if the lease is kept after the work has failed.
         let could_work =
             || self.able.load(Ordering::Relaxed) && work.can_begin() && !work.has_failed(self.term(now), now);
         if work.is_untried() && could_work() && self.shows_tried_work(observations, now) {

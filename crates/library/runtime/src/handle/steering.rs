@@ -1,4 +1,4 @@
-//! What steering writes for others to see, and what only steering reads.
+//! Access to an election for the steering crate, which manages pauses, switchovers and history.
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -12,13 +12,13 @@ use super::ElectionHandle;
 use crate::events::ElectionEvent;
 use crate::status::{Pause, Tenure};
 
-/// Shows the pause, the history and the reasons for handovers. It cannot change the claim.
+/// Publishes an election's pause, history and handover reasons. Cannot begin, extend or end a leadership.
 #[derive(Clone)]
 pub struct SteeringHandle(pub(super) ElectionHandle);
 
 /// Gets every event of an election.
 pub trait EventSink: Send + Sync {
-    /// Called while the state of the election is locked, so it must only pass the event on.
+    /// Receives an event. The election's state is locked during the call, so only forward the event.
     fn report(&self, election: SteeringHandle, event: ElectionEvent);
 }
 
@@ -28,11 +28,11 @@ pub(crate) struct OperatorState {
     pub(crate) pause: Option<Pause>,
     pub(super) history: Vec<Tenure>,
     pub(super) other_clusters: OtherClusters,
-    /// How long nobody had led before this term.
+    /// A term, and how long the election had no leader before that term.
     pub(super) gap: Option<(Term, Duration)>,
     /// The last leadership that has ended.
     pub(super) ended: Option<EndedTerm>,
-    /// Why this leadership is handed over, and who requested it.
+    /// The term that is being handed over, the reason, and who requested the handover.
     pub(super) cause: Option<(Term, &'static str, Option<String>)>,
 }
 
@@ -41,22 +41,22 @@ pub(crate) struct OperatorState {
 pub struct EndedTerm {
     pub(super) term: Term,
     pub(super) from_us: u64,
-    /// When its lease ended: earlier than a process that was suspended notices it.
+    /// When the leadership ended. A suspended process may have noticed the end only later.
     pub to_us: u64,
-    /// The word for [`Tenure::ended`].
+    /// Why the leadership ended, as a value of [`Tenure::ended`].
     pub why: &'static str,
-    /// Who requested it.
+    /// Who requested the end of the leadership.
     pub by: Option<String>,
-    /// How its command ended.
+    /// How the leader's command ended.
     pub run: RunResult,
 }
 
 /// How many candidates are known to run in other clusters.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct OtherClusters {
-    /// Those that lead, or could take over.
+    /// The number of candidates that lead or could take over.
     pub able: u16,
-    /// The rest.
+    /// The number of candidates that could not take over.
     pub unable: u16,
 }
 
@@ -66,7 +66,7 @@ impl SteeringHandle {
         self.shared.steering.get_or_init(|| sink);
     }
 
-    /// Shows this pause. Returns whether that is a change.
+    /// Sets the pause that the election's status reports. Returns whether the pause has changed.
     #[must_use]
     pub fn set_pause(&self, pause: Option<&Pause>) -> bool {
         let mut observations = self.observations();
@@ -78,25 +78,25 @@ impl SteeringHandle {
         is_change
     }
 
-    /// Shows these candidates of other clusters.
+    /// Sets the reported number of candidates in other clusters.
     pub fn set_other_clusters(&self, count: OtherClusters) {
         self.observations().operator_state.other_clusters = count;
     }
 
-    /// Shows this history.
+    /// Sets the history that the election's status reports.
     pub fn set_history(&self, history: Vec<Tenure>) {
         self.observations().operator_state.history = history;
     }
 
-    /// Records why this leadership is handed over, as a word for [`Tenure::ended`], and who requested it.
+    /// Records why `term` is handed over, as a value of [`Tenure::ended`], and who requested the handover.
     pub fn set_cause(&self, term: Term, cause: &'static str, by: Option<String>) {
-        // A process that is ending hands over for that reason.
+        // During a shutdown, the shutdown remains the reported cause.
         if !self.is_ending() {
             self.observations().operator_state.cause = Some((term, cause, by));
         }
     }
 
-    /// How work has ended since the last call.
+    /// Returns and resets the results of the work since the last call.
     #[must_use]
     pub fn take_work_results(&self) -> WorkResults {
         let mut work = self.shared.work();
@@ -105,50 +105,50 @@ impl SteeringHandle {
         results
     }
 
-    /// Whether a pause is shown.
+    /// Whether the election's status reports a pause.
     #[must_use]
     pub fn is_paused(&self) -> bool {
         self.observations().operator_state.pause.is_some()
     }
 
-    /// Whether both are handles of one candidate.
+    /// Whether `self` and `other` refer to the same candidate.
     #[must_use]
     pub fn is(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.shared, &other.shared)
     }
 
-    /// How long nobody had led before this term, if this candidate knows when the leader before ended.
+    /// How long the election had no leader before `term`, if the end of the previous leadership is known.
     #[must_use]
     pub fn gap_before(&self, term: Term) -> Option<Duration> {
         self.observations().operator_state.gap.filter(|(of, _)| *of == term).map(|(_, gap)| gap)
     }
 
-    /// When this leadership began, by the wall clock in microseconds.
+    /// When this candidate's leadership of `term` began, in Unix microseconds.
     #[must_use]
     pub fn start_of(&self, term: Term) -> Option<u64> {
         let present = self.claim().filter(|claim| claim.term == term).map(|claim| claim.since_wall_us);
         present.or_else(|| Some(self.end_of(term)?.from_us))
     }
 
-    /// How this leadership ended, unless a later one has ended, too.
+    /// How the leadership of `term` ended. Only the most recently ended term is remembered.
     #[must_use]
     pub fn end_of(&self, term: Term) -> Option<EndedTerm> {
         self.observations().operator_state.ended.clone().filter(|ended| ended.term == term)
     }
 
-    /// The round trip within which a quorum of voters has last responded; `None` if fewer are in reach.
+    /// The time within which a quorum of voters last responded. `None` if no quorum is reachable.
     #[must_use]
     pub fn quorum_round_trip(&self) -> Option<Duration> {
         self.list().at_quorum_by_key(self.observations().round_trips(), |&round_trip| round_trip)
     }
 
-    /// The number of the other member of the group that leads at `now`, as far as it is known.
+    /// The leader's member id, if another member of the set is known to lead at `now`.
     #[must_use]
     pub fn leading_member(&self, now: Moment) -> Option<u64> {
         self.observations().observed.as_ref().filter(|observed| observed.is_live(now))?.member
     }
 
-    /// That member, and when a poll has last shown it to renew.
+    /// The id of the other member that leads at `now`, and when a poll last showed a renewal by that member.
     #[must_use]
     pub fn last_renewal_by_member(&self, now: Moment) -> Option<(u64, Moment)> {
         let observations = self.observations();
@@ -156,7 +156,7 @@ impl SteeringHandle {
         Some((observed.member?, observed.last_seen_alive))
     }
 
-    /// For how long this candidate has seen the present leader, if that is another one; else zero.
+    /// How long this candidate has been observing the current leader. Zero unless another candidate leads.
     #[must_use]
     pub fn other_has_led_for(&self, now: Moment) -> Duration {
         let observations = self.observations();
@@ -167,7 +167,8 @@ impl SteeringHandle {
             .map_or(Duration::ZERO, |since| now.observer_elapsed(since))
     }
 
-    /// Whether less than a third is left of another leader's lease. Rare polls do not make a sound leader look like that.
+    /// Whether another leader's lease has less than a third of its TTL left. A healthy leader stays above
+    /// that threshold even if polls are infrequent.
     #[must_use]
     pub fn is_other_expiring(&self, now: Moment) -> bool {
         self.observations()
@@ -182,7 +183,7 @@ impl SteeringHandle {
         self.observations().is_leader_late()
     }
 
-    /// Whether nobody leads at `now`, as far as it is known, although a quorum of voters could elect somebody.
+    /// Whether no leader is known at `now`, although a quorum of voters is able to vote.
     #[must_use]
     pub fn is_free(&self, now: Moment) -> bool {
         let observations = self.observations();

@@ -1,4 +1,5 @@
-//! What the side of the work writes. Each call takes effect on the caller's thread, even if the election's task hangs.
+//! Write access for the code that runs the work. Each call takes effect on the caller's thread, even if the
+//! election's task hangs.
 
 use std::ops::Deref;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,7 +13,7 @@ use super::ElectionHandle;
 
 static HAS_ANY_BEEN_STUCK: ProcessLocal<AtomicBool> = ProcessLocal::new(AtomicBool::new(false));
 
-/// Reports on the work of an election. It can shorten a leadership, but never extend one.
+/// Reports the status of a leader's work. This handle can shorten a leadership, but never extend it.
 #[derive(Clone)]
 pub struct WorkHandle(pub(super) ElectionHandle);
 
@@ -30,14 +31,15 @@ impl WorkHandle {
         }
     }
 
-    /// Whether any work of this process has ever been stuck. Until then, thousands of elections need not be asked.
+    /// Whether any work of this process has ever been stuck. If not, callers can skip checking thousands of
+    /// elections.
     #[must_use]
     pub fn has_any_been_stuck() -> bool {
         HAS_ANY_BEEN_STUCK.with(|has| has.load(Ordering::Acquire))
     }
 
-    /// For work that cannot resume after a stop. Seals a claim that has passed `soft`, so that no later renewal ends
-    /// the jeopardy.
+    /// Decides whether work that cannot resume has to stop. If the soft deadline has passed, seals the claim,
+    /// so that no later renewal lets the work continue.
     #[must_use]
     pub fn seal_past_soft(&self, now: Now) -> StopDecision {
         let mut observations = self.observations();
@@ -51,12 +53,13 @@ impl WorkHandle {
         decision
     }
 
-    /// Records that the process is ending: see [`ElectionHandle::is_ending`].
+    /// Records that the process is shutting down: see [`ElectionHandle::is_ending`].
     pub fn drain(&self) {
         self.shared.draining.store(true, Ordering::Relaxed);
     }
 
-    /// Reports to watchers and the log that `soft` has passed. Any task may call this, at any time and repeatedly.
+    /// Notifies watchers and logs a warning, once, if the soft deadline has passed. Safe to call from any
+    /// task at any time.
     pub fn report_jeopardy(&self, now: Now) {
         self.shared.report_jeopardy(now);
     }

@@ -10,18 +10,18 @@ use crate::events::rfc3339;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Pause {
-    /// Who requested it: a user and a host, as they call themselves.
+    /// The user and host that requested the pause, as reported by the requester.
     pub by: String,
-    /// Why, if a reason was given.
+    /// The reason for the pause, if the requester gave any.
     pub reason: Option<String>,
-    /// Since when, by the clock of the host that requested it: RFC 3339.
+    /// When the pause began by the requester's clock, in RFC 3339.
     pub since: String,
-    /// Until when, by the same clock.
+    /// When the pause ends by the requester's clock, in RFC 3339.
     pub until: String,
 }
 
 impl Pause {
-    /// A pause from now on.
+    /// Creates a pause of length `lasts` that begins at `wall_us`, in Unix microseconds.
     #[doc(hidden)]
     #[must_use]
     pub fn new(by: String, reason: Option<String>, wall_us: u64, lasts: Duration) -> Self {
@@ -29,13 +29,13 @@ impl Pause {
         Self { by, reason, since: rfc3339(wall_us), until: rfc3339(wall_us.saturating_add(lasts_us)) }
     }
 
-    /// The pause as a message, for people.
+    /// Describes the pause as "paused by … until …", followed by the reason.
     #[must_use]
     pub fn sentence(&self) -> String {
         format!("paused {}", self.details())
     }
 
-    /// By whom, why and until when, for people.
+    /// Describes who requested the pause, until when, and why.
     #[doc(hidden)]
     #[must_use]
     pub fn details(&self) -> String {
@@ -44,7 +44,7 @@ impl Pause {
         format!("by {by} until {until}{reason}")
     }
 
-    /// When it ends, in seconds since 1970; 0 if that is not readable.
+    /// When the pause ends, in Unix seconds. 0 if `until` cannot be parsed.
     #[cfg(feature = "metrics")]
     pub(crate) fn until_seconds(&self) -> f64 {
         self.until.parse::<jiff::Timestamp>().map_or(0.0, |until| until.as_duration().as_secs_f64())

@@ -5,47 +5,48 @@ use serde::{Deserialize, Serialize};
 
 use crate::JobEnd;
 
-/// One leadership.
+/// One leadership in an election's history.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Tenure {
     /// The name of the election.
     pub election: String,
-    /// Who led.
+    /// The leader's name.
     pub identity: String,
-    /// Its cluster.
+    /// The name of the leader's cluster.
     pub cluster: Option<String>,
-    /// The number of the leadership.
+    /// The leadership's term, which serves as a fencing token.
     pub term: Term,
-    /// When it began: RFC 3339, as all times here.
+    /// When the leadership began. All times in this struct are in RFC 3339.
     pub from: String,
-    /// When it ended. For a leader that crashed: its last sign of life. `None`: it leads, nobody has followed yet, or
-    /// only `ended_before` is known.
+    /// When the leadership ended, or when a crashed leader was last seen alive. `None` if the leadership
+    /// continues, no successor has been elected yet, or only `ended_before` is known.
     pub to: Option<String>,
-    /// If it crashed and no other candidate saw its last sign of life: when the next leadership began.
+    /// When the next leadership began. Set only if the leader crashed and no other candidate saw its last
+    /// renewal.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended_before: Option<String>,
-    /// Why it ended: `shutdown`, `resigned`, `failed` (its work), `pause`, `switchover`, `failback`, `balance`,
-    /// `trial` (of a new revision), `unready` (its work); `lapsed`, `lost`, `clock_diverged`, `clock_stood` as in
-    /// the metrics; `expired`: no reason was given, as after a crash. For a job of `quorate exec` also
-    /// `completed` and `interrupted`.
+    /// Why the leadership ended: `shutdown`, `resigned`, `pause`, `switchover`, `failback`, `balance`,
+    /// `trial` (of a new revision), or the work was `failed` or `unready`. `lapsed`, `lost`, `clock_diverged`
+    /// and `clock_stood` mean the same as in the metrics. `expired` means that no reason was recorded, as
+    /// after a crash. A job of `quorate exec` can also end as `completed` or `interrupted`.
     pub ended: Option<String>,
-    /// Who requested the end, if a person did.
+    /// The operator who requested the end of the leadership, if any.
     pub by: Option<String>,
-    /// How long nobody had led before, if the leader knew when the one before it had ended.
+    /// How long the election had no leader before this leadership, if known.
     pub nobody_led_ms: Option<f64>,
-    /// The exit code of the command of `quorate exec`, if that ended by itself.
+    /// The exit code of the command of `quorate exec`, if the command exited by itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exit_code: Option<u8>,
-    /// How `quorate exec` cut work off: `stopped` (a job, before its end), `killed` (it did not stop in time), or
-    /// `children` (processes that the command left behind).
+    /// How `quorate exec` cut the work short: `stopped` (a job was stopped before it finished), `killed` (the
+    /// command did not stop in time), or `children` (the command left processes behind).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cut_off: Option<String>,
 }
 
 impl Tenure {
-    /// Whether it ended because its work failed.
+    /// Whether the leadership ended because its work failed.
     #[doc(hidden)]
     #[must_use]
     pub fn has_failed(&self) -> bool {
