@@ -325,7 +325,10 @@ impl ElectionHandle {
         HAS_ANY_BEEN_WATCHED.with(|has| has.store(true, Ordering::Relaxed));
         let is_first = !self.is_watched();
         let receiver = self.shared.events.get_or_init(|| broadcast::Sender::new(MAX_EVENT_LAG)).subscribe();
-        if let Some(inbox) = self.shared.inbox.get().filter(|_| is_first && self.holds(now)) {
+        if is_first
+            && self.holds(now)
+            && let Some(inbox) = self.shared.inbox.get()
+        {
             inbox.wake();
         }
         let claim = self.claim().filter(|claim| claim.holds(now));

@@ -112,7 +112,8 @@ impl InFlight {
         let waits_longer = matches!(handling, Handling::Renewal)
             && self.slow.contains(sent.voter)
             && in_flight < IN_FLIGHT_PER_VOTER / 2;
-        let Some(place) = self.voters.get(sent.voter).filter(|_| in_flight < IN_FLIGHT_PER_VOTER) else {
+        let place = if in_flight < IN_FLIGHT_PER_VOTER { self.voters.get(sent.voter) } else { None };
+        let Some(place) = place else {
             return self.open.push((sent, Box::pin(async { Reply::unsent() })));
         };
         let timeout = if waits_longer {
@@ -187,7 +188,10 @@ impl InFlight {
         CompletedRequest { sent, reply }: &CompletedRequest,
     ) -> Option<oneshot::Receiver<()>> {
         let is_missed = matches!(reply.response, VoterResponse::Silent | VoterResponse::Replica);
-        let ballot = sent.releases.filter(|_| is_missed)?;
+        if !is_missed {
+            return None;
+        }
+        let ballot = sent.releases?;
         let ScopedVoter { voter, scope } = &self.voters[sent.voter];
         Some(voter.repeat_release(scope.clone(), ballot, self.timeout, self.ttl))
     }

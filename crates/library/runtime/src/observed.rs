@@ -324,8 +324,10 @@ impl Observations {
     /// The voters that hold another candidate's unexpired lease, or the lock of a client other than Quorate.
     pub(super) fn voters_taken(&self) -> VoterSet {
         let is_taken = |voter: &Voter| {
-            let shown = voter.shown.filter(|_| voter.counts());
-            shown.is_some_and(|shown| match shown.key {
+            if !voter.counts() {
+                return false;
+            }
+            voter.shown.is_some_and(|shown| match shown.key {
                 LeaseKey::Free => false,
                 LeaseKey::Holders { .. } => !shown.is_released && !shown.is_own,
                 LeaseKey::Foreign { .. } => true,
@@ -398,8 +400,10 @@ impl Voter {
 
     /// Whether the voter's last observation showed a lease held by `ballot`.
     fn holds(&self, ballot: Ballot) -> bool {
-        let shown = self.shown.filter(|_| self.counts());
-        shown.is_some_and(|shown| {
+        if !self.counts() {
+            return false;
+        }
+        self.shown.is_some_and(|shown| {
             let is_held = matches!(shown.key, LeaseKey::Holders { .. }) && !shown.is_released;
             is_held && shown.holder == Some(ballot)
         })

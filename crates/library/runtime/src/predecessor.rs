@@ -232,7 +232,7 @@ impl Predecessor {
                 (ElectionReason::Released, since(released.or(notified).unwrap_or(last_seen_alive)))
             }
             End::Open { .. } | End::Lapsed => {
-                (ElectionReason::Expired, since(last_seen_alive).filter(|_| was_seen_alive))
+                (ElectionReason::Expired, if was_seen_alive { since(last_seen_alive) } else { None })
             }
         }
     }
@@ -270,7 +270,7 @@ mod tests {
     /// A voter shows the record of the other leader.
     fn show(predecessor: &mut Predecessor, voter: VoterIndex, second: u64, released: bool, renewed: bool) {
         let observation = observation(RecordLocation::Memory, second, OTHER, released);
-        let leader = Some(OTHER).filter(|_| !released);
+        let leader = if released { None } else { Some(OTHER) };
         predecessor.observed(
             leader,
             ObservedRecord { voter, observation: &observation, received: at(second), renewed },

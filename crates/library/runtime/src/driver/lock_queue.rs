@@ -50,8 +50,11 @@ impl Queueing {
             }
             Interest::None => turns.leave(),
             Interest::Wants if turns.is_awaited() => {
-                let term =
-                    observations(core).map(|shown| shown.term).max().filter(|_| !reporter.handle.is_taken());
+                let term = if reporter.handle.is_taken() {
+                    None
+                } else {
+                    observations(core).map(|shown| shown.term).max()
+                };
                 turns.record_other_holder(reporter.handle.is_taken() && !core.has_notified_release());
                 // Wait 1.5 poll intervals, so that a second poll confirms that the lease is free.
                 turns.record_free(term, core.settings().timing.standby_interval * 3 / 2);

@@ -108,7 +108,7 @@ pub(super) fn cannot_succeed(wait_estimate: &WaitEstimate, timing: &Timing) -> b
 fn wait(now: Moment, wait_estimate: &WaitEstimate, core: &Candidate, reporter: &Reporter) -> Wait {
     let is_unnamed =
         cannot_succeed(wait_estimate, &core.settings().timing) && !reporter.handle.has_leader(now);
-    let held_at = wait_estimate.held_at.filter(|_| is_unnamed);
+    let held_at = if is_unnamed { wait_estimate.held_at } else { None };
     Wait {
         ends: now.plus(wait_estimate.wait),
         renewed: wait_estimate.renewed_ago.map(|ago| now.minus(ago)),

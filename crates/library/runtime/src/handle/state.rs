@@ -116,7 +116,9 @@ impl SharedState {
         }
         let mut observations = self.observations();
         let claim = self.claim.load_full().filter(|claim| !claim.leads_before_soft(now.at));
-        if let Some(claim) = claim.filter(|_| !observations.is_jeopardy_reported) {
+        if let Some(claim) = claim
+            && !observations.is_jeopardy_reported
+        {
             observations.is_jeopardy_reported = true;
             self.publish(&mut observations, now, ElectionEventKind::Jeopardy, Some(claim.term), None);
             self.log_jeopardy(&claim, now.at);

@@ -161,10 +161,10 @@ impl SteeringHandle {
     pub fn other_has_led_for(&self, now: Moment) -> Duration {
         let observations = self.observations();
         let is_led = observations.observed.as_ref().is_some_and(|observed| observed.is_live(now));
-        observations
-            .leader_since
-            .filter(|_| is_led)
-            .map_or(Duration::ZERO, |since| now.observer_elapsed(since))
+        if !is_led {
+            return Duration::ZERO;
+        }
+        observations.leader_since.map_or(Duration::ZERO, |since| now.observer_elapsed(since))
     }
 
     /// Whether another leader's lease has less than a third of its TTL left. A healthy leader stays above
