@@ -192,7 +192,7 @@ impl<W: Work> Driver<W> {
         let claim = self.reporter.handle.claim();
         let ours = claim.iter().flat_map(|claim| [claim.soft, claim.hard]).filter(|&at| now.is_before(at));
         let ending = self.shutdown.as_ref().map(|shutdown| shutdown.next_deadline());
-        let linger = self.linger.deadline().filter(|_| self.is_lingering(now));
+        let linger = if self.is_lingering(now) { self.linger.deadline() } else { None };
         ours.chain(next_step).chain(ending).chain(linger).fold(heartbeat, Moment::earliest)
     }
 
