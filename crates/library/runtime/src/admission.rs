@@ -3,7 +3,7 @@
 //! A standby needs a permit to poll or to attempt, and keeps it until a quorum has responded. A leader needs no permit to renew,
 //! but waits for its batch. To the protocol, a candidate that waits here is a process that runs late.
 //!
-//! `policy` makes all decisions. [`Admission`] only gives it the time and wakes the tasks that it has chosen.
+//! `policy` decides who runs and who is shed. [`Admission`] gives it the time and wakes the tasks that it has chosen.
 
 mod dispatcher;
 mod fair_queue;
@@ -101,7 +101,8 @@ impl Admission {
     /// How far the process is behind at present.
     #[must_use]
     pub fn load(&self) -> Load {
-        self.policy().load()
+        let queue = self.dispatchers().current_queue();
+        self.policy().load(queue)
     }
 
     /// Counts a request that was refused because of the load.
@@ -151,7 +152,7 @@ impl Admission {
 
     /// The dispatcher of renewals for the current tokio runtime.
     pub(crate) fn dispatcher(&self) -> io::Result<Arc<Dispatcher>> {
-        self.0.dispatchers.lock().unwrap_or_else(PoisonError::into_inner).find_or_start(self)
+        self.dispatchers().find_or_start(self)
     }
 
     fn enqueue(&self, counted: Counted, kind: WaiterKind) -> QueuedPermit {
@@ -173,6 +174,10 @@ impl Admission {
 
     fn permit(&self, period: u64) -> Permit {
         Permit { admission: self.clone(), period, sample: None }
+    }
+
+    fn dispatchers(&self) -> MutexGuard<'_, Dispatchers> {
+        self.0.dispatchers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn policy(&self) -> MutexGuard<'_, Policy> {

@@ -23,7 +23,7 @@ use super::renewal_queue::{Due, Position, Step};
 #[derive(Default)]
 pub(super) struct Dispatchers {
     last_queue: QueueId,
-    by_runtime: Vec<(runtime::Id, Weak<Dispatcher>)>,
+    by_runtime: Vec<(runtime::Id, QueueId, Weak<Dispatcher>)>,
 }
 
 /// Owns the task and the renewal queue of one runtime. Both end when the last election there has ended.
@@ -50,11 +50,16 @@ pub(super) struct Verdict {
 }
 
 impl Dispatchers {
+    pub(super) fn current_queue(&self) -> Option<QueueId> {
+        let runtime = Handle::try_current().ok()?.id();
+        self.by_runtime.iter().rfind(|(id, ..)| *id == runtime).map(|&(_, queue, _)| queue)
+    }
+
     pub(super) fn find_or_start(&mut self, admission: &Admission) -> io::Result<Arc<Dispatcher>> {
         let runtime = Handle::current().id();
-        self.by_runtime.retain(|(_, dispatcher)| dispatcher.strong_count() > 0);
-        let known = self.by_runtime.iter().find(|(id, _)| *id == runtime);
-        if let Some(dispatcher) = known.and_then(|(_, dispatcher)| dispatcher.upgrade()) {
+        self.by_runtime.retain(|(.., dispatcher)| dispatcher.strong_count() > 0);
+        let known = self.by_runtime.iter().find(|(id, ..)| *id == runtime);
+        if let Some(dispatcher) = known.and_then(|(.., dispatcher)| dispatcher.upgrade()) {
             return Ok(dispatcher);
         }
         self.last_queue += 1;
@@ -67,7 +72,7 @@ impl Dispatchers {
             new_first,
             task: task.abort_handle(),
         });
-        self.by_runtime.push((runtime, Arc::downgrade(&dispatcher)));
+        self.by_runtime.push((runtime, queue, Arc::downgrade(&dispatcher)));
         Ok(dispatcher)
     }
 }

@@ -56,7 +56,7 @@ pub struct Load {
     pub window: usize,
     /// How many requests for locks have been refused because of the load.
     pub refused: u64,
-    /// How late renewals begin, if the process is short of CPU time. A single stall does not count.
+    /// How late renewals begin on the current tokio runtime, if it is short of CPU time. A single stall does not count.
     pub renewal_delay: Option<Duration>,
     ever_queued: u64,
     /// The last time that renewals were started while other leaders stayed shed.
@@ -93,13 +93,14 @@ impl<P, R> Default for Policy<P, R> {
 }
 
 impl<P, R: Clone> Policy<P, R> {
-    pub(super) fn load(&self) -> Load {
+    /// The load as the runtime with this renewal queue sees it.
+    pub(super) fn load(&self, queue: Option<QueueId>) -> Load {
         let Counts { queued, ever_queued, refused } = self.counts;
         Load {
             queued,
             window: self.window.size(),
             refused,
-            renewal_delay: self.renewals.values().filter_map(RenewalQueue::delay).max(),
+            renewal_delay: queue.and_then(|queue| self.renewals.get(&queue)?.delay()),
             ever_queued,
             last_shedding: self.last_shedding,
         }

@@ -58,7 +58,7 @@ fn a_batch_grows_if_other_tasks_take_the_thread() {
 fn after_a_stall_all_keep_their_order_in_smaller_batches() {
     let mut leaders = Leaders::new();
     assert_eq!([5, 6].map(|now| leaders.finish_batch(now).run).concat(), Vec::from_iter(0..50));
-    let load = leaders.policy.load();
+    let load = leaders.policy.load(Some(QUEUE));
     assert_eq!(load.renewal_delay, Some(Duration::from_secs(1)));
     assert!(!load.has_shed_since(second(0)));
 }
@@ -70,9 +70,9 @@ fn leaders_that_are_too_late_get_a_few_turns_and_all_spare_time() {
     let batch = leaders.finish_batch(4);
     assert_eq!(batch.shed, Vec::from_iter(25..400));
     assert_eq!(batch.run, (400..425).chain([25]).collect::<Vec<_>>());
-    assert!(leaders.policy.load().has_shed_since(second(3)));
+    assert!(leaders.policy.load(Some(QUEUE)).has_shed_since(second(3)));
     let others: usize = (0..40).map(|_| leaders.finish_batch(4).run.len()).sum();
-    assert_eq!((others, leaders.policy.load().renewal_delay), (1000 - 25 - 26, None));
+    assert_eq!((others, leaders.policy.load(Some(QUEUE)).renewal_delay), (1000 - 25 - 26, None));
 }
 
 #[test]
@@ -80,7 +80,7 @@ fn only_late_renewals_take_permits_from_standbys() {
     for (now, permits) in [(1, 64), (2, 1)] {
         let mut leaders = Leaders::new();
         while !leaders.finish_batch(now).run.is_empty() {}
-        assert_eq!(leaders.policy.load().window, permits);
+        assert_eq!(leaders.policy.load(Some(QUEUE)).window, permits);
     }
 }
 
@@ -92,13 +92,18 @@ fn the_delay_ends_when_the_late_leaders_have_left() {
         leaders.policy.end_renewal(QUEUE, position);
     }
     leaders.finish_batch(2);
-    assert_eq!(leaders.policy.load().renewal_delay, None);
+    assert_eq!(leaders.policy.load(Some(QUEUE)).renewal_delay, None);
 }
 
 #[test]
 fn a_leader_of_another_runtime_waits_only_until_it_is_due() {
     let mut policy = Leaders::new().policy;
     policy.add_renewal(QUEUE + 1, due(3, 9), 1000);
+    policy.poll_renewals(QUEUE, second(1), Duration::ZERO);
+    assert_eq!(
+        [QUEUE, QUEUE + 1].map(|queue| policy.load(Some(queue)).renewal_delay.is_some()),
+        [true, false]
+    );
     let mut poll = |now| policy.poll_renewals(QUEUE + 1, second(now), Duration::ZERO);
     assert!(matches!(poll(1), Step::Sleep(Some(left)) if left == Duration::from_secs(2)));
     assert!(matches!(poll(3), Step::Run(batch) if batch.run == [1000]));
