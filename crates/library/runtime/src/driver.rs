@@ -6,7 +6,8 @@
 //! 2. [`inputs`]: turns what woke the task into events for the core.
 //! 3. [`actions`]: hands each action of the core to the part that carries it out.
 //!
-//! [`overload`] delays events in a process with thousands of elections. Skip it to follow a single election.
+//! [`overload`] delays events in a process with thousands of elections. Skip it to follow a single election: without load,
+//! `Admitted::wait` is a timer, `admit` returns its event, and `handle_or_keep` calls [`Driver::handle_wake`].
 //!
 //! Each other module is one part. A part owns its state, may read the core, and reports through the [`Reporter`].
 

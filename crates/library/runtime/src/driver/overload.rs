@@ -165,7 +165,7 @@ impl<W: Work> Driver<W> {
 
     /// Returns the event to handle now, or `None` if the candidate only goes on waiting.
     ///
-    /// A shed leader loses no event: the inbox and the shutdown token keep the owner's requests.
+    /// A shed leader loses no event: the inbox keeps the owner's requests, and [`Shed`] keeps any other event.
     pub(super) fn admit(
         &mut self,
         woken: WakeReason,
@@ -173,14 +173,20 @@ impl<W: Work> Driver<W> {
         inbox: &InboxReader,
     ) -> Option<WakeReason> {
         let is_shed = self.admitted.pacing.is_shed();
+        let is_only_signal = matches!(woken, WakeReason::Desired(_) | WakeReason::Recheck);
         if is_shed && self.stays_shed(&woken, wait) {
+            if !is_only_signal && let Some(shed) = &mut self.admitted.shed {
+                shed.kept.push(woken);
+            }
             return None;
         }
-        if self.admitted.shed.take().is_some() {
+        if let Some(shed) = self.admitted.shed.take() {
             // The owner's requests come first, so that the candidate does not lead during a pause.
             self.handle_owner(WakeReason::Desired(inbox.take_desired()), inbox.take_resignations());
-            let is_handled = matches!(woken, WakeReason::Desired(_) | WakeReason::Recheck);
-            return Some(if is_handled { WakeReason::Timer } else { woken });
+            for kept in shed.kept {
+                self.handle_or_keep(clock::now(), kept);
+            }
+            return Some(if is_only_signal { WakeReason::Timer } else { woken });
         }
         match woken {
             WakeReason::Recheck if is_shed => Some(WakeReason::Timer),
@@ -197,9 +203,9 @@ impl<W: Work> Driver<W> {
         // A lock is shut down whenever its work has had to stop, and an election only when it is removed or the process exits.
         let defers_shutdown = self.reporter.is_library_lock();
         let can_wait = match woken {
-            WakeReason::Desired(_) | WakeReason::Recheck => true,
             WakeReason::Shutdown => defers_shutdown,
-            _ => false,
+            // A confirm may still extend the lease.
+            _ => !woken.is_confirm(),
         };
         let blocks_others =
             !self.in_flight.asked().is_empty() || self.admitted.has_permit() || self.admitted.is_held_back();
@@ -208,7 +214,9 @@ impl<W: Work> Driver<W> {
         }
         let now = self.report_claim();
         let ttl = self.timing().ttl;
-        let begin = || Box::new(Shed { wait: *wait, limit: shed_limit(now.at, ttl), defers_shutdown });
+        let begin = || {
+            Box::new(Shed { wait: *wait, limit: shed_limit(now.at, ttl), defers_shutdown, kept: Vec::new() })
+        };
         let limit = self.admitted.shed.get_or_insert_with(begin).limit;
         self.admitted.was_shed = true;
         self.log_shedding(now.at);

@@ -37,6 +37,8 @@ pub(super) struct Shed {
     /// When the leader handles its events even if its batch has not come.
     pub(super) limit: Moment,
     pub(super) defers_shutdown: bool,
+    /// Events that have left their source already.
+    pub(super) kept: Vec<WakeReason>,
 }
 
 /// A candidate that waits for a permit, and the events that its core has not seen yet.
