@@ -70,6 +70,13 @@ impl Fence {
         self.set(0)
     }
 
+    /// Disarms the fence, and logs a failure.
+    pub(super) fn disarm_or_log(&mut self) {
+        if let Err(error) = self.disarm() {
+            tracing::error!(%error, "cannot stop the timer that kills the command in time");
+        }
+    }
+
     /// 0 stops the timer.
     fn set(&mut self, boot_ns: u64) -> io::Result<()> {
         if let Some(timer) = &mut self.timer {

@@ -7,13 +7,11 @@
 //!
 //! The thread lives as long as the process, because the kernel kills the command when the thread that started it ends.
 
-mod checks;
 mod cleanup;
 mod command_exit;
 mod kill_deadline;
 mod lease;
 mod leftovers;
-mod min_hold;
 mod outer_leases;
 mod plan;
 mod policy;
@@ -23,32 +21,35 @@ mod report;
 mod restart;
 mod rights;
 mod roles;
+mod spawner;
 mod term;
 mod work;
 
-use std::io::{self, IsTerminal};
-use std::os::unix::process::CommandExt;
-use std::process::{Command, Stdio};
+use std::future::pending;
+use std::io;
 use std::rc::Rc;
-use std::sync::Arc;
-use std::time::Duration;
 
+use futures_util::future::OptionFuture;
 use nix::sys::signal::Signal;
 use quorate_host::alarm::Alarm;
 use quorate_host::clock;
-use quorate_proto::{Moment, Term};
+use quorate_proto::{EndReason, Moment, Term, whole_ms};
+use quorate_work_contract::{FailureCause, WorkState};
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
-use super::children::{Child, Children};
 use super::fence::Fence;
 use super::signal_forwarding::{Forwards, stops_standby};
-use super::{
-    COMMAND_QUEUE_CAPACITY, Election, Gate, GateCommand, GateKind, Leadership, LeaseName, thread, threaded,
-};
-use crate::guardian::{DeadlineSender, Isolation, Task, namespace_command, work_command};
+use super::{COMMAND_QUEUE_CAPACITY, Election, Gate, GateCommand, GateKind, thread, threaded};
+use crate::guardian::DeadlineSender;
 use crate::processes::ProcessExit;
-use priority::WorkPriority;
+use command_exit::CommandExit;
+use policy::Policy;
+use promotable::PromotableProcess;
+use report::ElectionLink;
+use restart::Runs;
+use spawner::Spawner;
+use term::Leading;
 use work::ProcessTree;
 
 pub use super::signal_forwarding::FORWARDED;
@@ -108,26 +109,27 @@ pub fn start(
     Ok((threaded(GateKind::Command, move |order| drop(gate_commands.try_send(order)), None), outcome))
 }
 
+/// The event loops of the command's thread. Only the runner waits: its parts handle each event synchronously.
 struct Runner {
-    plan: CommandPlan,
-    election: Rc<dyn Election>,
-    /// That of the present or the last term.
-    leadership: Arc<dyn Leadership>,
-    shutdown: CancellationToken,
+    plan: Rc<CommandPlan>,
+    link: Rc<ElectionLink>,
     gate_commands: mpsc::Receiver<GateCommand>,
     forwards: Forwards,
-    children: Children,
+    spawner: Spawner,
     fence: Fence,
-    priority: WorkPriority,
     alarm: Alarm,
-    /// When the pause after the last failure ends.
-    failed_until: Moment,
+    policy: Policy,
     /// Whether the command has been started for any term.
     has_started: bool,
-    /// Set once the process is to end.
-    outcome: Option<ExecOutcome>,
-    /// Until the outcome has been sent.
-    decided: Option<oneshot::Sender<ExecOutcome>>,
+}
+
+/// What ends a wait under the lease early.
+enum Interruption {
+    /// The leadership ends. The sender reports "closed".
+    Close(EndReason, oneshot::Sender<()>),
+    /// A signal that ends a candidate without a command.
+    Signal(Signal),
+    ElectionEnded,
 }
 
 impl Runner {
@@ -139,20 +141,17 @@ impl Runner {
         gate_commands: mpsc::Receiver<GateCommand>,
         decided: oneshot::Sender<ExecOutcome>,
     ) -> io::Result<Self> {
+        let plan = Rc::new(plan);
+        let link = Rc::new(ElectionLink::new(election));
         Ok(Self {
-            children: Children::new()?,
+            spawner: Spawner::new(Rc::clone(&plan), Rc::clone(&link))?,
             fence: Fence::new(plan.watchdog, deadline_sender)?,
-            priority: WorkPriority::default(),
             alarm: Alarm::new()?,
             forwards: Forwards::new()?,
-            failed_until: Moment::default(),
+            policy: Policy::new(Rc::clone(&plan), Rc::clone(&link), shutdown, decided),
             has_started: false,
-            outcome: None,
-            decided: Some(decided),
             plan,
-            leadership: election.leadership(),
-            election: election.into(),
-            shutdown,
+            link,
             gate_commands,
         })
     }
@@ -160,124 +159,255 @@ impl Runner {
     /// Runs until the election has ended.
     async fn run(mut self) {
         if let Some(roles) = self.plan.roles.clone() {
-            self.run_promotable(&roles).await;
+            self.run_promotable(roles).await;
         } else {
             let begun = clock::now().at;
             while let Some(term) = self.stand_by().await {
                 if !self.has_started {
                     let waited = clock::now().at.observer_elapsed(begun);
-                    self.plan.hold_at_least = self.plan.acquire.hold_after(waited, self.plan.hold_at_least);
+                    self.policy.shorten_min_hold(waited);
                 }
                 self.lead(term).await;
             }
         }
-        self.end(ExecOutcome::ShutDown);
-        self.send_outcome();
+        self.policy.end(ExecOutcome::ShutDown);
+        self.policy.send_outcome();
     }
 
     /// Waits until this candidate leads; no command runs meanwhile. `None`: the election has ended.
     async fn stand_by(&mut self) -> Option<Term> {
-        let mut given_up = self.election.acquire_failure(self.plan.acquire, self.plan.hold_at_least);
+        let mut given_up = self.link.election.acquire_failure(self.plan.acquire, self.policy.min_hold());
         loop {
-            let is_campaigning = self.outcome.is_none() && !self.shutdown.is_cancelled();
+            let is_campaigning = self.policy.is_campaigning();
             tokio::select! {
                 biased;
                 order = self.gate_commands.recv() => match order? {
                     GateCommand::Open(term) if is_campaigning => {
-                        self.leadership = self.election.leadership();
+                        self.link.refresh_leadership();
                         return Some(term);
                     }
                     // `Close` follows at once.
-                    GateCommand::Open(term) => tracing::debug!(election = self.leadership.election(), term,
+                    GateCommand::Open(term) => tracing::debug!(election = self.link.name(), term,
                         "not starting the work: the process is ending"),
                     GateCommand::Close(_, done) => drop(done.send(())),
                 },
-                () = self.children.changed() => drop(self.children.reap()),
-                signal = self.forwards.next() => if stops_standby(signal) { self.end_without_command(signal) },
+                () = self.spawner.children.changed() => drop(self.spawner.children.reap()),
+                signal = self.forwards.next() => if stops_standby(signal) {
+                    self.policy.end_without_command(signal);
+                },
                 obstacle = &mut given_up, if is_campaigning => {
                     // After a start here, the leader is not proof that another host does this run.
                     let is_first = !self.has_started || obstacle != Obstacle::Holder;
-                    self.end(ExecOutcome::NotElected(if is_first { obstacle } else { Obstacle::Other }));
+                    self.policy.end(ExecOutcome::NotElected(if is_first { obstacle } else { Obstacle::Other }));
                 }
             }
         }
     }
 
-    /// Starts the command for a term, or for none.
-    fn start_command(&mut self, term: Option<Term>) -> io::Result<Child> {
-        let task = &Task { nice: self.priority.for_start(self.plan.task.nice), ..self.plan.task.clone() };
-        match self.plan.isolation {
-            Isolation::Group => self.children.starter().start(self.prepare(work_command(task), term)),
-            Isolation::Namespace => {
-                let (exit_code, inherited) = io::pipe()?;
-                let command = self.prepare(namespace_command(task, &inherited)?, term);
-                self.children.start_keeper(command, exit_code)
+    /// Runs the command for a term, until all its processes have ended.
+    async fn lead(&mut self, term: Term) {
+        let mut runs = Runs::new();
+        while let Some(leading) = self.run_once(term).await {
+            let goes_on = leading.reason.is_none() && leading.lease.closing.is_empty();
+            if !(goes_on && runs.should_restart(&leading.work, &self.plan, &mut self.policy.backoffs)) {
+                return self.finish(leading).await;
+            }
+            if !self.prepare_restart(term, &leading.work).await {
+                return;
             }
         }
     }
 
-    fn prepare(&self, mut command: Command, term: Option<Term>) -> Command {
-        command.process_group(0);
-        set_environment(&mut command, &self.environment(term));
-        if io::stdin().is_terminal() {
-            // A terminal stops a background process group that reads from it.
-            command.stdin(Stdio::null());
-        }
-        command
-    }
-
-    /// Variables that the command gets, and those that it must not inherit.
-    fn environment(&self, term: Option<Term>) -> Environment {
-        let mut environment = self.plan.environment.clone();
-        let LeaseName { election, slot, label } = self.leadership.lease_name();
-        environment.push(("QUORATE_ELECTION".to_owned(), Some(election.into())));
-        environment.push(("QUORATE_SLOT".to_owned(), Some(slot.to_string().into())));
-        environment.extend(term.map(|term| outer_leases::variable(&label, term)));
-        environment.push(("QUORATE_TERM".to_owned(), term.map(|term| term.to_string().into())));
-        environment
-    }
-
-    fn report(&self, report: Report) {
-        self.election.report(report);
-    }
-
-    /// Ends the leadership, once, if killed processes do not exit. Otherwise they would keep the lease without limit.
-    fn resign_if_stuck(&mut self, work: &mut ProcessTree, now: Moment) {
-        if work.becomes_stuck(now) {
-            tracing::debug!(
-                election = self.leadership.election(),
-                term = work.term,
-                "handing over: killed processes have not exited"
+    /// Starts the command, and returns when all its processes have ended. `None`: it was not started.
+    async fn run_once(&mut self, term: Term) -> Option<Leading> {
+        let mut moves = self.link.leadership().deadline_changes();
+        let mut leading = Leading::begin(
+            &self.plan,
+            &self.link,
+            term,
+            &mut self.fence,
+            &mut self.spawner,
+            &mut self.policy,
+        )?;
+        self.has_started = true;
+        let mut unhealthy = self.spawner.unhealthy(self.plan.health.clone(), Some(term));
+        let mut failing = self.spawner.failing(term);
+        loop {
+            let any_left = self.spawner.children.reap();
+            let now = clock::now().at;
+            leading.work.record_exit(now);
+            if !any_left {
+                return Some(leading);
+            }
+            leading.check_deadlines(
+                &mut self.gate_commands,
+                &mut self.fence,
+                &self.spawner,
+                &mut self.policy,
             );
-            self.hand_over(Duration::ZERO, false);
+            if leading.is_ending() {
+                // Work that must end is not checked any more. A check that hangs would count as a process that is left.
+                (unhealthy, failing) = (Box::pin(pending()), Box::pin(pending()));
+            } else {
+                leading.work.rights.check(now);
+            }
+            if !leading.work.was_killed() {
+                self.spawner.follow_quota();
+            }
+            let wake = leading.plan_wake(now);
+            tokio::select! {
+                biased;
+                order = self.gate_commands.recv() => leading.handle_command(order, &self.spawner),
+                () = self.spawner.children.changed() => {}
+                _ = moves.changed() => {}
+                // If the kernel refuses the timer, this loop checks again at once.
+                rung = self.alarm.wait(wake, now) => drop(rung),
+                signal = self.forwards.next() => leading.forward(signal, &self.policy.shutdown),
+                why = &mut unhealthy => {
+                    self.link.report(Report::Unhealthy(term, FailureCause::HealthCheck));
+                    self.policy.resign_unhealthy(&leading.work, &why);
+                    unhealthy = Box::pin(pending());
+                }
+                failure = &mut failing => {
+                    leading.give_up(&failure, &self.spawner, &mut self.policy);
+                    failing = Box::pin(pending());
+                }
+                Some(()) = OptionFuture::from(leading.pre_stop.as_mut()) => leading.send_stop_signal(),
+            }
         }
     }
 
-    fn end_without_command(&mut self, signal: Signal) {
-        tracing::info!(signal = signal.as_str(), "shutting down");
-        self.end(ExecOutcome::ShutDown);
+    /// Waits until the next run may start. Returns `false` if the term or the process ends instead.
+    async fn prepare_restart(&mut self, term: Term, work: &ProcessTree) -> bool {
+        self.fence.disarm_or_log();
+        let next_start = work.begun.plus(restart::MIN_INTERVAL);
+        let pause = next_start.observer_elapsed(clock::now().at);
+        tracing::info!(election = %self.link.name(), term, pause_ms = whole_ms(pause),
+            "restarting the command: it has ended with 0");
+        self.link.report(Report::Restarting(term, work.cut_off(&self.plan, true)));
+        if !pause.is_zero() {
+            self.link.report(Report::Work(term, WorkState::Starting));
+        }
+        let mut interruption = self.lead_without_command(Some(next_start)).await;
+        if interruption.is_none()
+            && (self.policy.shutdown.is_cancelled()
+                || lease::usable_claim(&self.link, term, clock::now()).is_none())
+        {
+            // The election is about to say why the term ends.
+            interruption = self.lead_without_command(None).await;
+        }
+        let Some(interruption) = interruption else { return true };
+        self.link.report(Report::Work(term, WorkState::Stopped));
+        match interruption {
+            Interruption::Close(reason, done) => {
+                if reason != EndReason::Resigned && self.plan.on_lost == OnLost::Exit {
+                    self.policy.end(ExecOutcome::Lost);
+                }
+                // The election may have ended.
+                let _ = done.send(());
+            }
+            Interruption::Signal(signal) => self.policy.end_without_command(signal),
+            Interruption::ElectionEnded => {}
+        }
+        false
     }
 
-    fn end(&mut self, outcome: ExecOutcome) {
-        if self.outcome.is_none() {
-            self.outcome = Some(outcome);
-            tracing::debug!(
-                election = self.leadership.election(),
-                ?outcome,
-                "the command is not started again"
-            );
+    /// All processes have ended. Decides what follows before reporting "closed", because the election may end then.
+    async fn finish(&mut self, leading: Leading) {
+        let Leading { lease, work, reason, .. } = leading;
+        self.fence.disarm_or_log();
+        let mut ending = CommandExit::record(&self.plan, &self.link, &work, reason, Some(&lease));
+        let mut closing = lease.closing;
+        if ending.reason.is_none() && closing.is_empty() && !ending.was_signalled {
+            closing.extend(self.keep_lease(work.begun, &mut ending).await);
         }
-        // A command that runs on every candidate still has to be stopped.
-        if self.plan.roles.is_none() {
-            self.send_outcome();
+        if let Some(outcome) = self.policy.outcome_of(&ending) {
+            self.policy.end(outcome);
+        } else if ending.reason.is_none() && !self.plan.runs_once() {
+            let pause = self.policy.back_off(&ending);
+            tracing::info!(election = %self.link.name(), pause_ms = whole_ms(pause),
+                "handing over: the command has ended");
         }
-        self.shutdown.cancel();
+        for done in closing {
+            // The election may have ended.
+            let _ = done.send(());
+        }
     }
 
-    fn send_outcome(&mut self) {
-        if let (Some(decided), Some(outcome)) = (self.decided.take(), self.outcome) {
-            // The receiver may be gone.
-            let _ = decided.send(outcome);
+    /// Keeps leading without a command until `hold_at_least` has passed since the command started. Other hosts that
+    /// start the same job a moment later then see a leader. Returns earlier after a signal, and when leadership ends:
+    /// then with the sender that reports "closed" once the end has been handled.
+    async fn keep_lease(&mut self, begun: Moment, ending: &mut CommandExit) -> Option<oneshot::Sender<()>> {
+        let end = begun.plus(self.policy.min_hold());
+        let left = end.observer_elapsed(clock::now().at);
+        let is_retried = ending.has_failed && !self.plan.holds_after_failure;
+        if left.is_zero() || is_retried || self.plan.on_exit == OnExit::Hold {
+            return None;
+        }
+        tracing::info!(election = %self.link.name(), keep_ms = whole_ms(left),
+            "keeping the lease: the command ended before --hold-at-least");
+        match self.lead_without_command(Some(end)).await? {
+            Interruption::Close(reason, done) => {
+                // The job is done. After a loss, only `--on-lost` still matters.
+                let is_lost = reason != EndReason::Resigned && self.plan.on_exit == OnExit::Release;
+                ending.reason = (is_lost && self.plan.on_lost == OnLost::Exit).then_some(reason);
+                Some(done)
+            }
+            Interruption::Signal(_) => {
+                ending.was_signalled = true;
+                None
+            }
+            Interruption::ElectionEnded => None,
+        }
+    }
+
+    /// Waits until `end`, or without a limit. An interruption that is pending counts even if `end` has passed.
+    async fn lead_without_command(&mut self, end: Option<Moment>) -> Option<Interruption> {
+        loop {
+            let left = end.map(|end| end.observer_elapsed(clock::now().at));
+            tokio::select! {
+                biased;
+                order = self.gate_commands.recv() => match order {
+                    Some(GateCommand::Close(reason, done)) => return Some(Interruption::Close(reason, done)),
+                    // The election closes a gate before it opens it again.
+                    Some(GateCommand::Open(_)) => {}
+                    None => return Some(Interruption::ElectionEnded),
+                },
+                signal = self.forwards.next() => if stops_standby(signal) {
+                    return Some(Interruption::Signal(signal));
+                },
+                Some(()) = OptionFuture::from(left.map(tokio::time::sleep)) => return None,
+            }
+        }
+    }
+
+    /// Supervises a command that runs on every candidate, until the election has ended and all processes have exited.
+    async fn run_promotable(&mut self, roles: Roles) {
+        let Self { plan, link, gate_commands, forwards, alarm, fence, spawner, policy, .. } = self;
+        let mut moves = link.leadership().deadline_changes();
+        let mut process = PromotableProcess::new(Rc::clone(plan), Rc::clone(link), roles, spawner);
+        loop {
+            let any_left = spawner.children.reap();
+            let now = clock::now();
+            process.handle_exits(any_left, now.at, fence, spawner, policy);
+            if process.is_done() {
+                return;
+            }
+            process.update(now, gate_commands, fence, spawner, policy);
+            let wake = process.wake(now.at);
+            tokio::select! {
+                biased;
+                order = gate_commands.recv(), if process.has_election() => {
+                    process.handle_command(order, fence, spawner, policy);
+                }
+                () = spawner.children.changed() => {}
+                _ = moves.changed() => {}
+                () = policy.shutdown.cancelled(), if !process.is_draining() => {}
+                // If the kernel refuses the timer, this loop checks again at once.
+                rung = alarm.wait(wake, now.at) => drop(rung),
+                signal = forwards.next() => process.forward(signal, policy),
+                why = &mut process.unhealthy => process.handle_unhealthy(&why, spawner, policy),
+            }
         }
     }
 }

@@ -11,9 +11,11 @@ use quorate_host::clock;
 use quorate_proto::{Moment, Term};
 use tokio::sync::oneshot;
 
+use super::GateCommand;
 use super::roles::Roles;
-use super::{GateCommand, Runner};
+use super::spawner::Spawner;
 use crate::gate::children::Child;
+use crate::guardian::Task;
 
 /// `QUORATE_TERM` of the demotion at the start: smaller than every real term.
 pub(super) const NO_TERM: Term = 0;
@@ -23,6 +25,7 @@ const NOT_RUN: [u8; 2] = [126, 127];
 
 /// A demotion that runs without the command.
 pub(super) struct Cleanup {
+    election: String,
     child: Child,
     term: Term,
     /// When the demotion is killed.
@@ -34,6 +37,60 @@ pub(super) struct Cleanup {
 }
 
 impl Cleanup {
+    /// Starts the demotion. `last` is the end of the drain timeout, if that has begun already.
+    pub(super) fn begin(
+        election: String,
+        task: &Task,
+        roles: &Roles,
+        spawner: &Spawner,
+        term: Term,
+        last: Option<Moment>,
+    ) -> Option<Self> {
+        if term == NO_TERM {
+            tracing::info!(%election, "running --demote before the command starts: an earlier exec may have been killed");
+        } else {
+            tracing::info!(%election, term, "running --demote: the command has ended without a demotion");
+        }
+        let now = clock::now().at;
+        let limit = last.unwrap_or(now.plus(task.drain_timeout)).latest(now.plus(task.stop_grace));
+        match spawner.start_line(&roles.demote, term) {
+            Ok(child) => Some(Self { election, child, term, limit, closing: None, elected: None }),
+            Err(error) => {
+                tracing::error!(%election, term, %error,
+                    "--demote cannot be started: check that nothing of a promotion is left on this host");
+                None
+            }
+        }
+    }
+
+    /// Returns whether the demotion is over, and then reports "closed".
+    pub(super) fn poll(&mut self, now: Moment) -> bool {
+        let election = &self.election;
+        let term = self.term;
+        match self.child.ended.try_recv().map(|ended| ended.code) {
+            Ok(0) => tracing::info!(%election, term, "--demote has succeeded"),
+            Ok(code) if NOT_RUN.contains(&code) => tracing::warn!(%election, term, code,
+                "--demote failed because sh cannot find or execute a program in it: check its path and permissions, and \
+                 that nothing of a promotion is left on this host"),
+            Ok(code) => tracing::warn!(%election, term, code,
+                "--demote failed while the command was not running: check that nothing of a promotion is left on this \
+                 host, and let --demote end with 0 if there is nothing to undo"),
+            Err(_) if now.is_before(self.limit) => return false,
+            Err(_) => {
+                // Not reaped yet, so no other process has this number.
+                let _ = killpg(self.child.pid, Signal::SIGKILL);
+                tracing::error!(%election, term,
+                    "--demote was killed after timing.drainTimeout: check that nothing of a promotion is left on this \
+                     host, and do not let --demote wait for a command that is not running");
+            }
+        }
+        for done in self.closing.take().into_iter().flatten() {
+            // The election may have ended.
+            let _ = done.send(());
+        }
+        true
+    }
+
     /// Records a command from the election for the time after the demotion.
     pub(super) fn apply_command(&mut self, order: Option<GateCommand>) {
         self.elected = None;
@@ -44,56 +101,5 @@ impl Cleanup {
             (Some(GateCommand::Close(_, done)), None) => drop(done.send(())),
             (None, _) => {}
         }
-    }
-}
-
-impl Runner {
-    /// Starts the demotion. `last` is the end of the drain timeout, if that has begun already.
-    pub(super) fn begin_cleanup(&self, roles: &Roles, term: Term, last: Option<Moment>) -> Option<Cleanup> {
-        let election = self.leadership.election();
-        let task = &self.plan.task;
-        if term == NO_TERM {
-            tracing::info!(%election, "running --demote before the command starts: an earlier exec may have been killed");
-        } else {
-            tracing::info!(%election, term, "running --demote: the command has ended without a demotion");
-        }
-        let now = clock::now().at;
-        let limit = last.unwrap_or(now.plus(task.drain_timeout)).latest(now.plus(task.stop_grace));
-        match self.start_line(&roles.demote, term) {
-            Ok(child) => Some(Cleanup { child, term, limit, closing: None, elected: None }),
-            Err(error) => {
-                tracing::error!(%election, term, %error,
-                    "--demote cannot be started: check that nothing of a promotion is left on this host");
-                None
-            }
-        }
-    }
-
-    /// Returns whether the demotion is over, and then reports "closed".
-    pub(super) fn poll_cleanup(&self, cleanup: &mut Cleanup, now: Moment) -> bool {
-        let election = self.leadership.election();
-        let term = cleanup.term;
-        match cleanup.child.ended.try_recv().map(|ended| ended.code) {
-            Ok(0) => tracing::info!(%election, term, "--demote has succeeded"),
-            Ok(code) if NOT_RUN.contains(&code) => tracing::warn!(%election, term, code,
-                "--demote failed because sh cannot find or execute a program in it: check its path and permissions, and \
-                 that nothing of a promotion is left on this host"),
-            Ok(code) => tracing::warn!(%election, term, code,
-                "--demote failed while the command was not running: check that nothing of a promotion is left on this \
-                 host, and let --demote end with 0 if there is nothing to undo"),
-            Err(_) if now.is_before(cleanup.limit) => return false,
-            Err(_) => {
-                // Not reaped yet, so no other process has this number.
-                let _ = killpg(cleanup.child.pid, Signal::SIGKILL);
-                tracing::error!(%election, term,
-                    "--demote was killed after timing.drainTimeout: check that nothing of a promotion is left on this \
-                     host, and do not let --demote wait for a command that is not running");
-            }
-        }
-        for done in cleanup.closing.take().into_iter().flatten() {
-            // The election may have ended.
-            let _ = done.send(());
-        }
-        true
     }
 }

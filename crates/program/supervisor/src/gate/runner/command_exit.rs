@@ -4,12 +4,11 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Term, end_word};
-use quorate_work_contract::{CutOff, JobEnd, RunResult, WorkEnd, WorkState};
+use quorate_work_contract::{JobEnd, RunResult, WorkEnd, WorkState};
 
 use super::lease::Lease;
 use super::work::ProcessTree;
-use super::{OnExit, Report, Runner};
-use crate::gate::SETTLE_TIME;
+use super::{CommandPlan, ElectionLink, OnExit, Report};
 use crate::processes::ProcessExit;
 
 /// The exit code of a command that `--hold-at-most` has stopped, as `timeout` has it.
@@ -29,15 +28,15 @@ pub(super) struct CommandExit {
     pub(super) lasted: Duration,
 }
 
-impl Runner {
-    /// Lowers the fence after all processes have ended, and reports how the command ended.
-    pub(super) fn ended(
-        &mut self,
+impl CommandExit {
+    /// Logs and reports how the command ended. All its processes must have exited.
+    pub(super) fn record(
+        plan: &CommandPlan,
+        link: &ElectionLink,
         work: &ProcessTree,
         reason: Option<EndReason>,
         lease: Option<&Lease>,
-    ) -> CommandExit {
-        self.disarm_fence();
+    ) -> Self {
         let now = clock::now().at;
         let ended = if work.is_overdue { OVERDUE } else { work.end.unwrap_or_else(ProcessExit::unknown) };
         let was_killed = work.was_killed();
@@ -46,12 +45,12 @@ impl Runner {
             (false, None) if !work.is_overdue => WorkEnd::Exited,
             (false, _) => WorkEnd::Stopped,
         };
-        let election = self.leadership.election();
+        let election = link.name();
         let term = lease.map(|lease| lease.term);
         let to_until_ms = lease.map(|lease| signed_ms(now, lease.claim.until));
         tracing::info!(%election, term, how = how.word(), code = ended.code, to_until_ms,
             "command ended, with all its processes");
-        let was_signalled = self.was_signalled(work);
+        let was_signalled = work.was_signalled(plan);
         let has_failed = reason.is_none() && !was_signalled && ended.code != 0;
         if has_failed {
             tracing::warn!(%election, term, code = ended.code, "the command failed");
@@ -59,20 +58,22 @@ impl Runner {
         let is_by_itself = reason.is_none() && !was_signalled && !work.is_overdue;
         let result = RunResult {
             exit_code: is_by_itself.then_some(ended.code),
-            cut_off: self.cut_off(work, is_by_itself),
+            cut_off: work.cut_off(plan, is_by_itself),
         };
-        if let Some(term) = term.filter(|_| self.plan.on_exit == OnExit::Hold && result.exit_code == Some(0))
+        if let Some(term) = term
+            && plan.on_exit == OnExit::Hold
+            && result.exit_code == Some(0)
         {
             // This command is meant to end, even before a probe has seen it.
-            self.report(Report::Work(term, WorkState::Ready));
+            link.report(Report::Work(term, WorkState::Ready));
         }
-        self.report(Report::Ended { term, how, code: ended.code, has_failed });
+        link.report(Report::Ended { term, how, code: ended.code, has_failed });
         if let Some(term) = term {
-            self.report(Report::Result(term, result));
+            link.report(Report::Result(term, result));
         }
         let lasted = now.observer_elapsed(work.begun);
         let has_failed = has_failed || work.is_given_up;
-        let ending = CommandExit {
+        let ending = Self {
             ended,
             reason,
             children_stop_reason: work.children_stop_reason,
@@ -82,43 +83,28 @@ impl Runner {
             lasted,
         };
         if !is_by_itself {
-            self.warn_if_incomplete(work, term, &ending);
+            ending.warn_if_incomplete(plan, &election, work, term);
         }
         match term {
             // Otherwise the history would take the end of the process for a shutdown.
-            Some(term) if self.is_fatal_failure(&ending) && !work.is_overdue => {
-                self.report(Report::JobEnded(term, JobEnd::Failed));
+            Some(term) if ending.is_fatal_failure(plan) && !work.is_overdue => {
+                link.report(Report::JobEnded(term, JobEnd::Failed));
             }
-            Some(term) if self.plan.on_exit == OnExit::Exit => {
-                self.report_job(term, work, result);
+            Some(term) if plan.on_exit == OnExit::Exit => {
+                if let Some(end) = job_end(plan, work, result) {
+                    link.report(Report::JobEnded(term, end));
+                }
             }
             _ => {}
         }
         ending
     }
 
-    /// Whether the command ended soon after a forwarded signal that may have asked it to stop.
-    pub(super) fn was_signalled(&self, work: &ProcessTree) -> bool {
-        work.left_to_stop(self.plan.task.drain_timeout + SETTLE_TIME).is_some()
-    }
-
-    /// A service that stops in time when it is asked to has not been cut off.
-    pub(super) fn cut_off(&self, work: &ProcessTree, is_by_itself: bool) -> Option<CutOff> {
-        if is_by_itself {
-            (work.are_children_cut_off || work.was_killed()).then_some(CutOff::Children)
-        } else if work.was_hit_by_kill() {
-            Some(CutOff::Killed)
-        } else {
-            (work.is_overdue || self.plan.runs_once()).then_some(CutOff::Stopped)
-        }
-    }
-
     /// For a command that has not ended by itself. `--hold-at-most` has a warning of its own.
-    fn warn_if_incomplete(&self, work: &ProcessTree, term: Option<Term>, ending: &CommandExit) {
-        let election = self.leadership.election();
-        let reason = ending.reason.map_or(if work.is_overdue { "overdue" } else { "signal" }, end_word);
-        if self.plan.runs_once() && !work.is_overdue {
-            tracing::warn!(%election, term, code = ending.ended.code, reason,
+    fn warn_if_incomplete(&self, plan: &CommandPlan, election: &str, work: &ProcessTree, term: Option<Term>) {
+        let reason = self.reason.map_or(if work.is_overdue { "overdue" } else { "signal" }, end_word);
+        if plan.runs_once() && !work.is_overdue {
+            tracing::warn!(%election, term, code = self.ended.code, reason,
                 "the job was stopped before its end, and may be incomplete");
         }
         if work.was_hit_by_kill() {
@@ -128,22 +114,22 @@ impl Runner {
         }
     }
 
-    /// Reports for the history how a command ended that is not run again. A service that was stopped is not new.
-    fn report_job(&self, term: Term, work: &ProcessTree, result: RunResult) {
-        let end = match result.exit_code {
-            Some(0) if result.cut_off.is_none() => JobEnd::Completed,
-            Some(0) => JobEnd::Interrupted,
-            Some(_) => JobEnd::Failed,
-            None if work.is_overdue || self.plan.is_job() => JobEnd::Interrupted,
-            None => return,
-        };
-        self.report(Report::JobEnded(term, end));
+    /// Whether `exec` ends because the work has failed. With `--on-exit exit`, a command that was stopped because of a
+    /// probe or hook must not run again either: a Job counts its attempts by its containers.
+    pub(super) fn is_fatal_failure(&self, plan: &CommandPlan) -> bool {
+        let is_stopped_job = plan.on_exit == OnExit::Exit && self.reason.is_some();
+        self.has_failed && (plan.exits_on_failure || is_stopped_job)
     }
+}
 
-    pub(super) fn disarm_fence(&mut self) {
-        if let Err(error) = self.fence.disarm() {
-            tracing::error!(%error, "cannot stop the timer that kills the command in time");
-        }
+/// The history entry for a command that is not run again. A service that was stopped gets no entry.
+fn job_end(plan: &CommandPlan, work: &ProcessTree, result: RunResult) -> Option<JobEnd> {
+    match result.exit_code {
+        Some(0) if result.cut_off.is_none() => Some(JobEnd::Completed),
+        Some(0) => Some(JobEnd::Interrupted),
+        Some(_) => Some(JobEnd::Failed),
+        None if work.is_overdue || plan.is_job() => Some(JobEnd::Interrupted),
+        None => None,
     }
 }
 

@@ -4,8 +4,7 @@
 
 use std::time::Duration;
 
-use super::work::ProcessTree;
-use super::{CommandPlan, Runner};
+use super::CommandPlan;
 
 /// Half the shortest period of cron, so that a job which always leaves a daemon behind does not miss its next run.
 const JOB_TIMEOUT: Duration = Duration::from_secs(30);
@@ -25,15 +24,4 @@ pub(super) fn timeout(plan: &CommandPlan, code: u8) -> Duration {
     } else {
         SERVICE_TIMEOUT
     })
-}
-
-impl Runner {
-    /// Records that they have to stop now.
-    pub(super) fn cut_off_children(&self, work: &mut ProcessTree, reason: &str) {
-        work.are_children_cut_off = true;
-        let remedy = (reason == TIMED_OUT)
-            .then_some("let the command wait for them or end them, or raise --children-timeout");
-        tracing::warn!(election = %self.leadership.election(), term = work.term, reason, remedy,
-            "stopping the processes that the command left behind: their work may be incomplete");
-    }
 }

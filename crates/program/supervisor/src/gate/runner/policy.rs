@@ -1,16 +1,22 @@
 //! What follows the end of a command: the end of `exec`, or a pause and another start. One policy for commands that run
 //! while leading, and for those that run on every candidate.
 
+use std::rc::Rc;
 use std::time::Duration;
 
+use nix::sys::signal::Signal;
 use quorate_host::clock;
-use quorate_proto::{EndReason, whole_ms};
+use quorate_proto::{EndReason, Moment, whole_ms};
 use quorate_work_contract::Watchdog;
 use serde::{Deserialize, Serialize};
+use tokio::sync::oneshot;
+use tokio_util::sync::CancellationToken;
 
 use super::command_exit::CommandExit;
-use super::{ExecOutcome, OnExit, OnLost, Report, Runner};
+use super::work::{KillReason, ProcessTree};
+use super::{CommandPlan, ElectionLink, ExecOutcome, OnExit, OnLost, Report};
 use crate::gate::Backoff;
+use crate::guardian::last_resort::{self, LEASE_LOST};
 
 /// Shortest and longest pause between two runs of a command that ends by itself. With a pause of a second, a command
 /// that fails at once neither spins nor keeps other candidates from trying.
@@ -39,18 +45,60 @@ impl Backoffs {
     }
 }
 
-impl Runner {
-    /// Whether `exec` ends because the work has failed. With `--on-exit exit`, a command that was stopped because of a
-    /// probe or hook must not run again either: a Job counts its attempts by its containers.
-    pub(super) fn is_fatal_failure(&self, ending: &CommandExit) -> bool {
-        let is_stopped_job = self.plan.on_exit == OnExit::Exit && ending.reason.is_some();
-        ending.has_failed && (self.plan.exits_on_failure || is_stopped_job)
+/// Decides when the candidate hands over and when `exec` exits. Its state lasts across terms.
+pub(super) struct Policy {
+    plan: Rc<CommandPlan>,
+    link: Rc<ElectionLink>,
+    /// Cancelled when the process must exit, by the policy or from outside the runner.
+    pub(super) shutdown: CancellationToken,
+    /// The current backoffs. The plan only has their initial values.
+    pub(super) backoffs: Backoffs,
+    min_hold: Duration,
+    /// When the backoff after the last failure ends.
+    failed_until: Moment,
+    /// Why `exec` exits. The first outcome that is set counts.
+    outcome: Option<ExecOutcome>,
+    /// The channel for `outcome`; `None` once the outcome has been sent.
+    decided: Option<oneshot::Sender<ExecOutcome>>,
+}
+
+impl Policy {
+    pub(super) fn new(
+        plan: Rc<CommandPlan>,
+        link: Rc<ElectionLink>,
+        shutdown: CancellationToken,
+        decided: oneshot::Sender<ExecOutcome>,
+    ) -> Self {
+        Self {
+            backoffs: plan.backoffs,
+            min_hold: plan.hold_at_least,
+            failed_until: Moment::default(),
+            outcome: None,
+            decided: Some(decided),
+            plan,
+            link,
+            shutdown,
+        }
+    }
+
+    pub(super) fn is_campaigning(&self) -> bool {
+        self.outcome.is_none() && !self.shutdown.is_cancelled()
+    }
+
+    /// How long the lease is kept at least, counted from the start of the command.
+    pub(super) fn min_hold(&self) -> Duration {
+        self.min_hold
+    }
+
+    /// Shortens the default `--hold-at-least` of a job that has waited long for its first start.
+    pub(super) fn shorten_min_hold(&mut self, waited: Duration) {
+        self.min_hold = self.plan.acquire.hold_after(waited, self.min_hold);
     }
 
     /// The outcome, if `exec` ends with this end of the command.
     pub(super) fn outcome_of(&self, ending: &CommandExit) -> Option<ExecOutcome> {
         let plan = &self.plan;
-        if self.is_fatal_failure(ending) {
+        if ending.is_fatal_failure(plan) {
             // Work that fails a probe may well end with 0 when it is stopped, and a Job would take that for a success.
             return Some(ExecOutcome::Failed(ending.ended.code.max(1)));
         }
@@ -65,7 +113,7 @@ impl Runner {
         let with_its_code = Some(ExecOutcome::Command(ending.ended));
         let Some(reason) = ending.reason else {
             // A signal that asked the command to stop is meant for this process, too.
-            return with_its_code.filter(|_| ending.was_signalled || plan.on_exit == OnExit::Exit);
+            return if ending.was_signalled || plan.on_exit == OnExit::Exit { with_its_code } else { None };
         };
         let is_lost = reason != EndReason::Resigned;
         let is_fatal =
@@ -82,7 +130,7 @@ impl Runner {
 
     /// Hands over after the command has ended. Returns the pause before it may run again.
     pub(super) fn back_off(&mut self, ending: &CommandExit) -> Duration {
-        let pause = self.plan.backoffs.exit.after(ending.lasted);
+        let pause = self.backoffs.exit.after(ending.lasted);
         let has_failed = if ending.reason.is_some() { ending.was_killed } else { ending.ended.code != 0 };
         self.hand_over(pause, has_failed);
         pause
@@ -90,7 +138,7 @@ impl Runner {
 
     /// Hands over after work has failed at its start, which took this long. Returns the pause before the next one.
     pub(super) fn back_off_from_start(&mut self, took: Duration) -> Duration {
-        let pause = self.plan.backoffs.exit.after(took);
+        let pause = self.backoffs.exit.after(took);
         self.hand_over(pause, true);
         pause
     }
@@ -100,12 +148,91 @@ impl Runner {
         if has_failed {
             self.failed_until = clock::now().at.plus(pause);
         }
-        self.report(Report::HandOver { pause, has_failed, backoffs: self.plan.backoffs });
+        self.link.report(Report::HandOver { pause, has_failed, backoffs: self.backoffs });
         tracing::debug!(
-            election = self.leadership.election(),
+            election = self.link.name(),
             pause_ms = whole_ms(pause),
             has_failed,
             "backing off: the work is not started again here before the pause is over"
         );
+    }
+
+    pub(super) fn resign_unhealthy(&mut self, work: &ProcessTree, why: &str) {
+        let pause = self.backoffs.health.after(clock::now().at.observer_elapsed(work.begun));
+        tracing::warn!(election = %self.link.name(), term = work.term, why,
+            pause_ms = whole_ms(pause), "the work is unhealthy: handing over");
+        self.hand_over(pause, true);
+    }
+
+    /// Keeps a standby whose command is unhealthy from campaigning, for the shortest health backoff.
+    pub(super) fn suspend_unhealthy(&mut self, why: &str) {
+        if !clock::now().at.is_before(self.failed_until) {
+            tracing::warn!(election = %self.link.name(), why,
+                "the work is unhealthy: not campaigning until it is healthy");
+        }
+        self.hand_over(self.backoffs.health.shortest(), true);
+    }
+
+    /// Ends the leadership, once, if killed processes do not exit. Otherwise they would keep the lease without limit.
+    pub(super) fn resign_if_stuck(&mut self, work: &mut ProcessTree, now: Moment) {
+        if work.becomes_stuck(now) {
+            tracing::debug!(
+                election = self.link.name(),
+                term = work.term,
+                "handing over: killed processes have not exited"
+            );
+            self.hand_over(Duration::ZERO, false);
+        }
+    }
+
+    /// Kills the work. If that is not permitted, `exec` exits at the hard deadline, or sooner if the lease is of no use.
+    pub(super) fn kill_or_exit(
+        &self,
+        work: &mut ProcessTree,
+        reason: KillReason,
+        now: Moment,
+        exit_timeout: Duration,
+    ) {
+        if work.kill(reason, now, exit_timeout).unkillable.is_empty() {
+            return;
+        }
+        let plan = &self.plan;
+        let has_left_daemon = work.are_children_cut_off && work.children_stop_reason.is_none();
+        // Such a job keeps its exit code, or it would be retried.
+        let finished_job = if has_left_daemon && plan.on_exit == OnExit::Exit { work.end } else { None };
+        let exits_early = if finished_job.is_some() {
+            // A lease that is kept for the daemon would stop all later runs, on every host.
+            (plan.is_job() || plan.is_process_one) && !now.is_before(work.begun.plus(self.min_hold))
+        } else {
+            // Only its exit ends the work for certain.
+            plan.is_process_one
+        };
+        if exits_early || reason == KillReason::HardDeadline {
+            last_resort::exit(finished_job.map_or(LEASE_LOST, |ended| ended.code));
+        }
+    }
+
+    pub(super) fn end_without_command(&mut self, signal: Signal) {
+        tracing::info!(signal = signal.as_str(), "shutting down");
+        self.end(ExecOutcome::ShutDown);
+    }
+
+    pub(super) fn end(&mut self, outcome: ExecOutcome) {
+        if self.outcome.is_none() {
+            self.outcome = Some(outcome);
+            tracing::debug!(election = self.link.name(), ?outcome, "the command is not started again");
+        }
+        // A command that runs on every candidate still has to be stopped.
+        if self.plan.roles.is_none() {
+            self.send_outcome();
+        }
+        self.shutdown.cancel();
+    }
+
+    pub(super) fn send_outcome(&mut self) {
+        if let (Some(decided), Some(outcome)) = (self.decided.take(), self.outcome) {
+            // The receiver may be gone.
+            let _ = decided.send(outcome);
+        }
     }
 }

@@ -3,6 +3,8 @@
 //! A runner reads its lease, and changes the election only by a [`Report`]. So it works in the same way next to the
 //! election and in a child process, which sends its reports to the parent.
 
+use std::cell::RefCell;
+use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_proto::Term;
@@ -10,6 +12,7 @@ use quorate_work_contract::{CutOff, FailureCause, JobEnd, RunResult, WorkEnd, Wo
 use serde::{Deserialize, Serialize};
 
 use super::policy::Backoffs;
+use crate::gate::{Election, Leadership};
 
 /// An event of the command that concerns its election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,4 +52,35 @@ pub enum Report {
     Result(Term, RunResult),
     /// The command of this term has ended, and is not run again.
     JobEnded(Term, JobEnd),
+}
+
+/// The runner's access to its election. All parts of a runner share one link.
+pub(super) struct ElectionLink {
+    pub(super) election: Box<dyn Election>,
+    leadership: RefCell<Arc<dyn Leadership>>,
+}
+
+impl ElectionLink {
+    pub(super) fn new(election: Box<dyn Election>) -> Self {
+        Self { leadership: RefCell::new(election.leadership()), election }
+    }
+
+    /// Switches to the leadership that has just opened the gate. With `--limit`, each term may belong to another slot.
+    pub(super) fn refresh_leadership(&self) {
+        self.leadership.replace(self.election.leadership());
+    }
+
+    /// The leadership of the current term, or of the last term while the candidate is a standby.
+    pub(super) fn leadership(&self) -> Arc<dyn Leadership> {
+        Arc::clone(&self.leadership.borrow())
+    }
+
+    /// The name of the election, for logs.
+    pub(super) fn name(&self) -> String {
+        self.leadership.borrow().election().to_owned()
+    }
+
+    pub(super) fn report(&self, report: Report) {
+        self.election.report(report);
+    }
 }

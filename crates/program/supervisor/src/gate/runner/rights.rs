@@ -5,9 +5,7 @@ use std::time::Duration;
 
 use quorate_proto::{Moment, Term};
 
-use super::work::{KillReason, ProcessTree};
-use super::{OnExit, Runner};
-use crate::guardian::last_resort::{self, LEASE_LOST, REMEDY};
+use crate::guardian::last_resort::REMEDY;
 use crate::processes;
 
 const CAP_KILL: u64 = 1 << 5;
@@ -52,35 +50,6 @@ impl SignalRights {
                 signal. They may keep working while another candidate leads, except in a container or a system \
                 service with KillMode=mixed"
             );
-        }
-    }
-}
-
-impl Runner {
-    /// Kills the work. If that is not permitted, `exec` exits at the hard deadline, or sooner if the lease is of no use.
-    pub(super) fn kill(
-        &self,
-        work: &mut ProcessTree,
-        reason: KillReason,
-        now: Moment,
-        exit_timeout: Duration,
-    ) {
-        if work.kill(reason, now, exit_timeout).unkillable.is_empty() {
-            return;
-        }
-        let plan = &self.plan;
-        let has_left_daemon = work.are_children_cut_off && work.children_stop_reason.is_none();
-        // Such a job keeps its exit code, or it would be retried.
-        let finished_job = work.end.filter(|_| has_left_daemon && plan.on_exit == OnExit::Exit);
-        let exits_early = if finished_job.is_some() {
-            // A lease that is kept for the daemon would stop all later runs, on every host.
-            (plan.is_job() || plan.is_process_one) && !now.is_before(work.begun.plus(plan.hold_at_least))
-        } else {
-            // Only its exit ends the work for certain.
-            plan.is_process_one
-        };
-        if exits_early || reason == KillReason::HardDeadline {
-            last_resort::exit(finished_job.map_or(LEASE_LOST, |ended| ended.code));
         }
     }
 }

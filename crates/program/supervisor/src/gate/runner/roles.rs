@@ -5,10 +5,8 @@
 //! succeeded by `hard`, or by the end of the drain timeout. The fence is up from before the promotion until then, as
 //! around a command that runs only while leading. If the process ends without a demotion, `cleanup` takes over.
 
-use std::ffi::OsString;
 use std::io;
-use std::os::unix::process::CommandExt;
-use std::process::Stdio;
+use std::rc::Rc;
 use std::time::Duration;
 
 use nix::sys::signal::{Signal, killpg};
@@ -16,13 +14,16 @@ use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Now, Term, end_word, whole_ms};
 use quorate_work_contract::WorkState;
 use serde::{Deserialize, Serialize};
+use tokio::sync::mpsc;
 
 use super::kill_deadline::Limit;
 use super::lease::Lease;
+use super::policy::Policy;
+use super::spawner::Spawner;
 use super::work::KillReason;
-use super::{ExecOutcome, OnLost, Report, Runner, set_environment};
+use super::{ElectionLink, GateCommand, Report};
 use crate::gate::children::Child;
-use crate::guardian::{Task, work_command};
+use crate::gate::fence::Fence;
 use crate::processes::ProcessExit;
 
 /// Lines for `sh -c` that promote and demote the process. Exit code 0 means success.
@@ -38,6 +39,8 @@ pub struct Roles {
 
 /// A term that the process may act for.
 pub(super) struct PromotedTerm {
+    link: Rc<ElectionLink>,
+    roles: Roles,
     pub(super) lease: Lease,
     /// The promotion or demotion that runs now.
     hook: Option<Hook>,
@@ -55,20 +58,34 @@ struct Hook {
     promotes: bool,
 }
 
-impl Runner {
+impl Hook {
+    fn start(spawner: &Spawner, line: &str, term: Term, promotes: bool) -> io::Result<Self> {
+        Ok(Self { child: spawner.start_line(line, term)?, begun: clock::now().at, promotes })
+    }
+}
+
+impl PromotedTerm {
     /// Starts to promote a running process.
-    pub(super) fn promote(&mut self, roles: &Roles, term: Term) -> Option<PromotedTerm> {
-        let now = clock::now();
-        let lease = self.lease(term, now)?;
-        let now = now.at;
-        let election = self.leadership.election();
+    pub(super) fn promote(
+        link: &Rc<ElectionLink>,
+        roles: &Roles,
+        lease: Lease,
+        now: Moment,
+        fence: &mut Fence,
+        spawner: &Spawner,
+        policy: &mut Policy,
+    ) -> Option<Self> {
+        let term = lease.term;
+        let election = link.name();
         tracing::info!(%election, term, "promoting the command");
-        self.report(Report::Work(term, WorkState::Starting));
+        link.report(Report::Work(term, WorkState::Starting));
         // The fence first: the process may act as soon as the promotion has started.
         let started =
-            self.fence.arm(&lease.claim, now).and_then(|()| self.spawn_hook(&roles.promote, term, true));
+            fence.arm(&lease.claim, now).and_then(|()| Hook::start(spawner, &roles.promote, term, true));
         match started {
-            Ok(hook) => Some(PromotedTerm {
+            Ok(hook) => Some(Self {
+                link: Rc::clone(link),
+                roles: roles.clone(),
                 lease,
                 hook: Some(hook),
                 end: None,
@@ -77,120 +94,104 @@ impl Runner {
             }),
             Err(error) => {
                 tracing::error!(%election, term, %error, "the promotion cannot be started: handing over");
-                self.disarm_fence();
-                self.back_off_from_start(Duration::ZERO);
+                fence.disarm_or_log();
+                policy.back_off_from_start(Duration::ZERO);
                 None
             }
         }
     }
 
-    fn spawn_hook(&self, line: &str, term: Term, promotes: bool) -> io::Result<Hook> {
-        Ok(Hook { child: self.start_line(line, term)?, begun: clock::now().at, promotes })
-    }
-
-    /// Starts a promotion or demotion. It runs outside of the process's PID namespace, and dies with this program.
-    pub(super) fn start_line(&self, line: &str, term: Term) -> io::Result<Child> {
-        let command = ["sh", "-c", line].map(OsString::from).to_vec();
-        let mut command = work_command(&Task { command, ..self.plan.task.clone() });
-        command.process_group(0).stdin(Stdio::null());
-        set_environment(&mut command, &self.environment(Some(term)));
-        self.children.starter().start(command)
+    /// Applies renewals, and marks the term as ending once its soft deadline has passed.
+    pub(super) fn follow_lease(
+        &mut self,
+        gate_commands: &mut mpsc::Receiver<GateCommand>,
+        fence: &mut Fence,
+        now: Now,
+    ) {
+        self.lease.apply_renewals(fence, now.at);
+        if self.end.is_none() {
+            let end = self.lease.check_soft_deadline(gate_commands, now);
+            self.end_by(end);
+        }
     }
 
     /// Carries on with a term. Returns whether the process has confirmed that it no longer acts for the term.
     pub(super) fn poll_demoted(
         &mut self,
-        acting: &mut PromotedTerm,
-        roles: &Roles,
         has_ended: bool,
         now: Now,
+        spawner: &Spawner,
+        policy: &mut Policy,
     ) -> bool {
-        self.apply_renewals(&mut acting.lease, now.at);
-        if acting.end.is_none() {
-            let end = self.check_soft_deadline(&mut acting.lease, now);
-            acting.end_by(end);
-        }
-        if let Some(hook) = &mut acting.hook {
+        if let Some(hook) = &mut self.hook {
             let Ok(ended) = hook.child.ended.try_recv() else {
-                let is_late = !now.at.is_before(hook.begun.plus(roles.promote_timeout));
-                if hook.promotes && (is_late || has_ended || acting.end.is_some()) {
+                let is_late = !now.at.is_before(hook.begun.plus(self.roles.promote_timeout));
+                if hook.promotes && (is_late || has_ended || self.end.is_some()) {
                     // Not reaped yet, so no other process has this number.
                     let _ = killpg(hook.child.pid, Signal::SIGKILL);
                 }
-                let is_over = !hook.promotes && acting.limit().is_some_and(|limit| !now.at.is_before(limit));
-                if is_over && !std::mem::replace(&mut acting.is_refused, true) {
-                    tracing::error!(election = %self.leadership.election(), term = acting.lease.term,
+                let is_over = !hook.promotes && self.limit().is_some_and(|limit| !now.at.is_before(limit));
+                if is_over && !std::mem::replace(&mut self.is_refused, true) {
+                    tracing::error!(election = %self.link.name(), term = self.lease.term,
                         "the demotion has not ended in time: killing the command");
                 }
                 return false;
             };
             let promotes = hook.promotes;
             let took = now.at.observer_elapsed(hook.begun);
-            acting.hook = None;
+            self.hook = None;
             match (promotes, ended.code) {
                 // Processes that it has started may be left, and will be killed.
-                (promotes, code) if has_ended => acting.is_demoted = !promotes && code == 0,
+                (promotes, code) if has_ended => self.is_demoted = !promotes && code == 0,
                 (false, 0) => return true,
                 (false, code) => {
-                    tracing::error!(election = %self.leadership.election(), term = acting.lease.term, code,
+                    tracing::error!(election = %self.link.name(), term = self.lease.term, code,
                         "the demotion failed: killing the command");
-                    acting.is_refused = true;
+                    self.is_refused = true;
                 }
-                (true, _) => self.record_promotion(acting, ended, took),
+                (true, _) => self.record_promotion(ended, took, policy),
             }
         }
-        if let Some((reason, _)) = acting.end.filter(|_| !has_ended && !acting.is_refused) {
-            self.demote(acting, roles, reason);
+        if let Some((reason, _)) = self.end
+            && !has_ended
+            && !self.is_refused
+        {
+            self.demote(reason, spawner);
         }
         false
     }
 
-    fn demote(&self, acting: &mut PromotedTerm, roles: &Roles, reason: EndReason) {
-        let election = self.leadership.election();
-        let term = acting.lease.term;
+    fn demote(&mut self, reason: EndReason, spawner: &Spawner) {
+        let election = self.link.name();
+        let term = self.lease.term;
         tracing::info!(%election, term, reason = end_word(reason), "demoting the command");
-        self.report(Report::Work(term, WorkState::Stopping));
-        match self.spawn_hook(&roles.demote, term, false) {
-            Ok(hook) => acting.hook = Some(hook),
+        self.link.report(Report::Work(term, WorkState::Stopping));
+        match Hook::start(spawner, &self.roles.demote, term, false) {
+            Ok(hook) => self.hook = Some(hook),
             Err(error) => {
                 tracing::error!(%election, term, %error, "the demotion cannot be started: killing the command");
-                acting.is_refused = true;
+                self.is_refused = true;
             }
         }
     }
 
-    fn record_promotion(&mut self, acting: &PromotedTerm, ended: ProcessExit, took: Duration) {
-        let election = self.leadership.election().to_owned();
-        let term = acting.lease.term;
+    fn record_promotion(&self, ended: ProcessExit, took: Duration, policy: &mut Policy) {
+        let election = self.link.name();
+        let term = self.lease.term;
         let code = ended.code;
         let took_ms = whole_ms(took);
-        if acting.end.is_some() {
+        if self.end.is_some() {
             tracing::info!(%election, term, took_ms, "leadership ended during the promotion");
         } else if code == 0 {
             tracing::info!(%election, term, took_ms, "command promoted");
-            self.report(Report::Work(term, WorkState::Ready));
+            self.link.report(Report::Work(term, WorkState::Ready));
         } else {
-            let pause = self.back_off_from_start(took);
+            let pause = policy.back_off_from_start(took);
             tracing::error!(%election, term, code, took_ms, pause_ms = whole_ms(pause),
                 "the promotion failed: handing over");
         }
     }
 
-    /// The process goes on as a standby.
-    pub(super) fn demoted(&mut self, acting: PromotedTerm) {
-        self.disarm_fence();
-        tracing::info!(election = %self.leadership.election(), term = acting.lease.term, "command demoted");
-        self.report(Report::Work(acting.lease.term, WorkState::Stopped));
-        if acting.reason().is_some_and(|reason| reason != EndReason::Resigned)
-            && self.plan.on_lost == OnLost::Exit
-        {
-            self.end(ExecOutcome::Lost);
-        }
-        acting.report_closed();
-    }
-}
-
-impl PromotedTerm {
     /// A later reason can only shorten the time.
     pub(super) fn end_by(&mut self, end: Option<(EndReason, Limit)>) {
         self.end = match (self.end, end) {
@@ -236,9 +237,9 @@ impl PromotedTerm {
     }
 
     /// When to check the deadlines again, at the latest.
-    pub(super) fn wake(&self, roles: &Roles) -> Moment {
+    pub(super) fn wake(&self) -> Moment {
         let promotion = self.hook.as_ref().filter(|hook| hook.promotes);
-        let late = promotion.map(|hook| hook.begun.plus(roles.promote_timeout));
+        let late = promotion.map(|hook| hook.begun.plus(self.roles.promote_timeout));
         let next = self.limit().unwrap_or(self.lease.claim.soft);
         late.map_or(next, |late| late.earliest(next))
     }

@@ -7,9 +7,11 @@ use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill, killpg};
 use nix::unistd::Pid;
 use quorate_proto::{EndReason, Moment, Term};
+use quorate_work_contract::CutOff;
 use tokio::sync::oneshot;
 
 use super::CommandPlan;
+use super::leftovers::TIMED_OUT;
 use super::rights::SignalRights;
 use crate::gate::SETTLE_TIME;
 use crate::gate::children::Child;
@@ -45,7 +47,7 @@ impl KillReason {
 #[expect(clippy::struct_excessive_bools, reason = "each marks an independent step that is taken once")]
 pub(super) struct ProcessTree {
     /// For logs.
-    election: String,
+    pub(super) election: String,
     /// For logs; `None`: the command runs on every candidate.
     pub(super) term: Option<Term>,
     pid: Pid,
@@ -162,6 +164,31 @@ impl ProcessTree {
     pub(super) fn left_to_stop(&self, drain_timeout: Duration) -> Option<Duration> {
         let (_, asked) = self.forwarded?;
         drain_timeout.checked_sub(self.ended_at.observer_elapsed(asked))
+    }
+
+    /// Whether the command ended soon after a forwarded signal that may have asked it to stop.
+    pub(super) fn was_signalled(&self, plan: &CommandPlan) -> bool {
+        self.left_to_stop(plan.task.drain_timeout + SETTLE_TIME).is_some()
+    }
+
+    /// A service that stops in time when it is asked to has not been cut off.
+    pub(super) fn cut_off(&self, plan: &CommandPlan, is_by_itself: bool) -> Option<CutOff> {
+        if is_by_itself {
+            (self.are_children_cut_off || self.was_killed()).then_some(CutOff::Children)
+        } else if self.was_hit_by_kill() {
+            Some(CutOff::Killed)
+        } else {
+            (self.is_overdue || plan.runs_once()).then_some(CutOff::Stopped)
+        }
+    }
+
+    /// Records that they have to stop now.
+    pub(super) fn cut_off_children(&mut self, reason: &str) {
+        self.are_children_cut_off = true;
+        let remedy = (reason == TIMED_OUT)
+            .then_some("let the command wait for them or end them, or raise --children-timeout");
+        tracing::warn!(election = %self.election, term = self.term, reason, remedy,
+            "stopping the processes that the command left behind: their work may be incomplete");
     }
 
     /// The last forwarded signal that may have asked the command to stop.

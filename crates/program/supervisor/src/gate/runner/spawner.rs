@@ -1,0 +1,131 @@
+//! Starts the command, its health check, its probes and its hooks, each with the environment of its term.
+
+use std::ffi::OsString;
+use std::future::pending;
+use std::io::{self, IsTerminal};
+use std::os::unix::process::CommandExt;
+use std::process::{Command, Stdio};
+use std::rc::Rc;
+
+use futures_util::future::LocalBoxFuture;
+use quorate_proto::Term;
+
+use super::priority::WorkPriority;
+use super::{CommandPlan, ElectionLink, Environment, Report, outer_leases, set_environment};
+use crate::gate::LeaseName;
+use crate::gate::children::{Child, Children};
+use crate::gate::health::Check;
+use crate::gate::helper::Helpers;
+use crate::gate::probes::{Failure, Handlers};
+use crate::guardian::{Isolation, Task, namespace_command, work_command};
+
+/// Owns the child processes of a runner, and their CPU priority.
+pub(super) struct Spawner {
+    plan: Rc<CommandPlan>,
+    link: Rc<ElectionLink>,
+    pub(super) children: Children,
+    priority: WorkPriority,
+}
+
+impl Spawner {
+    pub(super) fn new(plan: Rc<CommandPlan>, link: Rc<ElectionLink>) -> io::Result<Self> {
+        Ok(Self { plan, link, children: Children::new()?, priority: WorkPriority::default() })
+    }
+
+    /// Starts the command for a term, or for none.
+    pub(super) fn start_command(&mut self, term: Option<Term>) -> io::Result<Child> {
+        let task = &Task { nice: self.priority.for_start(self.plan.task.nice), ..self.plan.task.clone() };
+        match self.plan.isolation {
+            Isolation::Group => self.children.starter().start(self.prepare(work_command(task), term)),
+            Isolation::Namespace => {
+                let (exit_code, inherited) = io::pipe()?;
+                let command = self.prepare(namespace_command(task, &inherited)?, term);
+                self.children.start_keeper(command, exit_code)
+            }
+        }
+    }
+
+    fn prepare(&self, mut command: Command, term: Option<Term>) -> Command {
+        command.process_group(0);
+        set_environment(&mut command, &self.environment(term));
+        if io::stdin().is_terminal() {
+            // A terminal stops a background process group that reads from it.
+            command.stdin(Stdio::null());
+        }
+        command
+    }
+
+    /// Variables that the command gets, and those that it must not inherit.
+    fn environment(&self, term: Option<Term>) -> Environment {
+        let mut environment = self.plan.environment.clone();
+        let LeaseName { election, slot, label } = self.link.leadership().lease_name();
+        environment.push(("QUORATE_ELECTION".to_owned(), Some(election.into())));
+        environment.push(("QUORATE_SLOT".to_owned(), Some(slot.to_string().into())));
+        environment.extend(term.map(|term| outer_leases::variable(&label, term)));
+        environment.push(("QUORATE_TERM".to_owned(), term.map(|term| term.to_string().into())));
+        environment
+    }
+
+    /// Lowers the priority of the running command if a CPU quota has been set since its start.
+    pub(super) fn follow_quota(&mut self) {
+        self.priority.follow_quota(self.plan.isolation);
+    }
+
+    /// Starts a promotion or demotion. It runs outside of the process's PID namespace, and dies with this program.
+    pub(super) fn start_line(&self, line: &str, term: Term) -> io::Result<Child> {
+        let command = ["sh", "-c", line].map(OsString::from).to_vec();
+        let mut command = work_command(&Task { command, ..self.plan.task.clone() });
+        command.process_group(0).stdin(Stdio::null());
+        set_environment(&mut command, &self.environment(Some(term)));
+        self.children.starter().start(command)
+    }
+
+    /// Returns the reason once the work has failed its health check too often; never without a health check.
+    pub(super) fn unhealthy(
+        &self,
+        check: Option<Check>,
+        term: Option<Term>,
+    ) -> LocalBoxFuture<'static, String> {
+        let Some(check) = check else { return Box::pin(pending()) };
+        let handlers = self.handlers(term);
+        Box::pin(async move { check.until_unhealthy(&handlers).await })
+    }
+
+    /// Runs `postStart` and the probes, and reports the state of the work. Returns when the work has failed one.
+    pub(super) fn failing(&self, term: Term) -> LocalBoxFuture<'static, Failure> {
+        if self.plan.lifecycle.is_empty() {
+            return Box::pin(pending());
+        }
+        let lifecycle = self.plan.lifecycle.clone();
+        let handlers = self.handlers(Some(term));
+        let link = Rc::clone(&self.link);
+        Box::pin(async move {
+            lifecycle.until_failure(&handlers, |state| link.report(Report::Work(term, state))).await
+        })
+    }
+
+    /// The `preStop` hook, if there is one. Its failure is only logged: the work is stopped anyway.
+    pub(super) fn pre_stop(&self, term: Term) -> Option<LocalBoxFuture<'static, ()>> {
+        let hook = self.plan.lifecycle.pre_stop.clone()?;
+        let handlers = self.handlers(Some(term));
+        Some(Box::pin(async move {
+            let election = &handlers.election;
+            tracing::info!(election, term, "running the preStop hook");
+            if let Err(why) = handlers.hook(&hook).await {
+                tracing::warn!(election, term, why, "the preStop hook failed: stopping the work without it");
+            }
+        }))
+    }
+
+    fn handlers(&self, term: Option<Term>) -> Handlers {
+        Handlers {
+            election: self.link.name(),
+            host: self.plan.lifecycle.host.clone(),
+            helpers: Helpers {
+                starter: self.children.starter(),
+                task: self.plan.task.clone(),
+                environment: self.environment(term),
+            },
+        }
+    }
+}
