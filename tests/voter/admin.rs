@@ -16,12 +16,12 @@ trait Administer {
 
 impl Administer for Rig {
     async fn survey(&self) -> Survey {
-        let old = self.voter.elections_of_format_1(&self.scope, TEST_TIMEOUT).await.ok();
-        self.voter.survey(&self.scope, old.as_ref(), TEST_TIMEOUT).await.unwrap()
+        let old = self.voter.admin(&self.scope, TEST_TIMEOUT).elections_of_format_1().await.ok();
+        self.voter.admin(&self.scope, TEST_TIMEOUT).survey(old.as_ref()).await.unwrap()
     }
 
     async fn remove(&self, survey: &Survey) -> Removal {
-        self.voter.remove(&self.scope, survey.fingerprint(), TEST_TIMEOUT).await.unwrap()
+        self.voter.admin(&self.scope, TEST_TIMEOUT).remove(survey.fingerprint()).await.unwrap()
     }
 
     fn exists(&self, key: &str) -> bool {
@@ -85,7 +85,7 @@ on_every_server! {
         assert!(matches!(rig.confirm(2, 102).await, VoterResponse::Confirmed { .. }));
         let survey = rig.survey().await;
         rig.server.restart(RestartData::Saved).unwrap();
-        let _broken = rig.voter.survey(&rig.scope, None, TEST_TIMEOUT).await;
+        let _broken = rig.voter.admin(&rig.scope, TEST_TIMEOUT).survey(None).await;
         assert_eq!(rig.remove(&survey).await, Removal::Changed, "another life of the server");
         let survey = rig.survey().await;
         rig.redis(&["HSET", &old, "version", "4"]);
@@ -172,9 +172,9 @@ on_every_server! {
         let rig = Rig::joined(version).await;
         let survey = rig.survey().await;
         rig.server.replicate(Some(&primary.server)).unwrap();
-        let error = rig.voter.survey(&rig.scope, None, TEST_TIMEOUT).await.unwrap_err();
+        let error = rig.voter.admin(&rig.scope, TEST_TIMEOUT).survey(None).await.unwrap_err();
         assert!(matches!(error.kind, VoterErrorKind::Replica | VoterErrorKind::ReadOnly), "{error}");
-        let error = rig.voter.remove(&rig.scope, survey.fingerprint(), TEST_TIMEOUT).await.unwrap_err();
+        let error = rig.voter.admin(&rig.scope, TEST_TIMEOUT).remove(survey.fingerprint()).await.unwrap_err();
         assert!(matches!(error.kind, VoterErrorKind::Replica | VoterErrorKind::ReadOnly), "{error}");
         assert!(primary.exists(primary.scope.memory_key()));
     }
@@ -198,14 +198,14 @@ on_every_server! {
     async fn anyone_who_listens_to_notifications_is_counted(version) {
         let rig = Rig::new(version);
         let (sender, _notifications) = tokio::sync::mpsc::channel(1);
-        assert_eq!(rig.voter.listeners(&rig.scope, ["billing", "orders"], TEST_TIMEOUT).await.unwrap().own, 0);
+        assert_eq!(rig.voter.admin(&rig.scope, TEST_TIMEOUT).listeners(["billing", "orders"]).await.unwrap().own, 0);
         let other = Voter::new(settings(&rig.server.url()));
         other.listen(&Scope::new("quorate", "orders", NAMES, "a"), sender);
         let request = VoterRequest::from(Operation::observe(None));
         other.send_request(&rig.scope, &request, WHO, TEST_TIMEOUT).await;
         let mut count = 0;
         for _ in 0..200 {
-            count = rig.voter.listeners(&rig.scope, ["billing", "orders"], TEST_TIMEOUT).await.unwrap().own;
+            count = rig.voter.admin(&rig.scope, TEST_TIMEOUT).listeners(["billing", "orders"]).await.unwrap().own;
             if count > 0 {
                 break;
             }

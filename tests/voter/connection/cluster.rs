@@ -42,8 +42,8 @@ on_every_server! {
         let note = Note { name: "n".to_owned(), text: "t".to_owned(), left: Duration::from_mins(10) };
         let kinds = [scope().notes(NotesAbout::Prefix, "wishes"), scope().notes(NotesAbout::Election, "history")];
         assert_eq!(voter.notes(&kinds, &[note], TEST_TIMEOUT).await.unwrap()[0].len(), 1);
-        let survey = witnessed.survey_all(&scope(), TEST_TIMEOUT).await.unwrap();
-        assert_eq!(witnessed.remove(&scope(), survey.fingerprint(), TEST_TIMEOUT).await, Ok(Removal::Removed));
+        let survey = witnessed.admin(&scope(), TEST_TIMEOUT).survey_all().await.unwrap();
+        assert_eq!(witnessed.admin(&scope(), TEST_TIMEOUT).remove(survey.fingerprint()).await, Ok(Removal::Removed));
         assert!(!has(0, "{quorate}:memory") && !has(0, "{quorate}:memory:notes:wishes"));
 
         // The only node that the URL names goes away.

@@ -29,8 +29,8 @@ on_every_server! {
         rig.confirm(1, held.term).await;
         assert_eq!(rig.redis(&["KEYS", "*:lease"]), "quorate:{quorate:memory}:(orders):lease");
         let operator = Voter::new(settings(&rig.server.url()));
-        let survey = operator.survey_all(&rig.scope, TEST_TIMEOUT).await.unwrap();
-        operator.remove(&rig.scope, survey.fingerprint(), TEST_TIMEOUT).await.unwrap();
+        let survey = operator.admin(&rig.scope, TEST_TIMEOUT).survey_all().await.unwrap();
+        operator.admin(&rig.scope, TEST_TIMEOUT).remove(survey.fingerprint()).await.unwrap();
         assert_eq!(rig.redis(&["KEYS", "*"]), "");
     }
 }

@@ -331,7 +331,7 @@ on_real_and_simulated! {
                 assert_eq!((reply.response, error.kind), (VoterResponse::Silent, VoterErrorKind::Malformed), "{damaged}");
                 assert!(error.to_string().contains("ttl") && error.to_string().contains("quorate reset"), "{error}");
             }
-            let survey = rig.voter.survey(&rig.scope, None, TEST_TIMEOUT).await.unwrap();
+            let survey = rig.voter.admin(&rig.scope, TEST_TIMEOUT).survey(None).await.unwrap();
             assert_eq!(survey.records().map(|(_, record)| record.ttl).collect::<Vec<_>>(), [None]);
         }
     }

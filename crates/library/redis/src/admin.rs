@@ -3,21 +3,18 @@
 //! No candidate does this. To candidates, a removal looks like a voter that lost its data. A memory may have 100,000
 //! names, so it is read in pages, which keeps each command short.
 
-mod listeners;
 mod names;
-mod removal;
 mod survey;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::error::{VoterError, VoterErrorKind};
-use super::redis::{SURVEY, Script, VoterConnection};
+use super::redis::{REMOVE, SURVEY, Script, VoterConnection};
 use super::{Scope, Voter, format_1};
 
-pub use self::listeners::Listeners;
 pub use self::names::KeyedNames;
-pub use self::removal::Removal;
+use self::names::election_of;
 pub(crate) use self::survey::Owner;
 use self::survey::surveyed;
 pub use self::survey::{Fingerprint, Survey, SurveyedKey, SurveyedRecord};
@@ -25,30 +22,59 @@ pub use self::survey::{Fingerprint, Survey, SurveyedKey, SurveyedRecord};
 /// Elections that one script reads or removes at most.
 const ELECTIONS_PER_SCRIPT: usize = 100;
 
-impl Voter {
+/// The history of sets is in so many keys.
+const HISTORY_BUCKETS: u8 = 64;
+
+/// So many other databases are looked into; further ones count as having the key prefix. A server has 16 by default.
+const DATABASES_READ: usize = 16;
+
+/// An operator's access to the data of one key prefix at one voter. [`Voter::admin`] creates it.
+#[derive(Clone, Copy)]
+pub struct Admin<'a> {
+    pub(super) voter: &'a Voter,
+    pub(super) scope: &'a Scope,
+    pub(super) timeout: Duration,
+}
+
+/// The connections that are subscribed to the release notifications of some elections.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Listeners {
+    /// How many of them are certain to use the voter's database; of several elections the largest number.
+    pub own: u64,
+    /// If there are more, and it is unknown where they belong: the other databases that may have the key prefix.
+    pub maybe_of: Vec<u32>,
+}
+
+/// The outcome of a removal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Removal {
+    /// Everything that was surveyed is removed.
+    Removed,
+    /// The data changed after the survey. The memory is still there.
+    Changed,
+}
+
+impl Admin<'_> {
     /// What this voter stores for the scope's key prefix, also for other configurations; changes nothing. `old` is the
     /// result of [`Self::elections_of_format_1`], if it is known. `timeout` is for one page.
     ///
     /// # Errors
     ///
     /// Why there is no survey; for a replica, [`VoterErrorKind::Replica`].
-    pub async fn survey(
-        &self,
-        scope: &Scope,
-        old: Option<&BTreeSet<String>>,
-        timeout: Duration,
-    ) -> Result<Survey, VoterError> {
-        let fields = self.records_in_memory(scope, timeout).await?;
+    pub async fn survey(self, old: Option<&BTreeSet<String>>) -> Result<Survey, VoterError> {
+        let fields = self.records_in_memory().await?;
         let is_complete = old.is_some() && fields.is_some();
         let fields = fields.unwrap_or_default();
         let noted = format_1::noted_in_memory(&fields);
-        let elections: BTreeSet<&str> =
-            noted.chain(old.into_iter().flatten().map(String::as_str)).chain([scope.election()]).collect();
+        let elections: BTreeSet<&str> = noted
+            .chain(old.into_iter().flatten().map(String::as_str))
+            .chain([self.scope.election()])
+            .collect();
         let elections: Vec<&str> = elections.into_iter().collect();
         let mut survey: Option<Survey> = None;
         for page in elections.chunks(ELECTIONS_PER_SCRIPT) {
             let counts_writes = if is_complete { "0" } else { "1" };
-            let response = self.run_admin(&SURVEY, scope, page, &[counts_writes], timeout).await?;
+            let response = self.run_admin(&SURVEY, page, &[counts_writes]).await?;
             let malformed = || VoterError::new(VoterErrorKind::Malformed);
             let (head, rest) = response.split_at_checked(11).ok_or_else(malformed)?;
             let survey = match &mut survey {
@@ -56,7 +82,7 @@ impl Voter {
                 None => survey.insert(surveyed(head, is_complete).ok_or_else(malformed)?),
             };
             for (election, fields) in page.iter().zip(rest.chunks_exact(10)) {
-                survey.add(election, fields, *election == scope.election());
+                survey.add(election, fields, *election == self.scope.election());
             }
         }
         let mut survey = survey.ok_or_else(|| VoterError::new(VoterErrorKind::Malformed))?;
@@ -69,45 +95,208 @@ impl Voter {
     /// # Errors
     ///
     /// As [`Self::survey`], and if the user may not list all elections.
-    pub async fn survey_all(&self, scope: &Scope, timeout: Duration) -> Result<Survey, VoterError> {
+    pub async fn survey_all(self) -> Result<Survey, VoterError> {
         let surveying = async {
-            let old = self.elections_of_format_1(scope, timeout).await?;
-            self.survey(scope, Some(&old), timeout).await
+            let old = self.elections_of_format_1().await?;
+            self.survey(Some(&old)).await
         };
-        let surveyed = tokio::time::timeout(timeout, surveying).await;
+        let surveyed = tokio::time::timeout(self.timeout, surveying).await;
         surveyed.unwrap_or_else(|_| Err(VoterError::new(VoterErrorKind::Timeout)))
     }
 
-    /// The records in the memory, by field; `None` if the user may not list them.
-    async fn records_in_memory(
-        &self,
-        scope: &Scope,
-        timeout: Duration,
-    ) -> Result<Option<BTreeMap<String, String>>, VoterError> {
-        let memory = scope.memory_key();
-        let fields = match self
-            .pages(timeout, async |connection, cursor| connection.fields(memory, cursor).await)
-            .await
-        {
-            Err(error) if error.kind == VoterErrorKind::NoPerm => return Ok(None),
-            fields => fields?,
+    /// The elections that have a record of format 1 at this voter.
+    ///
+    /// # Errors
+    ///
+    /// Why it does not say; usually [`NoPerm`](VoterErrorKind::NoPerm), because nothing else needs the right to `SCAN`.
+    pub async fn elections_of_format_1(self) -> Result<BTreeSet<String>, VoterError> {
+        // In a pattern of Redis, braces are ordinary characters.
+        let before = format!("{}{{", self.scope.prefix());
+        let after = format!("}}:{}", format_1::KEY_SUFFIX);
+        let pattern = format!("{before}*{after}");
+        let keys = self.pages(async |connection, cursor| connection.keys(&pattern, cursor).await).await?;
+        let names = keys.iter().filter_map(|key| key.strip_prefix(&before)?.strip_suffix(&after));
+        Ok(names.map(str::to_owned).collect())
+    }
+
+    /// The records in the memory, of elections and of locks, by name. `timeout` is for one page.
+    ///
+    /// # Errors
+    ///
+    /// Why there is no response; [`NoPerm`](VoterErrorKind::NoPerm) without the right to `HSCAN`.
+    pub async fn records(self) -> Result<Vec<(String, SurveyedRecord)>, VoterError> {
+        let memory = self.scope.memory_key();
+        let fields = self.pages(async |connection, cursor| connection.fields(memory, cursor).await).await?;
+        let record = |pair: &[String]| {
+            let [field, text] = pair else { return None };
+            Some((field.strip_prefix('=')?.to_owned(), SurveyedRecord::from_field(text)))
         };
+        Ok(fields.chunks_exact(2).filter_map(record).collect())
+    }
+
+    /// Goes through the server's keys until `limit` has passed, or a page fails, as it does without the right to `SCAN`.
+    /// `timeout` is for one page.
+    pub async fn keyed_names(self, limit: Duration) -> KeyedNames {
+        let mut elections = BTreeSet::new();
+        let scanning = async {
+            let mut cursor = "0".to_owned();
+            loop {
+                // `[nr]` is for `notes` and `record`. It leaves out the lease keys, of which there may be many more.
+                let page = self.voter.with_connection(self.timeout, async |connection| {
+                    connection.keys_below(self.scope.prefix(), "{*}:[nr]*", &cursor).await
+                });
+                let Ok((next, keys)) = page.await else { return false };
+                elections.extend(keys.iter().filter_map(|key| election_of(key)));
+                if next == "0" {
+                    return true;
+                }
+                cursor = next;
+            }
+        };
+        let is_complete = tokio::time::timeout(limit, scanning).await.unwrap_or(false);
+        KeyedNames { elections, is_complete }
+    }
+
+    /// Who listens for releases of one of these elections. Each candidate subscribes for each of its elections.
+    ///
+    /// # Errors
+    ///
+    /// Why the voter does not say; usually [`VoterErrorKind::NoPerm`], because nothing else needs this right.
+    pub async fn listeners<'a>(
+        self,
+        elections: impl IntoIterator<Item = &'a str>,
+    ) -> Result<Listeners, VoterError> {
+        let channels: Vec<String> =
+            elections.into_iter().map(|election| self.scope.key(election, "hint")).collect();
+        let all = self
+            .voter
+            .with_connection(self.timeout, async |connection| connection.listeners(&channels).await)
+            .await?;
+        let others = if all == 0 { Vec::new() } else { self.other_databases().await };
+        if others.is_empty() {
+            return Ok(Listeners { own: all, maybe_of: others });
+        }
+        let Ok(clients) =
+            self.voter.with_connection(self.timeout, async |connection| connection.subscribers().await).await
+        else {
+            return Ok(Listeners { own: 0, maybe_of: others });
+        };
+        // The list shows each client's database, but not its channels.
+        let count = |databases: &[u32]| {
+            let fields =
+                clients.split_whitespace().filter_map(|field| field.strip_prefix("db=")?.parse().ok());
+            fields.filter(|database| databases.contains(database)).count() as u64
+        };
+        Ok(match count(&[self.voter.settings().endpoint.database]) {
+            0 => Listeners::default(),
+            _ => Listeners { own: all.saturating_sub(count(&others)), maybe_of: others },
+        })
+    }
+
+    /// The server's other databases that have data of the key prefix, or have keys and cannot be read.
+    async fn other_databases(self) -> Vec<u32> {
+        let info = self
+            .voter
+            .with_connection(self.timeout, async |connection| connection.info(&["keyspace"]).await)
+            .await;
+        let info = info.unwrap_or_default();
+        let used = info.lines().filter_map(|line| line.strip_prefix("db")?.split_once(':')?.0.parse().ok());
+        let mut others = Vec::new();
+        for (read, database) in
+            used.filter(|used| *used != self.voter.settings().endpoint.database).enumerate()
+        {
+            let mut settings = self.voter.settings().clone();
+            settings.endpoint.database = database;
+            let is_clean = read < DATABASES_READ
+                && Voter::new(settings)
+                    .for_prefix(&self.voter.key_prefix)
+                    .admin(self.scope, self.timeout)
+                    .survey(None)
+                    .await
+                    .is_ok_and(|survey| survey.is_clean());
+            if !is_clean {
+                others.push(database);
+            }
+        }
+        others
+    }
+
+    /// Removes the memory, old records and Quorate's lease keys, unless they changed after the survey; then
+    /// history and pauses. Lease keys of other clients stay.
+    ///
+    /// # Errors
+    ///
+    /// Why there is no response. Unless the server is a replica, part of the data may have been removed.
+    pub async fn remove(self, fingerprint: &Fingerprint) -> Result<Removal, VoterError> {
+        let flag = if fingerprint.counts_writes { "1" } else { "0" };
+        let close = ["close", &fingerprint.memory, &fingerprint.memory];
+        let closed = self.run_admin(&REMOVE, &[], &[&[flag][..], &close].concat()).await?;
+        let [_, run] = closed.as_slice() else { return removal(&closed) };
+        let is_changed = !fingerprint.counts_writes
+            && self.records_in_memory().await?.unwrap_or_default() != fingerprint.fields
+            || self.remove_elections(fingerprint).await? == Removal::Changed;
+        let step = if is_changed { "open" } else { "finish" };
+        let arguments = ["0", step, &fingerprint.memory, run];
+        let outcome = removal(&self.run_admin(&REMOVE, &[], &arguments).await?)?;
+        if outcome == Removal::Removed && !run.is_empty() {
+            self.remove_notes().await?;
+        }
+        Ok(outcome)
+    }
+
+    /// Removes the history and the operators' requests; the other notes expire. Not by the script: on a sharded
+    /// server they are in other slots than the memory.
+    async fn remove_notes(self) -> Result<(), VoterError> {
+        let of_sets = (0..HISTORY_BUCKETS).map(|bucket| format!("history:{bucket}"));
+        let kinds = of_sets.chain(["history", "history:singles", "wishes"].map(str::to_owned));
+        let keys: Vec<_> = kinds.map(|kind| format!("{}:notes:{kind}", self.scope.memory_key())).collect();
+        self.voter.with_connection(self.timeout, async |connection| connection.delete(&keys).await).await
+    }
+
+    /// Removes old records and lease keys.
+    async fn remove_elections(self, fingerprint: &Fingerprint) -> Result<Removal, VoterError> {
+        let in_memory = fingerprint.fields.keys().filter_map(|field| field.strip_prefix('='));
+        let old =
+            fingerprint.old.iter().map(|(election, fingerprint)| (election.as_str(), fingerprint.as_str()));
+        let elections: BTreeMap<&str, &str> = in_memory.map(|election| (election, "")).chain(old).collect();
+        let elections: Vec<_> = elections.into_iter().collect();
+        let mut outcome = Removal::Removed;
+        for page in elections.chunks(ELECTIONS_PER_SCRIPT) {
+            let (names, stamps): (Vec<&str>, Vec<&str>) = page.iter().copied().unzip();
+            let arguments = [&["0", "elections", &fingerprint.memory][..], &stamps].concat();
+            let response = self.run_admin(&REMOVE, &names, &arguments).await?;
+            if removal(&response)? == Removal::Changed {
+                outcome = Removal::Changed;
+            }
+        }
+        Ok(outcome)
+    }
+
+    /// The records in the memory, by field; `None` if the user may not list them.
+    async fn records_in_memory(self) -> Result<Option<BTreeMap<String, String>>, VoterError> {
+        let memory = self.scope.memory_key();
+        let fields =
+            match self.pages(async |connection, cursor| connection.fields(memory, cursor).await).await {
+                Err(error) if error.kind == VoterErrorKind::NoPerm => return Ok(None),
+                fields => fields?,
+            };
         let pairs = fields.chunks_exact(2).filter_map(|pair| <&[String; 2]>::try_from(pair).ok());
         let is_record = |[field, _]: &&[String; 2]| field.starts_with('=') || field.starts_with(":rest:");
         Ok(Some(pairs.filter(is_record).cloned().map(<(String, String)>::from).collect()))
     }
 
     /// All pages of a server's response; `timeout` is the limit for each.
-    pub(crate) async fn pages(
-        &self,
-        timeout: Duration,
+    async fn pages(
+        self,
         page: impl AsyncFn(&VoterConnection, &str) -> Result<(String, Vec<String>), VoterError>,
     ) -> Result<Vec<String>, VoterError> {
         let mut all = Vec::new();
         let mut cursor = "0".to_owned();
         loop {
-            let (next, entries) =
-                self.with_connection(timeout, async |connection| page(connection, &cursor).await).await?;
+            let (next, entries) = self
+                .voter
+                .with_connection(self.timeout, async |connection| page(connection, &cursor).await)
+                .await?;
             all.extend(entries);
             if next == "0" {
                 return Ok(all);
@@ -117,25 +306,32 @@ impl Voter {
     }
 
     async fn run_admin(
-        &self,
+        self,
         script: &Script,
-        scope: &Scope,
         elections: &[&str],
         arguments: &[&str],
-        timeout: Duration,
     ) -> Result<Vec<String>, VoterError> {
         let of_each = elections
             .iter()
-            .flat_map(|name| [scope.key(name, format_1::KEY_SUFFIX), scope.key(name, "lease")]);
-        let keys: Vec<String> = [scope.memory_key().to_owned()].into_iter().chain(of_each).collect();
+            .flat_map(|name| [self.scope.key(name, format_1::KEY_SUFFIX), self.scope.key(name, "lease")]);
+        let keys: Vec<String> = [self.scope.memory_key().to_owned()].into_iter().chain(of_each).collect();
         let keys: Vec<&str> = keys.iter().map(String::as_str).collect();
-        self.with_connection(timeout, async |connection| {
-            let fields = connection.run_admin(script, &keys, arguments).await?;
-            match fields.first().map(String::as_str) {
-                Some("replica") => Err(VoterError::new(VoterErrorKind::Replica)),
-                _ => Ok(fields),
-            }
-        })
-        .await
+        self.voter
+            .with_connection(self.timeout, async |connection| {
+                let fields = connection.run_admin(script, &keys, arguments).await?;
+                match fields.first().map(String::as_str) {
+                    Some("replica") => Err(VoterError::new(VoterErrorKind::Replica)),
+                    _ => Ok(fields),
+                }
+            })
+            .await
+    }
+}
+
+fn removal(response: &[String]) -> Result<Removal, VoterError> {
+    match response.first().map(String::as_str) {
+        Some("removed") => Ok(Removal::Removed),
+        Some("changed") => Ok(Removal::Changed),
+        _ => Err(VoterError::new(VoterErrorKind::Malformed)),
     }
 }

@@ -2,10 +2,9 @@
 //! modules call them *old records*. This module finds them for operators; `format_1.lua` reads and converts them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use super::admin::Owner;
-use super::{Scope, Survey, SurveyedKey, SurveyedRecord, Voter, VoterError};
+use super::{Survey, SurveyedKey, SurveyedRecord};
 
 /// The last part of an old record's key.
 pub(super) const KEY_SUFFIX: &str = "record";
@@ -44,28 +43,6 @@ impl OldRecords {
 pub(super) fn noted_in_memory(fields: &BTreeMap<String, String>) -> impl Iterator<Item = &str> {
     let without_holder = fields.iter().filter(|(_, text)| text.split(' ').nth(4) == Some("-"));
     without_holder.filter_map(|(field, _)| field.strip_prefix('='))
-}
-
-impl Voter {
-    /// The elections that have a record of format 1 at this voter.
-    ///
-    /// # Errors
-    ///
-    /// Why it does not say; usually [`NoPerm`](crate::VoterErrorKind::NoPerm), because nothing else needs the right to `SCAN`.
-    pub async fn elections_of_format_1(
-        &self,
-        scope: &Scope,
-        timeout: Duration,
-    ) -> Result<BTreeSet<String>, VoterError> {
-        // In a pattern of Redis, braces are ordinary characters.
-        let before = format!("{}{{", scope.prefix());
-        let after = format!("}}:{KEY_SUFFIX}");
-        let pattern = format!("{before}*{after}");
-        let keys =
-            self.pages(timeout, async |connection, cursor| connection.keys(&pattern, cursor).await).await?;
-        let names = keys.iter().filter_map(|key| key.strip_prefix(&before)?.strip_suffix(&after));
-        Ok(names.map(str::to_owned).collect())
-    }
 }
 
 impl Survey {

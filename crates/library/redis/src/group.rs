@@ -23,9 +23,10 @@ pub use self::member::MemberInfo;
 pub(super) use self::member::own_id;
 use self::query::WitnessQuery;
 use super::error::{Cause, VoterError, VoterErrorKind};
+use super::kind::Kind;
 use super::kind::no_node;
 use super::settings::{Address, Credentials, Endpoint, Group, VoterSettings};
-use super::{Kind, Voter, lock};
+use super::{Voter, lock};
 
 /// How long a query waits for the verdict on the one before. It limits the queries of a process to 200 a second
 /// where witnesses are slow.
@@ -137,12 +138,13 @@ impl Members {
 
     /// Returns when the host names of all members are resolved.
     pub(super) async fn look_up(&self) {
-        join_all(self.configured.iter().map(|member| member.root.route.look_up(member.address()))).await;
+        join_all(self.configured.iter().map(|member| member.root.connector.route.look_up(member.address())))
+            .await;
     }
 
     /// When each member last responded to a step of connecting.
     pub(super) fn last_steps(&self) -> impl Iterator<Item = quorate_proto::Moment> {
-        self.configured.iter().map(|member| member.root.route.last_step())
+        self.configured.iter().map(|member| member.root.connector.route.last_step())
     }
 
     /// Where the primary is.

@@ -3,9 +3,8 @@
 //! Nothing is written. Rights are tested by commands that fail or do nothing after the server has checked the rights
 //! (probe.lua): the documented user may not call `ACL DRYRUN`, and Redis 6.2 does not have it.
 
-mod backends;
+pub(super) mod backends;
 mod diagnosis;
-mod sentinel;
 
 use std::collections::BTreeMap;
 use std::pin::pin;
@@ -16,8 +15,9 @@ use quorate_host::clock;
 use quorate_proto::{Moment, Now, TrustServers};
 
 use super::error::{VoterError, VoterErrorKind};
+use super::kind::Kind;
 use super::redis::{PROBE, VoterConnection};
-use super::{CertificateValidity, Scope, Voter, products};
+use super::{Address, CertificateValidity, Endpoint, Group, Scope, Voter, products};
 
 pub use self::backends::Backend;
 
@@ -70,16 +70,17 @@ impl Inspection {
     }
 }
 
-impl Voter {
-    /// Inspects the server, for at most about `timeout`. Only the first call on a voter measures how long connecting
-    /// takes.
-    ///
-    /// # Errors
-    ///
-    /// Why the server cannot be inspected.
-    pub async fn inspect(&self, scope: &Scope, timeout: Duration) -> Result<Inspection, VoterError> {
-        let mut inspecting = pin!(self.inspect_connection(scope, timeout));
-        let probing = diagnosis::peer(self.address(), timeout.saturating_sub(HEAD_START));
+/// One inspection of one voter.
+pub(super) struct Inspector<'a> {
+    pub(super) voter: &'a Voter,
+    pub(super) scope: &'a Scope,
+    pub(super) timeout: Duration,
+}
+
+impl Inspector<'_> {
+    pub(super) async fn inspect(&self) -> Result<Inspection, VoterError> {
+        let mut inspecting = pin!(self.inspect_connection());
+        let probing = diagnosis::peer(self.voter.address(), self.timeout.saturating_sub(HEAD_START));
         let (inspection, peer) = match tokio::time::timeout(HEAD_START, &mut inspecting).await {
             Ok(Err(error)) if diagnosis::is_vague(&error) => (Err(error), Some(probing.await)),
             Ok(inspection) => (inspection, None),
@@ -87,53 +88,82 @@ impl Voter {
         };
         match (inspection, peer) {
             (Err(error), Some(peer)) if diagnosis::is_vague(&error) => {
-                Err(diagnosis::explained(error, self.address(), peer))
+                Err(diagnosis::explained(error, self.voter.address(), peer))
             }
             (Err(error), _) if error.kind == VoterErrorKind::Cluster => {
-                Err(self.with_url_of_sentinels(error, timeout).await)
+                Err(self.with_url_of_sentinels(error).await)
             }
             (inspection, _) => inspection,
         }
     }
 
-    async fn inspect_connection(&self, scope: &Scope, timeout: Duration) -> Result<Inspection, VoterError> {
+    async fn inspect_connection(&self) -> Result<Inspection, VoterError> {
         let begun = clock::now().at;
-        self.with_connection(timeout, async |connection| {
-            let connect = clock::now().at.leader_elapsed(begun);
-            let mut lacking = Vec::new();
-            let asked = clock::now();
-            let facts = facts(connection, &mut lacking).await?;
-            let clock_offset_us = offset_us(&facts, asked, clock::now().at);
-            let mut failing = rights(connection, scope, &mut lacking).await?;
-            let may_clean_up = !lacking.iter().any(|right| CLEANUP_RIGHTS.contains(&right.as_str()));
-            lacking.retain(|right| !CLEANUP_RIGHTS.contains(&right.as_str()));
-            let channels = [scope.notification_channel().to_owned()];
-            let listeners = connection.listeners(&channels).await.ok();
-            let backlog_ttl = connection.backlog_ttl().await;
-            let deaf = connection.subscribe(&channels).await.err();
-            if deaf.is_none() {
-                match connection.unsubscribe(&channels).await {
-                    Err(error) if error.is_disabled_command() => {
-                        failing.push(("UNSUBSCRIBE".to_owned(), error));
+        self.voter
+            .with_connection(self.timeout, async |connection| {
+                let connect = clock::now().at.leader_elapsed(begun);
+                let mut lacking = Vec::new();
+                let asked = clock::now();
+                let facts = facts(connection, &mut lacking).await?;
+                let clock_offset_us = offset_us(&facts, asked, clock::now().at);
+                let mut failing = rights(connection, self.scope, &mut lacking).await?;
+                let may_clean_up = !lacking.iter().any(|right| CLEANUP_RIGHTS.contains(&right.as_str()));
+                lacking.retain(|right| !CLEANUP_RIGHTS.contains(&right.as_str()));
+                let channels = [self.scope.notification_channel().to_owned()];
+                let listeners = connection.listeners(&channels).await.ok();
+                let backlog_ttl = connection.backlog_ttl().await;
+                let deaf = connection.subscribe(&channels).await.err();
+                if deaf.is_none() {
+                    match connection.unsubscribe(&channels).await {
+                        Err(error) if error.is_disabled_command() => {
+                            failing.push(("UNSUBSCRIBE".to_owned(), error));
+                        }
+                        unsubscribed => unsubscribed?,
                     }
-                    unsubscribed => unsubscribed?,
                 }
-            }
-            Ok(Inspection {
-                connect,
-                facts,
-                clock_offset_us,
-                lacking,
-                may_clean_up,
-                failing,
-                backlog_ttl,
-                subscription_error: deaf,
-                listeners,
-                server_certificate: self.shared().route.certificate(),
-                client_certificate: CertificateValidity::of_client(self.address().tls()).await,
+                Ok(Inspection {
+                    connect,
+                    facts,
+                    clock_offset_us,
+                    lacking,
+                    may_clean_up,
+                    failing,
+                    backlog_ttl,
+                    subscription_error: deaf,
+                    listeners,
+                    server_certificate: self.voter.shared().connector.route.certificate(),
+                    client_certificate: CertificateValidity::of_client(self.voter.address().tls()).await,
+                })
             })
-        })
-        .await
+            .await
+    }
+
+    /// The error with the URL that names all Sentinels, if this voter's address is that of one that says so.
+    async fn with_url_of_sentinels(&self, error: VoterError) -> VoterError {
+        if self.voter.is_cluster() {
+            return error;
+        }
+        let Some(itself) = Group::from_cluster_address(self.voter.address()) else {
+            return error;
+        };
+        let sentinel = Voter::with_kind(self.voter.settings().clone(), Kind::Sentinel);
+        let asking = sentinel.with_connection(self.timeout, async |connection| connection.watched().await);
+        let Ok(Some(watched)) = asking.await else { return error };
+        let mut group = Group { primary_name: Some(watched.name), ..itself };
+        group.members.extend(watched.other_sentinels);
+        let url =
+            Endpoint { address: Address::Group(Box::new(group)), ..self.voter.settings().endpoint.clone() }
+                .to_string();
+        // A server's text goes into a message only if it is a URL.
+        if Endpoint::parse(&url).is_err() {
+            return error;
+        }
+        let choice = if watched.has_more {
+            " (`SENTINEL MASTERS` lists the other primaries that it watches)"
+        } else {
+            ""
+        };
+        error.with_remedy(&format!("name all Sentinels and the primary: {url}{choice}"))
     }
 }
 

@@ -2,17 +2,19 @@
 //! such a group.
 
 use std::borrow::Cow;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use quorate_proto::{Primary, TrustServers};
+use quorate_proto::{Moment, Primary, TrustServers};
 
 use super::error::{Cause, VoterError, VoterErrorKind};
 use super::group::{Members, own_id};
+use super::login::{Authenticator, PushHandler};
 use super::redis::VoterConnection;
 use super::settings::Address;
-use super::{ConnectedVoter, lock};
+use super::transport::Route;
+use super::{VoterSettings, lock};
 
 pub(super) enum Kind {
     Standalone,
@@ -86,15 +88,38 @@ pub(super) fn no_node() -> VoterError {
         .with_remedy("write redis:// for this server alone")
 }
 
-impl ConnectedVoter {
+/// Opens connections to a voter: finds its server, logs in, and checks that the server is of the expected kind.
+pub(super) struct Connector {
+    pub(super) settings: VoterSettings,
+    pub(super) kind: Kind,
+    /// Whether the voter is known to be a cluster. The connectors of all key prefixes share this flag.
+    pub(super) is_cluster: Arc<AtomicBool>,
+    pub(super) route: Route,
+    pub(super) authenticator: Authenticator,
+}
+
+impl Connector {
+    pub(super) fn new(settings: VoterSettings, kind: Kind, is_cluster: Arc<AtomicBool>) -> Self {
+        Self { settings, kind, is_cluster, route: Route::default(), authenticator: Authenticator::default() }
+    }
+
+    /// When the server, or a member of its group, last responded to a step of connecting.
+    pub(super) fn last_step(&self) -> Moment {
+        let of_members = self.kind.members().into_iter().flat_map(|members| members.last_steps());
+        of_members.fold(self.route.last_step(), Moment::latest)
+    }
+
     /// A connection that is ready for what this kind is asked. Members have `timeout` to respond.
     pub(super) async fn connect(
-        self: &Arc<Self>,
+        &self,
         timeout: Duration,
         command_timeout: Duration,
+        on_push: &PushHandler,
     ) -> Result<Arc<VoterConnection>, VoterError> {
         let Some(members) = self.kind.members() else {
-            return self.open(&self.settings.endpoint.address, Naming::default(), command_timeout).await;
+            return self
+                .open(&self.settings.endpoint.address, Naming::default(), command_timeout, on_push)
+                .await;
         };
         let named = members.find(timeout).await.inspect_err(|error| {
             if error.has_cause(Cause::Standalone)
@@ -110,26 +135,29 @@ impl ConnectedVoter {
         let naming = Naming { primary: Some(primary), epoch, run_id, key_prefix: members.key_prefix.clone() };
         // It may list itself at an address that it has left. If another node responds here, its id shows that.
         if let Some(address) = named.asked_at.as_ref().filter(|address| **address != named.address)
-            && let Ok(connection) = self.open(address, naming.clone(), command_timeout).await
+            && let Ok(connection) = self.open(address, naming.clone(), command_timeout, on_push).await
         {
             return Ok(connection);
         }
-        let opened = match (self.open(&named.address, naming.clone(), command_timeout).await, &named.by_ip) {
-            (Err(error), Some(address)) if error.kind == VoterErrorKind::Dns => {
-                self.open(address, naming, command_timeout).await
-            }
-            (opened, _) => opened,
-        };
+        let opened =
+            match (self.open(&named.address, naming.clone(), command_timeout, on_push).await, &named.by_ip) {
+                (Err(error), Some(address)) if error.kind == VoterErrorKind::Dns => {
+                    self.open(address, naming, command_timeout, on_push).await
+                }
+                (opened, _) => opened,
+            };
         opened.map_err(|error| error.and(&format!("at the primary, {}", named.address.server())))
     }
 
     async fn open(
-        self: &Arc<Self>,
+        &self,
         address: &Address,
         naming: Naming,
         command_timeout: Duration,
+        on_push: &PushHandler,
     ) -> Result<Arc<VoterConnection>, VoterError> {
-        let (mut connection, password) = self.log_in(address, command_timeout).await?;
+        let (mut connection, password) =
+            self.authenticator.log_in(&self.settings, &self.route, address, command_timeout, on_push).await?;
         self.route.record_step();
         let mode = connection.hello().await?;
         self.route.record_step();
@@ -155,7 +183,7 @@ impl ConnectedVoter {
             connection.get_ready(naming).await?;
         }
         let connection = Arc::new(connection);
-        self.keep_logged_in(&connection, password, command_timeout);
+        self.authenticator.keep_logged_in(&self.settings, &connection, password, command_timeout);
         Ok(connection)
     }
 

@@ -10,21 +10,41 @@ use super::error::{VoterError, VoterErrorKind};
 use super::redis::{Login, VoterConnection};
 use super::secret::Secret;
 use super::settings::{Address, PasswordSource, Passwords, secret_in};
-use super::{ConnectedVoter, lock, transport};
+use super::transport::{self, Route};
+use super::{VoterSettings, lock};
 
 /// Between two readings of a password file.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 /// After a password that the server has refused: the file may change before the server does.
 const PAUSE_AFTER_REFUSAL: Duration = Duration::from_secs(10);
 
-impl ConnectedVoter {
+/// Receives the channel and the text of each message that the server publishes to a connection.
+pub(super) type PushHandler = Arc<dyn Fn(&[u8], &[u8]) + Send + Sync>;
+
+/// Logs in to one voter, and remembers its password in case the password's source becomes unreadable.
+#[derive(Default)]
+pub(super) struct Authenticator {
+    /// The last password that could be read.
+    password: Arc<Mutex<Option<Secret>>>,
+    unreadable: Mutex<Option<VoterError>>,
+}
+
+impl Authenticator {
+    /// Why the configured password could not be read for the last connection.
+    pub(super) fn password_error(&self) -> Option<VoterError> {
+        lock(&self.unreadable).clone()
+    }
+
     /// A connection that has logged in, and the password that it used.
     pub(super) async fn log_in(
-        self: &Arc<Self>,
+        &self,
+        settings: &VoterSettings,
+        route: &Route,
         address: &Address,
         command_timeout: Duration,
+        on_push: &PushHandler,
     ) -> Result<(VoterConnection, Option<Secret>), VoterError> {
-        let credentials = &self.settings.credentials;
+        let credentials = &settings.credentials;
         let last = lock(&self.password).clone();
         let Passwords { current, previous, unreadable } = credentials.passwords(last).await?;
         lock(&self.password).clone_from(&current);
@@ -32,13 +52,15 @@ impl ConnectedVoter {
         let mut passwords = current.into_iter().chain(previous);
         let mut password = passwords.next();
         loop {
-            let stream = transport::dial(address, &self.route).await?;
+            let stream = transport::dial(address, route).await?;
             let login = Login {
                 username: credentials.username.as_deref(),
                 password: password.as_ref(),
-                trust: self.settings.trust,
+                trust: settings.trust,
             };
-            match VoterConnection::open(stream, login, command_timeout, self.push_handler()).await {
+            let on_push = Arc::clone(on_push);
+            let hear = move |channel: &[u8], message: &[u8]| on_push(channel, message);
+            match VoterConnection::open(stream, login, command_timeout, hear).await {
                 Err(error) if error.kind == VoterErrorKind::WrongPass => match passwords.next() {
                     Some(previous) => password = Some(previous),
                     None if password.as_ref().is_some_and(Secret::has_blank_at_an_end) => {
@@ -56,14 +78,15 @@ impl ConnectedVoter {
     /// Managed services end a connection when the token expires with which it has logged in last.
     pub(super) fn keep_logged_in(
         &self,
+        settings: &VoterSettings,
         connection: &Arc<VoterConnection>,
         sent: Option<Secret>,
         command_timeout: Duration,
     ) {
-        if let (Some(PasswordSource::File(file)), Some(sent)) = (&self.settings.credentials.password, sent) {
+        if let (Some(PasswordSource::File(file)), Some(sent)) = (&settings.credentials.password, sent) {
             let follower = PasswordFollower {
-                voter: self.settings.name.clone(),
-                user: self.settings.username().to_owned(),
+                voter: settings.name.clone(),
+                user: settings.username().to_owned(),
                 file: file.clone(),
                 last_read: Arc::clone(&self.password),
                 command_timeout,

@@ -7,8 +7,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_proto::Instance;
-
 use super::Voter;
 use super::error::{VoterError, VoterErrorKind};
 use super::hint::Hint;
@@ -92,6 +90,10 @@ impl NotesKey {
         Self { name, retention: Retention::Newest, selection: Selection::All, hint: None }
     }
 
+    pub(super) fn of_members(scope: &Scope, group: &str) -> Self {
+        Self::new(format!("{}:members:{group}", scope.memory_key()))
+    }
+
     /// The same key, whose writes apply this retention.
     #[must_use]
     pub fn with_retention(self, retention: Retention) -> Self {
@@ -144,74 +146,26 @@ impl Scope {
     }
 }
 
-/// How many notes are kept, and how long they may be.
-struct Limits {
+/// One validated call of `notes.lua`.
+pub(super) struct NotesRequest<'a> {
+    keys: Vec<&'a str>,
+    /// How many notes the voter keeps under each key.
     max: usize,
-    longest: usize,
+    /// The script's arguments for each key.
+    writes: Vec<Vec<String>>,
 }
 
-impl Voter {
-    /// The last memory to which this process has copied the notes of other voters. Locked during a copy.
-    #[must_use]
-    pub fn memory_with_notes(&self) -> &tokio::sync::Mutex<Option<Instance>> {
-        &self.root.memory_with_notes
+impl<'a> NotesRequest<'a> {
+    pub(super) fn for_notes(writes: &[(&'a NotesKey, &[Note])]) -> Result<Self, VoterError> {
+        Self::new(writes, MAX_NOTES, MAX_NOTE_BYTES)
     }
 
-    /// Writes notes of the first of these kinds if any are given, and returns all notes of each kind, newest first, in
-    /// one request.
-    ///
-    /// # Errors
-    ///
-    /// Why there is no response, or that a note is too long or lasts for too long.
-    pub async fn notes(
-        &self,
-        kinds: &[NotesKey],
-        notes: &[Note],
-        timeout: Duration,
-    ) -> Result<Vec<Vec<Note>>, VoterError> {
-        let written = std::iter::once(notes).chain(std::iter::repeat(&[][..]));
-        let writes: Vec<_> = kinds.iter().zip(written).collect();
-        self.exchange_notes(&writes, timeout).await
-    }
-
-    /// As [`notes`](Self::notes), with notes to write for each key. The keys are handled in their order.
-    ///
-    /// # Errors
-    ///
-    /// The same.
-    pub async fn exchange_notes(
-        &self,
-        writes: &[(&NotesKey, &[Note])],
-        timeout: Duration,
-    ) -> Result<Vec<Vec<Note>>, VoterError> {
-        self.write(writes, Limits { max: MAX_NOTES, longest: MAX_NOTE_BYTES }, timeout).await
-    }
-
-    /// Announces a member of a group if one is given, and returns all members. A group may have more members than there
-    /// are notes of any other kind, because they are short.
-    ///
-    /// # Errors
-    ///
-    /// Why there is no response, or that the note is too long.
-    pub async fn members(
-        &self,
-        scope: &Scope,
-        group: &str,
-        member: Option<&Note>,
-        timeout: Duration,
-    ) -> Result<Vec<Note>, VoterError> {
-        let key = NotesKey::new(format!("{}:members:{group}", scope.memory_key()));
+    pub(super) fn for_member(key: &'a NotesKey, member: Option<&Note>) -> Result<Self, VoterError> {
         let notes = member.map_or(&[][..], std::slice::from_ref);
-        let limits = Limits { max: MAX_MEMBERS, longest: MAX_MEMBER_BYTES };
-        Ok(self.write(&[(&key, notes)], limits, timeout).await?.pop().unwrap_or_default())
+        Self::new(&[(key, notes)], MAX_MEMBERS, MAX_MEMBER_BYTES)
     }
 
-    async fn write(
-        &self,
-        writes: &[(&NotesKey, &[Note])],
-        Limits { max, longest }: Limits,
-        timeout: Duration,
-    ) -> Result<Vec<Vec<Note>>, VoterError> {
+    fn new(writes: &[(&'a NotesKey, &[Note])], max: usize, longest: usize) -> Result<Self, VoterError> {
         let is_unfit =
             |note: &Note| note.text.len().max(note.name.len()) > longest || note.left > MAX_NOTE_TTL;
         if writes.iter().any(|(_, notes)| notes.iter().any(is_unfit)) {
@@ -220,7 +174,13 @@ impl Voter {
         }
         let keys: Vec<_> = writes.iter().map(|(key, _)| key.name.as_str()).collect();
         let writes: Vec<_> = writes.iter().map(|(key, notes)| arguments(key, notes)).collect();
-        let kinds = self
+        Ok(Self { keys, max, writes })
+    }
+
+    /// Sends the request, and returns the notes of each key.
+    pub(super) async fn send(self, voter: &Voter, timeout: Duration) -> Result<Vec<Vec<Note>>, VoterError> {
+        let Self { keys, max, writes } = self;
+        let kinds = voter
             .with_connection(timeout, async |connection| connection.note(&keys, max, &writes).await)
             .await?;
         let read = |note: &[String]| {

@@ -30,7 +30,7 @@ pub(super) struct OwedReleases {
     task: Weak<()>,
 }
 
-struct OwedRelease {
+pub(super) struct OwedRelease {
     /// In a cluster it chooses the connection.
     key_prefix: Arc<str>,
     scope: Scope,
@@ -40,40 +40,17 @@ struct OwedRelease {
     acknowledged: oneshot::Sender<()>,
 }
 
-impl Voter {
-    /// Repeats a release in the background until it is acknowledged: for `ttl`, and after that while the program has this
-    /// voter. The result reports the acknowledgement, and may be dropped.
-    ///
-    /// Must be called inside a tokio runtime.
-    #[must_use]
-    pub fn repeat_release(
-        &self,
-        scope: Scope,
-        ballot: Ballot,
-        timeout: Duration,
-        ttl: Duration,
-    ) -> oneshot::Receiver<()> {
-        let (acknowledged, acknowledgement) = oneshot::channel();
-        let key_prefix = Arc::clone(&self.key_prefix);
-        let mut owed = lock(&self.root.owed_releases);
-        owed.push(OwedRelease {
-            key_prefix,
-            scope,
-            ballot,
-            timeout,
-            expires: clock::now().at.plus(ttl),
-            acknowledged,
-        });
-        if owed.task.strong_count() == 0 {
-            let running = Arc::new(());
-            owed.task = Arc::downgrade(&running);
-            task::spawn(repeat(self.clone(), running));
-        }
-        acknowledgement
-    }
-}
-
 impl OwedReleases {
+    /// Queues a release, and starts the task that sends the queue to `voter` unless that task is running.
+    pub(super) fn add(&mut self, release: OwedRelease, voter: &Voter) {
+        self.push(release);
+        if self.task.strong_count() == 0 {
+            let running = Arc::new(());
+            self.task = Arc::downgrade(&running);
+            task::spawn(repeat(voter.clone(), running));
+        }
+    }
+
     fn push(&mut self, release: OwedRelease) {
         if self.queue.len() == CAPACITY {
             self.queue.pop_front();
@@ -97,6 +74,19 @@ impl OwedReleases {
 }
 
 impl OwedRelease {
+    /// Returns the release, and a receiver for the voter's acknowledgement.
+    pub(super) fn new(
+        key_prefix: Arc<str>,
+        scope: Scope,
+        ballot: Ballot,
+        timeout: Duration,
+        ttl: Duration,
+    ) -> (Self, oneshot::Receiver<()>) {
+        let (acknowledged, acknowledgement) = oneshot::channel();
+        let expires = clock::now().at.plus(ttl);
+        (Self { key_prefix, scope, ballot, timeout, expires, acknowledged }, acknowledgement)
+    }
+
     /// Returns whether it is settled. If not, it is owed again.
     async fn send(self, voter: &Voter) -> bool {
         if self.scope.lists().is_retired(voter.name()) {
@@ -124,7 +114,7 @@ async fn repeat(voter: Voter, _running: Arc<()>) {
             tokio::time::sleep(if are_all_old { LONG_PAUSE } else { PAUSE }).await;
         }
         let size = if responds { MAX_ROUND } else { 1 };
-        let is_voter_used = Arc::strong_count(&voter.root) > 1 + lock(&voter.root.state).attempts();
+        let is_voter_used = Arc::strong_count(&voter.root) > 1 + voter.root.attempts();
         let Some(round) = lock(&voter.root.owed_releases).take_round(size, is_voter_used) else { return };
         responds = join_all(round.into_iter().map(|release| release.send(&voter))).await.contains(&true);
     }

@@ -3,13 +3,14 @@
 //! A process hears of all its turns on one channel. An error here is not a reason to replace the connection: the voter may
 //! still vote.
 
-use std::sync::Arc;
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use tokio::sync::Notify;
 
 use super::error::{VoterError, VoterErrorKind};
-use super::{ConnectedVoter, Scope, Voter, lock};
+use super::{Scope, Voter, lock};
 
 /// What a waiter does at a queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,23 +47,23 @@ pub struct Ticket {
 
 /// What a voter has published about one ticket.
 #[derive(Default)]
-pub(super) struct Calls {
+struct Calls {
     first: Notify,
     second: Notify,
 }
 
-impl Voter {
-    /// A ticket that is in no queue yet. `process` is random, and the same for all tickets that share the connection.
-    #[must_use]
-    pub fn ticket(&self, scope: &Scope, process: u64, number: u32) -> Ticket {
-        let text = format!("{process:016x}{number:08x}");
-        let calls = Arc::default();
-        lock(&self.root.tickets).insert(text.clone(), Arc::clone(&calls));
-        Ticket { voter: self.clone(), scope: scope.clone(), text, calls }
-    }
-}
+/// The tickets that this process has at one voter, by their text.
+#[derive(Default)]
+pub(super) struct Tickets(Mutex<HashMap<String, Arc<Calls>>>);
 
 impl Ticket {
+    pub(super) fn new(voter: &Voter, scope: &Scope, process: u64, number: u32) -> Self {
+        let text = format!("{process:016x}{number:08x}");
+        let calls = Arc::default();
+        lock(&voter.root.tickets.0).insert(text.clone(), Arc::clone(&calls));
+        Self { voter: voter.clone(), scope: scope.clone(), text, calls }
+    }
+
     /// Returns `None` if a [`QueueVisit::Peek`] finds nothing to wait for.
     ///
     /// # Errors
@@ -107,15 +108,15 @@ impl Ticket {
 
 impl Drop for Ticket {
     fn drop(&mut self) {
-        lock(&self.voter.root.tickets).remove(&self.text);
+        lock(&self.voter.root.tickets.0).remove(&self.text);
     }
 }
 
-impl ConnectedVoter {
+impl Tickets {
     /// Handles a message that may be the text of a ticket.
     pub(super) fn call(&self, message: &str) {
         let second = message.strip_suffix(" second");
-        if let Some(calls) = lock(&self.tickets).get(second.unwrap_or(message)) {
+        if let Some(calls) = lock(&self.0).get(second.unwrap_or(message)) {
             let call = if second.is_some() { &calls.second } else { &calls.first };
             call.notify_one();
         }

@@ -27,7 +27,7 @@ pub(super) struct ScopedRequest {
 }
 
 /// A request and how far it has come.
-struct Call<'a> {
+pub(super) struct Call<'a> {
     scope: &'a Scope,
     request: &'a VoterRequest,
     list: ListVersion,
@@ -42,44 +42,20 @@ struct Call<'a> {
 /// The script's response and when it was read, or why there is none.
 type Outcome = Result<Result<(String, Moment), VoterError>, TimedOut>;
 
-impl Voter {
-    /// Sends one request and waits for the response for `timeout`, connecting included. A grant stores `who`.
-    ///
-    /// Any number of requests may be under way. They share the connection and the attempt to open it, and many at a
-    /// time are sent together. One that waits behind others gets up to ten timeouts while the voter answers those.
-    /// A request without a version of the lists is repeated if the voter has a later one.
-    ///
-    /// Must be called inside a tokio runtime.
-    pub async fn send_request(
-        &self,
-        scope: &Scope,
-        request: &VoterRequest,
-        who: &str,
-        timeout: Duration,
-    ) -> Reply {
-        loop {
-            let mut call = Call {
-                scope,
-                request,
-                list: request.list.unwrap_or_else(|| scope.lists().list().version()),
-                timeout,
-                began: clock::now().at,
-                connection: None,
-                is_server_used: false,
-            };
-            let outcome = call.send(self, who).await;
-            let reply = call.finish(self, outcome);
-            let VoterResponse::LaterList(version) = reply.response else { return reply };
-            scope.lists().follow(version);
-            if request.list.is_some() {
-                return reply;
-            }
+impl<'a> Call<'a> {
+    pub(super) fn new(scope: &'a Scope, request: &'a VoterRequest, timeout: Duration) -> Self {
+        Self {
+            scope,
+            request,
+            list: request.list.unwrap_or_else(|| scope.lists().list().version()),
+            timeout,
+            began: clock::now().at,
+            connection: None,
+            is_server_used: false,
         }
     }
-}
 
-impl Call<'_> {
-    async fn send(&mut self, voter: &Voter, who: &str) -> Outcome {
+    pub(super) async fn send(&mut self, voter: &Voter, who: &str) -> Outcome {
         let Self { began, timeout, .. } = *self;
         let open = voter.shared().healthy_connection();
         let open = open.filter(|connection| connection.is_prepared_for(&self.request.operation));
@@ -102,10 +78,12 @@ impl Call<'_> {
         let wait_in_queue = || wait_in_queue.as_ref()?();
         let shared = voter.shared();
         // A release promises nothing.
-        if shared.kind.members().is_none() || matches!(self.request.operation, Operation::Release { .. }) {
+        if shared.connector.kind.members().is_none()
+            || matches!(self.request.operation, Operation::Release { .. })
+        {
             return timeout::within(began, now, timeout, pin!(pending), wait_in_queue).await;
         }
-        let mut witnessed = Box::pin(try_join(pending, shared.witnessed(&connection, timeout)));
+        let mut witnessed = Box::pin(try_join(pending, shared.connector.witnessed(&connection, timeout)));
         let outcome = timeout::within(began, now, timeout, witnessed.as_mut(), wait_in_queue).await?;
         Ok(outcome.map(|(response, ())| response))
     }
@@ -157,11 +135,13 @@ impl Call<'_> {
     }
 
     /// Makes the reply, and notes what it shows about the voter and the connection.
-    fn finish(self, voter: &Voter, outcome: Outcome) -> Reply {
+    pub(super) fn finish(self, voter: &Voter, outcome: Outcome) -> Reply {
         let shared = voter.shared();
         let response = match outcome {
             Ok(response) => response,
-            Err(TimedOut::Voter) => Err(shared.route.refine_error(VoterError::new(VoterErrorKind::Timeout))),
+            Err(TimedOut::Voter) => {
+                Err(shared.connector.route.refine_error(VoterError::new(VoterErrorKind::Timeout)))
+            }
             Err(TimedOut::InQueue) => return Reply::unsent(),
         };
         let parsed = response.and_then(|(text, received)| Ok((self.parse(&text, voter)?, received)));
@@ -178,7 +158,7 @@ impl Call<'_> {
     }
 
     fn parse(&self, text: &str, voter: &Voter) -> Result<ParsedResponse, VoterError> {
-        let endpoint = &voter.root.settings.endpoint;
+        let endpoint = &voter.settings().endpoint;
         let mut parsed = wire::parse_response(self.scope, endpoint, self.list, self.request.operation, text);
         match &mut parsed {
             Ok(ParsedResponse { response: VoterResponse::Observed(shown), .. }) if self.is_server_used => {

@@ -11,34 +11,40 @@
 //! cut off the handshake of a long one, and a long one that hangs does not delay a short one. An attempt that times out
 //! starts one with [`CONNECT_TIMEOUT`], in case the voter is only slow. That one ends early if requests stop coming.
 
-use std::pin::pin;
-use std::sync::Arc;
+use std::collections::HashMap;
+use std::slice;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
+use futures_util::future::{join, join_all};
 use quorate_host::{clock, task};
-use quorate_proto::Moment;
+use quorate_proto::{Instance, Moment};
+use tokio::runtime::{self, Handle};
 use tokio::sync::watch;
 
+use super::cache::VoterCache;
 use super::error::{VoterError, VoterErrorKind};
+use super::group::Members;
+use super::kind::{Connector, Kind};
 use super::lanes::{Lane, PerLane};
+use super::login::PushHandler;
+use super::owed_releases::OwedReleases;
+use super::queue::Tickets;
 use super::redis::VoterConnection;
-use super::{ConnectedVoter, Voter, lock};
+use super::subscriptions::Subscriptions;
+use super::{Group, SharedLog, lock};
 
 /// An attempt to connect may last twice as long as the requests of its lane. So a handshake of several round trips
 /// that is too slow for one request is finished for the next one, and an attempt that began during an outage soon makes
 /// room for a new one.
-const CONNECT_TIMEOUT_FACTOR: u32 = 2;
+pub(super) const CONNECT_TIMEOUT_FACTOR: u32 = 2;
 /// For a slow voter. Connecting takes four round trips, and up to fourteen with TLS and Sentinels. Each may take a second.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
+pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
 /// A standby polls at least every four timeouts. One more is margin.
 const WANTED_FOR_TIMEOUTS: u32 = 5;
 /// A command gives up connecting after this long without a response: a round trip of a second, and a margin.
-const CONNECT_STEP_TIMEOUT: Duration = Duration::from_millis(1400);
-/// The first call of a script takes three round trips, because it loads the script. One more is margin.
-const ROUND_TRIPS_IN_TIMEOUT: u32 = 4;
-/// So the default timeout grows to 4 s, which allows for round trips of a second.
-const MAX_TIMEOUT_FACTOR: u32 = 8;
+pub(super) const CONNECT_STEP_TIMEOUT: Duration = Duration::from_millis(1400);
 /// The least time for a subscription to be confirmed, whichever user has opened the connection: that of the default ttl.
 const MIN_COMMAND_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -47,6 +53,9 @@ const MIN_COMMAND_TIMEOUT: Duration = Duration::from_secs(1);
 const PAUSE_AFTER_SERVER_ERROR: Duration = Duration::from_secs(1);
 /// The same for errors that may last for good while other requests succeed. Each connection subscribes to all channels.
 const PAUSE_AFTER_REQUEST_ERROR: Duration = Duration::from_secs(10);
+
+/// The most channels in one command. Requests wait for its confirmations, which take up to 500 bytes each.
+const MAX_BATCH_SIZE: usize = 500;
 
 /// How long after the last attempt to connect this error leads to another one.
 fn pause_after(error: &VoterError) -> Duration {
@@ -63,13 +72,28 @@ fn is_timeout(error: &VoterError) -> bool {
     matches!(error.kind, VoterErrorKind::Timeout | VoterErrorKind::Witnesses)
 }
 
-type Opened = Result<Arc<VoterConnection>, VoterError>;
+pub(super) type Opened = Result<Arc<VoterConnection>, VoterError>;
 /// `None` while the attempt goes on.
 type Attempt = watch::Receiver<Option<Opened>>;
 
-/// The one connection, and the attempts to open the next.
+/// The state that all handles of a voter share: one connection, and the parts that use it.
+pub(super) struct ConnectedVoter {
+    pub(super) connector: Connector,
+    /// A cluster needs a connection per key prefix, because each prefix has its own slot. The owner of this map then does not connect.
+    in_cluster: Mutex<HashMap<Arc<str>, Arc<Self>>>,
+    /// The connection and the attempts to open one. Never locked across an `await`.
+    state: Mutex<ConnectionState>,
+    pub(super) subscriptions: Subscriptions,
+    pub(super) tickets: Arc<Tickets>,
+    pub(super) known: Mutex<VoterCache>,
+    pub(super) owed_releases: Mutex<OwedReleases>,
+    pub(super) memory_with_notes: tokio::sync::Mutex<Option<Instance>>,
+    pub(super) log: Arc<SharedLog>,
+}
+
+/// The current connection, and the attempts to open the next connection.
 #[derive(Default)]
-pub(super) struct ConnectionState {
+struct ConnectionState {
     connection: Option<Arc<VoterConnection>>,
     /// When the last connection was opened. A change ends all attempts.
     opened: watch::Sender<Moment>,
@@ -88,12 +112,6 @@ struct LaneState {
 }
 
 impl ConnectionState {
-    /// How many attempts are under way. Each has a reference to the voter.
-    pub(super) fn attempts(&self) -> usize {
-        let attempts = self.lanes.iter().filter_map(|lane| lane.attempt.as_ref());
-        attempts.filter(|attempt| attempt.has_changed().is_ok()).count()
-    }
-
     fn record_wanted(&mut self, timeout: Duration) {
         self.wanted_until = self.wanted_until.latest(clock::now().at.plus(timeout * WANTED_FOR_TIMEOUTS));
     }
@@ -107,80 +125,55 @@ impl ConnectionState {
     }
 }
 
-impl Voter {
-    /// Connects for a caller that does not retry its requests. The wait goes on while the server responds to each step, for
-    /// which it has at least `timeout`. So a dead voter costs one step. [`Self::failure`] has the error.
-    pub async fn connect(&self, timeout: Duration) {
-        let began = clock::now().at;
-        let step_timeout = timeout.max(CONNECT_STEP_TIMEOUT);
-        let mut connecting = pin!(self.connection(timeout.max(CONNECT_TIMEOUT / CONNECT_TIMEOUT_FACTOR)));
-        let error = loop {
-            let last_step = self.shared().last_step().latest(began);
-            // A server that has been slow so far gets more time.
-            let deadline = last_step.plus(step_timeout + last_step.leader_elapsed(began));
-            let left = deadline.observer_elapsed(clock::now().at);
-            match tokio::time::timeout(left, &mut connecting).await {
-                Ok(Ok(_)) => return,
-                Ok(Err(error)) => break error.for_user(self.username()),
-                Err(_) if !left.is_zero() => {}
-                // The first request finds out which members of the group are silent.
-                Err(_) if self.shared().kind.members().is_some() => return,
-                Err(_) => break self.shared().route.refine_error(VoterError::new(VoterErrorKind::Timeout)),
-            }
-        };
-        lock(&self.shared().known).failed(&error, began);
-    }
-
-    /// Whether a connection is open, and is not suspected to be dead.
-    #[must_use]
-    pub fn is_connected(&self) -> bool {
-        self.shared().healthy_connection().is_some()
-    }
-
-    /// `timeout`, or more if the last response was slow. For requests on which no lease depends.
-    #[must_use]
-    pub fn adapted_timeout(&self, timeout: Duration) -> Duration {
-        let Some(connection) = self.shared().healthy_connection() else { return timeout };
-        let needed = connection.liveness.last_round_trip() * ROUND_TRIPS_IN_TIMEOUT;
-        needed.clamp(timeout, timeout.saturating_mul(MAX_TIMEOUT_FACTOR))
-    }
-
-    /// The connection to the voter's server. The first one shows whether an ordinary URL leads to a cluster.
-    pub(super) async fn connection(&self, timeout: Duration) -> Opened {
-        let before = self.shared();
-        match before.connection(timeout).await {
-            Err(_) if !Arc::ptr_eq(&before, &self.shared()) => self.shared().connection(timeout).await,
-            opened => opened,
-        }
-    }
-
-    /// Runs `act` on the connection, within the [adapted](Self::adapted_timeout) timeout, connecting included.
-    pub(super) async fn with_connection<T>(
-        &self,
-        timeout: Duration,
-        act: impl AsyncFnOnce(&VoterConnection) -> Result<T, VoterError>,
-    ) -> Result<T, VoterError> {
-        let mut used = None;
-        let acting = async {
-            let (connection, _) = used.insert((self.connection(timeout).await?, clock::now().at));
-            act(connection).await
-        };
-        let acted = tokio::time::timeout(self.adapted_timeout(timeout), acting).await;
-        let acted = acted.unwrap_or_else(|_| {
-            Err(self.shared().route.refine_error(VoterError::new(VoterErrorKind::Timeout)))
-        });
-        if let (Some((connection, sent)), Err(error)) = (&used, &acted) {
-            self.shared().record_error(connection, error, *sent, timeout);
-        }
-        acted.map_err(|error| error.for_user(self.username()))
-    }
-}
-
 impl ConnectedVoter {
-    /// When the server, or a member of its group, last responded to a step of connecting.
-    fn last_step(&self) -> Moment {
-        let of_members = self.kind.members().into_iter().flat_map(|members| members.last_steps());
-        of_members.fold(self.route.last_step(), Moment::latest)
+    pub(super) fn new(connector: Connector) -> Self {
+        Self {
+            connector,
+            in_cluster: Mutex::default(),
+            state: Mutex::default(),
+            subscriptions: Subscriptions::default(),
+            tickets: Arc::default(),
+            known: Mutex::default(),
+            owed_releases: Mutex::default(),
+            memory_with_notes: tokio::sync::Mutex::default(),
+            log: Arc::default(),
+        }
+    }
+
+    /// The state of the connection that serves `prefix` in a cluster. Creates that state on first use.
+    pub(super) fn for_cluster_prefix(self: &Arc<Self>, prefix: &Arc<str>) -> Arc<Self> {
+        let mut in_cluster = lock(&self.in_cluster);
+        if let Some(known) = in_cluster.get(prefix) {
+            return Arc::clone(known);
+        }
+        let Connector { settings, is_cluster, .. } = &self.connector;
+        // A cluster cannot be found through a Unix socket.
+        let Some(group) = Group::from_cluster_address(&settings.endpoint.address) else {
+            return Arc::clone(self);
+        };
+        let members = Members::new(group, &settings.credentials, Some(Arc::clone(prefix)));
+        let connector =
+            Connector::new(settings.clone(), Kind::Named(Arc::new(members)), Arc::clone(is_cluster));
+        let new = Arc::new(Self {
+            subscriptions: self.subscriptions.with_same_listeners(),
+            tickets: Arc::clone(&self.tickets),
+            ..Self::new(connector)
+        });
+        in_cluster.insert(Arc::clone(prefix), Arc::clone(&new));
+        new
+    }
+
+    /// How many connection attempts are running. Each attempt holds an `Arc` of this state.
+    pub(super) fn attempts(&self) -> usize {
+        let state = lock(&self.state);
+        let attempts = state.lanes.iter().filter_map(|lane| lane.attempt.as_ref());
+        attempts.filter(|attempt| attempt.has_changed().is_ok()).count()
+    }
+
+    /// Whether the channel is of a key prefix that uses this connection.
+    fn serves(&self, channel: &str) -> bool {
+        let prefix = self.connector.kind.members().and_then(|members| members.key_prefix.as_deref());
+        prefix.is_none_or(|prefix| channel.strip_prefix(prefix).is_some_and(|rest| rest.starts_with(":{")))
     }
 
     /// The open connection, or the result of an attempt to open one.
@@ -257,15 +250,21 @@ impl ConnectedVoter {
         let shared = Arc::clone(self);
         let mut opened = state.opened.subscribe();
         task::spawn(async move {
+            let on_push = shared.push_handler();
+            let timeout = limit / CONNECT_TIMEOUT_FACTOR;
             let outcome = tokio::select! {
-                outcome = tokio::time::timeout(limit, shared.connect(limit / CONNECT_TIMEOUT_FACTOR, command_timeout)) => outcome.ok(),
+                outcome = tokio::time::timeout(limit, shared.connector.connect(timeout, command_timeout, &on_push)) => outcome.ok(),
                 _ = opened.changed() => None,
                 () = shared.until_unwanted() => None,
             };
-            let outcome = outcome.map(|outcome| outcome.inspect(|_| shared.route.mark_known()));
+            let outcome = outcome.map(|outcome| outcome.inspect(|_| shared.connector.route.mark_known()));
             let outcome = outcome.unwrap_or_else(|| Err(VoterError::new(VoterErrorKind::Timeout)));
             shared
-                .end_attempt(lane, outcome.map_err(|error| shared.route.refine_error(error)), outcome_sender)
+                .end_attempt(
+                    lane,
+                    outcome.map_err(|error| shared.connector.route.refine_error(error)),
+                    outcome_sender,
+                )
                 .await;
         });
         attempt
@@ -313,8 +312,7 @@ impl ConnectedVoter {
         };
         drop(outcome_sender);
         // Only after the state was set: a listener that is added from now on subscribes by itself.
-        let channels: Vec<_> =
-            lock(&self.listeners).keys().filter(|channel| self.serves(channel)).cloned().collect();
+        let channels = self.subscriptions.channels(|channel| self.serves(channel));
         self.subscribe(&new, &channels).await;
         new.has_subscribed.store(true, Ordering::Relaxed);
     }
@@ -330,8 +328,97 @@ impl ConnectedVoter {
     }
 
     /// Whether this is the present connection, even if it is broken.
-    pub(super) fn is_present(&self, connection: &Arc<VoterConnection>) -> bool {
+    fn is_present(&self, connection: &Arc<VoterConnection>) -> bool {
         lock(&self.state).is_present(connection)
+    }
+
+    /// Passes notifications to the listeners, by a weak reference: a connection does not keep its voter alive.
+    fn push_handler(self: &Arc<Self>) -> PushHandler {
+        let shared: Weak<Self> = Arc::downgrade(self);
+        Arc::new(move |channel, message| {
+            let Some(shared) = shared.upgrade() else { return };
+            let message = std::str::from_utf8(message).unwrap_or_default();
+            shared.tickets.call(message);
+            let channel = std::str::from_utf8(channel).unwrap_or_default();
+            shared.subscriptions.notify(channel, message);
+        })
+    }
+
+    /// Replaces the connection if a subscription has failed. Only a new connection tries it again.
+    pub(super) fn retry_subscriptions(
+        self: &Arc<Self>,
+        connection: &Arc<VoterConnection>,
+        timeout: Duration,
+    ) {
+        let failure = self.subscriptions.any_failure();
+        // Until then the failure may be that of the connection before.
+        if let Some(error) = failure
+            && connection.has_subscribed.load(Ordering::Relaxed)
+        {
+            self.replace(connection, &error, timeout);
+        }
+    }
+
+    /// Subscribes on a connection, and notes which channels the server refused.
+    async fn subscribe(&self, connection: &Arc<VoterConnection>, channels: &[String]) {
+        for together in channels.chunks(MAX_BATCH_SIZE) {
+            if self.is_present(connection) {
+                self.subscribe_together(connection, together).await;
+            }
+        }
+    }
+
+    async fn subscribe_together(&self, connection: &Arc<VoterConnection>, channels: &[String]) {
+        let together = connection.subscribe(channels).await;
+        let is_denied = |error: &VoterError| error.kind == VoterErrorKind::NoPerm;
+        let outcomes = if channels.len() > 1 && together.as_ref().is_err_and(is_denied) {
+            // If the right to one channel is missing, the server refuses the whole command.
+            join_all(channels.iter().map(|channel| connection.subscribe(slice::from_ref(channel)))).await
+        } else {
+            vec![together; channels.len()]
+        };
+        if !self.is_present(connection) {
+            return;
+        }
+        let given_up =
+            self.subscriptions.record_outcomes(channels, outcomes, self.connector.settings.username());
+        // If the listeners left before this command was sent, nothing else ends the subscription.
+        if !given_up.is_empty() {
+            let _ = connection.unsubscribe(&given_up).await;
+        }
+    }
+
+    /// Ends subscriptions, except for those with a new listener: the server may get the two commands in either order.
+    async fn unsubscribe(&self, connection: &Arc<VoterConnection>, mut channels: Vec<String>) {
+        for together in channels.chunks(MAX_BATCH_SIZE) {
+            // If it fails, messages arrive without a listener, which does no harm.
+            let _ = connection.unsubscribe(together).await;
+        }
+        channels.retain(|channel| self.subscriptions.has_listener(channel));
+        self.subscribe(connection, &channels).await;
+    }
+
+    /// Lets the subscription of a channel follow its listeners, and returns the task that does so. `None` without a
+    /// connection: the next one subscribes to all channels.
+    pub(super) fn record_changed(self: &Arc<Self>, channel: &str) -> Option<watch::Receiver<()>> {
+        let runtime = self.connected().and(Handle::try_current().ok())?;
+        let (task, new_task) = self.subscriptions.mark_changed(runtime.id(), channel);
+        if let Some(running) = new_task {
+            runtime.spawn(task::own(Arc::clone(self).update_subscriptions(runtime.id(), running)));
+        }
+        Some(task)
+    }
+
+    async fn update_subscriptions(self: Arc<Self>, runtime: runtime::Id, _running: watch::Sender<()>) {
+        // Lets every task that is ready note its channel first.
+        tokio::task::yield_now().await;
+        let mut channels = self.subscriptions.take_changed(runtime);
+        let Some(connection) = self.connected() else { return };
+        channels.sort_unstable();
+        channels.dedup();
+        let (wanted, unwanted): (Vec<_>, _) =
+            channels.into_iter().partition(|channel| self.subscriptions.has_listener(channel));
+        join(self.subscribe(&connection, &wanted), self.unsubscribe(&connection, unwanted)).await;
     }
 }
 

@@ -19,10 +19,10 @@ pub(crate) struct LegacyRecords(BTreeSet<String>);
 impl LegacyRecords {
     /// Scans all keys of the server, so call this only once. Current versions create no records of format 1.
     pub(crate) async fn list(voter: &Voter, scope: &Scope, timeout: Duration) -> Result<Self, VoterError> {
-        voter.elections_of_format_1(scope, timeout).await.map(Self)
+        voter.admin(scope, timeout).elections_of_format_1().await.map(Self)
     }
 
-    /// The names of the elections, to pass to [`Voter::survey`].
+    /// The names of the elections, to pass to [`quorate_redis::Admin::survey`].
     pub(crate) fn elections(&self) -> &BTreeSet<String> {
         &self.0
     }

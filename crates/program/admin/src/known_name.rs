@@ -32,8 +32,9 @@ pub(crate) async fn may_have_candidates(client: &AdminClient) -> bool {
         return true;
     }
     let places = client.voters.all().iter();
-    let counting = places
-        .map(|one| (one, one.voter.listeners(&one.scope, [client.election.as_str()], client.voters.timeout)));
+    let counting = places.map(|one| {
+        (one, one.voter.admin(&one.scope, client.voters.timeout).listeners([client.election.as_str()]))
+    });
     let counts: Vec<_> =
         ask_all(counting.collect(), Result::is_ok).await.into_iter().flatten().flatten().collect();
     counts.iter().any(|listeners| listeners.own > 0 || !listeners.maybe_of.is_empty())

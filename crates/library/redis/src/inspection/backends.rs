@@ -26,39 +26,40 @@ pub struct Backend {
     pub addresses: BTreeSet<IpAddr>,
 }
 
-impl Voter {
-    /// The servers that new connections reach within `timeout`, by `run_id`. Connections that fail are left out.
-    pub async fn backends(&self, timeout: Duration) -> BTreeMap<String, Backend> {
-        let mut servers = BTreeMap::<String, Backend>::new();
-        if matches!(self.address(), Address::Group(_)) {
-            // Its members name one server.
-            return servers;
-        }
-        let counting = async {
-            let routes = routes(&self.root.settings).await;
-            let count = routes.len().max(MAX_CONCURRENT * ROUNDS);
-            let routes: Vec<_> = routes.iter().cycle().take(count).collect();
-            for round in routes.chunks(MAX_CONCURRENT) {
-                let voters: Vec<_> = round
-                    .iter()
-                    .map(|(_, settings)| Self::new(settings.clone()).for_prefix(&self.key_prefix))
-                    .collect();
-                let asking = voters.iter().map(|voter| {
-                    voter.with_connection(timeout, async |connection| connection.info(&[]).await)
-                });
-                for ((address, _), info) in round.iter().zip(join_all(asking).await) {
-                    let mut facts = fields(&info.unwrap_or_default());
-                    let Some(id) = facts.remove("run_id") else { continue };
-                    let server = servers.entry(id).or_default();
-                    server.is_replica = facts.get("role").is_some_and(|role| role != "master");
-                    server.addresses.extend(address);
-                }
-            }
-        };
-        // What was found until then counts.
-        let _ = tokio::time::timeout(timeout, counting).await;
-        servers
+pub(crate) async fn find(
+    settings: &VoterSettings,
+    key_prefix: &str,
+    timeout: Duration,
+) -> BTreeMap<String, Backend> {
+    let mut servers = BTreeMap::<String, Backend>::new();
+    if matches!(settings.endpoint.address, Address::Group(_)) {
+        // Its members name one server.
+        return servers;
     }
+    let counting = async {
+        let routes = routes(settings).await;
+        let count = routes.len().max(MAX_CONCURRENT * ROUNDS);
+        let routes: Vec<_> = routes.iter().cycle().take(count).collect();
+        for round in routes.chunks(MAX_CONCURRENT) {
+            let voters: Vec<_> = round
+                .iter()
+                .map(|(_, settings)| Voter::new(settings.clone()).for_prefix(key_prefix))
+                .collect();
+            let asking = voters
+                .iter()
+                .map(|voter| voter.with_connection(timeout, async |connection| connection.info(&[]).await));
+            for ((address, _), info) in round.iter().zip(join_all(asking).await) {
+                let mut facts = fields(&info.unwrap_or_default());
+                let Some(id) = facts.remove("run_id") else { continue };
+                let server = servers.entry(id).or_default();
+                server.is_replica = facts.get("role").is_some_and(|role| role != "master");
+                server.addresses.extend(address);
+            }
+        }
+    };
+    // What was found until then counts.
+    let _ = tokio::time::timeout(timeout, counting).await;
+    servers
 }
 
 /// The settings for each IP address of the host name, or the given ones if there are not several.

@@ -242,8 +242,9 @@ impl SeenVoter {
                 Err(error) => return self.survey = Some(Err(error)),
             };
         }
-        self.survey =
-            Some(voter.survey(scope, self.legacy.as_ref().map(LegacyRecords::elections), timeout).await);
+        self.survey = Some(
+            voter.admin(scope, timeout).survey(self.legacy.as_ref().map(LegacyRecords::elections)).await,
+        );
     }
 
     /// The error of the last survey of this voter, unless the error is only a missing permission to list

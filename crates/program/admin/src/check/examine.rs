@@ -130,9 +130,9 @@ async fn survey(
     scope: &Scope,
     timeout: Duration,
 ) -> (Result<Survey, VoterError>, Option<Survey>) {
-    match voter.survey_all(scope, timeout).await {
+    match voter.admin(scope, timeout).survey_all().await {
         Err(error) if error.kind == VoterErrorKind::NoPerm => {
-            (Err(error), voter.survey(scope, None, timeout).await.ok())
+            (Err(error), voter.admin(scope, timeout).survey(None).await.ok())
         }
         survey => (survey, None),
     }

@@ -160,7 +160,7 @@ async fn held(client: &AdminClient, vacancy: &mut Vacancy) -> Result<Option<BTre
     let none = LegacyRecords::default();
     let voters = client.voters.all();
     let surveying =
-        voters.iter().map(|one| (one, one.voter.survey(&one.scope, Some(none.elections()), timeout)));
+        voters.iter().map(|one| (one, one.voter.admin(&one.scope, timeout).survey(Some(none.elections()))));
     let results = ask_all(surveying.collect(), Result::is_ok).await.into_iter().map(Result::flatten);
     let surveyed: Vec<_> = voters.iter().map(|one| one.voter.name()).zip(results).collect();
     let is_quorum = |names: Vec<&str>| voters.first().is_some_and(|one| one.scope.lists().is_quorum(names));

@@ -56,7 +56,7 @@ impl ResetClient {
     pub(super) async fn survey(&self) -> Vec<Surveyed> {
         let asking = self.voters.send_request(async |voter, scope| {
             let legacy = response_of(&self.legacy, voter).map(LegacyRecords::elections);
-            Some(voter.survey(scope, legacy, self.timeout()).await)
+            Some(voter.admin(scope, self.timeout()).survey(legacy).await)
         });
         asking.await
     }
@@ -67,7 +67,7 @@ impl ResetClient {
         let asking = self.voters.send_request(async |voter, scope| {
             let named = response_of(surveyed, voter)?.records().map(|(election, _)| election);
             let elections = named.take(ELECTIONS_LISTENED_TO).chain([scope.election()]);
-            Some(voter.listeners(scope, elections, self.timeout()).await)
+            Some(voter.admin(scope, self.timeout()).listeners(elections).await)
         });
         asking.await
     }
@@ -79,7 +79,7 @@ impl ResetClient {
                 return None;
             }
             let survey = response_of(surveyed, voter)?;
-            Some(voter.remove(scope, survey.fingerprint(), self.timeout()).await)
+            Some(voter.admin(scope, self.timeout()).remove(survey.fingerprint()).await)
         });
         asking.await
     }

@@ -148,8 +148,8 @@ impl Stored {
         let asked = client.voters.all().iter().enumerate();
         let asked = asked.filter(|(number, _)| voters.answering.contains(*number));
         let responses = join_all(asked.map(async |(number, one)| {
-            let records = one.voter.records(&one.scope, timeout);
-            let keyed = one.voter.keyed_names(&one.scope, timeout, scan_limit);
+            let records = one.voter.admin(&one.scope, timeout).records();
+            let keyed = one.voter.admin(&one.scope, timeout).keyed_names(scan_limit);
             (number, one.voter.name(), tokio::join!(records, keyed))
         }));
         let mut stored = Self::default();

@@ -1,0 +1,415 @@
+//! [`Voter`], the handle through which all elections of a process use one configured server.
+//!
+//! The handle chooses the connection for its key prefix. The state is in the parts of [`ConnectedVoter`], which all clones share.
+
+use std::collections::BTreeMap;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_proto::{Ballot, ClockReading, Instance, KnownVoter, VoterRequest, VoterResponse};
+use tokio::sync::{mpsc, oneshot};
+
+use super::group::Members;
+use super::inspection::{Inspector, backends};
+use super::kind::{Connector, Kind};
+use super::notes::NotesRequest;
+use super::owed_releases::OwedRelease;
+use super::redis::VoterConnection;
+use super::request::Call;
+use super::shared_connection::{
+    CONNECT_STEP_TIMEOUT, CONNECT_TIMEOUT, CONNECT_TIMEOUT_FACTOR, ConnectedVoter, Opened,
+};
+use super::{
+    Address, Admin, Backend, DEFAULT_KEY_PREFIX, Group, GroupSurvey, Inspection, Listed, Note, NotesKey,
+    Notification, Reply, Scope, SharedLog, Ticket, VoterError, VoterErrorKind, VoterSettings, Warnings, lock,
+};
+
+/// The first call of a script takes three round trips, because it loads the script. One more is margin.
+const ROUND_TRIPS_IN_TIMEOUT: u32 = 4;
+/// So the default timeout grows to 4 s, which allows for round trips of a second.
+const MAX_TIMEOUT_FACTOR: u32 = 8;
+
+/// One configured server.
+#[derive(Clone)]
+pub struct Voter {
+    pub(super) root: Arc<ConnectedVoter>,
+    pub(super) key_prefix: Arc<str>,
+}
+
+impl Voter {
+    /// A voter without a connection, for the default key prefix; the first request opens one.
+    #[must_use]
+    pub fn new(settings: VoterSettings) -> Self {
+        let Address::Group(group) = &settings.endpoint.address else {
+            return Self::with_kind(settings, Kind::Standalone);
+        };
+        let group = Group::clone(group);
+        if group.primary_name.is_some() {
+            let members = Members::new(group, &settings.credentials, None);
+            return Self::with_kind(settings, Kind::Named(Arc::new(members)));
+        }
+        let voter = Self::with_kind(settings, Kind::Standalone);
+        voter.root.connector.is_cluster.store(true, Ordering::Relaxed);
+        voter
+    }
+
+    pub(super) fn with_kind(settings: VoterSettings, kind: Kind) -> Self {
+        Self {
+            root: Arc::new(ConnectedVoter::new(Connector::new(settings, kind, Arc::default()))),
+            key_prefix: DEFAULT_KEY_PREFIX.into(),
+        }
+    }
+
+    /// The same voter for the keys of this prefix. It shares the connection, unless the voter is a cluster.
+    #[must_use]
+    pub fn for_prefix(&self, key_prefix: &str) -> Self {
+        Self { root: Arc::clone(&self.root), key_prefix: key_prefix.into() }
+    }
+
+    /// What has the connection for this key prefix.
+    pub(super) fn shared(&self) -> Arc<ConnectedVoter> {
+        if self.is_cluster() {
+            self.root.for_cluster_prefix(&self.key_prefix)
+        } else {
+            Arc::clone(&self.root)
+        }
+    }
+
+    pub(super) fn settings(&self) -> &VoterSettings {
+        &self.root.connector.settings
+    }
+
+    /// Whether the voter is a cluster. For an ordinary URL that is known after the first request.
+    #[must_use]
+    pub fn is_cluster(&self) -> bool {
+        self.root.connector.is_cluster.load(Ordering::Relaxed)
+    }
+
+    /// What each Sentinel or node says; `None` for a standalone server, as far as is [known](Self::is_cluster).
+    pub async fn survey_group(&self, timeout: Duration) -> Option<GroupSurvey> {
+        Some(self.shared().connector.kind.members()?.survey(timeout).await)
+    }
+
+    /// The configured name.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        &self.settings().name
+    }
+
+    /// The server's address.
+    #[must_use]
+    pub fn address(&self) -> &Address {
+        &self.settings().endpoint.address
+    }
+
+    /// What is assumed of the server.
+    #[must_use]
+    pub fn trust(&self) -> quorate_proto::TrustServers {
+        self.settings().trust
+    }
+
+    /// Which lists of the configuration name it.
+    #[must_use]
+    pub fn listed(&self) -> Listed {
+        self.settings().listed
+    }
+
+    /// The user that logs in at the server.
+    #[must_use]
+    pub fn username(&self) -> &str {
+        self.settings().username()
+    }
+
+    /// What the elections of this process have logged about the voter.
+    #[must_use]
+    pub fn log(&self) -> Arc<SharedLog> {
+        Arc::clone(&self.root.log)
+    }
+
+    /// Returns when the host name of this voter is resolved, or after `longest`. For callers that send a single
+    /// request; a candidate need not wait, because it retries.
+    pub async fn look_up(&self, longest: Duration) {
+        let shared = self.shared();
+        let looking_up = async {
+            match shared.connector.kind.members() {
+                Some(members) => members.look_up().await,
+                None => shared.connector.route.look_up(self.address()).await,
+            }
+        };
+        if shared.connected().is_none() {
+            // If the look-up takes longer, the first request reports that.
+            let _ = tokio::time::timeout(longest, looking_up).await;
+        }
+    }
+
+    /// What earlier elections of this key prefix have read from this voter, if it answered the last request.
+    #[must_use]
+    pub fn known(&self, scope: &Scope) -> Option<KnownVoter> {
+        lock(&self.shared().known).info(scope)
+    }
+
+    /// The quickest response on the open connection. Unlike the last ones, it does not grow when the host is busy.
+    #[must_use]
+    pub fn shortest_round_trip(&self) -> Option<Duration> {
+        Some(self.shared().connected()?.liveness.round_trip())
+    }
+
+    /// Whether the last request to this voter has failed.
+    #[must_use]
+    pub fn is_silent(&self) -> bool {
+        lock(&self.shared().known).failure.is_some()
+    }
+
+    /// Why the last request to this voter has failed, if it has.
+    #[must_use]
+    pub fn failure(&self) -> Option<VoterError> {
+        lock(&self.shared().known).failure.clone()
+    }
+
+    /// The voter's clock as another election polled it in this interval, if the voter still has the memory `instance`.
+    #[must_use]
+    pub fn share_poll(&self, scope: &Scope, instance: Instance, interval: Duration) -> Option<ClockReading> {
+        lock(&self.shared().known).share_poll(scope, instance, interval)
+    }
+
+    /// Problems that this election has with the voter although requests are answered.
+    #[must_use]
+    pub fn warnings(&self, scope: &Scope) -> Warnings {
+        let shared = self.shared();
+        let notifications = shared.subscriptions.failure(scope.keys.notification()).map(Box::new);
+        Warnings {
+            subscription: notifications,
+            password: shared.connector.authenticator.password_error().map(Box::new),
+            hidden_sentinels: self
+                .root
+                .connector
+                .kind
+                .members()
+                .and_then(|members| members.hidden())
+                .map(Box::new),
+        }
+    }
+
+    /// Sends one request and waits for the response for `timeout`, connecting included. A grant stores `who`.
+    ///
+    /// Any number of requests may be under way. They share the connection and the attempt to open it, and many at a
+    /// time are sent together. One that waits behind others gets up to ten timeouts while the voter answers those.
+    /// A request without a version of the lists is repeated if the voter has a later one.
+    ///
+    /// Must be called inside a tokio runtime.
+    pub async fn send_request(
+        &self,
+        scope: &Scope,
+        request: &VoterRequest,
+        who: &str,
+        timeout: Duration,
+    ) -> Reply {
+        loop {
+            let mut call = Call::new(scope, request, timeout);
+            let outcome = call.send(self, who).await;
+            let reply = call.finish(self, outcome);
+            let VoterResponse::LaterList(version) = reply.response else { return reply };
+            scope.lists().follow(version);
+            if request.list.is_some() {
+                return reply;
+            }
+        }
+    }
+
+    /// Connects for a caller that does not retry its requests. The wait goes on while the server responds to each step, for
+    /// which it has at least `timeout`. So a dead voter costs one step. [`Self::failure`] has the error.
+    pub async fn connect(&self, timeout: Duration) {
+        let began = clock::now().at;
+        let step_timeout = timeout.max(CONNECT_STEP_TIMEOUT);
+        let mut connecting = pin!(self.connection(timeout.max(CONNECT_TIMEOUT / CONNECT_TIMEOUT_FACTOR)));
+        let error = loop {
+            let last_step = self.shared().connector.last_step().latest(began);
+            // A server that has been slow so far gets more time.
+            let deadline = last_step.plus(step_timeout + last_step.leader_elapsed(began));
+            let left = deadline.observer_elapsed(clock::now().at);
+            match tokio::time::timeout(left, &mut connecting).await {
+                Ok(Ok(_)) => return,
+                Ok(Err(error)) => break error.for_user(self.username()),
+                Err(_) if !left.is_zero() => {}
+                // The first request finds out which members of the group are silent.
+                Err(_) if self.shared().connector.kind.members().is_some() => return,
+                Err(_) => {
+                    break self
+                        .shared()
+                        .connector
+                        .route
+                        .refine_error(VoterError::new(VoterErrorKind::Timeout));
+                }
+            }
+        };
+        lock(&self.shared().known).failed(&error, began);
+    }
+
+    /// Whether a connection is open, and is not suspected to be dead.
+    #[must_use]
+    pub fn is_connected(&self) -> bool {
+        self.shared().healthy_connection().is_some()
+    }
+
+    /// `timeout`, or more if the last response was slow. For requests on which no lease depends.
+    #[must_use]
+    pub fn adapted_timeout(&self, timeout: Duration) -> Duration {
+        let Some(connection) = self.shared().healthy_connection() else { return timeout };
+        let needed = connection.liveness.last_round_trip() * ROUND_TRIPS_IN_TIMEOUT;
+        needed.clamp(timeout, timeout.saturating_mul(MAX_TIMEOUT_FACTOR))
+    }
+
+    /// The connection to the voter's server. The first one shows whether an ordinary URL leads to a cluster.
+    pub(super) async fn connection(&self, timeout: Duration) -> Opened {
+        let before = self.shared();
+        match before.connection(timeout).await {
+            Err(_) if !Arc::ptr_eq(&before, &self.shared()) => self.shared().connection(timeout).await,
+            opened => opened,
+        }
+    }
+
+    /// Runs `act` on the connection, within the [adapted](Self::adapted_timeout) timeout, connecting included.
+    pub(super) async fn with_connection<T>(
+        &self,
+        timeout: Duration,
+        act: impl AsyncFnOnce(&VoterConnection) -> Result<T, VoterError>,
+    ) -> Result<T, VoterError> {
+        let mut used = None;
+        let acting = async {
+            let (connection, _) = used.insert((self.connection(timeout).await?, clock::now().at));
+            act(connection).await
+        };
+        let acted = tokio::time::timeout(self.adapted_timeout(timeout), acting).await;
+        let acted = acted.unwrap_or_else(|_| {
+            Err(self.shared().connector.route.refine_error(VoterError::new(VoterErrorKind::Timeout)))
+        });
+        if let (Some((connection, sent)), Err(error)) = (&used, &acted) {
+            self.shared().record_error(connection, error, *sent, timeout);
+        }
+        acted.map_err(|error| error.for_user(self.username()))
+    }
+
+    /// Repeats a release in the background until it is acknowledged: for `ttl`, and after that while the program has this
+    /// voter. The result reports the acknowledgement, and may be dropped.
+    ///
+    /// Must be called inside a tokio runtime.
+    #[must_use]
+    pub fn repeat_release(
+        &self,
+        scope: Scope,
+        ballot: Ballot,
+        timeout: Duration,
+        ttl: Duration,
+    ) -> oneshot::Receiver<()> {
+        let (release, acknowledgement) =
+            OwedRelease::new(Arc::clone(&self.key_prefix), scope, ballot, timeout, ttl);
+        lock(&self.root.owed_releases).add(release, self);
+        acknowledgement
+    }
+
+    /// From now on sends `listener` a notification whenever this voter publishes a release of the scope's election, on
+    /// this connection and all later ones. A notification for a full listener is dropped; the next poll makes up for
+    /// it. If there is a connection already, returns a future that ends when the server has responded or its time has
+    /// passed. The subscription does not depend on that future.
+    #[expect(clippy::must_use_candidate, reason = "few need to wait for it")]
+    pub fn listen(
+        &self,
+        scope: &Scope,
+        listener: mpsc::Sender<Box<Notification>>,
+    ) -> Option<impl Future<Output = ()> + use<>> {
+        self.root.subscriptions.add_listener(scope, listener);
+        let mut task = self.shared().record_changed(scope.keys.notification())?;
+        Some(async move { while task.changed().await.is_ok() {} })
+    }
+
+    /// Removes a listener of this scope's releases. The last one to go ends the subscription.
+    pub fn stop_listening(&self, scope: &Scope, listener: &mpsc::Sender<Box<Notification>>) {
+        let channel = scope.keys.notification();
+        if self.shared().subscriptions.remove_listener(channel, listener) {
+            self.shared().record_changed(channel);
+        }
+    }
+
+    /// A ticket that is in no queue yet. `process` is random, and the same for all tickets that share the connection.
+    #[must_use]
+    pub fn ticket(&self, scope: &Scope, process: u64, number: u32) -> Ticket {
+        Ticket::new(self, scope, process, number)
+    }
+
+    /// The last memory to which this process has copied the notes of other voters. Locked during a copy.
+    #[must_use]
+    pub fn memory_with_notes(&self) -> &tokio::sync::Mutex<Option<Instance>> {
+        &self.root.memory_with_notes
+    }
+
+    /// Writes notes of the first of these kinds if any are given, and returns all notes of each kind, newest first, in
+    /// one request.
+    ///
+    /// # Errors
+    ///
+    /// Why there is no response, or that a note is too long or lasts for too long.
+    pub async fn notes(
+        &self,
+        kinds: &[NotesKey],
+        notes: &[Note],
+        timeout: Duration,
+    ) -> Result<Vec<Vec<Note>>, VoterError> {
+        let written = std::iter::once(notes).chain(std::iter::repeat(&[][..]));
+        let writes: Vec<_> = kinds.iter().zip(written).collect();
+        self.exchange_notes(&writes, timeout).await
+    }
+
+    /// As [`notes`](Self::notes), with notes to write for each key. The keys are handled in their order.
+    ///
+    /// # Errors
+    ///
+    /// The same.
+    pub async fn exchange_notes(
+        &self,
+        writes: &[(&NotesKey, &[Note])],
+        timeout: Duration,
+    ) -> Result<Vec<Vec<Note>>, VoterError> {
+        NotesRequest::for_notes(writes)?.send(self, timeout).await
+    }
+
+    /// Announces a member of a group if one is given, and returns all members. A group may have more members than there
+    /// are notes of any other kind, because they are short.
+    ///
+    /// # Errors
+    ///
+    /// Why there is no response, or that the note is too long.
+    pub async fn members(
+        &self,
+        scope: &Scope,
+        group: &str,
+        member: Option<&Note>,
+        timeout: Duration,
+    ) -> Result<Vec<Note>, VoterError> {
+        let key = NotesKey::of_members(scope, group);
+        Ok(NotesRequest::for_member(&key, member)?.send(self, timeout).await?.pop().unwrap_or_default())
+    }
+
+    /// The operators' commands for the key prefix of `scope`. `timeout` limits each request, such as one page of a scan.
+    #[must_use]
+    pub fn admin<'a>(&'a self, scope: &'a Scope, timeout: Duration) -> Admin<'a> {
+        Admin { voter: self, scope, timeout }
+    }
+
+    /// Inspects the server, for at most about `timeout`. Only the first call on a voter measures how long connecting
+    /// takes.
+    ///
+    /// # Errors
+    ///
+    /// Why the server cannot be inspected.
+    pub async fn inspect(&self, scope: &Scope, timeout: Duration) -> Result<Inspection, VoterError> {
+        Inspector { voter: self, scope, timeout }.inspect().await
+    }
+
+    /// The servers that new connections reach within `timeout`, by `run_id`. Connections that fail are left out.
+    pub async fn backends(&self, timeout: Duration) -> BTreeMap<String, Backend> {
+        backends::find(self.settings(), &self.key_prefix, timeout).await
+    }
+}
