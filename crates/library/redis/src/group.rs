@@ -183,7 +183,9 @@ impl Members {
         // Ends before the requests do, so that their error names the witnesses.
         let mut query = WitnessQuery::send(&self, timeout * 4 / 5);
         while query.advance().await {
-            if let Some(named) = query.named().filter(|_| verdict.borrow().is_none()) {
+            if let Some(named) = query.named()
+                && verdict.borrow().is_none()
+            {
                 verdict.send_replace(Some(Ok(Arc::new(named.clone()))));
                 drop(turn.take());
             }
@@ -196,7 +198,10 @@ impl Members {
 
     /// An address in front of several Sentinels may lead to one that is cut off from the others, and to another next time.
     fn reconnect_to_short_list(&self, timeout: Duration) {
-        for member in self.configured.iter().filter(|_| self.group.discovers_sentinels()) {
+        if !self.group.discovers_sentinels() {
+            return;
+        }
+        for member in &self.configured {
             if let Some(connection) = member.root.connected() {
                 member.root.replace(&connection, &VoterError::new(VoterErrorKind::Witnesses), timeout);
             }
@@ -304,12 +309,12 @@ impl Members {
             return failure;
         }
         let problem = format!("{} of its {} Sentinels or nodes give no answer", errors.len(), answers.len());
-        let remedy = match self.group.primary_name.as_ref().filter(|_| self.group.discovers_sentinels()) {
-            Some(name) => format!(
+        let remedy = match &self.group.primary_name {
+            Some(name) if self.group.discovers_sentinels() => format!(
                 "start them, or check the network between; if they are gone for good, run `SENTINEL RESET {name}` at each \
                  of the others"
             ),
-            None => "start them, or check the network between".to_owned(),
+            _ => "start them, or check the network between".to_owned(),
         };
         failure.with_problem(&problem).with_remedy(&remedy)
     }

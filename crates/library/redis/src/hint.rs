@@ -27,7 +27,7 @@ impl Scope {
     /// A hint for the listeners of [`Self::for_prefix`]. The topic is an election or a set; `None` concerns all.
     #[must_use]
     pub fn hint(&self, topic: Option<&str>, audience: Audience) -> Hint {
-        let election = topic.filter(|_| audience == Audience::Election).unwrap_or_default();
+        let election = if audience == Audience::Election { topic.unwrap_or_default() } else { "" };
         let message = topic.map_or_else(|| FOR_ALL.to_owned(), |topic| format!("{BEFORE_TOPIC}{topic}"));
         Hint { channel: self.key(election, "hint"), message }
     }

@@ -64,13 +64,13 @@ impl Naming {
 
     /// The epoch as the script takes it. With `data` the server follows, because the script cannot tell servers apart.
     pub(super) fn argument(&self, trust: TrustServers) -> Cow<'static, str> {
-        match self.primary.as_ref().filter(|_| trust == TrustServers::Data) {
-            Some(primary) => {
+        match &self.primary {
+            Some(primary) if trust == TrustServers::Data => {
                 let run_id = lock(&self.run_id);
                 format!("{} {} {}", self.epoch, primary.server, run_id.as_deref().unwrap_or("-")).into()
             }
-            None if self.epoch == 0 => "0".into(),
-            None => self.epoch.to_string().into(),
+            _ if self.epoch == 0 => "0".into(),
+            _ => self.epoch.to_string().into(),
         }
     }
 
@@ -167,7 +167,8 @@ impl Connector {
             }
             return Err(self.other_mode(&mode));
         }
-        if let Some(primary) = naming.primary.as_ref().filter(|_| mode == "cluster")
+        if let Some(primary) = &naming.primary
+            && mode == "cluster"
             && own_id(&connection.cluster_nodes().await?) != Some(&primary.server)
         {
             let remedy = "let each node announce an address that leads to it from this host";

@@ -316,8 +316,9 @@ impl VoterConnection {
     fn refused(&self, code: &str, details: Option<&str>) -> VoterError {
         let details = details.unwrap_or_default();
         let mut error = products::classify_script_error(code, details);
-        if let Some(prefix) =
-            self.naming.key_prefix.as_ref().filter(|_| code == "NOPERM" && details.contains(" key"))
+        if let Some(prefix) = &self.naming.key_prefix
+            && code == "NOPERM"
+            && details.contains(" key")
         {
             error = error.with_remedy(&format!("in a cluster the user needs ~{{{prefix}}}:* at all nodes"));
         }

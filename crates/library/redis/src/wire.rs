@@ -350,7 +350,7 @@ fn mismatch(
         return VoterResponse::LaterList(version).into();
     }
     // In another format, these fields may mean something else.
-    let modes = trust_of_format(format).zip(trust_of_format(ours)).filter(|_| is_foreign);
+    let modes = if is_foreign { trust_of_format(format).zip(trust_of_format(ours)) } else { None };
     let told = if let Some((theirs, ours)) = modes {
         format!("trustServers there: {theirs}, here: {ours}")
     } else if is_foreign {

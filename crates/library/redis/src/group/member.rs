@@ -150,7 +150,7 @@ fn from_cluster_nodes(
         quorum: 0,
         run_id: None,
         ids: nodes.iter().filter(|node| *node != itself).map(|node| node.id.to_owned()).collect(),
-        by_ip: server(group, owner.ip, owner.port).ok().filter(|_| owner.ip != owner.host),
+        by_ip: if owner.ip == owner.host { None } else { server(group, owner.ip, owner.port).ok() },
         asked_at: (owner == itself).then(|| asked.clone()),
         nodes: others.filter_map(|node| server(group, node.host, node.port).ok()).collect(),
     })

@@ -116,7 +116,10 @@ impl DeadlineSender {
     ///
     /// The guardian has not read for a long time: it still has an earlier instant.
     pub fn send(&mut self, boot_ns: u64) -> io::Result<()> {
-        let Some(pipe) = self.pipe.as_mut().filter(|_| self.last_sent != boot_ns) else { return Ok(()) };
+        if self.last_sent == boot_ns {
+            return Ok(());
+        }
+        let Some(pipe) = &mut self.pipe else { return Ok(()) };
         match pipe.write_all(&boot_ns.to_ne_bytes()) {
             Ok(()) => self.last_sent = boot_ns,
             // The guardian is gone, and the kernel has sent this process SIGTERM.

@@ -228,11 +228,10 @@ impl ElectionCommand {
 
     /// A child that misses a renewal stops its command too early, never too late.
     fn send_renewal(&self, child: &mut Child) {
-        let Some((term, until)) =
-            child.lease.as_mut().filter(|_| !child.is_gone && !child.link.is_congested())
-        else {
+        if child.is_gone || child.link.is_congested() {
             return;
-        };
+        }
+        let Some((term, until)) = &mut child.lease else { return };
         if let Some(claim) = self.leadership.claim().filter(|claim| claim.term == *term) {
             *until = claim.until;
             child.link.send(&ToChild::Until(claim.until));

@@ -108,9 +108,9 @@ impl<In: DeserializeOwned, Out: Serialize> Link<In, Out> {
     pub(super) async fn next(&mut self) -> Option<In> {
         loop {
             let writing = async {
-                match self.writer.as_mut().filter(|_| !self.backlog.is_empty()) {
-                    Some(writer) => writer.write(&self.backlog).await,
-                    None => std::future::pending().await,
+                match &mut self.writer {
+                    Some(writer) if !self.backlog.is_empty() => writer.write(&self.backlog).await,
+                    _ => std::future::pending().await,
                 }
             };
             tokio::select! {

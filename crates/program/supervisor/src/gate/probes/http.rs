@@ -119,9 +119,10 @@ async fn follow(
 ) -> io::Result<Response<ResponseBody>> {
     for _ in 0..MAX_REQUESTS {
         let response = send(&url, &headers, use_http2).await?;
-        let status = response.status();
+        if !REDIRECTS.contains(&response.status().as_u16()) {
+            return Ok(response);
+        }
         let location = response.headers().get(LOCATION).and_then(|location| location.to_str().ok());
-        let location = location.filter(|_| REDIRECTS.contains(&status.as_u16()));
         let next = location.and_then(|location| url.join(location).ok());
         let Some(next) = next.filter(|next| next.host() == url.host()) else {
             return Ok(response);
