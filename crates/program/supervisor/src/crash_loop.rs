@@ -1,4 +1,5 @@
-//! Counts the processes of a pod that a failure has ended soon, and lets the next one stay up for a while.
+//! Counts how often in a row a pod's `exec` has failed soon after its start. After several crashes, the next
+//! `exec` stays up for a while before it campaigns.
 //!
 //! Containers in a crash loop run for seconds, and are down for minutes. Prometheus would scrape none of them, and no alert
 //! on failed work could fire.
@@ -10,14 +11,15 @@ use std::time::Duration;
 use quorate_host::{clock, files};
 use quorate_proto::{Moment, whole_ms};
 
-/// In `--state-dir`.
+/// The file in `--state-dir` that stores the number of consecutive crashes.
 const FILE: &str = "crashes";
-/// So many crashes in a row show in Kubernetes without any delay.
+/// How many consecutive crashes happen without a delay, so that Kubernetes shows the crash loop at once.
 const QUICK_CRASHES: u32 = 3;
-/// Longer than the usual 30 s between two scrapes.
+/// How long a process in a crash loop stays up without campaigning: longer than the usual 30 s between two
+/// scrapes.
 const STAY_UP: Duration = Duration::from_secs(45);
 
-/// The crashes in a row before this process.
+/// The number of consecutive crashes before this process started, as stored in `--state-dir`.
 pub struct CrashLoop {
     file: PathBuf,
     crashes: u32,
@@ -25,24 +27,25 @@ pub struct CrashLoop {
 }
 
 impl CrashLoop {
-    /// A missing or damaged file counts as no crash.
+    /// Reads the crash count, and removes its file. A missing or damaged file counts as no crash.
     #[must_use]
     pub fn load(state_dir: &Path) -> Self {
         let file = state_dir.join(FILE);
         let text = files::read(&file).ok().and_then(files::text);
         let crashes = text.and_then(|text| text.trim().parse().ok()).unwrap_or(0);
-        // A process that is killed after weeks of good work must not leave the count behind. `save` reports errors.
+        // Remove the count now, or it would survive if this process is killed after weeks of success. `save`
+        // reports errors.
         let _ = std::fs::remove_file(&file);
         Self { file, crashes, begun: clock::now().at }
     }
 
-    /// How long this process does not campaign at first.
+    /// How long this process waits before its first campaign.
     #[must_use]
     pub fn first_pause(&self) -> Duration {
         if self.crashes < QUICK_CRASHES { Duration::ZERO } else { STAY_UP }
     }
 
-    /// Logs that pause, if there is one.
+    /// Logs a warning if [`Self::first_pause`] delays the first campaign.
     pub fn log_pause(&self, election: &str) {
         if !self.first_pause().is_zero() {
             tracing::warn!(
@@ -54,7 +57,7 @@ impl CrashLoop {
         }
     }
 
-    /// Records how this process ends.
+    /// Stores the increased crash count if the work has failed soon after this process started.
     pub fn save(&self, has_failed: bool) {
         let is_soon = clock::now().at.is_before(self.begun.plus(self.first_pause() + STAY_UP));
         let crashes = self.crashes.saturating_add(1);

@@ -1,4 +1,4 @@
-//! Whether the command of `exec` can be run, before anybody campaigns for it.
+//! Checks that the command of `exec` can be executed, before the candidate campaigns.
 
 mod interpreter;
 
@@ -66,6 +66,7 @@ pub fn check_command(name: &OsStr) -> Result<(), NotRunnable> {
 }
 
 fn is_executable(path: &Path) -> io::Result<bool> {
-    // For the effective user of this process. A directory may have the execute bit, too.
+    // Tests the permission of the effective user. The file type matters because directories have execute
+    // bits, too.
     Ok(fs::metadata(path)?.is_file() && eaccess(path, AccessFlags::X_OK).is_ok())
 }

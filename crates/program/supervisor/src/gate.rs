@@ -1,7 +1,9 @@
-//! Gates: what opens and closes with a leadership, such as the command of `exec` and the status file.
+//! A *gate* is something that is active only while the candidate leads, such as the command of `exec` or the
+//! status file.
 //!
-//! Promise: a gate reports "closed" only when nothing acts for the term any more, and the lease is released only after
-//! that. A gate learns of `soft` and of renewals from [`Leadership`], and keeps its deadlines without the election's task.
+//! Promise: a gate reports "closed" only when nothing acts for the term any more, and the lease is released
+//! only after that. A gate learns of the soft deadline and of renewals from [`Leadership`], and keeps its
+//! deadlines without the election's task.
 
 mod backoff;
 mod children;
@@ -24,7 +26,8 @@ use futures_util::future::BoxFuture;
 use quorate_proto::{EndReason, Term};
 use tokio::sync::oneshot;
 
-/// Killed processes exit, and healthy gates close, within this time. They get it even if the drain timeout is over.
+/// The time allowed for killed processes to exit and for healthy gates to close, even after the drain
+/// timeout.
 pub const SETTLE_TIME: Duration = Duration::from_secs(1);
 
 /// What a gate controls.
@@ -40,17 +43,18 @@ pub enum GateKind {
     Kubernetes,
 }
 
-/// Something that opens and closes with a leadership.
+/// Something that is started (opened) when the candidate becomes leader, and stopped (closed) when the
+/// leadership ends.
 pub trait Gate: Send + 'static {
     /// What this gate controls.
     fn kind(&self) -> GateKind;
 
-    /// This candidate leads from now on. Must not block.
+    /// Opens the gate because the candidate now leads in `term`. Must not block.
     fn open(&mut self, term: Term);
 
-    /// Begins to close at once. The future completes when nothing that this gate let through acts for the term any
-    /// more. A gate that only publishes hints limits this time itself. A gate that cannot prove it stays pending: the
-    /// lease is then not released, but expires.
+    /// Starts to close the gate. The future completes when nothing that the gate has started still acts for
+    /// the term. A gate that only publishes the leader applies its own timeout. If a gate cannot prove that
+    /// its work has stopped, the future stays pending, and the lease expires instead of being released.
     fn close(&mut self, reason: EndReason) -> BoxFuture<'static, ()>;
 }
 
@@ -62,7 +66,8 @@ pub enum GateCommand {
     Close(EndReason, oneshot::Sender<()>),
 }
 
-/// Completes when the gate has closed. Stays pending if its thread ended without saying so: that proves nothing.
+/// Completes when the gate has closed. Stays pending if the gate's thread exits without confirming, because
+/// the work may still run.
 async fn closed(done: oneshot::Receiver<()>) {
     if done.await.is_err() {
         std::future::pending::<()>().await;
@@ -72,8 +77,8 @@ async fn closed(done: oneshot::Receiver<()>) {
 /// The election waits until a gate has closed before it opens the gate again, so at most two commands are queued.
 pub const COMMAND_QUEUE_CAPACITY: usize = 2;
 
-/// The election's half of a gate that runs in a thread of its own. `send` hands a command to the thread, and may fail
-/// only if that has ended or hangs. `close` waits until the gate is closed, for at most `longest`.
+/// Creates the election's handle for a gate that runs in its own thread. `send` passes a command to the
+/// thread, and may fail only if the thread has exited or hangs. Closing the gate waits for at most `longest`.
 pub fn threaded(
     kind: GateKind,
     send: impl FnMut(GateCommand) + Send + 'static,

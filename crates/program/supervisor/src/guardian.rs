@@ -2,15 +2,16 @@
 //!
 //! ```text
 //! guardian   never has threads; the entry point; forwards signals, reaps, and kills what is left when the elector ends
-//! │          or has not lowered the fence in time
+//! │          or has not disarmed the fence in time
 //! └ elector  campaigns, starts and stops the work; at the fence a timer of its own kills it
 //!   └ work   a group of its own, killed by the kernel when the elector dies; or, if a PID namespace can be made:
 //!   └ keeper └ init (PID 1 of it) └ work     all of which the kernel kills when the elector dies
 //! ```
 //!
-//! The kernel drops a timer's SIGKILL for PID 1 of a PID namespace, such as the entry point of a container: hence two
-//! processes. Each one executes this program again under a hidden name ([`ProcessRole`]), because safe Rust cannot fork
-//! without executing; ADR 0008 has the alternatives.
+//! The kernel drops a timer's SIGKILL for PID 1 of a PID namespace, such as the entry point of a container.
+//! Therefore guardian and elector are separate processes. Each child executes this program again under a
+//! hidden name ([`ProcessRole`]), because safe Rust cannot fork without executing; ADR 0008 has the
+//! alternatives.
 
 mod deadline;
 pub(crate) mod last_resort;
@@ -56,16 +57,16 @@ pub mod code {
 /// What a guardian guards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scope {
-    /// The whole program, whose first process it is.
+    /// The whole program. The guardian is the program's first process.
     Program,
-    /// One command of a set. It closes its standard input once its elector has inherited it, so that the other side sees
-    /// the end of the elector, even while killed processes have not exited.
+    /// One command of a set. The guardian closes its standard input once the elector has inherited it. The
+    /// parent then sees end-of-file when the elector exits, even if killed processes remain.
     CommandOfSet,
 }
 
-/// Starts the elector with the same command line, and guards it. Returns how the elector ended, once all processes that
-/// it had started have ended, and ends the program if it may not kill them. `stops` are the signals that end the elector in an orderly way.
-/// Must be called before there is a second thread.
+/// Starts the elector with the same command line, and supervises it. Returns the elector's exit status once
+/// all its descendants have exited. Exits the program if killing them is not permitted. `stops` are the
+/// signals that shut the elector down gracefully. Must be called before there is a second thread.
 ///
 /// # Errors
 ///
@@ -76,7 +77,8 @@ pub fn guard(stops: StopSignals<'_>, scope: Scope) -> io::Result<ProcessExit> {
         pid_offset::randomize_next_pid();
     }
     processes::become_subreaper()?;
-    // An ignored SIGCHLD would hide how children end. An ignored SIGTERM would end neither this nor the command.
+    // An ignored SIGCHLD would discard the children's exit status. An ignored SIGTERM would stop neither this
+    // process nor the command.
     processes::unignore(Signal::SIGCHLD)?;
     processes::unignore(Signal::SIGTERM)?;
     let mut relay = Supervisor::begin()?;
@@ -85,15 +87,17 @@ pub fn guard(stops: StopSignals<'_>, scope: Scope) -> io::Result<ProcessExit> {
     let mut elector = role::elector_command(pipe.as_raw_fd(), stops_pipe.as_raw_fd());
     fcntl_setfd(&pipe, FdFlags::empty())?;
     fcntl_setfd(&stops_pipe, FdFlags::empty())?;
-    // Not in the terminal's group: Ctrl-C reaches only the guardian, which forwards it once.
+    // The elector gets its own process group, so that Ctrl-C reaches only the guardian, which forwards it
+    // once.
     let elector = elector.process_group(0).spawn()?;
     drop((pipe, stops_pipe));
     if scope == Scope::CommandOfSet {
         relay = relay.in_set();
-        // If this fails, the other side sees the end of the guardian instead.
+        // If closing fails, the parent sees end-of-file only when the guardian exits.
         let _ = take_input();
     }
-    // Not before the start: the elector raises the priority itself, and only of the threads that need it.
+    // Raise the priority after the spawn, so that the elector does not inherit it. The elector raises only
+    // its critical threads.
     let _ = processes::raise_priority();
     let elector = pid_of(&elector);
     let forward = |received| stops.forward(received, elector);
@@ -107,9 +111,10 @@ pub fn guard(stops: StopSignals<'_>, scope: Scope) -> io::Result<ProcessExit> {
     Ok(ended)
 }
 
-/// Begins the elector's part. `stops` end it in an orderly way; it gets SIGTERM if its guardian is killed. `held` would
-/// end it, too, and stay blocked until a thread that handles them unblocks them. Returns the sender for the deadline of
-/// the fence, and the stops. Must be called before there is a second thread.
+/// Sets up this process as the elector, which gets SIGTERM if its guardian dies. `stops` are the signals for
+/// a graceful shutdown. The signals in `held` would terminate the process, so they stay blocked until a
+/// thread handles them. Returns the sender for the fence's deadline, and the receiver of stop signals. Must
+/// be called before there is a second thread.
 ///
 /// # Errors
 ///
@@ -125,8 +130,9 @@ pub fn begin_elector(
         return Err(io::Error::other("the guardian is gone"));
     }
     processes::become_subreaper()?;
-    // The guardian had blocked all signals. Stops stay blocked: unread, they would end the elector at once. SIGTTOU
-    // stays blocked, too: no terminal (`stty tostop`) may stop an elector that logs to it from the background.
+    // The guardian had blocked all signals. Stop signals stay blocked, because their default action would end
+    // the elector at once. SIGTTOU stays blocked, too: no terminal (`stty tostop`) may stop an elector that
+    // logs to it from the background.
     stops.iter().chain(held).copied().chain([Signal::SIGTTOU]).collect::<SigSet>().thread_set_mask()?;
     let mut stops = Stops::begin(stops)?;
     stops.inherit(guarded.stops);
@@ -139,7 +145,7 @@ pub fn is_process_one() -> bool {
     getppid() == Pid::from_raw(1)
 }
 
-/// Takes over standard input, so that no child inherits it, and leaves an empty one in its place.
+/// Takes over standard input, so that no child inherits it, and leaves `/dev/null` in its place.
 ///
 /// # Errors
 ///
@@ -153,18 +159,18 @@ pub fn take_input() -> io::Result<OwnedFd> {
 /// Takes over the writing end of an inherited pipe, so that no child inherits it. Needs `/proc`.
 fn inherit_writer(descriptor: RawFd) -> io::Result<File> {
     let own = File::options().write(true).open(format!("/proc/self/fd/{descriptor}"));
-    // Fails only if the descriptor does not exist.
+    // Closing fails only if the descriptor does not exist.
     let _ = close(descriptor);
     own
 }
 
 /// Sets the name that `ps` shows.
 fn set_process_name(name: &std::ffi::CStr) {
-    // The name is only for people, so a failure does not matter.
+    // The name is only for display, so a failure does not matter.
     let _ = prctl::set_name(name);
 }
 
 fn pid_of(child: &std::process::Child) -> Pid {
-    // The kernel's numbers are positive and below 2^22.
+    // PIDs are positive and below 2^22, so the conversion cannot fail.
     Pid::from_raw(i32::try_from(child.id()).unwrap_or(i32::MAX))
 }

@@ -10,17 +10,18 @@ use nix::sys::signal::Signal;
 use crate::guardian::{self, Isolation, Task, namespace_command};
 use crate::processes;
 
-/// `CAP_SYS_ADMIN`, which a PID namespace needs. A user namespace does not, but would change the command's user.
+/// The bit of `CAP_SYS_ADMIN`, which is needed to create a PID namespace. A user namespace would avoid that
+/// need, but would change the command's user.
 const MAKES_NAMESPACES: u64 = 1 << 21;
 
 /// Whether the user wants a PID namespace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PidNamespace {
-    /// If one can be made, and does no harm.
+    /// Use a PID namespace if it can be created, unless probes run commands or `/proc` is partly hidden.
     Auto,
-    /// The command must not run without one.
+    /// Fail if no PID namespace can be created.
     Always,
-    /// None.
+    /// Run the command in a process group, without a PID namespace.
     Never,
 }
 
@@ -31,8 +32,9 @@ pub enum PidNamespace {
 )]
 pub struct NoNamespace;
 
-/// Call it on the thread that will start the command, or before there is a second thread. `has_command_probe`: a probe or
-/// hook is a command, which would not find the work under its own PIDs in a namespace.
+/// Chooses the command's isolation. Must be called on the thread that will start the command, or before there
+/// is a second thread. `has_command_probe` says that a probe or hook runs a command, which would see other
+/// PIDs than the work in its namespace.
 ///
 /// # Errors
 ///
@@ -51,13 +53,14 @@ pub fn choose(wanted: PidNamespace, has_command_probe: bool) -> Result<Isolation
     Ok(if is_possible { Isolation::Namespace } else { Isolation::Group })
 }
 
-/// Whether a PID namespace can be made here. Tries it in a thread, and if that fails as for a command, which takes
-/// forty times as long.
+/// Whether a PID namespace can be created here. Tries in a thread first, and then in a child process, which
+/// takes forty times as long.
 fn can_make_namespace() -> bool {
     if processes::own_mask("CapEff") & MAKES_NAMESPACES == 0 {
         return false;
     }
-    // A system call filter, such as systemd's SystemCallFilter, may kill the process that tries it: then use a child.
+    // A system call filter, such as systemd's SystemCallFilter, may kill a process that calls `unshare`.
+    // Under a filter, only a child tries.
     let is_filtered = processes::own_mask("Seccomp") != 0;
     if !is_filtered && guardian::can_thread_make_namespaces() {
         return true;

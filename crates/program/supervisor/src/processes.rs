@@ -1,9 +1,11 @@
 //! Finds, signals and reaps the processes that descend from this one.
 //!
-//! That none is left is known from the kernel (`ECHILD`), not from `/proc`. This is reliable because this process is a
-//! *subreaper*: descendants that lose their parent become its children. `/proc` only shows which processes to signal.
+//! The proof that no descendant is left comes from the kernel (`ECHILD`), not from `/proc`. This is reliable
+//! because this process is a *subreaper*: descendants that lose their parent become its children. `/proc`
+//! only shows which processes to signal.
 //!
-//! Out of reach: processes that others start for a descendant (a container engine, `at`, systemd).
+//! This module cannot reach processes that a container engine, `at` or systemd starts on behalf of a
+//! descendant.
 
 mod tree;
 
@@ -25,9 +27,10 @@ pub(crate) use self::tree::{are_all_related, renice_descendants, signal_some_des
 pub(crate) const GUARDIAN_NAME: &std::ffi::CStr = c"quorate-guard";
 /// A shell's exit code for a process that signal n ended is 128 + n.
 const SIGNALLED: i32 = 128;
-/// The nice value of a process that must be in time: before ordinary processes, behind those that keep the host alive.
+/// The nice value of threads with deadlines: a higher priority than ordinary processes, and lower than
+/// critical system processes.
 const HIGH_PRIORITY_NICE: i32 = -15;
-/// For a process that was ended by a signal without a name, one of real time.
+/// The exit status of a process that was killed by a real-time signal, which has no name.
 const UNNAMED_SIGNAL: ProcessExit = ProcessExit { code: 255, signal: None };
 
 /// How a process ended.
@@ -35,7 +38,7 @@ const UNNAMED_SIGNAL: ProcessExit = ProcessExit { code: 255, signal: None };
 pub struct ProcessExit {
     /// The exit code as a shell shows it: the process's own, or 128 + the number of the signal.
     pub code: u8,
-    /// The signal that ended it.
+    /// The signal that killed the process, if any.
     pub signal: Option<Signal>,
 }
 
@@ -48,12 +51,13 @@ impl ProcessExit {
         Self { signal: Some(signal), ..Self::by_itself(SIGNALLED + signal as i32) }
     }
 
-    /// For a process whose end was reported elsewhere.
+    /// A placeholder for an exit status that was collected elsewhere.
     pub(crate) fn unknown() -> Self {
         UNNAMED_SIGNAL
     }
 
-    /// Whether this signal ended the process, or a descendant of it whose exit code a wrapper passes on.
+    /// Whether the exit code shows death by `signal`. A wrapper may have passed the code on from a
+    /// descendant.
     #[must_use]
     pub fn is_from(self, signal: Signal) -> bool {
         self.code == Self::by_signal(signal).code
@@ -65,7 +69,7 @@ impl ProcessExit {
 pub enum Reaped {
     /// This child ended and is reaped.
     One(Pid, ProcessExit),
-    /// A child was ended by a signal without a name. It is not known which child.
+    /// A child was killed by a real-time signal, which has no name. The child's PID is unknown.
     Unnamed(ProcessExit),
     /// There are children, but none has ended.
     StillRunning,
@@ -77,13 +81,14 @@ pub enum Reaped {
 ///
 /// # Errors
 ///
-/// None on Linux since 3.4.
+/// Never fails on Linux 3.4 or later.
 pub fn become_subreaper() -> io::Result<()> {
     Ok(prctl::set_child_subreaper(true)?)
 }
 
-/// If this process was started with this signal ignored, installs a handler that does nothing; safe code can change it
-/// in no other way. Programs that are executed from here on have the default action again.
+/// If this process was started with this signal ignored, installs a handler that does nothing. Safe Rust has
+/// no other way to stop ignoring a signal. Programs that are executed from here on have the default action
+/// again.
 ///
 /// # Errors
 ///
@@ -109,7 +114,8 @@ pub fn reap() -> Reaped {
             Ok(WaitStatus::StillAlive) => return Reaped::StillRunning,
             Err(Errno::EINVAL) => return Reaped::Unnamed(UNNAMED_SIGNAL),
             Err(Errno::ECHILD) => return Reaped::NoneLeft,
-            // Stopped or continued children, which are not requested, and interruptions.
+            // Retry after an interruption. Stopped and continued children are not requested, and are skipped,
+            // too.
             Ok(_) | Err(_) => {}
         }
     }
@@ -127,17 +133,17 @@ pub fn reap_all() -> bool {
     }
 }
 
-/// Whether a child that is not reaped yet is in this process group. Then no stranger's group can have that number.
+/// Whether an unreaped child is in this process group. If so, the group's ID cannot have been reused.
 pub(crate) fn has_child_in_group(group: Pid) -> bool {
     waitid(Id::PGid(group), WaitPidFlag::WEXITED | WaitPidFlag::WNOHANG | WaitPidFlag::WNOWAIT).is_ok()
 }
 
-/// Runs the calling thread before most others, if the system allows it: if it acts late, two leaders may act at once.
-/// Returns the former nice value.
+/// Raises the priority of the calling thread if the system allows it, because a late thread could let two
+/// leaders act at once. Returns the previous nice value.
 #[must_use]
 pub fn raise_priority() -> i32 {
     let given = getpriority_process(None).unwrap_or(0);
-    // Ordinary users may not do this; then the margins have to suffice.
+    // Unprivileged users may not raise a priority. The timing margins then have to suffice.
     let _ = setpriority_process(None, given.min(HIGH_PRIORITY_NICE));
     given
 }
@@ -148,7 +154,7 @@ pub fn restore_priority(given: i32) {
     let _ = setpriority_process(None, given);
 }
 
-/// Sets the soft limit of open files, and returns the former one. `None` stands for the hard limit.
+/// Sets the soft limit of open files, and returns the previous limit. `None` stands for the hard limit.
 ///
 /// The usual soft limit of 1,024 protects programs that use `select`. Quorate needs more, and its commands get the former limit.
 #[must_use]

@@ -29,24 +29,27 @@ use crate::gate::{Election, Forwards, Gate, may_stop_command, stops_standby};
 
 /// How to run the command of each election.
 pub struct SetPlan {
-    /// With `{election}` in place of the name.
+    /// The plan for every command, with the placeholder `{election}` for the election's name.
     pub command: CommandPlan,
     /// Time between killing a command and the end of its lease.
     pub fence_margin: Duration,
-    /// The child process for an election of this name. It has to call [`follow_parent`] below a guardian.
+    /// Builds the child process for the named election. The child must call [`follow_parent`] under a
+    /// guardian.
     pub child: Box<dyn Fn(&str) -> Command + Send + Sync>,
 }
 
-/// Takes the elections of a set as they begin.
+/// Runs one command for each election of a set. Elections are added as they begin.
 pub struct CommandSet {
     commands: Arc<Commands>,
-    /// Holds at most one entry for each election.
+    /// Passes new elections to the supervising future. The unbounded channel holds at most one entry per
+    /// election.
     added: mpsc::UnboundedSender<ElectionCommand>,
 }
 
 impl CommandSet {
-    /// Also returns the future that runs the commands. It completes after `shutdown`, when no command is left, and fails
-    /// if the task of a command has panicked. Must be called within the main runtime.
+    /// Creates the set, and the future that runs its commands. The future completes after `shutdown`, when no
+    /// command is left, and fails if the task of a command has panicked. Must be called within the main
+    /// runtime.
     ///
     /// # Errors
     ///
@@ -70,11 +73,12 @@ impl CommandSet {
         Ok((Self { commands, added }, supervising))
     }
 
-    /// Returns the gate for an election that has not begun yet, and has got [`CommandPlan::first_reports`].
+    /// Adds an election, and returns its gate. The election must not have begun, and must have received
+    /// [`CommandPlan::first_reports`].
     #[must_use]
     pub fn add(&self, election: Box<dyn Election>) -> Box<dyn Gate> {
         let (gate, command) = ElectionCommand::new(Arc::clone(&self.commands), election);
-        // Without the receiver the process is ending, and no gate opens.
+        // Sending fails only while the process shuts down, and then no gate opens.
         let _ = self.added.send(command);
         gate
     }
@@ -83,14 +87,14 @@ impl CommandSet {
 /// What the tasks of all elections share.
 struct Commands {
     plan: SetPlan,
-    /// The soft limit that this process was started with.
+    /// The soft limit of open files that this process was started with.
     open_files_limit: Option<u64>,
     shutdown: CancellationToken,
     /// The guardians of the children that have not been reaped, each with its election.
     guardians: watch::Sender<BTreeMap<Pid, String>>,
     /// When a signal that may stop a command was last forwarded, and to which guardians.
     signalled: Mutex<Option<(Moment, BTreeSet<Pid>)>>,
-    /// Set by the first command that ends the process.
+    /// The outcome of `exec`, set by the first command that makes the process exit.
     outcome: OnceLock<ExecOutcome>,
 }
 
@@ -119,7 +123,7 @@ impl Commands {
     fn forward(&self, signal: Signal) {
         let guardians: BTreeSet<Pid> = self.guardians.borrow().keys().copied().collect();
         for &guardian in &guardians {
-            // The guardian may have ended.
+            // Ignore errors, because the guardian may have exited.
             let _ = kill(guardian, signal);
         }
         if guardians.is_empty() && stops_standby(signal) {
@@ -131,7 +135,8 @@ impl Commands {
         }
     }
 
-    /// Whether a forwarded signal has ended all commands. Then it was meant to end this process, too, and not to reload.
+    /// Whether all commands have exited after a forwarded signal. If so, the signal meant shutdown and not
+    /// reload, and applies to this process, too.
     fn all_exited_after_signal(&self) -> bool {
         let guardians = self.guardians.borrow();
         self.signalled.lock().unwrap_or_else(PoisonError::into_inner).as_ref().is_some_and(

@@ -1,7 +1,8 @@
-//! What the kernel starts for a command: the interpreter in a script's first line, or a program's loader. If that is
-//! missing, the kernel says "No such file" although the command exists.
+//! Finds the interpreter in a script's first line, or the dynamic loader of a binary. If either is missing,
+//! the kernel reports "No such file" although the command exists.
 //!
-//! `quorate exec` checks it before it campaigns. A doubtful command passes, because running it is the proof.
+//! `quorate exec` runs this check before it campaigns. In doubt the check passes, because only running the
+//! command gives certainty.
 
 use std::ffi::{OsStr, OsString};
 use std::fs::File;
@@ -14,14 +15,14 @@ use super::NotRunnable;
 
 /// How much of a script the kernel reads (`BINPRM_BUF_SIZE`); longer than the header of a program.
 const BEGINNING: u64 = 256;
-/// These refuse an option that ends with a carriage return. Perl and `env -S` do not.
+/// Shells that refuse an option that ends with a carriage return. Perl and `env -S` do not.
 const SHELLS: [&[u8]; 5] = [b"sh", b"bash", b"dash", b"ksh", b"zsh"];
 
 /// Checks that the interpreter or loader of this command exists.
 ///
 /// # Errors
 ///
-/// It is missing.
+/// The interpreter or loader is missing.
 pub(super) fn check(command: &Path) -> Result<(), NotRunnable> {
     // A user may be allowed to run a program and not to read it.
     let Ok(file) = File::open(command) else { return Ok(()) };
@@ -43,7 +44,7 @@ pub(super) fn check(command: &Path) -> Result<(), NotRunnable> {
 ///
 /// # Errors
 ///
-/// It is missing.
+/// The interpreter or loader is missing.
 pub fn check_line(line: &str) -> Result<(), NotRunnable> {
     let is_literal = |character: char| character.is_alphanumeric() || "/._-+,:@%".contains(character);
     match line.split_ascii_whitespace().next() {
@@ -52,7 +53,7 @@ pub fn check_line(line: &str) -> Result<(), NotRunnable> {
     }
 }
 
-/// Whether a program is started by a loader, which comes with the C library that the program needs.
+/// Whether a program is dynamically linked, and so needs the loader of its C library.
 #[must_use]
 pub fn is_dynamic(program: &Path) -> bool {
     let mut header = [0; 64];
@@ -65,7 +66,7 @@ fn is_missing(path: &[u8]) -> bool {
         .is_err_and(|error| error.kind() == io::ErrorKind::NotFound)
 }
 
-/// Whether this is the name of a program, and not a path, an option or a variable for `env`.
+/// Whether `word` is the name of a program, and not a path, an option or a variable for `env`.
 fn is_plain(word: &[u8]) -> bool {
     !word.is_empty() && !word.starts_with(b"-") && !word.contains(&b'=') && !word.contains(&b'/')
 }
@@ -104,7 +105,7 @@ fn script(line: &[u8], path: &Path) -> Option<String> {
             "its first line names {program}, which is not in the PATH: install it, or correct the line"
         ));
     }
-    // The kernel cuts a longer line, so its interpreter is not known.
+    // The kernel truncates a longer first line, so the interpreter of such a script is unknown.
     let is_whole = line.len() + 2 < usize::try_from(BEGINNING).ok()?;
     (is_whole && !interpreter.is_empty() && is_missing(interpreter)).then(|| {
         format!(

@@ -1,10 +1,10 @@
-//! How long to back off after work that ended soon.
+//! Exponential backoff for work that exits soon after its start.
 
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// A pause that doubles each time in a row, up to a limit.
+/// An exponential backoff: the delay doubles with each consecutive use, up to a limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Backoff {
     shortest: Duration,
@@ -13,30 +13,29 @@ pub struct Backoff {
 }
 
 impl Backoff {
-    /// Begins with the shortest pause.
+    /// Creates a backoff whose delay grows from `shortest` to `longest`.
     #[must_use]
     pub fn new(shortest: Duration, longest: Duration) -> Self {
         Self { shortest, longest, next: shortest }
     }
 
-    /// The first pause.
     pub(crate) fn shortest(&self) -> Duration {
         self.shortest
     }
 
-    /// Begins with the shortest pause again.
     pub(crate) fn reset(&mut self) {
         self.next = self.shortest;
     }
 
-    /// The same if work has outlasted the longest pause.
+    /// Resets the backoff if the work has run for longer than the maximum delay.
     pub(crate) fn reset_after(&mut self, lasted: Duration) {
         if lasted > self.longest {
             self.reset();
         }
     }
 
-    /// The pause after work that took this long. Work that outlasts the longest pause resets it to the shortest.
+    /// Returns the next delay, after work that ran for `lasted`. A run longer than the maximum delay resets
+    /// the backoff first.
     pub fn after(&mut self, lasted: Duration) -> Duration {
         self.reset_after(lasted);
         let pause = self.next;

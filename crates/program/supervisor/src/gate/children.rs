@@ -15,7 +15,7 @@ use tokio::sync::oneshot;
 
 use crate::processes::{self, ProcessExit, Reaped};
 
-/// A child process, and its exit once it has ended.
+/// A child process, and a receiver for its exit status.
 pub(super) struct Child {
     pub(super) pid: Pid,
     pub(super) ended: oneshot::Receiver<ProcessExit>,
@@ -27,7 +27,8 @@ type Awaited = Rc<RefCell<Vec<(Pid, oneshot::Sender<ProcessExit>)>>>;
 pub(super) struct Children {
     ends: Signal,
     awaited: Awaited,
-    /// The keeper of a PID namespace, and the pipe that may bring the exit code of its command before the keeper exits.
+    /// The keeper (the parent process of a PID namespace), and a pipe that may deliver the command's exit
+    /// code before the keeper exits.
     namespace: Option<(Pid, pipe::Receiver)>,
 }
 
@@ -91,7 +92,7 @@ impl Children {
 
     fn notify(&self, ended: ProcessExit, is_it: impl Fn(Pid) -> bool) {
         for (_, waiting) in self.awaited.borrow_mut().extract_if(.., |(pid, _)| is_it(*pid)) {
-            // The receiver may be gone.
+            // The caller may have stopped waiting for this child.
             let _ = waiting.send(ended);
         }
     }

@@ -1,7 +1,8 @@
-//! What the supervisor needs from an election. The process that runs the election implements it.
+//! What the supervisor needs from an election. The process that runs the election implements these traits.
 //!
-//! Assumption: no method waits for the election's task, or for anything else that can hang. The thread that kills the
-//! work calls them, and it must keep its deadlines when that task does not run.
+//! Assumption: no method waits for the election's task, or for anything else that can hang. The thread that
+//! kills the work calls these methods, and must meet its deadlines even when the election's task does not
+//! run.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,10 +23,12 @@ pub trait Leadership: Send + Sync {
     /// The name of the lease, for the environment of the command.
     fn lease_name(&self) -> LeaseName;
 
-    /// The claim as of the last renewal. It may have lapsed. Must not take a lock.
+    /// Returns the claim as of the last renewal, even if it has expired. Implementations must not take a
+    /// lock.
     fn claim(&self) -> Option<Claim>;
 
-    /// Whether the work has to stop at `now`. Seals a claim that has passed `soft`, so that no later renewal restores it.
+    /// Whether the work has to stop at `now`. Seals a claim that has passed its soft deadline, so that no
+    /// later renewal restores it.
     fn seal_past_soft(&self, now: Now) -> StopDecision;
 
     /// Notifies when the claim may have changed.
@@ -37,7 +40,7 @@ pub trait Election: Send + Sync {
     /// The leadership for which the gate was opened last. It stays the same until the gate has closed.
     fn leadership(&self) -> Arc<dyn Leadership>;
 
-    /// Passes on an event of the command.
+    /// Reports an event of the command to the election.
     fn report(&self, report: Report);
 
     /// Completes when a standby should stop waiting to be elected, but never while it leads.
@@ -45,7 +48,7 @@ pub trait Election: Send + Sync {
     -> LocalBoxFuture<'static, Obstacle>;
 }
 
-/// How a command knows the lease that it runs under.
+/// The names by which a command's environment identifies its lease.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LeaseName {
     /// The election as the user has named it, without the slot.

@@ -1,9 +1,11 @@
-//! The fence: a kernel timer on `CLOCK_BOOTTIME` that kills this process if it does not run.
+//! The *fence*: a kernel timer on `CLOCK_BOOTTIME` that kills this process if it is suspended while its lease
+//! runs out.
 //!
-//! Promise: unless the timer is moved or stopped before, the kernel kills this process in the middle of the fence
-//! margin, even while it is stopped or frozen by cgroup v2. PID 1 of a PID namespace is not killed, and with a cgroup
-//! v1 freezer the kill waits for the thaw: there the guardian, which knows the same instant, kills the work. A process
-//! that runs lowers the fence itself, between `hard` and that instant.
+//! Promise: unless the timer is moved or stopped before, the kernel kills this process in the middle of the
+//! fence margin, even while it is stopped or frozen by cgroup v2. PID 1 of a PID namespace is not killed, and
+//! with a cgroup v1 freezer the kill waits for the thaw: there the guardian, which knows the same instant,
+//! kills the work. A process that is not suspended disarms the fence itself, between the hard deadline and
+//! the timer's expiry.
 
 use std::io;
 use std::time::Duration;
@@ -20,7 +22,7 @@ use quorate_work_contract::{Claim, Watchdog};
 use super::Leadership;
 use crate::guardian::DeadlineSender;
 
-/// The fence around this process. Its timer does not outlast an `execve`.
+/// The timer that kills this process before its lease ends. The timer does not survive an `execve`.
 pub(super) struct Fence {
     timer: Option<Timer>,
     deadline_sender: DeadlineSender,
@@ -28,7 +30,7 @@ pub(super) struct Fence {
 }
 
 impl Fence {
-    /// A fence that is not raised yet.
+    /// Creates a disarmed fence.
     ///
     /// # Errors
     ///
@@ -45,7 +47,8 @@ impl Fence {
         Ok(Self { timer, deadline_sender, armed: None })
     }
 
-    /// Raises the fence, or moves it, to the instant that this claim requires.
+    /// Sets the kill timer to the middle of the claim's fence margin, and sends that deadline to the
+    /// guardian.
     ///
     /// # Errors
     ///
@@ -60,11 +63,11 @@ impl Fence {
         Ok(())
     }
 
-    /// Lowers the fence: no work is left to kill.
+    /// Stops the kill timer, once no work is left to kill.
     ///
     /// # Errors
     ///
-    /// The same as those of [`Fence::arm`].
+    /// Fails for the same reasons as [`Fence::arm`].
     pub(super) fn disarm(&mut self) -> io::Result<()> {
         self.armed = None;
         self.set(0)
@@ -77,7 +80,7 @@ impl Fence {
         }
     }
 
-    /// 0 stops the timer.
+    /// Sets the timer and the guardian's deadline to `boot_ns`. The value 0 disarms both.
     fn set(&mut self, boot_ns: u64) -> io::Result<()> {
         if let Some(timer) = &mut self.timer {
             let at = TimeSpec::from_duration(Duration::from_nanos(boot_ns));
@@ -87,18 +90,19 @@ impl Fence {
     }
 }
 
-/// Set by tests on hosts without a cgroup v1 freezer, which would delay the timer's kill.
+/// Whether a test has disabled the timer, to imitate a cgroup v1 freezer, which delays the timer's SIGKILL.
 fn is_without_timer() -> bool {
     cfg!(feature = "planted-bugs") && std::env::var_os("PLANTED_FENCE_WITHOUT_TIMER").is_some()
 }
 
-/// Half-way between `hard`, when a running process begins to kill the work, and `until`, when a guardian must be done.
+/// When the fence fires: halfway between the hard deadline, when the runner kills the work, and the end of
+/// the lease, when the guardian must have finished.
 fn instant(claim: &Claim) -> Moment {
     claim.hard.plus(claim.until.leader_elapsed(claim.hard) / 2)
 }
 
-/// For a candidate without a command: keeps the fence around the process itself. Returns when [`Watchdog::Exit`]
-/// requires the process to end, or with an error. The future is not `Send`, because it owns a timer.
+/// Keeps the fence armed while a candidate without a command leads. Returns when [`Watchdog::Exit`] requires
+/// the process to end, or with an error. The future is not `Send`, because it owns a timer.
 ///
 /// # Errors
 ///
@@ -125,7 +129,8 @@ pub async fn run_watchdog(
                 }
             }
             Some(_) if kind == Watchdog::Exit => return Ok(()),
-            // This process runs, and has not called itself leader since `soft`.
+            // No kill is needed: this process is running, and stopped reporting itself as leader at the soft
+            // deadline.
             Some(_) | None => {
                 fence.disarm()?;
                 drop(moves.changed().await);

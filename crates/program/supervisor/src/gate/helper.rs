@@ -1,4 +1,4 @@
-//! Short commands next to the work: health checks, probes and hooks.
+//! Runs *helpers*: the short commands of health checks, probes and hooks.
 
 use std::ffi::OsString;
 use std::fs::File;
@@ -18,21 +18,21 @@ use crate::guardian::{CANNOT_RUN, Task, code, work_command};
 /// How much of a command's last line is logged, in bytes.
 const MAX_LINE_BYTES: u64 = 300;
 
-/// Starts helpers, on the thread of its starter only.
+/// Runs the commands of health checks, probes and hooks. Usable only on the thread that created `starter`.
 pub(super) struct Helpers {
     pub(super) starter: Starter,
-    /// That of the work, whose priority a helper gets.
+    /// The task of the main command. Helpers run with its nice value.
     pub(super) task: Task,
     pub(super) environment: Environment,
 }
 
-/// Why a helper has not ended with 0.
+/// Why a helper command has not exited with 0.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum HelperError {
-    /// Its program has run.
+    /// The program ran, and exited with an error.
     #[error("{0}")]
     Failed(String),
-    /// Its program could not be started.
+    /// The program could not be started.
     #[error("{0}")]
     NotRun(String),
 }
@@ -61,19 +61,20 @@ impl Helpers {
     }
 }
 
-/// Dropping it kills the helper if it has not ended: it took too long.
+/// A guard that kills the helper on drop if it still runs, as after a timeout.
 struct Running(Child);
 
 impl Drop for Running {
     fn drop(&mut self) {
         if self.0.ended.try_recv() == Err(TryRecvError::Empty) {
-            // Not reaped yet, so no other process has this number.
+            // The child has not been reaped, so its PID cannot have been reused.
             let _ = killpg(self.0.pid, Signal::SIGKILL);
         }
     }
 }
 
-/// A file in memory. A pipe that nobody reads would block the command once it is full.
+/// Redirects the command's output to an in-memory file. An unread pipe would block the command once it is
+/// full.
 fn capture_output(command: &mut Command) -> io::Result<File> {
     let output = File::from(memfd_create("health", MemfdFlags::CLOEXEC)?);
     command.stdout(output.try_clone()?).stderr(output.try_clone()?);

@@ -1,8 +1,8 @@
 //! Health checks, probes and hooks of the work.
 //!
-//! One engine runs them all: `handler` carries out an action, and `prober` counts the verdicts. Two front ends decide when it
-//! runs and what they log. [`lifecycle`] and `schedule` follow the kubelet. [`health`] and [`worker_health`] follow the
-//! `--health-*` flags.
+//! One engine runs all three kinds: `handler` carries out an action, and `prober` counts the verdicts. Two
+//! front ends decide when an action runs and what is logged. [`lifecycle`] and `schedule` follow the kubelet.
+//! [`health`] and [`worker_health`] follow the `--health-*` flags.
 
 mod expansion;
 mod grpc;

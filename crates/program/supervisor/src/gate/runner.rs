@@ -1,9 +1,10 @@
 //! Runs a command while this candidate leads, and proves that it has stopped.
 //!
-//! Promise: the command starts only before `soft`. It is asked to stop at `soft`, and when leadership is lost or
-//! resigned. At `hard`, or when the drain timeout is over, it is killed with all its descendants. The gate reports
-//! "closed" only when the kernel says that no descendant is left. None of this waits for the election's task: this
-//! thread knows the claim and the time.
+//! Promise: the command starts only before the claim's soft deadline. It is asked to stop at that deadline,
+//! and when leadership is lost or resigned. At the hard deadline, or after the drain timeout, the command is
+//! killed with all its descendants. The gate reports "closed" only when the kernel confirms that no
+//! descendant is left. No step waits for the election's task, because the runner's thread reads the claim and
+//! the clock itself.
 //!
 //! The thread lives as long as the process, because the kernel kills the command when the thread that started it ends.
 
@@ -60,18 +61,19 @@ pub use policy::Backoffs;
 pub use report::Report;
 pub use roles::Roles;
 
-/// Why `exec` ends.
+/// Why `exec` exits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ExecOutcome {
-    /// It was asked to end, and there is no exit code of a command.
+    /// `exec` was asked to shut down, and has no command's exit code to pass on.
     ShutDown,
-    /// The command ended, and `exec` ends with its exit code.
+    /// The command has exited, and `exec` exits with the same code.
     Command(ProcessExit),
-    /// The work has failed, and `exec` ends with this code.
+    /// The work has failed, and `exec` exits with this code.
     Failed(u8),
-    /// Not elected in time.
+    /// The candidate was not elected in time.
     NotElected(Obstacle),
-    /// Leadership was lost, and `--on-lost` or the watchdog ends the process then; or a handover has stopped a job.
+    /// Either leadership was lost and `--on-lost` or the watchdog requires an exit, or a handover has stopped
+    /// a job.
     Lost,
 }
 
@@ -80,18 +82,18 @@ pub enum ExecOutcome {
 pub enum Obstacle {
     /// Another candidate or client holds the lease.
     Holder,
-    /// The `exec` whose command has started this one holds the lease, so the wait would never end.
+    /// An outer `exec`, whose command has started this process, holds the lease. The wait would never end.
     Itself,
     /// Fewer than a quorum of voters respond.
     NoQuorum,
-    /// Anything else, such as a pause: nobody is known to do the work.
+    /// Any other cause, such as a paused election. No other candidate is known to do the work.
     Other,
 }
 
 /// Starts the runner. Returns the gate, and a receiver for the outcome, which is sent when no command runs any more.
 ///
-/// The election must have got [`CommandPlan::first_reports`]. `shutdown` is cancelled when the process must end; the
-/// runner cancels it, too.
+/// The election must have received [`CommandPlan::first_reports`]. `shutdown` is cancelled when the process
+/// must end; the runner cancels it, too.
 ///
 /// # Errors
 ///
@@ -123,11 +125,11 @@ struct Runner {
     has_started: bool,
 }
 
-/// What ends a wait under the lease early.
+/// An event that interrupts a leader which is waiting without a running command.
 enum Interruption {
-    /// The leadership ends. The sender reports "closed".
+    /// The leadership is ending. The sender confirms to the election that the gate has closed.
     Close(EndReason, oneshot::Sender<()>),
-    /// A signal that ends a candidate without a command.
+    /// A signal has arrived that shuts down a candidate with no running command.
     Signal(Signal),
     ElectionEnded,
 }
@@ -174,7 +176,7 @@ impl Runner {
         self.policy.send_outcome();
     }
 
-    /// Waits until this candidate leads; no command runs meanwhile. `None`: the election has ended.
+    /// Waits until this candidate leads; no command runs meanwhile. Returns `None` if the election has ended.
     async fn stand_by(&mut self) -> Option<Term> {
         let mut given_up = self.link.election.acquire_failure(self.plan.acquire, self.policy.min_hold());
         loop {
@@ -186,7 +188,7 @@ impl Runner {
                         self.link.refresh_leadership();
                         return Some(term);
                     }
-                    // `Close` follows at once.
+                    // The process is shutting down, so the election sends `Close` next.
                     GateCommand::Open(term) => tracing::debug!(election = self.link.name(), term,
                         "not starting the work: the process is ending"),
                     GateCommand::Close(_, done) => drop(done.send(())),
@@ -196,7 +198,8 @@ impl Runner {
                     self.policy.end_without_command(signal);
                 },
                 obstacle = &mut given_up, if is_campaigning => {
-                    // After a start here, the leader is not proof that another host does this run.
+                    // If the command has already started here once, another leader does not prove that
+                    // another host is running the job.
                     let is_first = !self.has_started || obstacle != Obstacle::Holder;
                     self.policy.end(ExecOutcome::NotElected(if is_first { obstacle } else { Obstacle::Other }));
                 }
@@ -218,7 +221,8 @@ impl Runner {
         }
     }
 
-    /// Starts the command, and returns when all its processes have ended. `None`: it was not started.
+    /// Starts the command, and returns when all its processes have ended. Returns `None` if the command was
+    /// not started.
     async fn run_once(&mut self, term: Term) -> Option<Leading> {
         let mut moves = self.link.leadership().deadline_changes();
         let mut leading = Leading::begin(
@@ -246,7 +250,7 @@ impl Runner {
                 &mut self.policy,
             );
             if leading.is_ending() {
-                // Work that must end is not checked any more. A check that hangs would count as a process that is left.
+                // Stop checking work that is ending. A hanging check would count as a remaining process.
                 (unhealthy, failing) = (Box::pin(pending()), Box::pin(pending()));
             } else {
                 leading.work.rights.check(now);
@@ -293,7 +297,7 @@ impl Runner {
             && (self.policy.shutdown.is_cancelled()
                 || lease::usable_claim(&self.link, term, clock::now()).is_none())
         {
-            // The election is about to say why the term ends.
+            // Wait for the election's `Close`, which carries the reason why the term ends.
             interruption = self.lead_without_command(None).await;
         }
         let Some(interruption) = interruption else { return true };
@@ -303,7 +307,7 @@ impl Runner {
                 if reason != EndReason::Resigned && self.plan.on_lost == OnLost::Exit {
                     self.policy.end(ExecOutcome::Lost);
                 }
-                // The election may have ended.
+                // Sending fails only if the election no longer waits for the gate.
                 let _ = done.send(());
             }
             Interruption::Signal(signal) => self.policy.end_without_command(signal),
@@ -312,7 +316,8 @@ impl Runner {
         false
     }
 
-    /// All processes have ended. Decides what follows before reporting "closed", because the election may end then.
+    /// Handles the exit of the command's last process. Decides between exit and backoff before it reports the
+    /// gate as closed, because the election may end after that report.
     async fn finish(&mut self, leading: Leading) {
         let Leading { lease, work, reason, .. } = leading;
         self.fence.disarm_or_log();
@@ -329,14 +334,15 @@ impl Runner {
                 "handing over: the command has ended");
         }
         for done in closing {
-            // The election may have ended.
+            // Sending fails only if the election no longer waits for the gate.
             let _ = done.send(());
         }
     }
 
-    /// Keeps leading without a command until `hold_at_least` has passed since the command started. Other hosts that
-    /// start the same job a moment later then see a leader. Returns earlier after a signal, and when leadership ends:
-    /// then with the sender that reports "closed" once the end has been handled.
+    /// Keeps leading without a command until `hold_at_least` has passed since the command started. Other
+    /// hosts that start the same job a moment later then see a leader. Returns early after a stop signal, or
+    /// when the leadership ends. In the latter case, the caller must report the gate as closed through the
+    /// returned sender.
     async fn keep_lease(&mut self, begun: Moment, ending: &mut CommandExit) -> Option<oneshot::Sender<()>> {
         let end = begun.plus(self.policy.min_hold());
         let left = end.observer_elapsed(clock::now().at);
@@ -348,7 +354,7 @@ impl Runner {
             "keeping the lease: the command ended before --hold-at-least");
         match self.lead_without_command(Some(end)).await? {
             Interruption::Close(reason, done) => {
-                // The job is done. After a loss, only `--on-lost` still matters.
+                // The job is done, so a lost leadership matters only for `--on-lost`.
                 let is_lost = reason != EndReason::Resigned && self.plan.on_exit == OnExit::Release;
                 ending.reason = (is_lost && self.plan.on_lost == OnLost::Exit).then_some(reason);
                 Some(done)
@@ -361,7 +367,8 @@ impl Runner {
         }
     }
 
-    /// Waits until `end`, or without a limit. An interruption that is pending counts even if `end` has passed.
+    /// Waits for an interruption until `end`, or forever if `end` is `None`. A pending interruption is
+    /// returned even if `end` has passed.
     async fn lead_without_command(&mut self, end: Option<Moment>) -> Option<Interruption> {
         loop {
             let left = end.map(|end| end.observer_elapsed(clock::now().at));
@@ -369,7 +376,7 @@ impl Runner {
                 biased;
                 order = self.gate_commands.recv() => match order {
                     Some(GateCommand::Close(reason, done)) => return Some(Interruption::Close(reason, done)),
-                    // The election closes a gate before it opens it again.
+                    // Cannot happen: the election closes a gate before it opens the gate again.
                     Some(GateCommand::Open(_)) => {}
                     None => return Some(Interruption::ElectionEnded),
                 },

@@ -1,4 +1,5 @@
-//! Signals that are forwarded to the command, and which of them end a candidate without a command.
+//! Defines which signals are forwarded to the command, and which signals shut down a candidate with no
+//! running command.
 
 use std::fs::File;
 use std::future::poll_fn;
@@ -10,8 +11,9 @@ use tokio::signal::unix::{Signal as Heard, SignalKind, signal};
 
 use crate::{guardian, processes};
 
-/// SIGTERM and SIGINT end this process. Other signals that programs handle are forwarded, SIGHUP too: to most programs
-/// it means *reload*. These must be blocked until [`Forwards::new`].
+/// The signals that are forwarded to the command. SIGHUP is included, because most programs reload on it.
+/// SIGTERM and SIGINT shut down this process instead. The listed signals must stay blocked until
+/// [`Forwards::new`].
 pub const FORWARDED: [Signal; 6] =
     [Signal::SIGHUP, Signal::SIGQUIT, Signal::SIGUSR1, Signal::SIGUSR2, Signal::SIGALRM, Signal::SIGWINCH];
 
@@ -19,7 +21,8 @@ pub const FORWARDED: [Signal; 6] =
 pub struct Forwards(Vec<(Signal, Heard)>);
 
 impl Forwards {
-    /// Must be called within a tokio runtime. Ignored signals (`nohup`) stay ignored, for the command too.
+    /// Installs the signal handlers. Must be called within a tokio runtime. Ignored signals (`nohup`) stay
+    /// ignored, for the command too.
     ///
     /// # Errors
     ///
@@ -56,7 +59,8 @@ pub fn may_stop_command(signal: Signal) -> bool {
 pub fn stops_standby(signal: Signal) -> bool {
     match signal {
         Signal::SIGHUP | Signal::SIGQUIT => true,
-        // Only if the guardian is the entry point of a container.
+        // These signals can be an image's STOPSIGNAL, which matters only if the guardian is the container's
+        // entry point.
         Signal::SIGWINCH | Signal::SIGUSR1 => guardian::is_process_one() && !has_terminal(),
         _ => false,
     }

@@ -1,15 +1,16 @@
-//! Threads for gates, which then run even if the election's task does not.
+//! Starts dedicated threads for gates, so that a gate keeps running if the election's task hangs.
 
 use std::io;
 use std::sync::mpsc;
 
 use tokio::runtime::{self, Runtime};
 
-/// Starts a thread with a runtime. Returns when `prepare` has run there; then `keep` continues with its result.
+/// Starts a thread with a tokio runtime, and returns once `prepare` has run on that thread. The thread then
+/// calls `keep` with the result.
 ///
 /// # Errors
 ///
-/// The system gives no thread or no descriptor, or `prepare` has failed.
+/// The system refuses a thread or a file descriptor, or `prepare` has failed.
 pub fn start<T: 'static>(
     name: &str,
     prepare: impl FnOnce() -> io::Result<T> + Send + 'static,
@@ -23,7 +24,7 @@ pub fn start<T: 'static>(
             drop(inside);
             Ok((runtime, prepared))
         });
-        // The caller waits for this.
+        // Sending cannot fail, because the caller is waiting for the result.
         match made {
             Ok((runtime, prepared)) => {
                 let _ = ready.send(Ok(()));

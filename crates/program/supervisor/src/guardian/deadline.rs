@@ -4,9 +4,9 @@
 //! elector also sends the instant of the fence to its guardian, through a pipe: eight bytes each time, nanoseconds of
 //! `CLOCK_BOOTTIME`. The last value counts; 0 means that there is no fence.
 //!
-//! Promise: a guardian that runs misses no deadline, and ignores one that was moved in time, because it reads the pipe
-//! before it checks the timer. If it has not run for so long that the pipe is full, the elector cannot move the fence,
-//! and the guardian kills earlier than necessary.
+//! Promise: a guardian that runs misses no deadline, and ignores a deadline that was moved in time, because
+//! it reads the pipe before it checks the timer. If the guardian has not run for so long that the pipe is
+//! full, the elector cannot move the fence, and the guardian kills earlier than necessary.
 
 use std::fs::File;
 use std::io::{self, PipeReader, PipeWriter, Read, Write};
@@ -19,19 +19,19 @@ use nix::sys::timerfd::{ClockId, TimerFd, TimerFlags};
 use rustix::io::ioctl_fionbio;
 
 const BYTES: usize = size_of::<u64>();
-/// How many instants are read at once.
+/// How many deadlines one read takes from the pipe.
 const INSTANTS: usize = 64;
 
-/// The guardian's side.
+/// The guardian's end of the deadline pipe, with a timer for the latest deadline.
 pub(super) struct Deadline {
-    /// The pipe, until the elector has closed it.
+    /// The reading end of the pipe; `None` once the elector has closed its end.
     pipe: Option<PipeReader>,
     timer: TimerFd,
     has_expired: bool,
 }
 
 impl Deadline {
-    /// No deadline yet, and the end of the pipe that an elector inherits to send one.
+    /// Creates an unset deadline. Also returns the writing end of the pipe, which the elector inherits.
     ///
     /// # Errors
     ///
@@ -44,16 +44,18 @@ impl Deadline {
         Ok((Self { pipe: Some(pipe), timer, has_expired: false }, inherited))
     }
 
-    /// These become readable when there is news.
+    /// The descriptors to poll. They become readable when a new deadline arrives or the timer fires.
     pub(super) fn descriptors(&self) -> impl Iterator<Item = BorrowedFd<'_>> {
         self.pipe.iter().map(AsFd::as_fd).chain([self.timer.as_fd()])
     }
 
-    /// Whether the last deadline that the elector sent has passed. Once it has, a later one changes nothing.
+    /// Whether the last deadline that the elector sent has passed. Expiry is final: later deadlines are
+    /// ignored.
     pub(super) fn has_expired(&mut self) -> bool {
         if !self.has_expired {
             if let Some(boot_ns) = self.last_received() {
-                // Without the timer a guardian does not know when the deadline passes: better too early.
+                // If the timer cannot be set, treat the deadline as expired. Killing too early is the safe
+                // choice.
                 self.has_expired = self.set(boot_ns).is_err();
             }
             self.has_expired |= self.timer.wait().is_ok();
@@ -61,14 +63,14 @@ impl Deadline {
         self.has_expired
     }
 
-    /// The last instant that was sent since the previous call.
+    /// The newest deadline that the elector has sent since the previous call.
     fn last_received(&mut self) -> Option<u64> {
         let mut last = None;
         let mut bytes = [0; INSTANTS * BYTES];
         while let Some(pipe) = &mut self.pipe {
             match pipe.read(&mut bytes) {
                 Ok(0) => self.pipe = None,
-                // Each instant is written at once, so none is split.
+                // Each deadline is written atomically, so a read never returns part of a value.
                 Ok(length) => last = bytes[..length].as_chunks().0.last().copied().or(last),
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
@@ -87,10 +89,10 @@ impl Deadline {
     }
 }
 
-/// The elector's side.
+/// The elector's end of the pipe that carries the fence's deadline to the guardian.
 #[derive(Debug, Default)]
 pub struct DeadlineSender {
-    /// While the guardian reads it.
+    /// The writing end of the pipe; `None` if no guardian reads it.
     pipe: Option<File>,
     last_sent: u64,
 }
@@ -104,17 +106,18 @@ impl DeadlineSender {
         Self { pipe: pipe.ok(), last_sent: 0 }
     }
 
-    /// Whether a guardian reads what is sent.
+    /// Whether a guardian receives the deadlines.
     #[must_use]
     pub fn is_heard(&self) -> bool {
         self.pipe.is_some()
     }
 
-    /// Sends the instant of the fence; 0: there is none. Never blocks.
+    /// Sends the fence's deadline to the guardian, without blocking. The value 0 clears the deadline.
     ///
     /// # Errors
     ///
-    /// The guardian has not read for a long time: it still has an earlier instant.
+    /// The pipe is full, because the guardian has not read it for a long time. The guardian keeps an earlier
+    /// deadline.
     pub fn send(&mut self, boot_ns: u64) -> io::Result<()> {
         if self.last_sent == boot_ns {
             return Ok(());

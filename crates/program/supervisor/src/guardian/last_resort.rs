@@ -1,7 +1,8 @@
-//! Ends `exec` if it may not kill its work, which has changed to another user.
+//! Exits `exec` if it has no permission to kill its work, because the work has switched to another user.
 //!
-//! Waiting would never end such work, and exiting usually does. The kernel kills a PID namespace together with its process
-//! 1. A container runtime or systemd kills what is left of a container or a service when its main process has exited.
+//! Waiting would never end such work, and exiting usually does. The kernel kills a PID namespace together
+//! with its process 1. A container runtime or systemd kills the remaining processes of a container or a
+//! service when its main process has exited.
 //!
 //! Promise: the lease is not released, because nothing here proves that the work has ended.
 
@@ -15,22 +16,23 @@ use nix::unistd::{Pid, getppid};
 /// The exit code of `exec` after it has lost its lease.
 pub(crate) const LEASE_LOST: u8 = 75;
 
-/// What lets `exec` signal work of another user.
+/// The advice that is logged when `exec` has no permission to signal its work.
 pub(crate) const REMEDY: &str = "run exec as root with the capability KILL (in a pod: securityContext.capabilities.add), and \
     change the user inside the command; write `sudo quorate exec`, not `quorate exec -- sudo`";
 
-/// How a guardian ends `exec`.
+/// How a guardian terminates `exec` when it has no permission to kill the work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LastResort {
-    /// It is the first process of `exec`, and exits with this code.
+    /// The guardian is the first process of `exec`, and exits with this code.
     Exit(u8),
-    /// It guards one command of a set, whose elector would take its exit for the end of the work. So it kills that elector,
-    /// which leaves the work to the first guardian.
+    /// The guardian supervises one command of a set, and kills the set's elector, so that the outermost
+    /// guardian inherits the work. If this guardian exited instead, the elector would assume that the work
+    /// has ended.
     KillParent(Pid),
 }
 
 impl LastResort {
-    /// `processes` are those that may not be killed.
+    /// Terminates `exec`. `processes` lists the processes that the guardian has no permission to kill.
     pub(super) fn apply(self, processes: &[Pid]) {
         match self {
             Self::Exit(code) => {
@@ -45,7 +47,7 @@ impl LastResort {
                 }
                 exit(code)
             }
-            // The parent may be ending.
+            // Ignore errors, because the parent may be exiting.
             Self::KillParent(parent) if getppid() == parent => drop(kill(parent, Signal::SIGKILL)),
             Self::KillParent(_) => {}
         }
@@ -57,7 +59,7 @@ pub(crate) fn exit(code: u8) -> ! {
     std::process::exit(code.into())
 }
 
-/// A log that nobody reads must not keep the work running.
+/// Whether stderr is writable without blocking. A full log pipe must not delay the exit that stops the work.
 fn can_log_without_waiting() -> bool {
     let stderr = io::stderr();
     poll(&mut [PollFd::new(stderr.as_fd(), PollFlags::POLLOUT)], PollTimeout::ZERO) == Ok(1)

@@ -1,4 +1,5 @@
-//! The launcher: makes sure that the kernel kills the work together with its parent, then becomes the work.
+//! The launcher: makes sure that the kernel kills the work together with its parent, then executes the
+//! command.
 
 use std::io::{self, Write};
 use std::os::fd::RawFd;
@@ -23,38 +24,39 @@ use crate::processes;
 /// How the launcher's message begins if the command cannot be run.
 pub(crate) const CANNOT_RUN: &str = "quorate: cannot run";
 
-/// A hidden role of this program.
+/// An internal role in which this program re-executes itself to start a command.
 #[derive(Debug, PartialEq, Eq)]
 pub enum LauncherRole {
-    /// Becomes the command.
+    /// Replaces this process with the command.
     Work {
         /// The process whose death kills the command.
         parent: Pid,
-        /// The command.
+        /// The command line to execute, with its nice value.
         task: Task,
     },
-    /// Makes a namespace for the command.
+    /// Creates a PID namespace for the command, and stays outside as the parent of its PID 1.
     Keeper {
         /// The process whose death kills the namespace.
         parent: Pid,
-        /// Inherited, for PID 1 of the namespace.
+        /// The inherited pipe for the command's exit code, which the keeper passes on to PID 1 of the
+        /// namespace.
         pipe: RawFd,
-        /// The command.
+        /// The command line to execute, with its nice value.
         task: Task,
     },
     /// PID 1 of a namespace for the command.
     Init {
-        /// The process whose death kills this one, numbered as in `/proc`.
+        /// The keeper's PID as `/proc` shows it. The keeper's death kills this process.
         keeper: Pid,
-        /// Inherited, to send the exit code of a command that leaves processes behind.
+        /// The inherited pipe for the exit code of a command that leaves processes behind.
         pipe: RawFd,
-        /// The command.
+        /// The command line to execute, with its nice value.
         task: Task,
     },
 }
 
 impl LauncherRole {
-    /// Plays the role to its end, and returns the exit code. Does not return once it has become the command.
+    /// Runs the role, and returns the exit code. Does not return if this process is replaced by the command.
     #[must_use]
     pub fn play(&self) -> u8 {
         let played = match self {
@@ -69,7 +71,8 @@ impl LauncherRole {
     }
 }
 
-/// Lets the kernel kill this process when the thread that started it ends. Fails if that has happened already.
+/// Lets the kernel kill this process when the thread that started it ends. Fails if the parent has already
+/// exited.
 fn set_parent_death_signal(parent: Pid, present: impl FnOnce() -> io::Result<Pid>) -> io::Result<()> {
     prctl::set_pdeathsig(Signal::SIGKILL)?;
     if present()? == parent { Ok(()) } else { Err(io::Error::other("the parent process has ended")) }
@@ -85,7 +88,8 @@ fn exec_command(parent: Pid, task: &Task) -> io::Result<u8> {
     Ok(if error.kind() == io::ErrorKind::NotFound { code::NOT_FOUND } else { code::NOT_EXECUTABLE })
 }
 
-/// From now on children get a PID namespace, and only this thread and its children see mounts below `/proc`.
+/// Unshares the PID and mount namespaces. Later mounts below `/proc` are visible only to this thread and its
+/// children.
 fn leave_namespaces() -> io::Result<()> {
     unshare(CloneFlags::CLONE_NEWPID | CloneFlags::CLONE_NEWNS)?;
     // Every other mount stays shared with the host as it was.
@@ -98,20 +102,23 @@ fn mount_proc() -> io::Result<()> {
     Ok(mount(Some("proc"), "/proc", Some("proc"), flags, None::<&str>)?)
 }
 
-/// Whether a thread may make the namespaces that the work gets. They end with the thread; this takes less than a
-/// millisecond. `false` is not certain: on old kernels a process may do what a thread may not.
+/// Tests whether a thread can create the work's namespaces. The test takes less than a millisecond, and the
+/// namespaces end with the thread. `false` is inconclusive, because old kernels may allow a process what they
+/// deny a thread.
 #[must_use]
 pub fn can_thread_make_namespaces() -> bool {
     let (sender, result) = mpsc::channel();
     let attempt = move || {
         let made = leave_namespaces().and_then(|()| mount_proc());
-        // The caller waits for this, but not for the kernel to remove the namespaces, which takes longer.
+        // The caller waits for the result, but not for the kernel to remove the namespaces, which takes
+        // longer.
         let _ = sender.send(made.is_ok());
     };
     thread::Builder::new().spawn(attempt).is_ok() && result.recv().unwrap_or(false)
 }
 
-/// The parent of PID 1. It stays outside of the namespace, so that the kernel lets its death kill PID 1.
+/// Runs the keeper, the parent of PID 1. The keeper stays outside the namespace, so that its death can kill
+/// PID 1.
 fn keep(parent: Pid, pipe: RawFd, task: &Task) -> io::Result<u8> {
     set_process_name(c"quorate-keeper");
     set_parent_death_signal(parent, || Ok(getppid()))?;
@@ -122,7 +129,8 @@ fn keep(parent: Pid, pipe: RawFd, task: &Task) -> io::Result<u8> {
     Ok(relay.until_ended(pid_of(&init)).code)
 }
 
-/// PID 1. It stays until the processes that the command left behind have ended, too: the elector decides about them.
+/// Runs PID 1 of the namespace. PID 1 stays until the command's leftover processes have exited, because the
+/// elector decides when to stop them.
 fn begin_namespace(keeper: Pid, pipe: RawFd, task: &Task) -> io::Result<u8> {
     set_process_name(c"quorate-init");
     // A namespace cannot see the parent of its PID 1, but the /proc of the keeper can, and is still mounted.
@@ -131,11 +139,13 @@ fn begin_namespace(keeper: Pid, pipe: RawFd, task: &Task) -> io::Result<u8> {
     mount_proc()?;
     pid_offset::randomize_next_pid();
     let relay = Supervisor::begin()?;
-    // By another launcher, because the command must not inherit the signal mask, and this process must keep it.
+    // Start the command through another launcher, which clears the signal mask. This process must keep its
+    // own mask.
     let command = work_command(task).process_group(0).spawn()?;
     let ended = relay.until_ended(pid_of(&command));
     if processes::reap_all() {
-        // If the elector cannot be told, it learns of the end when this process exits, which kills the others.
+        // If the exit code cannot be sent, exit now. The exit informs the elector, and kills the leftover
+        // processes.
         if exit_code.and_then(|mut pipe| pipe.write_all(&[ended.code])).is_ok() {
             relay.until_none_left();
         }
@@ -144,6 +154,7 @@ fn begin_namespace(keeper: Pid, pipe: RawFd, task: &Task) -> io::Result<u8> {
 }
 
 fn write_error(line: &str) {
-    // In one write, so that no other process writes in between. If it fails, there is still the exit code.
+    // A single write keeps other processes' output out of the line. If the write fails, the exit code still
+    // shows the error.
     let _ = io::stderr().write_all(line.as_bytes());
 }

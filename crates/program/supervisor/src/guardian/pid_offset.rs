@@ -1,33 +1,35 @@
-//! Process numbers that differ from run to run, even in a new PID namespace.
+//! Randomizes PIDs, so that they differ from run to run even in a new PID namespace.
 //!
-//! A new PID namespace gives every run the same small numbers. A server that was killed leaves its pid file behind, and
-//! refuses to start while a process has the number in it. In the next run that is itself, or a thread of Quorate.
+//! A new PID namespace gives every run the same small PIDs. A killed server leaves its PID file behind, and
+//! refuses to start while any process has that PID. In the next run, the server itself or a thread of Quorate
+//! would have that PID.
 
 use std::fs;
 use std::ops::Range;
 use std::thread;
 
-/// The number that was given last in the PID namespace of the process that reads this.
+/// The file with the most recently assigned PID in the reader's PID namespace.
 const LAST: &str = "/proc/sys/kernel/ns_last_pid";
-/// Every kernel has these numbers by default; its limit is 32,768.
+/// The range for the random first PID. It lies below the kernel's default `pid_max` of 32,768.
 const NUMBERS: Range<u32> = 1_000..30_000;
-/// Threads get numbers from the same sequence. To start this many takes a few milliseconds.
+/// How many threads are started at most to use up PIDs, which takes a few milliseconds. Threads and processes
+/// share one ID sequence.
 const MAX_THREADS: u32 = 500;
 
-/// Whether this process is the entry point of a container, or one of its first.
+/// Whether this process has a low PID, as the first processes of a container do.
 pub(super) fn is_new_pid_namespace() -> bool {
     std::process::id() < NUMBERS.start
 }
 
-/// Makes the next process numbers begin at a random one. Must be called while this process has one thread.
+/// Advances the next PID to a random value. Must be called while this process has one thread.
 pub(super) fn randomize_next_pid() {
-    // Without randomness the numbers are larger, but the same in each run.
+    // If the random source fails, every run gets the same PIDs.
     let random = getrandom::u32().unwrap_or_default();
     let last = NUMBERS.start + random % (NUMBERS.end - NUMBERS.start);
     if fs::write(LAST, last.to_string()).is_ok() {
         return;
     }
-    // Most containers may not write to this file.
+    // Most containers may not write `ns_last_pid`, so use up PIDs by starting threads.
     for _ in 0..random % MAX_THREADS {
         let Ok(thread) = thread::Builder::new().spawn(|| {}) else { return };
         // The thread does nothing that could fail.

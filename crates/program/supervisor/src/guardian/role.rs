@@ -21,12 +21,12 @@ const WORK: &str = "__work";
 const INIT: &str = "__init";
 const KEEPER: &str = "__keeper";
 
-/// The role of this process.
+/// Whether this process was started by a user, or by Quorate as an elector or launcher.
 #[derive(Debug, PartialEq, Eq)]
 pub enum ProcessRole {
-    /// What the command line says.
+    /// Started by a user, with these arguments.
     CommandLine(Vec<OsString>),
-    /// The same, as the child of a guardian.
+    /// Started by a guardian, with the user's arguments.
     Elector(Guarded, Vec<OsString>),
     /// The launcher of the work.
     Launcher(LauncherRole),
@@ -36,27 +36,27 @@ pub enum ProcessRole {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Guarded {
     pub(super) by: Pid,
-    /// Inherited, to send deadlines.
+    /// The inherited pipe on which the elector sends deadlines to the guardian.
     pub(super) pipe: RawFd,
-    /// Inherited, to receive stops.
+    /// The inherited pipe on which the elector receives stop signals from the guardian.
     pub(super) stops: RawFd,
 }
 
-/// What keeps the descendants of the work together.
+/// How the command's descendants are contained: in a process group or in a PID namespace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Isolation {
-    /// A process group; processes that leave it are found by descent.
+    /// A process group; processes that leave it are found by walking the process tree.
     Group,
     /// A PID namespace, which no process can leave.
     Namespace,
 }
 
 impl Isolation {
-    /// How many generations below the elector the command runs, and its orphans.
+    /// The depth of the command and its orphans in the process tree below the elector.
     pub(crate) fn generation_of_command(self) -> usize {
         match self {
             Self::Group => 1,
-            // Below the keeper and PID 1.
+            // The keeper and PID 1 are between the elector and the command.
             Self::Namespace => 3,
         }
     }
@@ -104,14 +104,14 @@ impl ProcessRole {
 /// The command, and how it is asked to stop.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Task {
-    /// The signal that asks the command to stop, and the processes that it leaves behind.
+    /// The signal that asks the command and its leftover processes to stop.
     #[serde(with = "signal_number")]
     pub stop_signal: Signal,
     /// How long the command, with all that it has started, may take to stop while leadership goes on.
     pub drain_timeout: Duration,
     /// How long processes that the command leaves behind may take to stop, if nothing had asked the command to stop.
     pub stop_grace: Duration,
-    /// The nice value of the command: the one that this program was started with.
+    /// The nice value of the command, normally the value that this program was started with.
     pub nice: i32,
     /// The command with its arguments.
     pub command: Vec<OsString>,
@@ -151,7 +151,7 @@ mod signal_number {
     }
 }
 
-/// This program again, even if its file has been replaced.
+/// A `Command` that runs this program again, even if its file has been replaced.
 #[must_use]
 pub fn current_exe_command() -> Command {
     let own = Path::new("/proc/self/exe");
@@ -161,7 +161,7 @@ pub fn current_exe_command() -> Command {
     command
 }
 
-/// The command line of this process, to be run as its elector, which inherits these descriptors.
+/// A `Command` that reruns this process's command line as the elector, which inherits both descriptors.
 pub(super) fn elector_command(pipe: RawFd, stops: RawFd) -> Command {
     let mut command = current_exe_command();
     let numbers = [Pid::this().as_raw(), pipe, stops].map(|number| number.to_string());
@@ -169,7 +169,7 @@ pub(super) fn elector_command(pipe: RawFd, stops: RawFd) -> Command {
     command
 }
 
-/// The work of this process, ready to start. It dies with the thread that starts it.
+/// A `Command` that runs the task through the launcher. The process dies with the thread that spawns it.
 #[must_use]
 pub fn work_command(task: &Task) -> Command {
     let mut command = current_exe_command();
@@ -177,8 +177,9 @@ pub fn work_command(task: &Task) -> Command {
     command
 }
 
-/// The same in a PID namespace. If the command leaves processes behind, the child stays until they have ended, and the
-/// exit code comes through `pipe` meanwhile. Close `pipe` before another child can inherit it.
+/// Like [`work_command`], but in a PID namespace. If the command leaves processes behind, the child stays
+/// until they have ended, and the exit code comes through `pipe` meanwhile. Close `pipe` before another child
+/// can inherit it.
 pub(crate) fn namespace_command(task: &Task, pipe: &PipeWriter) -> io::Result<Command> {
     fcntl_setfd(pipe, FdFlags::empty())?;
     let mut command = current_exe_command();
@@ -186,7 +187,8 @@ pub(crate) fn namespace_command(task: &Task, pipe: &PipeWriter) -> io::Result<Co
     Ok(command)
 }
 
-/// PID 1 of a new namespace, which inherits `pipe`. `keeper` is this process, numbered as in `/proc`.
+/// A `Command` for PID 1 of a new namespace, which inherits `pipe`. `keeper` is the PID of this process as
+/// `/proc` shows it.
 pub(super) fn init_command(keeper: i32, pipe: RawFd, task: &Task) -> Command {
     let mut command = current_exe_command();
     command.args([INIT, &keeper.to_string(), &pipe.to_string()]).args(task.words());

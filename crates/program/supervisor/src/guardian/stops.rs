@@ -1,16 +1,19 @@
-//! Signals that ask this process to end, counted: a stop counts once, however many processes it is sent to.
+//! Counts requests to shut down (*stops*). A stop counts once, however many of Quorate's processes receive
+//! its signal.
 //!
-//! systemd and Heroku send SIGTERM to every process of a service, so an elector gets one itself and another through its
-//! guardian. A wrapper such as `npm` passes on the Ctrl-C that the terminal has sent to every process. Such copies are
-//! told from a second stop by their route, not by the time between them: a stop comes at most once on each route, so
-//! there were as many stops as copies on the busiest route.
+//! systemd and Heroku send SIGTERM to every process of a service, so an elector gets one signal directly and
+//! another through its guardian. A wrapper such as `npm` passes on the Ctrl-C that the terminal has sent to
+//! every process. Such copies are distinguished from a second stop by their route, not by the time between
+//! them. A stop arrives at most once on each route, so the number of stops is the number of signals on the
+//! busiest route.
 //!
 //! A guardian forwards stops through a pipe, one byte each. The kernel would merge a forwarded signal with the copy
 //! that the elector got itself, and the next stop would look like the missing copy.
 //!
-//! A container runtime stops a container by the STOPSIGNAL of its image, which may be one that is otherwise forwarded.
-//! It is recognised by its sender, which is outside of the container's PID namespace. After that, signals from inside are not
-//! a second stop: a `preStop` hook with `kill 1` or `pkill -f` means the work.
+//! A container runtime stops a container by the STOPSIGNAL of its image, which may be a signal that is
+//! otherwise forwarded. Such a stop is recognised by its sender, which is outside of the container's PID
+//! namespace. After that, signals from inside are not a second stop: a `preStop` hook with `kill 1` or
+//! `pkill -f` is aimed at the work.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -31,12 +34,12 @@ use tokio::net::unix::pipe;
 
 use crate::processes;
 
-/// Added to the number of a signal in the pipe, if the container runtime has sent it.
+/// The flag that is added to a signal's number in the pipe if the container runtime has sent the signal.
 const FROM_RUNTIME: u8 = 0x80;
 
 static CONTAINER_STOP: OnceLock<Signal> = OnceLock::new();
 
-/// The signal by which the container of this process is being stopped, if it is the image's own rather than SIGTERM.
+/// The image's STOPSIGNAL, if the container runtime has sent it and it is not SIGTERM.
 pub(crate) fn container_stop_signal() -> Option<Signal> {
     CONTAINER_STOP.get().copied().filter(|signal| *signal != Signal::SIGTERM)
 }
@@ -44,24 +47,25 @@ pub(crate) fn container_stop_signal() -> Option<Signal> {
 /// The signals that end an elector in an orderly way.
 #[derive(Clone, Copy, Debug)]
 pub struct StopSignals<'a> {
-    /// These, no matter who sends them.
+    /// Signals that count as a stop regardless of their sender.
     pub kinds: &'a [Signal],
-    /// These, if they come from outside of the PID namespace. They stop the container.
+    /// Signals that stop the container if they come from outside the PID namespace.
     pub from_runtime: &'a [Signal],
 }
 
 /// How a signal reached a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SignalRoute {
-    /// The terminal sent it to every process in the foreground.
+    /// The terminal sent the signal to every process in the foreground.
     Terminal,
-    /// The parent sent it, and may have got it as well.
+    /// The parent sent the signal, possibly to pass on a signal that it had received.
     Parent,
-    /// The parent sent it to its whole process group, as `timeout` does after it has signalled its child alone.
+    /// The parent sent the signal to its whole process group, as `timeout` does after it has signalled its
+    /// child alone.
     Group,
-    /// Another process sent it.
+    /// Another process sent the signal.
     Other,
-    /// The guardian got it.
+    /// The guardian received the signal, and forwarded it through the pipe.
     Guardian,
 }
 
@@ -83,17 +87,18 @@ impl SignalRoute {
     }
 }
 
-/// A signal that a process got.
+/// A received signal, with its origin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Received {
     pub(super) signal: Signal,
     pub(super) route: SignalRoute,
-    /// Its sender has no number in this PID namespace.
+    /// Whether the sender is outside this PID namespace.
     is_from_outside: bool,
 }
 
 impl Received {
-    /// `parent` is the process that started this one. `None` for real-time signals, which have no name.
+    /// Decodes a `siginfo`. `parent` is the parent of this process. Returns `None` for real-time signals,
+    /// which have no name.
     pub(super) fn new(info: &siginfo, parent: Pid) -> Option<Self> {
         let signal = Signal::try_from(i32::try_from(info.ssi_signo).ok()?).ok()?;
         let is_from_outside = info.ssi_code == SI_USER && info.ssi_pid == 0;
@@ -101,35 +106,36 @@ impl Received {
     }
 }
 
-/// Distinguishes a new stop from another copy of an earlier one.
+/// Distinguishes a new stop request from a duplicate signal of an earlier request.
 #[derive(Debug, Default)]
 struct StopCounter(BTreeMap<Signal, [u32; SignalRoute::COUNT]>);
 
 impl StopCounter {
-    /// Whether this is a new stop.
+    /// Counts the signal, and returns whether it is a new stop request.
     fn is_new(&mut self, Received { signal, route, .. }: Received) -> bool {
         let copies = self.0.entry(signal).or_default();
         let stops = copies.iter().copied().max().unwrap_or(0);
         let own = &mut copies[route as usize];
-        // The sender ignores this signal from then on, so it does not send another.
+        // A parent that has signalled its group ignores the signal from then on, so it never sends a second
+        // stop.
         let is_sent_once = route == SignalRoute::Group;
         *own = if is_sent_once { 1 } else { own.saturating_add(1) };
         *own > stops
     }
 }
 
-/// The guardian's side: forwards stops to the elector.
+/// Forwards stop signals from the guardian to the elector, without duplicates.
 pub(super) struct StopSender {
     kinds: Vec<Signal>,
     from_runtime: Vec<Signal>,
     is_container_stopping: bool,
     counter: StopCounter,
-    /// While the elector reads it.
+    /// The pipe to the elector; `None` if the elector cannot read it.
     pipe: Option<PipeWriter>,
 }
 
 impl StopSender {
-    /// Also returns the end of the pipe that the elector inherits.
+    /// Creates the sender, and the reading end of the pipe, which the elector inherits.
     ///
     /// # Errors
     ///
@@ -138,7 +144,7 @@ impl StopSender {
         StopSignals { kinds, from_runtime }: StopSignals<'_>,
     ) -> io::Result<(Self, PipeReader)> {
         let (inherited, pipe) = io::pipe()?;
-        // Without /proc the elector cannot take the pipe over, and gets signals.
+        // Without `/proc` the elector cannot take over the pipe, so stops are forwarded as signals.
         let pipe = Path::new(DESCRIPTORS).exists().then_some(pipe);
         let sender = Self {
             kinds: kinds.to_vec(),
@@ -160,11 +166,11 @@ impl StopSender {
         if is_stop && (is_for_work || !self.counter.is_new(received)) {
             return;
         }
-        // Stops are too few to fill the pipe, so this does not block.
+        // Stop signals are too few to fill the pipe, so the write does not block.
         let byte = signal as u8 + if is_from_runtime { FROM_RUNTIME } else { 0 };
         let write = |mut pipe: &PipeWriter| pipe.write_all(&[byte]).is_ok();
         if !(is_stop && self.pipe.as_ref().is_some_and(write)) {
-            // The elector may be ending.
+            // Ignore errors, because the elector may be exiting.
             let _ = kill(elector, signal);
         }
     }
@@ -172,7 +178,8 @@ impl StopSender {
 
 const DESCRIPTORS: &str = "/proc/self/fd";
 
-/// The signals that ask this process to end, blocked and read from a descriptor, because only that says who sent them.
+/// Receives the signals that ask this process to shut down. They are blocked and read from a signalfd, which
+/// reveals their sender.
 #[derive(Debug)]
 pub struct Stops {
     signals: SignalFd,
@@ -181,8 +188,8 @@ pub struct Stops {
 }
 
 impl Stops {
-    /// Blocks these signals, also for threads that start later: processes that they start have to unblock them. Must be
-    /// called before there is a second thread.
+    /// Blocks these signals, also for threads that start later. Child processes have to unblock the signals
+    /// themselves. Must be called before there is a second thread.
     ///
     /// # Errors
     ///
@@ -197,13 +204,13 @@ impl Stops {
     /// Takes over the descriptor that [`StopSender::new`] left to be inherited, so that no other child inherits it.
     pub(super) fn inherit(&mut self, descriptor: RawFd) {
         let path = Path::new(DESCRIPTORS).join(descriptor.to_string());
-        // Otherwise this would block if the guardian is gone.
+        // Without `O_NONBLOCK`, opening the pipe would block if the guardian has exited.
         self.guardian = File::options().read(true).custom_flags(OFlag::O_NONBLOCK.bits()).open(path).ok();
-        // Fails only if the descriptor does not exist.
+        // Closing fails only if the descriptor does not exist.
         let _ = close(descriptor);
     }
 
-    /// Must be called within a tokio runtime.
+    /// Starts to listen for stop signals. Must be called within a tokio runtime.
     ///
     /// # Errors
     ///
@@ -219,18 +226,18 @@ impl Stops {
     }
 }
 
-/// [`Stops`] within a runtime.
+/// The asynchronous receiver of stop signals, which [`Stops::listen`] creates.
 #[derive(Debug)]
 pub struct StopListener {
     signals: AsyncFd<SignalFd>,
     parent: Pid,
-    /// Until the guardian has ended.
+    /// The pipe on which the guardian forwards stop signals; `None` without a running guardian.
     guardian: Option<pipe::Receiver>,
     counter: StopCounter,
 }
 
 impl StopListener {
-    /// Waits for the next stop.
+    /// Waits for the next stop request, and skips duplicate signals.
     pub async fn next(&mut self) -> Signal {
         loop {
             let received = tokio::select! {
@@ -247,7 +254,7 @@ impl StopListener {
 
 async fn received(signals: &AsyncFd<SignalFd>, parent: Pid) -> Received {
     loop {
-        // Fails only when the runtime ends.
+        // Waiting fails only when the tokio runtime shuts down.
         let Ok(mut ready) = signals.readable().await else { return std::future::pending().await };
         match signals.get_ref().read_signal() {
             Ok(Some(info)) => {
@@ -263,7 +270,7 @@ async fn received(signals: &AsyncFd<SignalFd>, parent: Pid) -> Received {
 async fn forwarded(guardian: &mut Option<pipe::Receiver>) -> Received {
     while let Some(pipe) = guardian {
         let Ok(byte) = pipe.read_u8().await else {
-            // The guardian is gone, and the kernel reports that by a signal.
+            // The guardian has exited. The kernel sends this process SIGTERM for that.
             *guardian = None;
             break;
         };

@@ -17,8 +17,8 @@ use super::last_resort::{LEASE_LOST, LastResort};
 use super::stops::Received;
 use crate::processes::{self, ProcessExit, Reaped};
 
-/// These are not forwarded. A fault concerns only the process that caused it, a stop would leave the other process
-/// unguarded, and the rest means nothing to the work.
+/// The signals in these two lists are not forwarded. A fault concerns only the process that caused it.
+/// Suspending one process would leave the other unguarded. The remaining signals mean nothing to the work.
 const NOT_HANDLED: [Signal; 9] = [
     Signal::SIGSEGV,
     Signal::SIGBUS,
@@ -32,12 +32,14 @@ const NOT_HANDLED: [Signal; 9] = [
 ];
 const NOT_FORWARDED: [Signal; 6] =
     [Signal::SIGCHLD, Signal::SIGPIPE, Signal::SIGURG, Signal::SIGTSTP, Signal::SIGTTIN, Signal::SIGTTOU];
-/// Between two searches for descendants to kill. A process that is forked during one search is found by the next.
+/// The time between two sweeps that kill descendants. A process that is forked during one sweep is found by
+/// the next.
 const SWEEP_PAUSE_MS: u16 = 5;
 
-/// Processes that are left after this many sweeps are frozen, or in an uninterruptible wait.
+/// How many sweeps run at the fast rate. Processes that are left after this many sweeps are frozen, or in an
+/// uninterruptible wait.
 const SWEEPS: u32 = 200;
-/// Between two searches from then on.
+/// The time between two sweeps after the first [`SWEEPS`].
 const LATER_PAUSE_MS: u16 = 100;
 
 pub(super) struct Supervisor {
@@ -69,7 +71,7 @@ impl Supervisor {
         })
     }
 
-    /// For the guardian of one command of a set.
+    /// Configures the guardian of one command of a set, whose last resort is to kill its parent.
     pub(super) fn in_set(self) -> Self {
         Self { last_resort: LastResort::KillParent(self.parent), ..self }
     }
@@ -77,7 +79,7 @@ impl Supervisor {
     /// Forwards signals to the child until it has ended.
     pub(super) fn until_ended(&self, child: Pid) -> ProcessExit {
         self.until_ended_or(child, None, |received| {
-            // The child may be ending.
+            // Ignore errors, because the child may be exiting.
             let _ = kill(child, received.signal);
         })
     }
@@ -115,7 +117,7 @@ impl Supervisor {
         }
     }
 
-    /// Kills every descendant and waits until none is left, after the elector has ended in this way.
+    /// Kills every descendant and waits until none is left. `elector` is the exit status of the elector.
     pub(super) fn end_all(mut self, elector: ProcessExit) {
         if let (LastResort::Exit(code), None) = (&mut self.last_resort, elector.signal) {
             *code = elector.code;
@@ -125,7 +127,8 @@ impl Supervisor {
         }
     }
 
-    /// Kills every descendant that can be found, and waits for a moment. Ends `exec` if one may not be killed.
+    /// Kills every descendant that can be found, and waits for a moment. Terminates `exec` if permission to
+    /// kill a descendant is denied.
     fn sweep(&self) {
         kill_own_namespace();
         let killed = processes::signal_descendants(Signal::SIGKILL).unwrap_or_default();
@@ -141,7 +144,8 @@ impl Supervisor {
         self.next(PollTimeout::NONE, others).filter(|heard| !NOT_FORWARDED.contains(&heard.signal))
     }
 
-    /// The next signal within the limit. Returns `None` earlier if one of the other descriptors is readable.
+    /// Waits up to `limit` for the next signal. Returns `None` earlier if one of the other descriptors is
+    /// readable.
     fn next<'a>(
         &'a self,
         limit: PollTimeout,
@@ -158,10 +162,11 @@ impl Supervisor {
     }
 }
 
-/// PID 1 kills all processes by one call, as its exit would. A search of `/proc` takes many turns under CPU throttling.
+/// If this process is PID 1, kills all other processes with one system call, as its exit would. Under CPU
+/// throttling, a search of `/proc` takes many time slices.
 fn kill_own_namespace() {
     if Pid::this() == Pid::from_raw(1) {
-        // Fails if no process is left.
+        // The call fails if no other process is left, which is harmless.
         let _ = kill(Pid::from_raw(-1), Signal::SIGKILL);
     }
 }

@@ -1,6 +1,6 @@
 //! Finds and signals the descendants of this process, through `/proc`.
 //!
-//! If `/proc` belongs to another PID namespace, its numbers are translated (`NSpid`).
+//! If `/proc` belongs to another PID namespace, its PIDs are translated (`NSpid`).
 
 use std::io;
 
@@ -18,9 +18,9 @@ const IDLE_PARENTS: [&str; 10] =
 pub struct Signalled {
     /// The number of all descendants.
     pub found: usize,
-    /// The number of those that run as another user and may not be signalled.
+    /// The number of descendants that run as another user and may not be signalled.
     pub refused: usize,
-    /// Those of them that cannot be killed together with a PID namespace of the command, either.
+    /// The descendants that may not be signalled, and would not die with the command's PID namespace either.
     pub unkillable: Vec<Pid>,
 }
 
@@ -33,7 +33,8 @@ pub fn signal_descendants(signal: impl Into<Option<Signal>>) -> io::Result<Signa
     signal_some_descendants(signal, |_, _| true)
 }
 
-/// The same for the descendants that `is_meant` selects by their number and generation. Children are generation 1.
+/// Like [`signal_descendants`], but only for the descendants that `is_meant` selects by PID and generation.
+/// Children are generation 1.
 pub(crate) fn signal_some_descendants(
     signal: impl Into<Option<Signal>>,
     mut is_meant: impl FnMut(Pid, usize) -> bool,
@@ -43,7 +44,7 @@ pub(crate) fn signal_some_descendants(
     found.retain(|descendant| is_meant(descendant.pid, descendant.generation));
     let mut signalled = Signalled { found: found.len(), ..Signalled::default() };
     for descendant in found {
-        // Other errors mean that it has ended, which `reap` reports.
+        // Other errors mean that the process has exited, which `reap` reports.
         if kill(descendant.pid, signal) == Err(Errno::EPERM) && !descendant.has_exited {
             signalled.refused += 1;
             signalled.unkillable.extend((!descendant.dies_with_namespace).then_some(descendant.pid));
@@ -58,8 +59,8 @@ pub fn can_kill_descendants() -> bool {
     signal_descendants(None).is_ok_and(|tested| tested.unkillable.is_empty())
 }
 
-/// All descendants of this process, with their numbers in its PID namespace. Includes zombies, because other threads of
-/// a zombie may still run.
+/// All descendants of this process, with their PIDs in its PID namespace. Includes zombies, because other
+/// threads of a zombie may still run.
 ///
 /// # Errors
 ///
@@ -112,7 +113,8 @@ struct Descendant {
     pid: Pid,
     generation: usize,
     has_exited: bool,
-    /// It is in a PID namespace below that of this process, and is not its process 1.
+    /// Whether the process is in a nested PID namespace and is not PID 1 there, so that it dies with that PID
+    /// 1.
     dies_with_namespace: bool,
 }
 
@@ -120,7 +122,7 @@ fn find_descendants() -> io::Result<Vec<Descendant>> {
     let own = Row::of("self")?.ok_or(io::ErrorKind::NotFound)?;
     let depth = own.numbers.len();
     let found = match below(own.pid) {
-        // Some kernels are built without lists of children.
+        // Some kernels are built without `/proc/PID/task/TID/children`.
         Err(error) if error.kind() == io::ErrorKind::NotFound => among_all(own.pid)?,
         found => found?,
     };
@@ -136,13 +138,14 @@ fn find_descendants() -> io::Result<Vec<Descendant>> {
     Ok(found.into_iter().filter_map(describe).collect())
 }
 
-/// Each descendant with its generation. Follows the lists of children, so that the time does not depend on how many
-/// other processes there are.
+/// Lists each descendant with its generation. Reads the `children` files, so the cost does not depend on the
+/// number of unrelated processes.
 fn below(own: i32) -> io::Result<Vec<(i32, usize)>> {
     let mut found: Vec<_> = children_of(own)?.into_iter().map(|child| (child, 1)).collect();
     let mut next = 0;
     while let Some(&(pid, generation)) = found.get(next) {
-        // It may have ended meanwhile. Its children are then this process's, and the next search finds them.
+        // The descendant may have exited meanwhile. This process then adopts its children, and the next
+        // search finds them.
         found.extend(children_of(pid).unwrap_or_default().into_iter().map(|child| (child, generation + 1)));
         next += 1;
     }
@@ -177,15 +180,15 @@ fn among_all(own: i32) -> io::Result<Vec<(i32, usize)>> {
     Ok(found.split_off(1))
 }
 
-/// A process as `/proc` shows it. One that is being reaped has the number 0 there, which for `kill` means the caller's
-/// process group. So such a row is not parsed.
+/// A process as `/proc` shows it. A process that is being reaped shows PID 0, and is skipped, because
+/// `kill(0)` would signal the caller's process group.
 struct Row {
-    /// Its number and its parent's, in the PID namespace of `/proc`.
+    /// The PIDs of the process and its parent, in the PID namespace of `/proc`.
     pid: i32,
     parent: i32,
-    /// Its numbers in all PID namespaces, from that of `/proc` to its own.
+    /// The process's PID in each namespace (`NSpid`), from the namespace of `/proc` to the innermost.
     numbers: Vec<i32>,
-    /// All its threads have ended, and it only waits to be reaped.
+    /// Whether the process is a zombie whose threads have all exited.
     has_exited: bool,
     name: String,
 }
@@ -210,7 +213,7 @@ impl Row {
     }
 }
 
-/// The number of this process's parent in `/proc`, which may belong to another PID namespace.
+/// The PID of this process's parent in `/proc`, which may belong to another PID namespace.
 ///
 /// # Errors
 ///
@@ -219,7 +222,7 @@ pub fn parent_in_proc() -> io::Result<i32> {
     Row::of("self")?.map(|row| row.parent).ok_or_else(|| io::ErrorKind::InvalidData.into())
 }
 
-/// The number of this process in `/proc`.
+/// The PID of this process in `/proc`.
 ///
 /// # Errors
 ///

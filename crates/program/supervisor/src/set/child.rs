@@ -1,8 +1,8 @@
 //! The parent's side of one election's command: starts a child (`follow`), sends it the lease, and applies its reports.
 //!
-//! Promise: the gate closes only when the child's runner has said so, or its guardian has exited, which it does after
-//! all processes of the command. A guardian that was killed proves nothing: then the gate stays open until the last
-//! deadline that the child knew has passed.
+//! Promise: the gate closes only when the child's runner has reported it closed, or the child's guardian has
+//! exited. A guardian exits only after all processes of the command. A guardian that was killed proves
+//! nothing: then the gate stays open until the last deadline that the child knew has passed.
 
 use std::io;
 use std::os::fd::OwnedFd;
@@ -25,40 +25,41 @@ use crate::gate::runner::{Backoffs, ExecOutcome, OnExit, OnLost, Report};
 use crate::gate::{COMMAND_QUEUE_CAPACITY, Election, Gate, GateCommand, GateKind, Leadership, threaded};
 use crate::processes::ProcessExit;
 
-/// The code of a command that was killed.
+/// The exit code of a command that was killed.
 const KILLED: u8 = 128 + Signal::SIGKILL as u8;
 
-/// The command of one election, from one child to the next.
+/// The state of one election's command, which lasts across its child processes.
 pub(super) struct ElectionCommand {
     commands: Arc<Commands>,
     election: Box<dyn Election>,
     leadership: Arc<dyn Leadership>,
-    /// Closed when the election has ended.
+    /// Commands from the election. The channel closes when the election has ended.
     gate_commands: mpsc::Receiver<GateCommand>,
     backoffs: Backoffs,
-    /// With roles: no child is started before.
+    /// The earliest time for starting the next child. Used only with `--promote` and `--demote`.
     next_start: Moment,
 }
 
-/// A child, until its guardian has been reaped and its connection is closed.
+/// The parent's state for one child process, kept until the child's guardian is reaped and the connection is
+/// closed.
 struct Child {
     link: Link<FromChild, ToChild>,
     begun: Moment,
-    /// The term that it may act for, and the last deadline that it was sent.
+    /// The term that the child may act for, and the last deadline that was sent to the child.
     lease: Option<(Term, Moment)>,
-    /// Where to report "closed", once nothing acts for the term any more.
+    /// The channel for reporting the gate as closed, once no process acts for the term any more.
     closing: Option<oneshot::Sender<()>>,
-    /// The election or the process ends, and the child has been told.
+    /// Whether the child has been asked to exit, because the election or this process is ending.
     is_exit_requested: bool,
-    /// Its guardian was killed, or its elector has ended: it cannot be given work any more.
+    /// Whether the child can take no more work, because its guardian was killed or its elector has exited.
     is_gone: bool,
-    /// It has gone although this process had not made it end.
+    /// Whether the child has exited without being asked to by this process.
     has_left_unasked: bool,
     outcome: Option<ChildOutcome>,
 }
 
 impl ElectionCommand {
-    /// Also returns the gate for the election.
+    /// Creates the command's state, and the gate through which the election controls the command.
     pub(super) fn new(commands: Arc<Commands>, election: Box<dyn Election>) -> (Box<dyn Gate>, Self) {
         let leadership = election.leadership();
         let (sender, gate_commands) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
@@ -70,9 +71,9 @@ impl ElectionCommand {
         )
     }
 
-    /// Runs until the election has ended, and with roles until its command has, too.
+    /// Runs until the election has ended. With roles, also waits until the command has exited.
     pub(super) async fn run(mut self) {
-        // Boxed, so that thousands of elections without a child need little memory.
+        // The futures are boxed, so that thousands of elections without a child need little memory.
         if self.has_roles() {
             while Box::pin(self.wait_for_next_start()).await {
                 Box::pin(self.run_child(None)).await;
@@ -80,7 +81,7 @@ impl ElectionCommand {
         }
         while let Some(order) = self.gate_commands.recv().await {
             match order {
-                // Otherwise `Close` follows at once.
+                // Start no child if a `Close` is already queued, or is about to follow because of a shutdown.
                 GateCommand::Open(term)
                     if self.gate_commands.is_empty() && !self.commands.shutdown.is_cancelled() =>
                 {
@@ -100,14 +101,15 @@ impl ElectionCommand {
         self.leadership.claim().is_some_and(|claim| claim.leads_before_soft(clock::now().at))
     }
 
-    /// With roles: waits for the end of the pause. Returns `false` if the election or the process ends.
+    /// Waits for the backoff before the next start of a command with roles. Returns `false` if the election
+    /// or the process ends.
     async fn wait_for_next_start(&mut self) -> bool {
         let election = self.leadership.election().to_owned();
         let pause = self.next_start.observer_elapsed(clock::now().at);
         let mut guardians = self.commands.guardians.subscribe();
         let mut may_start = pin!(async {
             tokio::time::sleep(pause).await;
-            // A name that was removed and added again may still have its former command.
+            // If the election was removed from the set and added again, its previous command may still run.
             drop(guardians.wait_for(|guardians| !guardians.values().any(|name| *name == election)).await);
         });
         loop {
@@ -125,7 +127,7 @@ impl ElectionCommand {
         }
     }
 
-    /// Runs a child, for this term or as a standby, until nothing of it can act any more.
+    /// Runs a child, for this term or as a standby, until none of its processes can act any more.
     async fn run_child(&mut self, term: Option<Term>) {
         let (mut guardian, mut child) = match self.spawn() {
             Ok(started) => started,
@@ -134,7 +136,7 @@ impl ElectionCommand {
                 return self.back_off(Duration::ZERO, true);
             }
         };
-        // Not reaped yet, so it has a number.
+        // The guardian has not been reaped, so `id` returns its PID.
         let pid = Pid::from_raw(guardian.id().and_then(|id| i32::try_from(id).ok()).unwrap_or(i32::MAX));
         self.commands
             .guardians
@@ -158,7 +160,7 @@ impl ElectionCommand {
                 message = child.link.next(), if is_connected => if let Some(message) = message {
                     self.handle_message(&mut child, message);
                 } else {
-                    // The guardian may still wait for killed processes, without limit.
+                    // Give up the child now, because its guardian may wait indefinitely for killed processes.
                     is_connected = false;
                     self.give_up(&mut child);
                 },
@@ -226,7 +228,8 @@ impl ElectionCommand {
         }
     }
 
-    /// A child that misses a renewal stops its command too early, never too late.
+    /// Sends the new deadline to the child, unless the connection is congested. A child that misses a renewal
+    /// stops its command too early, never too late.
     fn send_renewal(&self, child: &mut Child) {
         if child.is_gone || child.link.is_congested() {
             return;
@@ -240,7 +243,7 @@ impl ElectionCommand {
 
     fn handle_gate_command(&mut self, child: &mut Child, order: Option<GateCommand>) {
         match order {
-            // This child runs nothing any more, and the next one starts only with the next leadership.
+            // Hand over: this child runs no more work, and a new child starts only with the next term.
             Some(GateCommand::Open(_)) if !self.has_roles() && (child.is_exit_requested || child.is_gone) => {
                 self.back_off(Duration::ZERO, false);
             }
@@ -260,7 +263,8 @@ impl ElectionCommand {
             FromChild::Report(mut report) => {
                 match &mut report {
                     Report::HandOver { backoffs, .. } => self.backoffs = *backoffs,
-                    // Somebody else has signalled the child: this process has not requested the stop.
+                    // Another process has signalled the child. This process did not request the stop, so
+                    // report an ordinary exit.
                     Report::Ended { how: how @ WorkEnd::Stopped, .. }
                         if !child.is_exit_requested && self.may_work() =>
                     {
@@ -278,13 +282,14 @@ impl ElectionCommand {
         }
     }
 
-    /// The child does no work any more. Ends the process if an option says so, or hands over.
+    /// Handles a child that can do no more work. Shuts down if `--on-exit` or `--on-lost` requires it, and
+    /// hands over after any other unexpected exit.
     fn give_up(&mut self, child: &mut Child) {
         if std::mem::replace(&mut child.is_gone, true) {
             return;
         }
         child.link.close();
-        // Without roles, the end of its term ends a child.
+        // Without roles, a child is expected to exit when its term ends.
         let is_expected = child.is_exit_requested || !self.has_roles() && child.closing.is_some();
         child.has_left_unasked = !is_expected;
         tracing::debug!(election = self.leadership.election(), is_expected, outcome = ?child.outcome,
@@ -331,12 +336,13 @@ impl ElectionCommand {
             "backing off: no child process is started before the pause is over"
         );
         if self.has_roles() {
-            // Until the next child has run its first demotion.
+            // Do not campaign until the next child has run its first demotion.
             self.election.report(Report::Preparing(true));
         }
     }
 
-    /// The guardian has ended, and its elector, too. Reports "closed" when that is safe.
+    /// Handles the exit of the child's guardian and elector. Reports the gate as closed once no process can
+    /// rely on the lease.
     async fn finish(&mut self, mut child: Child, status: io::Result<ExitStatus>) {
         if let Some((term, until)) = child.lease {
             let election = self.leadership.election();
@@ -354,7 +360,7 @@ impl ElectionCommand {
                     status,
                     "the guardian of the command was killed: the lease is kept until it expires"
                 );
-                // Processes of the command may still run, and may rely on the lease until then.
+                // Processes of the command may still run, and may rely on the lease until it expires.
                 while !until.is_at_or_before(clock::now().at) {
                     tokio::time::sleep(until.leader_elapsed(clock::now().at)).await;
                 }
@@ -368,7 +374,8 @@ impl ElectionCommand {
 }
 
 impl Child {
-    /// Whether it has said so, or was killed while it had a lease, as by its fence.
+    /// Whether the child has reported a lost lease, or was killed while it had a lease, for example by its
+    /// fence.
     fn has_lost_lease(&self) -> bool {
         self.outcome == Some(ChildOutcome::Lost) || self.lease.is_some()
     }
@@ -382,7 +389,7 @@ impl Child {
     fn report_closed(&mut self) {
         self.lease = None;
         if let Some(done) = self.closing.take() {
-            // The election may have ended.
+            // Sending fails only if the election no longer waits for the gate.
             let _ = done.send(());
         }
     }

@@ -1,8 +1,9 @@
 //! The child process that runs the command of one election of a set. Its parent takes part in the election.
 //!
-//! The runner, its fence and its guardian are those of a single election. The lease is what the parent sends, and the
-//! runner's reports go to the parent. If the parent sends nothing any more, the command is still stopped in time.
-//! Without roles a child serves one leadership. With roles it lives as long as the election.
+//! The child uses the same runner, fence and guardian as a single election. The parent sends the lease's
+//! deadlines, and the runner's reports go to the parent. If the parent sends nothing any more, the command is
+//! still stopped in time. Without roles a child serves one leadership. With roles a child lives as long as
+//! the election.
 
 use std::io;
 use std::os::unix::net::UnixStream;
@@ -23,7 +24,7 @@ use crate::gate::{Election, Gate, Leadership};
 use crate::guardian::{DeadlineSender, StopListener, Stops};
 use crate::processes;
 
-/// Why a child cannot follow its parent.
+/// Why a child process cannot run the command that its parent assigns.
 #[derive(Debug, thiserror::Error)]
 pub enum FollowError {
     /// The system refuses the connection.
@@ -43,7 +44,8 @@ pub enum FollowError {
     RunnerBroke(#[from] oneshot::error::RecvError),
 }
 
-/// Runs the command that the parent assigns over `socket`. Returns how it ended, once all its processes have.
+/// Runs the command that the parent assigns over `socket`. Returns the outcome once all processes of the
+/// command have exited.
 ///
 /// # Errors
 ///
@@ -76,26 +78,28 @@ impl Election for ParentElection {
         let _ = self.reports.send(report);
     }
 
-    /// The elections of a set wait without a limit.
+    /// Never completes, because the candidates of a set wait to be elected without a timeout.
     fn acquire_failure(&self, _: Acquire, _: Duration) -> LocalBoxFuture<'static, Obstacle> {
         Box::pin(std::future::pending())
     }
 }
 
-/// Stands in for the election: opens and closes the runner's gate.
+/// Takes the place of the election in a child process: opens and closes the runner's gate as the parent
+/// instructs.
 struct Follower {
     link: Link<ToChild, FromChild>,
-    /// The lease, as far as the parent has sent it.
+    /// The child's copy of the claim, built from the parent's messages.
     leadership: Arc<RelayedLeadership>,
     shutdown: CancellationToken,
     has_roles: bool,
-    /// Dropped to end the runner.
+    /// The runner's gate. Dropping the gate ends the runner.
     gate: Option<Box<dyn Gate>>,
     /// The term for which the gate is open, or is closing.
     term: Option<Term>,
-    /// `Some` while the gate is closing.
+    /// Completes when the gate has closed. Set only while the gate is closing.
     closed: Option<BoxFuture<'static, ()>>,
-    /// Not bounded: each report takes the end of a process or a health check, and they are read without waiting.
+    /// The runner's reports. The channel needs no bound: each report follows a process exit or a health
+    /// check, and is read promptly.
     reports: mpsc::UnboundedReceiver<Report>,
     outcome: oneshot::Receiver<ExecOutcome>,
 }
@@ -111,7 +115,7 @@ impl Follower {
         let shutdown = CancellationToken::new();
         let (sender, reports) = mpsc::unbounded_channel();
         let election = Box::new(ParentElection { leadership: Arc::clone(&leadership), reports: sender });
-        // For this thread, and for the command's thread, which it starts.
+        // Raise the priority of this thread. The runner's thread inherits the priority.
         plan.task.nice = processes::raise_priority();
         let _raised = processes::replace_open_files_limit(open_files_limit);
         let has_roles = plan.roles.is_some();
@@ -120,7 +124,8 @@ impl Follower {
         Ok(Self { link, leadership, shutdown, has_roles, gate, term: None, closed: None, reports, outcome })
     }
 
-    /// Returns how the command ended, once all its processes have.
+    /// Relays messages between the parent and the runner. Returns the outcome once all processes of the
+    /// command have exited.
     async fn follow(mut self, mut stops: StopListener) -> Result<ExecOutcome, FollowError> {
         let mut has_parent = true;
         let mut is_ending = false;
@@ -139,7 +144,8 @@ impl Follower {
                     is_ending = true;
                     self.stop(EndReason::Resigned);
                     if self.has_roles {
-                        // The command may take long to end, and cannot be promoted any more.
+                        // Stop the parent from campaigning: the command may take long to exit, and can no
+                        // longer be promoted.
                         self.link.send(&FromChild::Report(Report::Preparing(true)));
                     }
                 }
@@ -174,7 +180,8 @@ impl Follower {
         }
     }
 
-    /// `None`: the parent has closed the connection, so no renewal will arrive.
+    /// Handles a message from the parent. `None` means that the parent has closed the connection, so no
+    /// renewal will arrive.
     fn handle(&mut self, message: Option<&ToChild>) {
         match message {
             Some(&ToChild::Lead(term, _)) if self.shutdown.is_cancelled() => {
@@ -188,7 +195,7 @@ impl Follower {
             Some(&ToChild::Until(until)) => self.renew(until),
             Some(&ToChild::Stop(reason)) => self.stop(reason),
             Some(ToChild::End) => self.shutdown.cancel(),
-            // It is sent only once.
+            // `Begin` is sent only once, and `follow_parent` has already read it.
             Some(ToChild::Begin(_)) => {}
             None => {
                 self.stop(EndReason::Lost);
@@ -202,8 +209,9 @@ impl Follower {
         }
     }
 
-    /// A renewal that is read after `hard` does not bring the work back. The parent, whose renewals were in time, has to
-    /// learn that: it would go on leading without work.
+    /// Applies a renewal from the parent. A renewal that is read after the hard deadline does not restore the
+    /// work. The child reports that case, or the parent, whose own renewals were in time, would keep leading
+    /// without work.
     fn renew(&mut self, until: Moment) {
         let claim = self.leadership.extend(clock::now().at, until);
         if let Some(claim) =
@@ -213,7 +221,7 @@ impl Follower {
         }
     }
 
-    /// Closes the gate if it is open. A second reason can only shorten the command's time.
+    /// Closes the gate if it is open. A second call can only bring the kill forward.
     fn stop(&mut self, reason: EndReason) {
         let (Some(gate), Some(_)) = (&mut self.gate, self.term) else { return };
         if self.closed.is_none() || reason != EndReason::Resigned {
@@ -229,7 +237,8 @@ impl Follower {
         if self.has_roles {
             self.link.send(&FromChild::Closed(term));
         } else {
-            // The end of the guardian tells the parent.
+            // Without roles the child exits, and the guardian's exit shows the parent that the gate has
+            // closed.
             self.shutdown.cancel();
         }
     }

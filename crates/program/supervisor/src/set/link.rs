@@ -1,8 +1,8 @@
 //! The connection between the process that takes part in a set of elections and the child that runs one command: a
 //! socket pair with a line of JSON for each message.
 //!
-//! Both sides are the same build of the program, so the format is free to change. Instants are those of this host's
-//! clocks, which all of its processes share.
+//! Both sides are the same build of the program, so the format is free to change. Instants are readings of
+//! the host's clocks, which both processes share.
 
 use std::io;
 use std::marker::PhantomData;
@@ -17,13 +17,14 @@ use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
 use crate::gate::LeaseName;
 use crate::gate::runner::{CommandPlan, Report};
 
-/// If more bytes than this wait behind the kernel's buffer, the other side has not read for hundreds of messages.
+/// The backlog above which the connection counts as congested. The socket's buffer is then full, with
+/// hundreds of unread messages.
 const MAX_BACKLOG_BYTES: usize = 4096;
 
 /// A message from the parent.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum ToChild {
-    /// The first message: all that the child needs. It reads no configuration.
+    /// The first message, with all settings of the child. The child reads no configuration itself.
     Begin(Box<Assignment>),
     /// The command may act in this term, until this instant.
     Lead(Term, #[serde(with = "moment")] Moment),
@@ -35,22 +36,22 @@ pub(super) enum ToChild {
     End,
 }
 
-/// The command of one election, and the name and the margin of its lease.
+/// The settings of a child: the command of one election, the name of its lease, and the fence margin.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Assignment {
     pub(super) plan: CommandPlan,
     pub(super) lease_name: LeaseName,
     pub(super) fence_margin: std::time::Duration,
-    /// The soft limit for the command. The child inherits the raised limit of its parent.
+    /// The soft limit of open files for the command. The child inherits the raised limit of its parent.
     pub(super) open_files_limit: Option<u64>,
 }
 
 /// A message from the child.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum FromChild {
-    /// A report of its runner.
+    /// A report from the child's runner.
     Report(Report),
-    /// Nothing acts for this term any more.
+    /// The child's gate has closed: no process acts for this term any more.
     Closed(Term),
     /// The last message: why the child exits.
     Exiting(ChildOutcome),
@@ -59,20 +60,21 @@ pub(super) enum FromChild {
 /// Why a child exits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum ChildOutcome {
-    /// It was asked to, or its only leadership is over.
+    /// The child was asked to exit, or the single term that it served is over.
     Done,
-    /// Its command has ended with this code: under `--on-exit exit`, or after a signal.
+    /// The command has exited with this code: under `--on-exit exit`, or after a signal.
     Command(u8),
-    /// Leadership was lost, and `--on-lost` or the watchdog ends the child then.
+    /// Leadership was lost, and `--on-lost` or the watchdog requires the child to exit.
     Lost,
 }
 
-/// One end of the connection. Sending never waits: a suspended process must not stop the other one.
+/// One end of the connection between parent and child. Sending never waits, so a suspended process cannot
+/// block its peer.
 pub(super) struct Link<In, Out> {
     lines: Lines<BufReader<OwnedReadHalf>>,
-    /// `None` once this side has closed, or the other one is gone.
+    /// The socket's writing half; `None` once this side has closed or the peer is gone.
     writer: Option<OwnedWriteHalf>,
-    /// Written while [`Link::next`] is awaited.
+    /// Encoded messages that wait to be sent. They are written while [`Link::next`] is awaited.
     backlog: Vec<u8>,
     messages: PhantomData<fn(Out) -> In>,
 }
@@ -93,18 +95,18 @@ impl<In: DeserializeOwned, Out: Serialize> Link<In, Out> {
         }
     }
 
-    /// Whether the other side does not read, so that messages that can be left out should be.
+    /// Whether the peer has stopped reading. Callers should then skip optional messages.
     pub(super) fn is_congested(&self) -> bool {
         self.backlog.len() > MAX_BACKLOG_BYTES
     }
 
-    /// Sends nothing any more. The other side reads the end of the connection, and can still write.
+    /// Closes the writing half. The peer reads end-of-file, and can still write.
     pub(super) fn close(&mut self) {
         self.writer = None;
         self.backlog.clear();
     }
 
-    /// The next message; `None` once the other side has closed. Dropping the future loses nothing.
+    /// The next message; `None` once the other side has closed. Cancel-safe.
     pub(super) async fn next(&mut self) -> Option<In> {
         loop {
             let writing = async {
@@ -127,7 +129,7 @@ impl<In: DeserializeOwned, Out: Serialize> Link<In, Out> {
     /// Waits until the kernel has taken all messages, and closes.
     pub(super) async fn finish(mut self) {
         if let Some(writer) = &mut self.writer {
-            // The other side may be gone.
+            // Ignore errors, because the peer may have exited.
             let _ = writer.write_all(&self.backlog).await;
         }
     }

@@ -1,7 +1,7 @@
 //! A child's copy of the claim, made from the deadlines that its parent sends.
 //!
-//! Promise: the runner's thread reads and seals it without a lock, so the thread that talks to the parent cannot delay a
-//! kill. Each change replaces the claim atomically, so a renewal never undoes a seal.
+//! Promise: the runner's thread reads and seals the claim without a lock, so the thread that talks to the
+//! parent cannot delay a kill. Each change replaces the claim atomically, so a renewal never undoes a seal.
 
 use std::sync::Arc;
 
@@ -13,7 +13,8 @@ use tokio::sync::watch;
 use crate::gate::{Leadership, LeaseName};
 
 pub(super) struct RelayedLeadership {
-    /// The elections of a set have no slots, so this has the whole name.
+    /// The name of the lease. The elections of a set have no slots, so `name.election` is the election's full
+    /// name.
     name: LeaseName,
     margins: Margins,
     claim: ArcSwapOption<Claim>,
@@ -45,7 +46,7 @@ impl RelayedLeadership {
         self.changes.send_replace(());
     }
 
-    /// Returns the claim that was replaced.
+    /// Applies `change` to the claim atomically, and returns the previous claim.
     fn update(&self, change: impl Fn(Claim) -> Claim) -> Option<Claim> {
         let before = self.claim.rcu(|claim| claim.as_deref().map(|claim| Arc::new(change(*claim))));
         before.as_deref().copied()
@@ -65,7 +66,7 @@ impl Leadership for RelayedLeadership {
         self.claim.load().as_deref().copied()
     }
 
-    /// Notifies nobody: the caller is the only one who watches.
+    /// Seals without a notification, because the calling runner is the only watcher of the claim.
     fn seal_past_soft(&self, now: Now) -> StopDecision {
         let before = self.update(|claim| match claim.stop_decision(now.at) {
             StopDecision::RanOut => claim.given_up(now.at),

@@ -1,6 +1,6 @@
 //! The call `grpc.health.v1.Health/Check`, as the kubelet makes it.
 //!
-//! Request and response have one field each, so their protocol buffers are written out here.
+//! Request and response have one field each, so their protocol buffers are encoded by hand.
 
 use std::io;
 
@@ -14,12 +14,13 @@ use super::http::{PROBE_AGENT, authority, start_tls};
 use super::http2;
 use super::manifest::GrpcMode;
 
-/// The tag of field 1 if it is a text, as the service is, and if it is a number, as the status is.
+/// The protobuf tags of field 1: a string (the service) in the request, and a varint (the status) in the
+/// response.
 const SERVICE_TAG: u8 = 0x0A;
 const STATUS_TAG: u8 = 0x08;
-/// A flag for compression and the length of the message.
+/// The size of a gRPC message's prefix: one byte for the compression flag, and four for the length.
 const PREFIX_BYTES: usize = 5;
-/// A response has seven.
+/// The largest response that is accepted. A normal health response has seven bytes.
 const RESPONSE_LIMIT_BYTES: usize = 1024;
 
 /// Succeeds if the service is `SERVING`. An empty name means the whole server.
@@ -54,7 +55,8 @@ fn request(service: &str) -> Vec<u8> {
     let mut message = Vec::new();
     if !service.is_empty() {
         message.push(SERVICE_TAG);
-        // Seven bits in each byte, the lowest first. The eighth says that more follow.
+        // Encode the length as a varint: seven bits per byte, lowest first. The top bit says that more bytes
+        // follow.
         let mut length = service.len();
         while length > 0 {
             let low = length.to_le_bytes()[0] & 0x7F;
@@ -67,7 +69,7 @@ fn request(service: &str) -> Vec<u8> {
     [&[0][..], &length.to_be_bytes(), &message].concat()
 }
 
-/// Returns the body of the response, and the headers that end it.
+/// Makes the gRPC call, and returns the response's body and trailers.
 async fn call(
     stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
     origin: &str,

@@ -10,16 +10,18 @@ use super::manifest::{Action, Hook, HttpGet};
 use super::{grpc, http, unknown};
 use crate::gate::helper::{HelperError, Helpers};
 
-/// The kubelet needs a moment to send the request of `postStart`, in which a quick server has begun to listen.
+/// How often a `postStart` request is retried while its connection is refused. The retries stand in for the
+/// kubelet's delay, during which a fast server starts to listen.
 const LISTEN_ATTEMPTS: u32 = 20;
 const LISTEN_PAUSE: Duration = Duration::from_millis(100);
 
 /// How the outcome of an action becomes a verdict.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Rules {
-    /// The body of a response has to arrive, and a verdict may be unknown.
+    /// The kubelet's rules: the response body must arrive, and the verdict may be unknown.
     Kubelet,
-    /// The status of a response decides, and a program that cannot be run has failed. The caller names the address.
+    /// The rules of `--health-*`: the HTTP status decides, and a program that cannot start counts as a
+    /// failure. Errors omit the address, which the caller adds.
     HealthCheck,
 }
 
@@ -27,12 +29,13 @@ pub(super) enum Rules {
 pub(super) enum Verdict {
     Passed,
     Failed(String),
-    /// The probe's program cannot be run, or the body of its response breaks off. The kubelet counts that neither way.
+    /// The probe's program cannot be run, or the body of its response breaks off. The kubelet counts this as
+    /// neither a success nor a failure.
     Unknown(String),
 }
 
 impl Verdict {
-    /// For the log.
+    /// The verdict's name in logs.
     pub(super) fn word(&self) -> &'static str {
         match self {
             Self::Passed => "passed",
@@ -45,7 +48,7 @@ impl Verdict {
 /// Runs probes and hooks for the work of one term, or for the worker of a sidecar.
 pub(in crate::gate) struct Handlers {
     pub(in crate::gate) election: String,
-    /// For actions that name no host.
+    /// The default host, for actions that do not specify a host.
     pub(in crate::gate) host: String,
     pub(in crate::gate) helpers: Helpers,
 }
@@ -62,7 +65,7 @@ impl Handlers {
         }
     }
 
-    /// Runs a hook without a limit of time. Any response to a request is a success.
+    /// Runs a hook without a timeout. For an HTTP hook, any response counts as success.
     pub(in crate::gate) async fn hook(&self, Hook { action, .. }: &Hook) -> Result<(), String> {
         match action {
             _ if unknown::value(action).is_some() => Ok(()),
@@ -79,7 +82,8 @@ impl Handlers {
         }
     }
 
-    /// As [`Self::hook`], for work that has only just started.
+    /// Runs a hook like [`Self::hook`], but retries refused connections, because the work has only just
+    /// started.
     pub(super) async fn first_hook(&self, hook: &Hook) -> Result<(), String> {
         if let Action::HttpGet(request) = &hook.action
             && unknown::value(&hook.action).is_none()
@@ -103,7 +107,7 @@ impl Handlers {
         Ok(())
     }
 
-    /// Sets `has_head` once an HTTP response has begun.
+    /// Runs the action, and returns its verdict. Sets `has_head` once an HTTP response has begun.
     async fn run_once(&self, action: &Action, rules: Rules, has_head: &mut bool) -> Verdict {
         let (host, port, response) = match action {
             _ if unknown::value(action).is_some() => return Verdict::Passed,

@@ -1,4 +1,4 @@
-//! The `--health-*` flags as a front end of the prober: what a health check asks, when it runs, and what it logs.
+//! The health check that the `--health-*` flags configure: its request, its schedule and its log lines.
 
 use std::fmt;
 use std::time::Duration;
@@ -17,7 +17,7 @@ use super::prober::{ProbePlan, Prober};
 pub enum Probe {
     /// A GET request; a status from 200 to 399 means healthy.
     Http(HealthTarget),
-    /// A connection; healthy if it is accepted.
+    /// A TCP connection; the work is healthy if it accepts the connection.
     Tcp(HealthPort),
     /// A line for `sh -c`; exit code 0 means healthy.
     Command(String),
@@ -46,7 +46,7 @@ impl fmt::Display for Probe {
             Self::Http(target) => write!(f, "http://{}{}", target.authority, target.path),
             Self::Tcp(HealthPort(target)) => write!(f, "tcp://{}", target.authority),
             Self::Command(line) => write!(f, "`{line}`"),
-            // Its query and its headers may be secret.
+            // Print only the port, because the query and the headers may contain secrets.
             Self::Request(HealthRequest(action)) => match action {
                 Action::HttpGet(request) => write!(f, "httpGet on port {}", request.port),
                 Action::Grpc(call) => write!(f, "grpc on port {}", call.port),

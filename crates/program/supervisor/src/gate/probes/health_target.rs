@@ -14,7 +14,7 @@ use super::unknown;
 pub struct HealthTarget {
     /// Host and port, as written.
     pub(super) authority: String,
-    /// With the query.
+    /// The URL's path, including the query.
     pub(super) path: String,
     pub(super) host: String,
     pub(super) port: u16,
@@ -73,16 +73,16 @@ pub struct HealthRequest(pub(super) Action);
 /// The text is not the request of a probe.
 #[derive(Debug, thiserror::Error)]
 pub enum BadRequest {
-    /// It is not a probe.
+    /// The text is not a valid probe.
     #[error(transparent)]
     Manifest(ManifestError),
-    /// It is not JSON, or has no single request.
+    /// The text is not JSON, or does not have exactly one request.
     #[error(r#"{0}. Write it as JSON, with a number for the port, such as {{"httpGet":{{"port":8080}}}}"#)]
     Form(String),
-    /// Its request has a field that this version does not know.
+    /// The request has a field that this version does not know.
     #[error("{0} is an unknown field")]
     UnknownField(String),
-    /// It has a field that would have no effect.
+    /// The probe has a field that would have no effect.
     #[error(
         "must have only httpGet or grpc, and not {0}: the other --health-* flags set times, commands and ports"
     )]

@@ -1,4 +1,4 @@
-//! The request of an `httpGet`, as the kubelet sends it, and the plainer one of `--health-http`.
+//! Sends HTTP requests for `httpGet` as the kubelet does, and the simpler request of `--health-http`.
 
 use std::error::Error as _;
 use std::future::poll_fn;
@@ -25,11 +25,11 @@ use super::health_target::HealthTarget;
 use super::http2;
 use super::manifest::{HttpGet, Protocol, Scheme};
 
-/// Servers tell probes from other requests by the part before the slash.
+/// The `User-Agent` of probes. Servers recognize a probe by the part before the slash.
 pub(super) const PROBE_AGENT: &str = "kube-probe/quorate";
 const HOOK_AGENT: &str = "kube-lifecycle/quorate";
 const MAX_REQUESTS: usize = 10;
-/// So much of a body has to arrive in time.
+/// How much of a response body is read. These bytes must arrive within the probe's timeout.
 const BODY_LIMIT_BYTES: usize = 10 * 1024;
 const REDIRECTS: [u16; 5] = [301, 302, 303, 307, 308];
 
@@ -38,13 +38,13 @@ pub(super) enum ResponseBody {
     Http2(h2::RecvStream),
 }
 
-/// When a request goes by HTTP/2.
+/// When a request uses HTTP/2.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum UseHttp2 {
     Never,
-    /// If the server chooses it in the TLS handshake.
+    /// Use HTTP/2 if the server selects it in the TLS handshake.
     WithTls,
-    /// The same, and always without TLS (h2c).
+    /// Use HTTP/2 if the TLS handshake selects it, and always on connections without TLS (h2c).
     AlsoWithoutTls,
 }
 
@@ -55,13 +55,14 @@ pub(super) async fn probe(request: &HttpGet, host: &str) -> io::Result<Response<
     follow(url(request, host)?, headers(request, PROBE_AGENT)?, use_http2).await
 }
 
-/// Sends the path and the authority as they are written.
+/// Sends the GET request of `--health-http`, with the path and the authority exactly as the user wrote them.
 pub(super) async fn plain_get(target: &HealthTarget) -> io::Result<StatusCode> {
     let stream = TcpStream::connect((target.host.as_str(), target.port)).await?;
     Ok(client::send(stream, Request::get(&target.path).header(HOST, &target.authority)).await?.status())
 }
 
-/// Sends the request of a hook. If a server does not speak HTTPS, it is asked by HTTP, without credentials.
+/// Sends the request of a hook. If the server does not speak HTTPS, repeats the request over HTTP, without
+/// credentials.
 pub(super) async fn hook(request: &HttpGet, host: &str) -> io::Result<Response<ResponseBody>> {
     let mut headers = headers(request, HOOK_AGENT)?;
     let response = follow(url(request, host)?, headers.clone(), UseHttp2::Never).await;
@@ -102,7 +103,7 @@ fn headers(request: &HttpGet, user_agent: &'static str) -> io::Result<HeaderMap>
     for (name, default) in [(USER_AGENT, user_agent), (ACCEPT, "*/*"), (CONNECTION, "close")] {
         headers.entry(name).or_insert(HeaderValue::from_static(default));
     }
-    // An empty value is the way to leave one of these out.
+    // A manifest suppresses one of these headers by giving it an empty value.
     for name in [USER_AGENT, ACCEPT, HOST] {
         if headers.get(&name).is_some_and(HeaderValue::is_empty) {
             headers.remove(name);
@@ -111,7 +112,8 @@ fn headers(request: &HttpGet, user_agent: &'static str) -> io::Result<HeaderMap>
     Ok(headers)
 }
 
-/// Follows redirects on the same host. One to another host is the last response.
+/// Sends the request, and follows redirects on the same host. A redirect to another host is returned as the
+/// response.
 async fn follow(
     mut url: Url,
     mut headers: HeaderMap,
@@ -128,7 +130,7 @@ async fn follow(
             return Ok(response);
         };
         if location.is_some_and(|location| Url::parse(location).is_ok()) {
-            // A `Host` of the manifest goes only with relative redirects.
+            // The manifest's `Host` header is kept only for relative redirects.
             headers.remove(HOST);
         }
         url = next;
@@ -169,7 +171,8 @@ pub(super) async fn read(response: Response<ResponseBody>) -> io::Result<()> {
     }
 }
 
-/// The limit is below the first window of 64 KiB, so the server never waits for another.
+/// Reads an HTTP/2 body. The read limit is below the initial flow-control window of 64 KiB, so no window
+/// update is needed.
 async fn read_http2(mut body: h2::RecvStream) -> Result<(), h2::Error> {
     let mut length = 0;
     while length < BODY_LIMIT_BYTES {
@@ -194,7 +197,7 @@ async fn read_http1(headers: &HeaderMap, mut body: Incoming) -> hyper::Result<()
     Ok(())
 }
 
-/// Offers the server these protocols.
+/// Performs the TLS handshake, and offers `protocols` through ALPN.
 pub(super) async fn start_tls(
     stream: TcpStream,
     host: &str,
@@ -213,7 +216,8 @@ pub(super) async fn start_tls(
     TlsConnector::from(Arc::new(config)).connect(name, stream).await
 }
 
-/// The kubelet verifies no certificate of a probe or hook: none is made out to a pod's address.
+/// Accepts every certificate, as the kubelet does for probes and hooks: certificates are not issued for a
+/// pod's IP address.
 #[derive(Debug)]
 struct AnyCertificate(Vec<SignatureScheme>);
 

@@ -9,9 +9,9 @@ use hyper::{Request, Response, Uri};
 use tokio::io::{AsyncRead, AsyncWrite};
 use url::{Position, Url};
 
-/// The name of the protocol in a TLS handshake.
+/// The ALPN identifier of HTTP/2.
 pub(super) const ALPN: &[u8] = b"h2";
-/// HTTP/2 has `:authority` for the first, and forbids the others (RFC 9113 §8.2.2).
+/// Headers that are not sent over HTTP/2. `:authority` replaces `host`, and RFC 9113 §8.2.2 forbids the rest.
 const HTTP1_HEADERS: [&str; 6] =
     ["host", "connection", "keep-alive", "proxy-connection", "transfer-encoding", "upgrade"];
 
@@ -34,14 +34,14 @@ pub(super) async fn get(
     send(stream, request, None).await.map_err(io::Error::other)
 }
 
-/// The connection closes when the future or the response is dropped.
+/// Sends one request. The connection closes when the future or the response is dropped.
 pub(super) async fn send(
     stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
     request: Request<()>,
     body: Option<Bytes>,
 ) -> Result<Response<RecvStream>, h2::Error> {
     let (client, connection) = h2::client::Builder::new().enable_push(false).handshake(stream).await?;
-    // It ends with the request, which reports its errors.
+    // The connection's task ends with the request. Connection errors surface through the request.
     tokio::spawn(connection);
     let (response, mut sending) = client.ready().await?.send_request(request, body.is_none())?;
     if let Some(body) = body {

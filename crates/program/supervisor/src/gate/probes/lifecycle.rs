@@ -1,7 +1,9 @@
-//! What the kubelet does for a container, done for the work: probes and hooks, in the words of a pod's manifest.
+//! Runs probes and hooks for the work as the kubelet does for a container, configured in the format of a
+//! pod's manifest.
 //!
-//! The kubelet would probe a standby, which runs no work, and would run hooks only when a container starts and ends. Here
-//! they follow each start and stop of the work, with the same requests and the same verdicts.
+//! The kubelet would probe a standby, which runs no work, and would run hooks only when a container starts
+//! and ends. Here, probes and hooks follow each start and stop of the work, with the same requests and the
+//! same verdicts.
 
 use std::time::Duration;
 
@@ -17,20 +19,20 @@ pub use super::manifest::{ContainerProbe, Hook, ManifestError};
     reason = "the unsafe code is that of tokio::select, and reads no field"
 )]
 pub struct Lifecycle {
-    /// Holds the other probes back until it has passed.
+    /// The startup probe. The other probes start only after it has passed.
     pub startup: Option<ContainerProbe>,
-    /// Ends the work if it fails.
+    /// The liveness probe. Its failure stops the work.
     pub liveness: Option<ContainerProbe>,
-    /// Says whether the work is ready.
+    /// The readiness probe, which decides whether the work is reported as ready.
     pub readiness: Option<ContainerProbe>,
-    /// Probes of the pod's other containers. Each has to pass once before the work is ready, because a trial would
-    /// else prove a revision whose pods never get Ready.
+    /// Probes of the pod's other containers. Each has to pass once before the work is ready. Otherwise a
+    /// rollout's trial would accept a revision whose pods never get Ready.
     pub other_containers: Vec<ContainerProbe>,
-    /// Runs after each start of the work, before any probe.
+    /// The hook that runs after each start of the work, before any probe.
     pub post_start: Option<Hook>,
-    /// Runs before the stop signal.
+    /// The hook that runs before the work gets its stop signal.
     pub pre_stop: Option<Hook>,
-    /// The host of probes and hooks that name none.
+    /// The default host, for probes and hooks that do not specify a host.
     pub host: String,
 }
 
@@ -41,7 +43,7 @@ impl Lifecycle {
         self.actions().next().is_none()
     }
 
-    /// Whether the work has to pass something before it is ready.
+    /// Whether the work has to pass a probe or hook before it is ready.
     #[must_use]
     pub fn has_readiness(&self) -> bool {
         self.startup.is_some()
@@ -56,7 +58,8 @@ impl Lifecycle {
         self.actions().any(|action| matches!(action, Action::Exec(_)))
     }
 
-    /// How long the probes say that work may take to get ready.
+    /// How long the work may take to become ready, computed from the delays, periods and thresholds of its
+    /// probes.
     #[must_use]
     pub fn start_allowance(&self) -> Duration {
         let hook = match &self.post_start {
@@ -64,7 +67,8 @@ impl Lifecycle {
             _ => Duration::ZERO,
         };
         let readiness = self.readiness.as_ref().map(|probe| probe.time_for(probe.success_threshold));
-        // Without a startup probe, people give a slow start its time by the delay of the liveness probe.
+        // Without a startup probe, users allow for a slow start through the initial delay of the liveness
+        // probe.
         let start = self
             .startup
             .as_ref()

@@ -1,4 +1,4 @@
-//! Reads a probe or a hook as a pod's manifest has it, in JSON.
+//! Parses a probe or hook from JSON in the format of a pod's manifest.
 //!
 //! Kubernetes extends this format, so unknown fields and values are not errors. See [`super::unknown`].
 
@@ -22,7 +22,7 @@ pub struct ContainerProbe {
     pub(super) timeout: Duration,
     pub(super) success_threshold: u32,
     pub(super) failure_threshold: u32,
-    /// The time to stop for work that has failed this probe.
+    /// How long the work may take to stop after it has failed the probe (`terminationGracePeriodSeconds`).
     pub(super) grace_period: Option<Duration>,
     pub(super) unknown_fields: Vec<String>,
 }
@@ -71,7 +71,7 @@ pub(super) enum Scheme {
     Unknown,
 }
 
-/// What a probe speaks without TLS.
+/// The HTTP version that a probe uses on a connection without TLS.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "UPPERCASE")]
 pub(super) enum Protocol {
@@ -147,13 +147,13 @@ struct HookFields {
 /// The text is not a probe or hook.
 #[derive(Debug, thiserror::Error)]
 pub enum ManifestError {
-    /// It is not JSON, or a field is missing or has the wrong type.
+    /// The text is not JSON, or a field is missing or has the wrong type.
     #[error(r#"{0}. Write the fields of a pod's manifest as JSON, with a number for the port, such as {{"exec":{{"command":["sleep","3"]}}}} or {{"httpGet":{{"port":8080}}}}"#)]
     Json(#[from] serde_json::Error),
-    /// It has no action, or several.
+    /// The probe or hook has no action, or more than one.
     #[error("must have exactly one of {0}")]
     Actions(&'static str),
-    /// Its command is empty.
+    /// `exec.command` is empty.
     #[error("exec.command is empty: give the program and its arguments")]
     NoCommand,
     /// A header cannot be sent.
@@ -171,7 +171,7 @@ impl Action {
 }
 
 impl ContainerProbe {
-    /// The time from the start of the work until so many attempts are over, if each takes as long as it may.
+    /// The longest time from the start of the work until the probe has made `attempts` attempts.
     pub(super) fn time_for(&self, attempts: u32) -> Duration {
         const MAX_DURATION: Duration = Duration::from_hours(24 * 365);
         self.initial_delay + self.period.max(self.timeout).saturating_mul(attempts).min(MAX_DURATION)
@@ -181,7 +181,7 @@ impl ContainerProbe {
 impl FromStr for ContainerProbe {
     type Err = ManifestError;
 
-    /// Expands references in a command from the environment of this process.
+    /// Parses a probe, and expands each `$(NAME)` in its command from the environment of this process.
     fn from_str(text: &str) -> Result<Self, ManifestError> {
         let fields: ProbeFields = serde_json::from_str(text)?;
         let expanded = |word: &String| expand(word, |name| std::env::var(name).ok());
@@ -191,7 +191,7 @@ impl FromStr for ContainerProbe {
             fields.tcp_socket.map(|TcpSocket { host, port }| Action::TcpSocket { host, port: port.get() }),
             fields.grpc.map(Action::Grpc),
         ];
-        // In Kubernetes 0 stands for the default, too.
+        // As in Kubernetes, 0 selects the default.
         let given = |number: Option<u32>| number.filter(|number| *number > 0);
         Ok(Self {
             action: only(actions, "exec, httpGet, tcpSocket and grpc")?,
@@ -231,7 +231,7 @@ fn seconds(number: u32) -> Duration {
     Duration::from_secs(number.into())
 }
 
-/// The one action that is given, if it can be carried out.
+/// Checks that exactly one action is given and that it is valid, and returns it.
 fn only(actions: [Option<Action>; 4], kinds: &'static str) -> Result<Action, ManifestError> {
     let mut given = actions.into_iter().flatten();
     let (Some(action), None) = (given.next(), given.next()) else {

@@ -1,11 +1,12 @@
-//! Makes the attempts of one probe or health check, and counts their verdicts. The caller decides when, and writes the log.
+//! Makes the attempts of one probe or health check, and counts their verdicts. The caller schedules the
+//! attempts, and writes the log.
 
 use std::time::Duration;
 
 use super::handler::{Handlers, Rules, Verdict};
 use super::manifest::Action;
 
-/// What a front end asks for.
+/// The action, timeout and failure threshold of one probe or health check.
 pub(super) struct ProbePlan {
     pub(super) action: Action,
     pub(super) rules: Rules,
@@ -17,7 +18,7 @@ pub(super) struct ProbePlan {
 pub(super) struct Prober<'a> {
     plan: ProbePlan,
     handlers: &'a Handlers,
-    /// Attempts in a row with the same verdict. One of the two is 0.
+    /// The numbers of consecutive passed and failed attempts. At least one of the two counters is 0.
     passed: u32,
     failed: u32,
 }

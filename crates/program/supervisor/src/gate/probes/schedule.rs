@@ -1,7 +1,8 @@
-//! When the probes of a manifest run, and what their verdicts add up to.
+//! Schedules the probes of a manifest, and derives the work's readiness or failure from their verdicts.
 //!
-//! The kubelet's first attempt comes at any time within a period. Work here is never given up sooner than it could be
-//! there, and is asked more often until it is ready, because nobody else serves meanwhile.
+//! The kubelet's first attempt comes at a random time within a period. This schedule never fails the work
+//! sooner than the kubelet could. It probes more often until the work is ready, because no other replica
+//! serves meanwhile.
 
 use std::convert::Infallible;
 use std::future::pending;
@@ -18,22 +19,23 @@ use super::manifest::{Action, ContainerProbe};
 use super::prober::{ProbePlan, Prober};
 use super::unknown;
 
-/// Between two attempts while work is starting. It is the shortest period that Kubernetes has.
+/// The time between two attempts while the work is starting: the shortest period that Kubernetes allows.
 const STARTUP_PERIOD: Duration = Duration::from_secs(1);
-/// A command that probes starting work takes at most this part of the time, unless its own period is shorter. It uses the
-/// processors of the work.
+/// While the work starts, an `exec` probe runs for at most 1/N of the time, unless its configured period is
+/// shorter. The probe competes with the work for CPU time.
 const COMMAND_SHARE_OF_TIME: u32 = 5;
 
-/// Why work is given up.
+/// A failed probe or hook, because of which the work is stopped.
 pub(in crate::gate) struct Failure {
     pub(in crate::gate) cause: FailureCause,
     pub(in crate::gate) why: String,
-    /// The time to stop that the probe gives it.
+    /// How long the work may take to stop after it has failed the probe (`terminationGracePeriodSeconds`).
     pub(in crate::gate) grace_period: Option<Duration>,
 }
 
 impl Lifecycle {
-    /// Follows work that has just started, and reports when it becomes ready or unready. Returns when it has failed.
+    /// Runs `postStart` and the probes for newly started work, and reports changes of readiness. Returns the
+    /// first fatal failure.
     pub(in crate::gate) async fn until_failure(
         &self,
         handlers: &Handlers,
@@ -60,7 +62,7 @@ impl Lifecycle {
             Schedule::begin("liveness", probe, handlers, begun).await.until_dead().await
         };
         let readiness = async {
-            // Their initial delays do not apply, because these containers did not start with the work.
+            // Skip the initial delays of these probes, because their containers did not start with the work.
             for probe in &self.other_containers {
                 Schedule::new("other-container", probe, handlers).until_passed().await;
             }
@@ -154,7 +156,7 @@ impl<'a> Schedule<'a> {
         }
     }
 
-    /// An attempt while the work is starting. Returns the time until the next one.
+    /// Makes one attempt while the work is starting. Returns the delay before the next attempt.
     async fn early_attempt(&mut self) -> Duration {
         let begun = clock::now().at;
         self.attempt().await;
@@ -191,7 +193,7 @@ impl<'a> Schedule<'a> {
         }
     }
 
-    /// Logs a failure unless it repeats the one before.
+    /// Makes one attempt. Logs a failure unless the previous attempt failed for the same reason.
     async fn attempt(&mut self) {
         let election = self.election;
         let probe = self.kind;

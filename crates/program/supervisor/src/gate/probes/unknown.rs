@@ -33,7 +33,7 @@ fn fields_within(field: &str) -> &'static [&'static str] {
     }
 }
 
-/// The paths of all unknown fields, such as `httpGet.method`. `known` are those at the top.
+/// The paths of all unknown fields, such as `httpGet.method`. `known` lists the valid top-level fields.
 pub(super) fn fields(value: &Value, known: &[&str]) -> Vec<String> {
     let mut paths: Vec<String> =
         value.as_array().into_iter().flatten().flat_map(|item| fields(item, known)).collect();
@@ -57,7 +57,7 @@ pub(super) fn value(action: &Action) -> Option<&'static str> {
     }
 }
 
-/// Logs names and no values, which may be secret.
+/// Warns about unknown fields and values. Logs only field names, because values may be secret.
 pub(super) fn warn(election: &str, action: &Action, fields: &[String]) {
     if !fields.is_empty() {
         tracing::warn!(

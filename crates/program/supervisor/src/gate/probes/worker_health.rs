@@ -1,4 +1,5 @@
-//! Health checks of a worker that `quorate run` does not start: its candidate campaigns only while it is healthy.
+//! Health checks of a worker that `quorate run` does not start. The candidate campaigns only while the worker
+//! is healthy.
 //!
 //! The checks have a thread of their own, because starting a command may block.
 
@@ -17,36 +18,38 @@ use crate::gate::runner::Backoffs;
 use crate::gate::thread;
 use crate::guardian::Task;
 
-/// The longest time between two checks of an unhealthy worker: nobody may be working meanwhile.
+/// The longest time between two checks of an unhealthy worker. Kept short, because the election may have no
+/// leader meanwhile.
 const RECOVERY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The elections that share a worker. No method may block.
 pub trait WorkerElections: Send + 'static {
-    /// Their common name, for logs.
+    /// The name that stands for all these elections in logs.
     fn name(&self) -> &str;
 
-    /// Whether this candidate leads one of them at `now`.
+    /// Whether this candidate leads any of the elections at `now`.
     fn leads_any(&self, now: Moment) -> bool;
 
-    /// While the worker is not healthy, they hand over and do not campaign.
+    /// Records the worker's health. While the worker is unhealthy, the candidate hands over all elections and
+    /// does not campaign.
     fn set_worker_healthy(&self, is_healthy: bool);
 }
 
 /// How the worker of all elections of a process is checked.
 pub struct WorkerHealth {
-    /// The check.
+    /// The health check, with its interval and failure threshold.
     pub check: Check,
-    /// The host of a request that names none.
+    /// The default host, for a request that does not specify a host.
     pub host: String,
-    /// The first pause after a handover.
+    /// The initial backoff after a handover that an unhealthy worker has caused.
     pub backoff: Duration,
-    /// How a command that checks is started.
+    /// The settings, such as the nice value, with which a health check command is started.
     pub task: Task,
 }
 
 impl WorkerHealth {
-    /// Starts the checks. No election campaigns before one has passed. The receiver fails if their
-    /// thread breaks.
+    /// Starts the health checks. No election campaigns before a check has passed. The receiver fails if the
+    /// checking thread dies.
     ///
     /// # Errors
     ///
@@ -68,7 +71,7 @@ impl WorkerHealth {
         Ok(broken)
     }
 
-    /// Never returns.
+    /// Checks the worker forever, and reports each change of its health to the elections.
     async fn follow(self, elections: &impl WorkerElections, starter: Starter) {
         let Self { check, host, backoff, task } = self;
         let mut backoff = Backoffs::new(backoff).health;

@@ -1,7 +1,8 @@
 //! Runs `--demote` while the command does not run: after its end, and before its first start.
 //!
-//! A promotion may leave something on the host that outlives the command, such as a floating address. A killed `exec`
-//! cannot demote, and the next one cannot know that, so every `exec` begins with a demotion.
+//! A promotion may leave something on the host that outlives the command, such as a floating address. A
+//! killed `exec` cannot demote, and the next `exec` cannot detect the missed demotion, so every `exec` begins
+//! with a demotion.
 //!
 //! Promise: the command is neither started nor promoted while this demotion runs, and the candidate does not campaign.
 //! A failure is only logged, because there is no process left to kill.
@@ -23,21 +24,22 @@ pub(super) const NO_TERM: Term = 0;
 /// The exit codes of `sh` for a program that it may not execute, and for one that it does not find.
 const NOT_RUN: [u8; 2] = [126, 127];
 
-/// A demotion that runs without the command.
+/// A run of `--demote` while the command is not running.
 pub(super) struct Cleanup {
     election: String,
     child: Child,
     term: Term,
     /// When the demotion is killed.
     pub(super) limit: Moment,
-    /// Where to report "closed" afterwards; `None`: no lease waits for this demotion.
+    /// The senders that report the gate as closed after the demotion; `None` if no lease waits for the
+    /// demotion.
     pub(super) closing: Option<Vec<oneshot::Sender<()>>>,
-    /// A term that was won meanwhile, by an attempt that was under way already.
+    /// A term that was won during the demotion, by a campaign that had started earlier.
     pub(super) elected: Option<Term>,
 }
 
 impl Cleanup {
-    /// Starts the demotion. `last` is the end of the drain timeout, if that has begun already.
+    /// Starts the demotion. `last` is the end of the drain timeout, if the shutdown has begun.
     pub(super) fn begin(
         election: String,
         task: &Task,
@@ -63,7 +65,8 @@ impl Cleanup {
         }
     }
 
-    /// Returns whether the demotion is over, and then reports "closed".
+    /// Returns whether the demotion has exited or was killed at its deadline. If so, reports the gate as
+    /// closed.
     pub(super) fn poll(&mut self, now: Moment) -> bool {
         let election = &self.election;
         let term = self.term;
@@ -77,7 +80,7 @@ impl Cleanup {
                  host, and let --demote end with 0 if there is nothing to undo"),
             Err(_) if now.is_before(self.limit) => return false,
             Err(_) => {
-                // Not reaped yet, so no other process has this number.
+                // The child has not been reaped, so its PID cannot have been reused.
                 let _ = killpg(self.child.pid, Signal::SIGKILL);
                 tracing::error!(%election, term,
                     "--demote was killed after timing.drainTimeout: check that nothing of a promotion is left on this \
@@ -85,7 +88,7 @@ impl Cleanup {
             }
         }
         for done in self.closing.take().into_iter().flatten() {
-            // The election may have ended.
+            // Sending fails only if the election no longer waits for the gate.
             let _ = done.send(());
         }
         true
@@ -97,7 +100,7 @@ impl Cleanup {
         match (order, &mut self.closing) {
             (Some(GateCommand::Open(term)), _) => self.elected = Some(term),
             (Some(GateCommand::Close(_, done)), Some(closing)) => closing.push(done),
-            // The election may have ended.
+            // Sending fails only if the election no longer waits for the gate.
             (Some(GateCommand::Close(_, done)), None) => drop(done.send(())),
             (None, _) => {}
         }

@@ -1,4 +1,4 @@
-//! How a command has ended: for the log, the history and what follows.
+//! Classifies how a command has ended, for the log, the history and the restart policy.
 
 use std::time::Duration;
 
@@ -11,19 +11,19 @@ use super::work::ProcessTree;
 use super::{CommandPlan, ElectionLink, OnExit, Report};
 use crate::processes::ProcessExit;
 
-/// The exit code of a command that `--hold-at-most` has stopped, as `timeout` has it.
+/// The exit code of a command that `--hold-at-most` has stopped. timeout(1) uses the same code.
 const OVERDUE: ProcessExit = ProcessExit { code: 124, signal: None };
 
 pub(super) struct CommandExit {
     pub(super) ended: ProcessExit,
-    /// Why it was stopped; `None`: it ended by itself.
+    /// Why the command was stopped; `None` if it exited by itself.
     pub(super) reason: Option<EndReason>,
-    /// Why the leadership ended, if that has cut off the processes that it left behind.
+    /// Why the leadership ended, if its end stopped the processes that the command had left behind.
     pub(super) children_stop_reason: Option<EndReason>,
-    /// It ended soon after a signal that may have asked it to stop.
+    /// Whether the command exited soon after a signal that may have asked it to stop.
     pub(super) was_signalled: bool,
     pub(super) was_killed: bool,
-    /// It ended by itself with an error, or was stopped because of a probe or hook.
+    /// Whether the command exited by itself with an error, or was stopped because of a probe or hook.
     pub(super) has_failed: bool,
     pub(super) lasted: Duration,
 }
@@ -64,7 +64,7 @@ impl CommandExit {
             && plan.on_exit == OnExit::Hold
             && result.exit_code == Some(0)
         {
-            // This command is meant to end, even before a probe has seen it.
+            // With `--on-exit hold`, success makes the leader ready, even if no probe has passed yet.
             link.report(Report::Work(term, WorkState::Ready));
         }
         link.report(Report::Ended { term, how, code: ended.code, has_failed });
@@ -86,7 +86,7 @@ impl CommandExit {
             ending.warn_if_incomplete(plan, &election, work, term);
         }
         match term {
-            // Otherwise the history would take the end of the process for a shutdown.
+            // Without this report, the history would record the exit of `exec` as a normal shutdown.
             Some(term) if ending.is_fatal_failure(plan) && !work.is_overdue => {
                 link.report(Report::JobEnded(term, JobEnd::Failed));
             }
@@ -100,7 +100,8 @@ impl CommandExit {
         ending
     }
 
-    /// For a command that has not ended by itself. `--hold-at-most` has a warning of its own.
+    /// Warns that a stopped or killed command may have left its work incomplete. `--hold-at-most` has a
+    /// separate warning.
     fn warn_if_incomplete(&self, plan: &CommandPlan, election: &str, work: &ProcessTree, term: Option<Term>) {
         let reason = self.reason.map_or(if work.is_overdue { "overdue" } else { "signal" }, end_word);
         if plan.runs_once() && !work.is_overdue {
@@ -114,8 +115,9 @@ impl CommandExit {
         }
     }
 
-    /// Whether `exec` ends because the work has failed. With `--on-exit exit`, a command that was stopped because of a
-    /// probe or hook must not run again either: a Job counts its attempts by its containers.
+    /// Whether `exec` exits because the work has failed. With `--on-exit exit`, a command that was stopped
+    /// because of a probe or hook must not run again either: a Kubernetes Job counts one attempt per
+    /// container.
     pub(super) fn is_fatal_failure(&self, plan: &CommandPlan) -> bool {
         let is_stopped_job = plan.on_exit == OnExit::Exit && self.reason.is_some();
         self.has_failed && (plan.exits_on_failure || is_stopped_job)
@@ -133,7 +135,7 @@ fn job_end(plan: &CommandPlan, work: &ProcessTree, result: RunResult) -> Option<
     }
 }
 
-/// Milliseconds from `now` to `until`; negative after it.
+/// Milliseconds from `now` to `until`; negative once `until` has passed.
 fn signed_ms(now: Moment, until: Moment) -> f64 {
     let before = until.observer_elapsed(now);
     let after = now.leader_elapsed(until);

@@ -1,4 +1,4 @@
-//! When work that was asked to stop is killed.
+//! Computes the deadline for killing work that was asked to stop.
 
 use std::time::Duration;
 
@@ -7,36 +7,38 @@ use quorate_work_contract::Claim;
 
 use crate::guardian::Task;
 
-/// The time to stop that is left to work after a hook that is cut short, as in the kubelet.
+/// How long the work may take to stop after its `preStop` hook was aborted. The kubelet allows the same time.
 const AFTER_HOOK: Duration = Duration::from_secs(2);
 
-/// When work is killed, at the latest. The claim's `hard`, which moves with each renewal, limits it as well.
+/// The latest time at which the work is killed. The claim's hard deadline, which moves with each renewal,
+/// applies if it is earlier.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Limit(Moment);
 
 impl Limit {
-    /// Leadership may go on until `timeout` is over.
+    /// A limit `timeout` from now, for work that stops while renewals may continue.
     pub(super) fn after(now: Moment, timeout: Duration) -> Self {
         Self(now.plus(timeout))
     }
 
-    /// `soft` has passed: renewals do not extend the promised grace.
+    /// A limit fixed at the current hard deadline. After the soft deadline, later renewals do not extend the
+    /// stop grace.
     pub(super) fn hard(claim: &Claim) -> Self {
         Self(claim.hard)
     }
 
-    /// The limit for an end that the election reports.
+    /// The limit for a leadership that the election has ended for `reason`.
     pub(super) fn of(reason: EndReason, claim: &Claim, now: Moment, drain_timeout: Duration) -> Self {
         match reason {
             EndReason::Resigned => Self::after(now, drain_timeout),
-            // A new leader cannot lead before `until`.
+            // The work can keep its stop grace, because no new leader starts before the claim expires.
             EndReason::Lost | EndReason::Lapsed => Self::hard(claim),
-            // The clock that would measure the remaining time cannot be trusted.
+            // Kill at once, because the clock that would measure the remaining time cannot be trusted.
             _ => Self(now),
         }
     }
 
-    /// The earlier one of both.
+    /// The earlier of the two limits.
     pub(super) fn and(self, other: Self) -> Self {
         Self(self.0.earliest(other.0))
     }
@@ -45,7 +47,8 @@ impl Limit {
         self.0.earliest(claim.hard)
     }
 
-    /// When the work gets its stop signal although its hook still runs. If renewals fail, it keeps its stop grace.
+    /// When a running `preStop` hook is aborted and the stop signal is sent. Leaves the work its stop grace
+    /// even if renewals fail.
     pub(super) fn for_hook(self, claim: &Claim, task: &Task) -> Moment {
         let reserve = AFTER_HOOK.min(task.drain_timeout / 2);
         self.0.minus(reserve).earliest(claim.hard.minus(task.stop_grace))

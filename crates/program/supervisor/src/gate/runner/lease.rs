@@ -1,4 +1,5 @@
-//! The lease that work depends on: the fence moves with each renewal, and the end has a reason and a limit.
+//! Tracks the lease of one term: moves the fence with each renewal, and determines why and by when the work
+//! must stop.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -12,16 +13,18 @@ use super::kill_deadline::Limit;
 use super::{ElectionLink, GateCommand, Report};
 use crate::gate::fence::Fence;
 
-/// Killed processes that outlive this part of the fence margin are logged. After half of it the fence kills this one.
+/// Killed processes are logged if they survive for 1/N of the fence margin. After half of the margin, the
+/// fence kills this process.
 const EXIT_TIMEOUT_PART: u32 = 4;
 
 pub(super) struct Lease {
     link: Rc<ElectionLink>,
     drain_timeout: Duration,
     pub(super) term: Term,
-    /// The last one seen. It still counts after the election has withdrawn it.
+    /// The latest claim seen for this term. Its deadlines still apply after the election has withdrawn the
+    /// claim.
     pub(super) claim: Claim,
-    /// Where to report "closed", once nothing acts for this term any more.
+    /// The channel for reporting the gate as closed, once no process acts for the term any more.
     pub(super) closing: Vec<oneshot::Sender<()>>,
 }
 
@@ -59,7 +62,8 @@ impl Lease {
         }
     }
 
-    /// Whether the work must stop because of the time: the reason, and when the work is killed.
+    /// If the soft deadline has passed or the lease was given up, returns why the work must stop and when it
+    /// is killed.
     pub(super) fn check_soft_deadline(
         &mut self,
         gate_commands: &mut mpsc::Receiver<GateCommand>,
@@ -68,7 +72,8 @@ impl Lease {
         match self.link.leadership().seal_past_soft(now) {
             StopDecision::Leads => return None,
             StopDecision::RanOut => self.link.report(Report::RanOut(self.term)),
-            // The election has given up the lease. Its reason is queued, or will follow: no need to wait for it.
+            // The election has given up the lease. Use the reason from its `Close` if that is queued, but do
+            // not wait for it.
             StopDecision::GivenUp => {
                 if let Ok(order) = gate_commands.try_recv() {
                     return self.apply_command(Some(order));
@@ -78,7 +83,7 @@ impl Lease {
         Some((EndReason::Lapsed, Limit::hard(&self.claim)))
     }
 
-    /// Whether the work must stop because of a command from the election.
+    /// Handles a command from the election. If the work must stop, returns the reason and the kill deadline.
     pub(super) fn apply_command(&mut self, order: Option<GateCommand>) -> Option<(EndReason, Limit)> {
         let now = clock::now().at;
         match order {
@@ -86,7 +91,7 @@ impl Lease {
                 self.closing.push(done);
                 Some((reason, Limit::of(reason, &self.claim, now, self.drain_timeout)))
             }
-            // The election closes a gate before it opens it again.
+            // Cannot happen: the election closes a gate before it opens the gate again.
             Some(GateCommand::Open(_)) => None,
             // The election has ended without waiting for this gate.
             None => Some((
@@ -96,7 +101,7 @@ impl Lease {
         }
     }
 
-    /// How long killed processes may take to exit before that is logged.
+    /// How long killed processes may take to exit before an error is logged.
     pub(super) fn exit_timeout(&self) -> Duration {
         self.claim.until.leader_elapsed(self.claim.hard) / EXIT_TIMEOUT_PART
     }
@@ -106,7 +111,7 @@ impl Lease {
 pub(super) fn usable_claim(link: &ElectionLink, term: Term, now: Now) -> Option<Claim> {
     let leadership = link.leadership();
     let is_current = |claim: &Claim| claim.term == term && claim.leads_before_soft(now.at);
-    // A late renewal would leave a leader whose work never starts.
+    // Seal the claim, or a late renewal would keep a leader whose work never starts.
     if leadership.claim()?.term == term && leadership.seal_past_soft(now) == StopDecision::RanOut {
         link.report(Report::RanOut(term));
     }

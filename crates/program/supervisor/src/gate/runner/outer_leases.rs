@@ -1,21 +1,24 @@
-//! Finds an `exec` that waits for a lease of the `exec` whose command has started it.
+//! Detects a deadlock of nested `exec` processes, in which the inner one waits for a lease that the outer one
+//! holds.
 //!
-//! Each `exec` adds its lease to a variable of its command. The variable alone proves nothing: `at` or a terminal
-//! multiplexer may keep it for days, and other voters may have the same names. So the voters must show that very term.
+//! Each `exec` adds its lease to an environment variable of its command. The variable alone proves nothing:
+//! `at` or a terminal multiplexer may keep it for days, and other voters may have the same names. So the
+//! voters must show the same term as the variable.
 
 use std::ffi::OsString;
 
 use quorate_proto::Term;
 
-/// Has a word `NAME:TERM` for each `exec` above, with the name as a DNS label.
+/// The environment variable that lists `NAME:TERM` for each enclosing `exec`. `NAME` is a DNS label.
 const VARIABLE: &str = "QUORATE_HELD";
-/// A job that schedules itself with its own environment would make the variable grow without limit.
+/// How many leases the variable lists at most. A job that schedules itself with its own environment would
+/// make the variable grow without limit.
 const MAX_LEASES: usize = 32;
 
-/// The leases of the `exec` processes above this one, from the outermost.
+/// The leases of the enclosing `exec` processes, outermost first.
 pub struct OuterLeases(Vec<String>);
 
-/// The variable for a command that runs under this lease.
+/// The `QUORATE_HELD` variable for a command: the inherited leases, followed by the given lease.
 pub(super) fn variable(label: &str, term: Term) -> (String, Option<OsString>) {
     let OuterLeases(mut leases) = OuterLeases::inherited();
     leases.push(word(label, term));
@@ -27,25 +30,25 @@ fn word(label: &str, term: Term) -> String {
 }
 
 impl OuterLeases {
-    /// Those in the environment of this process.
+    /// Reads the outer leases from the environment of this process.
     #[must_use]
     pub fn inherited() -> Self {
         Self(std::env::var(VARIABLE).unwrap_or_default().split_whitespace().map(str::to_owned).collect())
     }
 
-    /// Whether one of them has this [label](crate::gate::LeaseName::label), with any term.
+    /// Whether an outer lease has this [label](crate::gate::LeaseName::label), with any term.
     #[must_use]
     pub fn has_label(&self, label: &str) -> bool {
         self.0.iter().any(|lease| lease.split(':').next() == Some(label))
     }
 
-    /// Whether one of them has this label and this term.
+    /// Whether an outer lease has this label and this term.
     #[must_use]
     pub fn contains(&self, label: &str, term: Term) -> bool {
         self.0.contains(&word(label, term))
     }
 
-    /// Logs that this process does not wait for one of them.
+    /// Logs that this process refuses to wait for a lease that an enclosing `exec` holds.
     pub fn log_refusal(election: &str) {
         tracing::error!(%election,
             "not elected: this exec runs inside the command of an exec that holds the same name, and would wait for \

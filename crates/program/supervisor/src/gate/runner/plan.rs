@@ -18,11 +18,11 @@ pub const ELECTION: &str = "{election}";
 /// What happens after the command has ended by itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum OnExit {
-    /// Hand over, campaign again, run it again.
+    /// Hand over, campaign again, and rerun the command when elected.
     Release,
-    /// After exit code 0, run it again under the same lease. Otherwise as `Release`.
+    /// After exit code 0, rerun the command under the same lease. After a failure, act like `Release`.
     Restart,
-    /// Release the lease, and end with the command's exit code.
+    /// Release the lease, and exit with the command's exit code.
     Exit,
     /// Keep leading without the command.
     Hold,
@@ -35,34 +35,37 @@ pub enum OnLost {
     Restandby,
     /// End the process.
     Exit,
-    /// End the process, also after a handover: the command is a job, which must not begin twice.
+    /// Exit after a loss and also after a handover, because the command is a job that must not start twice.
     ExitJob,
 }
 
 /// How long to wait to be elected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Acquire {
-    /// As long as it takes.
+    /// Wait without a timeout.
     Forever,
-    /// For this long, and then until another candidate is seen to lead, or fewer than a quorum of voters respond after
-    /// half a ttl. Voters that were just started, and the lease of a crashed leader, get more time: otherwise a nightly
-    /// job would be skipped although nobody runs it.
+    /// Wait for this long, and then until another candidate is seen to lead, or fewer than a quorum of voters
+    /// respond after half a TTL. Voters that were just started, and the lease of a crashed leader, get more
+    /// time: otherwise a nightly job would be skipped although nobody runs it.
     Within(Duration),
-    /// As `Within` no time, but waits out a longer outage of the voters. After an outage the command starts only if no
-    /// other host has run it meanwhile.
+    /// Like `Within` with a zero timeout, but waits out a longer outage of the voters. After an outage the
+    /// command starts only if no other host has run it meanwhile.
     Once {
-        /// A supervisor repeats a run that has failed, so such a run does not count.
+        /// Whether a supervisor retries failed runs. If so, a failed run does not count as done.
         retries_failures: bool,
-        /// The hold is the default, which has to end within the shortest period of cron.
+        /// Whether `--hold-at-least` has its default value. The default hold must end within cron's shortest
+        /// period.
         has_default_hold: bool,
     },
 }
 
 impl Acquire {
-    /// A job that starts later than this would keep its default hold of 30 s almost until the next minute.
+    /// The longest wait after which a job keeps its full hold. A job that starts later than this would keep
+    /// its default hold of 30 s almost until the next minute.
     const MAX_WAIT_FOR_FULL_HOLD: Duration = Duration::from_secs(25);
 
-    /// The hold of a job that has `waited` so long to start. At least half is left, for hosts that have waited as long.
+    /// Shortens the default `--hold-at-least` of a job that has `waited` long to start. At least half
+    /// remains, so that hosts that have waited equally long still see a leader.
     #[must_use]
     pub fn hold_after(self, waited: Duration, hold: Duration) -> Duration {
         let Self::Once { has_default_hold: true, .. } = self else { return hold };
@@ -70,56 +73,58 @@ impl Acquire {
     }
 }
 
-/// Variables by name; `None` removes the variable.
+/// Changes to a command's environment. A value of `None` removes the variable.
 pub type Environment = Vec<(String, Option<OsString>)>;
 
 /// The command, and how to run it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent options")]
 pub struct CommandPlan {
-    /// The command.
+    /// The command line, with its stop signal and timeouts.
     pub task: Task,
-    /// Whether the user has named its stop signal. If not, the STOPSIGNAL of the image is passed on.
+    /// Whether the user has chosen the command's stop signal. If not, the STOPSIGNAL of the image is passed
+    /// on.
     pub is_stop_signal_given: bool,
-    /// Variables that the command gets besides the election and the term, and those that it must not inherit.
+    /// Variables to set or remove in the command's environment, in addition to the election and the term.
     pub environment: Environment,
     /// What happens after the command has ended by itself.
     pub on_exit: OnExit,
     /// Whether a failure of the work ends the process, whatever `on_exit` says.
     pub exits_on_failure: bool,
-    /// How long not to campaign at first, because the work of earlier processes has failed.
+    /// The delay before the first campaign, if the work of earlier processes has failed repeatedly.
     pub first_pause: Duration,
     /// What happens after leadership was lost.
     pub on_lost: OnLost,
     /// How long to wait to be elected, in each campaign.
     pub acquire: Acquire,
-    /// If given, the command runs on every candidate, and the leader's is promoted.
+    /// The promote and demote hooks. If they are set, the command runs on every candidate, and is promoted on
+    /// the leader.
     pub roles: Option<Roles>,
-    /// What keeps its descendants together.
+    /// How the command's descendants are contained: in a process group or in a PID namespace.
     pub isolation: Isolation,
-    /// Whether `exec` is process 1, so that the kernel kills the work when it exits.
+    /// Whether `exec` is PID 1, so that the kernel kills the work when `exec` exits.
     pub is_process_one: bool,
     /// What happens if the work has not stopped in time.
     pub watchdog: Watchdog,
     /// How long to keep the lease at least, from the start of the command, even if the command ends sooner.
     pub hold_at_least: Duration,
-    /// Whether that also applies to a command that has failed.
+    /// Whether `hold_at_least` also applies to a command that has failed.
     pub holds_after_failure: bool,
     /// How long the command may run for one term.
     pub hold_at_most: Option<Duration>,
-    /// How long the processes that the command leaves behind may go on, if the user has chosen that.
+    /// How long the processes that the command leaves behind may run; `None` selects the default.
     pub children_timeout: Option<Duration>,
-    /// The health check.
+    /// The health check from the `--health-*` flags, if any.
     pub health: Option<Check>,
-    /// The probes and hooks.
+    /// The Kubernetes-style probes and hooks of the command.
     pub lifecycle: Lifecycle,
-    /// The pauses after the command has ended or was unhealthy.
+    /// The initial backoffs after the command has exited or was unhealthy.
     pub backoffs: Backoffs,
 }
 
 impl CommandPlan {
-    /// The plan for one election of a set, with its name in place of `{election}`. Lines for `sh -c` stay as they are,
-    /// because a name may contain what a shell would run.
+    /// The plan for one election of a set, with its name in place of `{election}`. Lines for `sh -c` stay as
+    /// they are, because a name may contain shell syntax.
     #[must_use]
     pub fn for_election(&self, election: &str) -> Self {
         let mut plan = self.clone();
@@ -135,7 +140,7 @@ impl CommandPlan {
         plan
     }
 
-    /// What the election has to know before it begins.
+    /// The reports that the election must receive before its first campaign.
     pub fn first_reports(&self) -> impl Iterator<Item = Report> {
         let Self { first_pause: pause, backoffs, .. } = *self;
         // The election may begin before the runner has started the first demotion.

@@ -1,5 +1,6 @@
-//! What follows the end of a command: the end of `exec`, or a pause and another start. One policy for commands that run
-//! while leading, and for those that run on every candidate.
+//! Decides what follows the exit of a command: either `exec` exits, or it backs off and starts the command
+//! again. The policy is the same for commands that run only on the leader and commands that run on every
+//! candidate.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -21,20 +22,20 @@ use crate::guardian::last_resort::{self, LEASE_LOST};
 /// Shortest and longest pause between two runs of a command that ends by itself. With a pause of a second, a command
 /// that fails at once neither spins nor keeps other candidates from trying.
 const PAUSES_AFTER_EXIT: (Duration, Duration) = (Duration::from_secs(1), Duration::from_mins(1));
-/// The pause after unhealthy work grows up to this many times the configured one.
+/// The backoff after unhealthy work grows up to this multiple of its configured initial value.
 const MAX_HEALTH_PAUSE: u32 = 16;
 
-/// The growing pauses of one election's command.
+/// The exponential backoffs of one election's command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Backoffs {
-    /// After the command has ended, or could not be started.
+    /// The backoff after the command has exited, or could not be started.
     pub exit: Backoff,
-    /// After failed health checks.
+    /// The backoff after failed health checks.
     pub(crate) health: Backoff,
 }
 
 impl Backoffs {
-    /// Pauses that have not grown yet. `health_pause` is the first one after unhealthy work.
+    /// Creates backoffs at their initial values. `health_pause` is the first delay after unhealthy work.
     #[must_use]
     pub fn new(health_pause: Duration) -> Self {
         let (shortest, longest) = PAUSES_AFTER_EXIT;
@@ -95,14 +96,17 @@ impl Policy {
         self.min_hold = self.plan.acquire.hold_after(waited, self.min_hold);
     }
 
-    /// The outcome, if `exec` ends with this end of the command.
+    /// Returns the outcome if this exit of the command also ends `exec`, and `None` if the candidate
+    /// continues.
     pub(super) fn outcome_of(&self, ending: &CommandExit) -> Option<ExecOutcome> {
         let plan = &self.plan;
         if ending.is_fatal_failure(plan) {
-            // Work that fails a probe may well end with 0 when it is stopped, and a Job would take that for a success.
+            // Work that fails a probe may exit with 0 when it is stopped, which a Kubernetes Job would count
+            // as success.
             return Some(ExecOutcome::Failed(ending.ended.code.max(1)));
         }
-        // If the end of the leadership has cut its children off, `exec` ends as if that had hit the command itself.
+        // If the end of the leadership has stopped leftover processes, `exec` exits as if the command itself
+        // had been stopped.
         let ends_exec = |reason| match reason {
             EndReason::Resigned => plan.on_lost == OnLost::ExitJob && !self.shutdown.is_cancelled(),
             _ => plan.on_lost != OnLost::Restandby,
@@ -121,14 +125,15 @@ impl Policy {
         if is_lost && is_fatal {
             Some(ExecOutcome::Lost)
         } else if self.shutdown.is_cancelled() && (!is_lost || plan.roles.is_some()) {
-            // The shutdown has stopped it. A loss does not stop a command that runs on every candidate.
+            // The shutdown has stopped the command. A lost leadership does not stop a command that runs on
+            // every candidate.
             with_its_code
         } else {
             (plan.on_lost == OnLost::ExitJob).then_some(ExecOutcome::Lost)
         }
     }
 
-    /// Hands over after the command has ended. Returns the pause before it may run again.
+    /// Hands over after the command has exited. Returns the delay before the command may run again.
     pub(super) fn back_off(&mut self, ending: &CommandExit) -> Duration {
         let pause = self.backoffs.exit.after(ending.lasted);
         let has_failed = if ending.reason.is_some() { ending.was_killed } else { ending.ended.code != 0 };
@@ -136,14 +141,15 @@ impl Policy {
         pause
     }
 
-    /// Hands over after work has failed at its start, which took this long. Returns the pause before the next one.
+    /// Hands over after a start that failed after `took`. Returns the delay before the next start.
     pub(super) fn back_off_from_start(&mut self, took: Duration) -> Duration {
         let pause = self.backoffs.exit.after(took);
         self.hand_over(pause, true);
         pause
     }
 
-    /// Hands over, and does not campaign for the pause. After a failure this candidate is not ready meanwhile.
+    /// Hands over, and suspends campaigning for `pause`. With `has_failed`, the candidate is also unready
+    /// during that time.
     pub(super) fn hand_over(&mut self, pause: Duration, has_failed: bool) {
         if has_failed {
             self.failed_until = clock::now().at.plus(pause);
@@ -185,7 +191,8 @@ impl Policy {
         }
     }
 
-    /// Kills the work. If that is not permitted, `exec` exits at the hard deadline, or sooner if the lease is of no use.
+    /// Kills the work. If permission to kill is denied, `exec` exits at the hard deadline. A finished job or
+    /// PID 1 exits sooner.
     pub(super) fn kill_or_exit(
         &self,
         work: &mut ProcessTree,
@@ -198,13 +205,13 @@ impl Policy {
         }
         let plan = &self.plan;
         let has_left_daemon = work.are_children_cut_off && work.children_stop_reason.is_none();
-        // Such a job keeps its exit code, or it would be retried.
+        // A job that has finished but left a daemon behind keeps its exit code, or it would be retried.
         let finished_job = if has_left_daemon && plan.on_exit == OnExit::Exit { work.end } else { None };
         let exits_early = if finished_job.is_some() {
             // A lease that is kept for the daemon would stop all later runs, on every host.
             (plan.is_job() || plan.is_process_one) && !now.is_before(work.begun.plus(self.min_hold))
         } else {
-            // Only its exit ends the work for certain.
+            // The exit of `exec` is certain to kill the work only if `exec` is PID 1.
             plan.is_process_one
         };
         if exits_early || reason == KillReason::HardDeadline {
@@ -222,7 +229,7 @@ impl Policy {
             self.outcome = Some(outcome);
             tracing::debug!(election = self.link.name(), ?outcome, "the command is not started again");
         }
-        // A command that runs on every candidate still has to be stopped.
+        // With roles, the outcome is sent later, because the command still has to be stopped.
         if self.plan.roles.is_none() {
             self.send_outcome();
         }
@@ -231,7 +238,7 @@ impl Policy {
 
     pub(super) fn send_outcome(&mut self) {
         if let (Some(decided), Some(outcome)) = (self.decided.take(), self.outcome) {
-            // The receiver may be gone.
+            // The caller of `start` may have stopped waiting for the outcome.
             let _ = decided.send(outcome);
         }
     }

@@ -1,4 +1,5 @@
-//! Gives the work a low priority under a CPU quota, so that it cannot starve the threads that renew and kill.
+//! Gives the work a low priority under a CPU quota, so that it cannot starve the threads that renew the lease
+//! and kill the work.
 //!
 //! In a container, `exec` may not raise its own priority. Nice values count only within a control group, so the work loses
 //! nothing while it shares its group with `exec` alone. In any other case the work keeps its priority.
@@ -8,7 +9,8 @@ use quorate_host::cpu::Quota;
 use crate::guardian::Isolation;
 use crate::processes;
 
-/// A ninth of the usual weight. With still less, Linux 7.3 was seen to pass over the group's other threads for 40 s.
+/// The work's nice value under a CPU quota, which gives a ninth of the usual weight. With a lower weight,
+/// Linux 7.3 was seen to starve the cgroup's other threads for 40 s.
 const LOW_PRIORITY_NICE: i32 = 10;
 
 /// The priority of one run of the command.
@@ -24,7 +26,7 @@ impl WorkPriority {
         if self.becomes_lowered() { given.max(LOW_PRIORITY_NICE) } else { given }
     }
 
-    /// Follows a quota that is set while the command runs, as in the resize of a pod.
+    /// Lowers the work's priority if a CPU quota is set while the command runs, as when a pod is resized.
     pub(super) fn follow_quota(&mut self, isolation: Isolation) {
         if self.becomes_lowered() {
             processes::renice_descendants(isolation.generation_of_command(), LOW_PRIORITY_NICE);
@@ -33,7 +35,8 @@ impl WorkPriority {
 
     fn becomes_lowered(&mut self) -> bool {
         let Some(quota) = Quota::of_this_process() else { return false };
-        // Later warnings are then about the last seconds, and not about the whole life of the container.
+        // Sample now, so that later throttling warnings cover the last seconds and not the container's whole
+        // life.
         quota.sample_throttling();
         if self.is_lowered || !quota.members().is_some_and(|members| processes::are_all_related(&members)) {
             return false;

@@ -22,7 +22,7 @@ use crate::gate::fence::Fence;
 use crate::gate::health::Check;
 use crate::guardian::Task;
 
-/// How long killed processes may take to exit before that is logged, if no lease depends on it.
+/// How long killed processes may take to exit before an error is logged, while the candidate holds no lease.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Longest time between two checks while nothing is pending. Every event wakes the loop earlier.
 const IDLE: Duration = Duration::from_mins(1);
@@ -32,18 +32,19 @@ pub(super) struct PromotableProcess {
     plan: Rc<CommandPlan>,
     link: Rc<ElectionLink>,
     roles: Roles,
-    /// Until all processes of the command have ended.
+    /// The command's processes; `None` once all have exited.
     work: Option<ProcessTree>,
     /// Completes with the reason once the command has failed its health check too often.
     pub(super) unhealthy: Pin<Box<dyn Future<Output = String>>>,
-    /// The command is not started before.
+    /// The earliest time for the next start of the command.
     next_start: Moment,
-    /// When it is killed, if it has ended by itself or is to end with this candidate.
+    /// When the command's processes are killed. Set once the command has exited, or was asked to stop for a
+    /// shutdown.
     limit: Option<Moment>,
-    /// When the drain timeout ends, once this candidate was asked to end.
+    /// The end of the drain timeout. Set when the shutdown begins.
     last: Option<Moment>,
     acting: Option<PromotedTerm>,
-    /// Only while there is no `work`.
+    /// A running `--demote` that cleans up the host. Set only while `work` is `None`.
     cleanup: Option<Cleanup>,
     has_election: bool,
 }
@@ -139,10 +140,10 @@ impl PromotableProcess {
             return cleanup.apply_command(order);
         }
         match order {
-            // `Close` follows at once.
+            // The process is shutting down, so the election sends `Close` next.
             Some(GateCommand::Open(_)) if policy.shutdown.is_cancelled() => {}
             Some(GateCommand::Open(term)) => self.lead(term, fence, spawner, policy),
-            // The election may have ended.
+            // Sending fails only if the election no longer waits for the gate.
             Some(GateCommand::Close(_, done)) => drop(done.send(())),
             None => {}
         }
@@ -150,7 +151,7 @@ impl PromotableProcess {
 
     fn lead(&mut self, term: Term, fence: &mut Fence, spawner: &mut Spawner, policy: &mut Policy) {
         if self.work.is_none() {
-            // The pause before the next start is over: this candidate has not campaigned during it.
+            // The backoff must be over, because the candidate does not campaign during a backoff.
             self.start(spawner, policy);
         }
         if self.work.as_ref().is_some_and(|work| work.end.is_none()) {
@@ -166,14 +167,15 @@ impl PromotableProcess {
             "the command does not run: handing over");
     }
 
-    /// A leader hands over. A standby does not campaign while it is unhealthy, and for a pause after that.
+    /// Handles a failed health check. A leader hands over. A standby does not campaign while it is unhealthy,
+    /// and for a pause after that.
     pub(super) fn handle_unhealthy(&mut self, why: &str, spawner: &Spawner, policy: &mut Policy) {
         if let (Some(work), Some(_)) = (&self.work, &self.acting) {
             policy.resign_unhealthy(work, why);
         } else {
             policy.suspend_unhealthy(why);
         }
-        // The start period of this process is over.
+        // Restart the health check without a start period, because the command has already had one.
         let check = self.plan.health.clone().map(|check| Check { start_period: Duration::ZERO, ..check });
         self.unhealthy = spawner.unhealthy(check, None);
     }
@@ -208,7 +210,8 @@ impl PromotableProcess {
     fn check_deadlines(&mut self, now: Now, spawner: &mut Spawner, policy: &mut Policy) {
         let Task { drain_timeout, stop_grace, stop_signal, .. } = self.plan.task;
         let Some(work) = &mut self.work else { return };
-        // A demotion is a descendant, too. It must not be stopped with the processes that the command left behind.
+        // The `--demote` hook is a descendant, too, and must not be stopped with the command's leftover
+        // processes.
         let is_demoting = self.acting.as_ref().is_some_and(PromotedTerm::is_demoting);
         if self.limit.is_none() && work.end.is_some() && !is_demoting {
             let left = work.left_to_stop(drain_timeout);
@@ -226,7 +229,7 @@ impl PromotableProcess {
             self.limit = Some(last.latest(now.at.plus(stop_grace)));
         }
         if self.limit.is_some() || work.end.is_some() {
-            // A health check that hangs would count as a process that is left.
+            // Cancel the health check, because a hanging check would count as a remaining process.
             self.unhealthy = Box::pin(std::future::pending());
         }
         let limits = [self.limit, self.acting.as_ref().and_then(PromotedTerm::limit)];
@@ -268,7 +271,8 @@ impl PromotableProcess {
         }
     }
 
-    /// All processes have ended. Decides what follows before reporting "closed", because the election may end then.
+    /// Handles the exit of the command's last process. Decides between exit and backoff before it reports the
+    /// gate as closed, because the election may end after that report.
     fn finish(&mut self, fence: &mut Fence, spawner: &Spawner, policy: &mut Policy) {
         let Some(work) = self.work.take() else { return };
         self.limit = None;
@@ -305,7 +309,8 @@ impl PromotableProcess {
             );
         }
         match &mut self.cleanup {
-            // The next leader does not wait for a second attempt.
+            // Keep the lease during the cleanup, unless a demotion has already failed: the next leader does
+            // not wait for a retry.
             Some(cleanup) if !acting.is_refused() => cleanup.closing = Some(acting.lease.closing),
             Some(_) => {
                 self.link.report(Report::Preparing(true));
@@ -315,7 +320,7 @@ impl PromotableProcess {
         }
     }
 
-    /// The process goes on as a standby.
+    /// Ends the term after a successful demotion. The command keeps running as a standby.
     fn demoted(&self, acting: PromotedTerm, fence: &mut Fence, policy: &mut Policy) {
         fence.disarm_or_log();
         tracing::info!(election = %self.link.name(), term = acting.lease.term, "command demoted");
@@ -337,7 +342,7 @@ impl PromotableProcess {
         let search =
             self.work.as_ref().and_then(|work| work.next_search).filter(|search| now.is_before(*search));
         let next = [start, self.limit, acting, cleanup, search].into_iter().flatten();
-        // The limits of a killed process have passed already.
+        // After a kill only the next sweep matters, because the deadlines have already passed.
         sweep.unwrap_or_else(|| next.fold(now.plus(IDLE), Moment::earliest))
     }
 }

@@ -1,7 +1,7 @@
 //! What a runner reports to its election.
 //!
-//! A runner reads its lease, and changes the election only by a [`Report`]. So it works in the same way next to the
-//! election and in a child process, which sends its reports to the parent.
+//! A runner reads its lease, and changes the election only by a [`Report`]. So a runner works the same in the
+//! election's process and in a child process, which sends its reports to the parent.
 
 use std::cell::RefCell;
 use std::sync::Arc;
@@ -21,34 +21,35 @@ pub enum Report {
     Preparing(bool),
     /// The candidate has to hand over if it leads, and must not campaign for a pause.
     HandOver {
-        /// The pause.
+        /// How long the candidate must not campaign.
         pause: Duration,
         /// Whether the work has failed. Then its state is `failed` before the handover begins, and the candidate
         /// is not ready during the pause.
         has_failed: bool,
-        /// The pauses that follow, for a runner that takes over from this one.
+        /// The current backoffs, so that the next runner of this election can continue with them.
         backoffs: Backoffs,
     },
     /// The state of this term's work has changed.
     Work(Term, WorkState),
     /// This term's work has failed a probe, a hook or a health check.
     Unhealthy(Term, FailureCause),
-    /// `soft` of this term has passed, and the work is being stopped.
+    /// The soft deadline of this term has passed, and the work is being stopped.
     RanOut(Term),
     /// The command has ended, with all its processes.
     Ended {
-        /// The term for which it worked; `None`: it ran on a standby.
+        /// The term in which the command ran; `None` if it ran on a standby.
         term: Option<Term>,
-        /// How it ended.
+        /// Whether the command exited by itself, was stopped, or was killed.
         how: WorkEnd,
-        /// Its exit code, as a shell shows it.
+        /// The command's exit code, as a shell shows it.
         code: u8,
-        /// Whether it ended by itself with an error.
+        /// Whether the command exited by itself with an error.
         has_failed: bool,
     },
-    /// The command of this term has ended with 0, and runs again. It says whether its children were cut off.
+    /// The command of this term has exited with 0, and is restarted. The second field says whether its
+    /// leftover processes were stopped.
     Restarting(Term, Option<CutOff>),
-    /// The result of this term's command. It follows `Ended`.
+    /// The result of this term's command. Sent after `Ended`.
     Result(Term, RunResult),
     /// The command of this term has ended, and is not run again.
     JobEnded(Term, JobEnd),

@@ -1,6 +1,7 @@
-//! `--on-exit restart`: starts a command that has ended with 0 again, under the same lease.
+//! `--on-exit restart`: decides whether a command that has exited with 0 is restarted under the same lease.
 //!
-//! Promise: the next run starts only when no process of the last one is left, and under the same conditions as the first.
+//! Promise: the next run starts only when no process of the previous run is left, and under the same
+//! conditions as the first run.
 
 use std::time::Duration;
 
@@ -13,10 +14,10 @@ use super::{Backoffs, CommandPlan, OnExit};
 
 /// The shortest time between two starts. A run that takes less is *short*.
 pub(super) const MIN_INTERVAL: Duration = Duration::from_secs(1);
-/// After so many short runs in a row the command may be unable to work on this host, and another candidate gets its turn.
+/// How many consecutive short runs cause a handover. The command may be unable to work on this host.
 const MAX_SHORT_RUNS: u32 = 10;
 
-/// The runs of one term.
+/// Counts the consecutive short runs of the command within one term.
 pub(super) struct Runs {
     begun: Moment,
     short_in_a_row: u32,
@@ -27,7 +28,7 @@ impl Runs {
         Self { begun: clock::now().at, short_in_a_row: 0 }
     }
 
-    /// Whether a run that was not asked to stop is followed by another one in this term.
+    /// Whether to restart the command in this term, after it has exited without being asked to stop.
     pub(super) fn should_restart(
         &mut self,
         work: &ProcessTree,
@@ -35,7 +36,8 @@ impl Runs {
         backoffs: &mut Backoffs,
     ) -> bool {
         let has_succeeded = work.end.is_some_and(|ended| ended.code == 0) && !work.is_overdue;
-        // Such a worker also ends soon after a reload.
+        // A restartable worker also exits soon after a reload signal, so only these signals count as a
+        // request to stop.
         let is_stop_signal = match work.last_forwarded() {
             Some(Signal::SIGQUIT) => true,
             Some(Signal::SIGUSR1 | Signal::SIGWINCH) => plan.is_process_one,
@@ -44,7 +46,8 @@ impl Runs {
         if plan.on_exit != OnExit::Restart || !has_succeeded || is_stop_signal && work.was_signalled(plan) {
             return false;
         }
-        // A success ends a row of failures. A worker with very short runs must not wait longer and longer, either.
+        // A success resets the backoff. The delay must not keep growing for a worker with very short runs,
+        // either.
         backoffs.exit.reset();
         backoffs.health.reset_after(clock::now().at.observer_elapsed(self.begun));
         self.short_in_a_row = if work.ran_for() < MIN_INTERVAL { self.short_in_a_row + 1 } else { 0 };

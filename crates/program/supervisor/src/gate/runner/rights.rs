@@ -1,5 +1,5 @@
-//! Notices work that `exec` may not signal, if possible before it has to be stopped, and decides when `exec` exits
-//! because of it.
+//! Detects processes of the command that `exec` has no permission to signal, if possible before they have to
+//! be stopped.
 
 use std::time::Duration;
 
@@ -10,8 +10,8 @@ use crate::processes;
 
 const CAP_KILL: u64 = 1 << 5;
 const CAP_SETUID: u64 = 1 << 7;
-/// Most commands change their user as they start. So a check follows the last one after the age that the command had then,
-/// but within these limits: each reads a file for every thread of the work.
+/// The bounds of the interval between permission checks. The interval equals the command's age, because most
+/// commands change their user at startup, and each check reads a file for every thread of the work.
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_INTERVAL: Duration = Duration::from_mins(1);
 
@@ -19,7 +19,7 @@ const MAX_INTERVAL: Duration = Duration::from_mins(1);
 pub(super) struct SignalRights {
     term: Option<Term>,
     begun: Moment,
-    /// `None`: no further check is needed.
+    /// When to test the permission next; `None` if no further check is needed.
     next_check: Option<Moment>,
     has_logged: bool,
 }
@@ -29,7 +29,8 @@ impl SignalRights {
         Self { term, begun: now, next_check: Some(now.plus(MIN_INTERVAL)), has_logged: false }
     }
 
-    /// Tests the permission if that is due. It needs no timer, because each renewal leads to a call.
+    /// Tests the permission to signal the work, if a check is due. No timer is needed, because each renewal
+    /// triggers a call.
     pub(super) fn check(&mut self, now: Moment) {
         if self.next_check.take_if(|next| !now.is_before(*next)).is_none() || !may_be_refused() {
             return;
@@ -39,7 +40,7 @@ impl SignalRights {
         self.next_check = (!self.has_logged).then(|| now.plus(interval));
     }
 
-    /// Logs it once.
+    /// Logs an error the first time that a signal is refused for any process.
     pub(super) fn log_refused(&mut self, processes: usize) {
         if processes > 0 && !std::mem::replace(&mut self.has_logged, true) {
             tracing::error!(

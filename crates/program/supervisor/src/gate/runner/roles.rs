@@ -1,9 +1,10 @@
 //! Promotes and demotes the process that runs on every candidate.
 //!
-//! Promise: the process is promoted only before `soft`, and demoted when leadership ends. The gate reports "closed"
-//! only after the demotion has succeeded, or when no process is left. The process is killed if its demotion has not
-//! succeeded by `hard`, or by the end of the drain timeout. The fence is up from before the promotion until then, as
-//! around a command that runs only while leading. If the process ends without a demotion, `cleanup` takes over.
+//! Promise: the process is promoted only before the soft deadline, and demoted when leadership ends. The gate
+//! reports "closed" only after the demotion has succeeded, or when no process is left. The process is killed
+//! if its demotion has not succeeded by the hard deadline, or by the end of the drain timeout. The fence is
+//! armed from before the promotion until the demotion or kill, as for a command that runs only while leading.
+//! If the process ends without a demotion, `cleanup` takes over.
 
 use std::io;
 use std::rc::Rc;
@@ -29,15 +30,15 @@ use crate::processes::ProcessExit;
 /// Lines for `sh -c` that promote and demote the process. Exit code 0 means success.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Roles {
-    /// Makes the process act for the term in `QUORATE_TERM`.
+    /// The shell line that makes the process act as leader for the term in `QUORATE_TERM`.
     pub promote: String,
-    /// Makes the process stop acting for it.
+    /// The shell line that makes the process stop acting as leader.
     pub demote: String,
     /// A promotion that takes longer has failed.
     pub promote_timeout: Duration,
 }
 
-/// A term that the process may act for.
+/// One term of a command that runs on every candidate, from its promotion to its demotion.
 pub(super) struct PromotedTerm {
     link: Rc<ElectionLink>,
     roles: Roles,
@@ -79,7 +80,7 @@ impl PromotedTerm {
         let election = link.name();
         tracing::info!(%election, term, "promoting the command");
         link.report(Report::Work(term, WorkState::Starting));
-        // The fence first: the process may act as soon as the promotion has started.
+        // Arm the fence first, because the process may act as leader as soon as the promotion has started.
         let started =
             fence.arm(&lease.claim, now).and_then(|()| Hook::start(spawner, &roles.promote, term, true));
         match started {
@@ -115,7 +116,8 @@ impl PromotedTerm {
         }
     }
 
-    /// Carries on with a term. Returns whether the process has confirmed that it no longer acts for the term.
+    /// Checks the running hook, and starts the demotion when the term ends. Returns whether the running
+    /// process has been demoted.
     pub(super) fn poll_demoted(
         &mut self,
         has_ended: bool,
@@ -127,7 +129,7 @@ impl PromotedTerm {
             let Ok(ended) = hook.child.ended.try_recv() else {
                 let is_late = !now.at.is_before(hook.begun.plus(self.roles.promote_timeout));
                 if hook.promotes && (is_late || has_ended || self.end.is_some()) {
-                    // Not reaped yet, so no other process has this number.
+                    // The child has not been reaped, so its PID cannot have been reused.
                     let _ = killpg(hook.child.pid, Signal::SIGKILL);
                 }
                 let is_over = !hook.promotes && self.limit().is_some_and(|limit| !now.at.is_before(limit));
@@ -141,7 +143,7 @@ impl PromotedTerm {
             let took = now.at.observer_elapsed(hook.begun);
             self.hook = None;
             match (promotes, ended.code) {
-                // Processes that it has started may be left, and will be killed.
+                // The command has exited. Any processes that it left behind will be killed.
                 (promotes, code) if has_ended => self.is_demoted = !promotes && code == 0,
                 (false, 0) => return true,
                 (false, code) => {
@@ -192,7 +194,8 @@ impl PromotedTerm {
         }
     }
 
-    /// A later reason can only shorten the time.
+    /// Records why the term ends and when the process is killed. A later call can only bring the kill
+    /// forward.
     pub(super) fn end_by(&mut self, end: Option<(EndReason, Limit)>) {
         self.end = match (self.end, end) {
             (Some((reason, before)), Some((_, limit))) => Some((reason, before.and(limit))),
@@ -209,7 +212,7 @@ impl PromotedTerm {
         self.is_refused
     }
 
-    /// Whether a demotion has succeeded, once no process is left.
+    /// Whether a demotion has succeeded. Call only after all processes have exited.
     pub(super) fn was_demoted(&mut self) -> bool {
         let demotion = self.hook.as_mut().filter(|hook| !hook.promotes);
         let ended = demotion.and_then(|hook| hook.child.ended.try_recv().ok());
@@ -220,7 +223,7 @@ impl PromotedTerm {
         self.end.map(|(reason, _)| reason)
     }
 
-    /// When the process is killed.
+    /// When the process is killed unless it has been demoted; `None` while the term continues.
     pub(super) fn limit(&self) -> Option<Moment> {
         let (_, limit) = self.end?;
         Some(if self.is_refused { Moment::default() } else { limit.instant(&self.lease.claim) })
@@ -246,7 +249,7 @@ impl PromotedTerm {
 
     pub(super) fn report_closed(self) {
         for done in self.lease.closing {
-            // The election may have ended.
+            // Sending fails only if the election no longer waits for the gate.
             let _ = done.send(());
         }
     }

@@ -32,7 +32,7 @@ impl Spawner {
         Ok(Self { plan, link, children: Children::new()?, priority: WorkPriority::default() })
     }
 
-    /// Starts the command for a term, or for none.
+    /// Starts the command. `term` is `None` for a command that runs on every candidate.
     pub(super) fn start_command(&mut self, term: Option<Term>) -> io::Result<Child> {
         let task = &Task { nice: self.priority.for_start(self.plan.task.nice), ..self.plan.task.clone() };
         match self.plan.isolation {
@@ -55,7 +55,7 @@ impl Spawner {
         command
     }
 
-    /// Variables that the command gets, and those that it must not inherit.
+    /// The variables to set or remove in the environment of the command and its hooks.
     fn environment(&self, term: Option<Term>) -> Environment {
         let mut environment = self.plan.environment.clone();
         let LeaseName { election, slot, label } = self.link.leadership().lease_name();
@@ -71,7 +71,8 @@ impl Spawner {
         self.priority.follow_quota(self.plan.isolation);
     }
 
-    /// Starts a promotion or demotion. It runs outside of the process's PID namespace, and dies with this program.
+    /// Starts a promote or demote hook. The hook runs outside the command's PID namespace, and dies with this
+    /// process.
     pub(super) fn start_line(&self, line: &str, term: Term) -> io::Result<Child> {
         let command = ["sh", "-c", line].map(OsString::from).to_vec();
         let mut command = work_command(&Task { command, ..self.plan.task.clone() });
@@ -80,7 +81,8 @@ impl Spawner {
         self.children.starter().start(command)
     }
 
-    /// Returns the reason once the work has failed its health check too often; never without a health check.
+    /// Runs the health check, and completes with the reason after too many failures. Never completes if
+    /// `check` is `None`.
     pub(super) fn unhealthy(
         &self,
         check: Option<Check>,
@@ -91,7 +93,8 @@ impl Spawner {
         Box::pin(async move { check.until_unhealthy(&handlers).await })
     }
 
-    /// Runs `postStart` and the probes, and reports the state of the work. Returns when the work has failed one.
+    /// Runs `postStart` and the probes, and reports the state of the work. Completes when the hook or a probe
+    /// has failed fatally.
     pub(super) fn failing(&self, term: Term) -> LocalBoxFuture<'static, Failure> {
         if self.plan.lifecycle.is_empty() {
             return Box::pin(pending());

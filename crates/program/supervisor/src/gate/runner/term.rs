@@ -1,4 +1,4 @@
-//! One term: starts the command, watches it, asks it to stop, kills it, and waits until nothing of it is left.
+//! One run of a command on the leader: starts the command, asks it to stop, and kills it at its deadlines.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -21,23 +21,23 @@ use crate::gate::fence::Fence;
 use crate::gate::probes::Failure;
 use crate::guardian::container_stop_signal;
 
-/// The work of a term, until all its processes have ended.
+/// The state of one run of the command on the leader, until all its processes have exited.
 pub(super) struct Leading {
     plan: Rc<CommandPlan>,
     link: Rc<ElectionLink>,
     pub(super) lease: Lease,
     pub(super) work: ProcessTree,
-    /// When the work is killed, once it has to end.
+    /// The deadline for killing the work; `None` until the work has to stop.
     limit: Option<Limit>,
     /// Why the command was asked to stop; `None` if the end of the leadership has not stopped it.
     pub(super) reason: Option<EndReason>,
     /// When this thread has planned to check the deadlines again.
     planned_wake: Moment,
-    /// The end of `--hold-at-most`, until it has passed.
+    /// When `--hold-at-most` expires; `None` without that flag, and after the expiry.
     due: Option<Moment>,
-    /// Until when the processes that the command has left behind may finish, while that time lasts.
+    /// The deadline for the command's leftover processes to finish. Set only while the runner waits for them.
     children_due: Option<Moment>,
-    /// The `preStop` hook, while it runs. The stop signal follows it.
+    /// The running `preStop` hook. The stop signal is sent when the hook finishes.
     pub(super) pre_stop: Option<LocalBoxFuture<'static, ()>>,
 }
 
@@ -132,15 +132,16 @@ impl Leading {
         }
     }
 
-    /// The command has ended although `exec` had not asked it to stop, and has left processes behind.
+    /// Gives leftover processes time to finish after the command has exited by itself, and stops them when
+    /// the time is over.
     fn wait_for_children(&mut self, now: Moment) {
         let Some(ended) = self.work.end else { return };
         if self.children_due.is_none() {
-            // Such a leader serves without its command.
+            // With `--on-exit hold`, the leader stays ready after its command has succeeded.
             let is_holding = self.plan.on_exit == OnExit::Hold && ended.code == 0;
             let state = if is_holding { WorkState::Ready } else { WorkState::Stopping };
             self.link.report(Report::Work(self.lease.term, state));
-            // A forwarded signal that has stopped the command is meant for them, too.
+            // A forwarded signal that has stopped the command is meant for its leftover processes, too.
             if let Some(left) = self.work.left_to_stop(self.plan.task.drain_timeout) {
                 return self.limit_by(Limit::after(now, left));
             }
@@ -153,7 +154,8 @@ impl Leading {
         }
     }
 
-    /// After the end of the command, a signal means what it means to a standby.
+    /// Forwards a signal to the command. While only leftover processes run, handles the signal as a standby
+    /// would.
     pub(super) fn forward(&mut self, signal: Signal, shutdown: &CancellationToken) {
         if self.children_due.is_none() {
             self.work.forward(signal, clock::now().at);
@@ -163,7 +165,8 @@ impl Leading {
         }
     }
 
-    /// Asks the command to stop, unless it has ended or was asked before. A later reason can only shorten the time.
+    /// Asks the command to stop, unless it has ended or was asked before. A later call can only bring the
+    /// kill forward.
     fn stop(&mut self, reason: EndReason, limit: Limit, spawner: &Spawner) {
         if self.reason.is_none() && self.work.end.is_none() {
             tracing::info!(election = %self.link.name(), reason = end_word(reason), "stopping the work");
@@ -193,14 +196,14 @@ impl Leading {
         );
     }
 
-    /// Ends the `preStop` hook if it still runs.
+    /// Sends the stop signal to the command, and aborts the `preStop` hook if it still runs.
     pub(super) fn send_stop_signal(&mut self) {
         self.pre_stop = None;
         let of_image = if self.plan.is_stop_signal_given { None } else { container_stop_signal() };
         self.work.request_stop(of_image.unwrap_or(self.plan.task.stop_signal));
     }
 
-    /// Hands over because of a probe or hook, and stops the work as for any handover.
+    /// Hands over because of a failed probe or hook, and stops the work as for any handover.
     pub(super) fn give_up(&mut self, failure: &Failure, spawner: &Spawner, policy: &mut Policy) {
         let now = clock::now().at;
         let pause = policy.backoffs.exit.after(now.observer_elapsed(self.work.begun));
@@ -214,8 +217,8 @@ impl Leading {
         self.stop(EndReason::Resigned, Limit::after(now, time), spawner);
     }
 
-    /// Stops a command that has run for `--hold-at-most`: it counts as one that has failed. Work that is being stopped
-    /// already only gets less time.
+    /// Stops a command that has exceeded `--hold-at-most`, and reports it as failed. For work that is already
+    /// stopping, only brings the kill forward.
     fn stop_overdue(&mut self, now: Moment) {
         if self.limit.is_none() {
             tracing::warn!(election = %self.link.name(), term = self.lease.term,
@@ -234,7 +237,8 @@ impl Leading {
         }
     }
 
-    /// Whether the lease is running out, and this thread has woken so late that the same delay at `hard` would pass the fence.
+    /// Whether the lease is running out, and this thread has woken so late that the same delay at the hard
+    /// deadline would let the fence fire first.
     fn may_miss_kill(&self, now: Moment) -> bool {
         let claim = &self.lease.claim;
         let is_in_grace =

@@ -1,4 +1,4 @@
-//! The processes of a command, until none is left: signals them, asks them to stop, kills them.
+//! Signals, stops and kills the processes of one run of a command.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -18,19 +18,20 @@ use crate::gate::children::Child;
 use crate::gate::signal_forwarding::may_stop_command;
 use crate::processes::{self, ProcessExit, Signalled};
 
-/// Between two searches for killed descendants that are alive. One that is forked during a search is found by the next.
+/// The time between two sweeps that kill descendants. A process that is forked during one sweep is found by
+/// the next.
 pub(super) const SWEEP_PAUSE: Duration = Duration::from_millis(5);
-/// The kernel does not report that a process has become an orphan.
+/// How often to poll for new orphans. The kernel does not report when a process loses its parent.
 const ORPHAN_SEARCH_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Why work is killed.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum KillReason {
-    /// `hard` has passed: the lease is about to end.
+    /// The hard deadline has passed: the lease is about to end.
     HardDeadline,
-    /// It has not stopped within its grace period or the drain timeout.
+    /// The work has not stopped within its grace period or the drain timeout.
     StopTimeout,
-    /// Its demotion has failed, or has not ended in time.
+    /// The command's demotion has failed, or has not ended in time.
     NotDemoted,
 }
 
@@ -46,31 +47,31 @@ impl KillReason {
 
 #[expect(clippy::struct_excessive_bools, reason = "each marks an independent step that is taken once")]
 pub(super) struct ProcessTree {
-    /// For logs.
+    /// The name of the election, for logs.
     pub(super) election: String,
-    /// For logs; `None`: the command runs on every candidate.
+    /// The term, for logs; `None` if the command runs on every candidate.
     pub(super) term: Option<Term>,
     pid: Pid,
     pub(super) begun: Moment,
     ended: oneshot::Receiver<ProcessExit>,
     /// How the command itself ended. Processes that it started may be left.
     pub(super) end: Option<ProcessExit>,
-    /// It was asked to stop because `--hold-at-most` has passed.
+    /// Whether the command was asked to stop because `--hold-at-most` has passed.
     pub(super) is_overdue: bool,
-    /// It was asked to stop because a probe or hook has failed.
+    /// Whether the command was asked to stop because a probe or hook has failed.
     pub(super) is_given_up: bool,
     /// The command ended by itself, and the processes that it left behind had to be stopped.
     pub(super) are_children_cut_off: bool,
-    /// Why the leadership ended, if that is what has cut them off.
+    /// Why the leadership ended, if its end stopped the processes that the command had left behind.
     pub(super) children_stop_reason: Option<EndReason>,
     ended_at: Moment,
-    /// The leftovers that have got the stop signal.
+    /// The leftover processes that have received the stop signal.
     signalled: BTreeSet<Pid>,
     has_signalled_all: bool,
     /// When to look for further orphans.
     pub(super) next_search: Option<Moment>,
     killed: Option<Moment>,
-    /// The first kill was refused for every process.
+    /// Whether permission for the first SIGKILL was denied for every process.
     has_escaped_kill: bool,
     is_stuck: bool,
     has_logged_survivors: bool,
@@ -126,7 +127,8 @@ impl ProcessTree {
         self.was_killed() && !self.has_escaped_kill
     }
 
-    /// True once: when the command has ended or is overdue, and its processes have not exited after their kill.
+    /// Returns `true` once, when the processes of an exited or overdue command have survived their kill for
+    /// [`SETTLE_TIME`].
     pub(super) fn becomes_stuck(&mut self, now: Moment) -> bool {
         let is_late = self.killed.is_some_and(|killed| now.observer_elapsed(killed) > SETTLE_TIME);
         (self.end.is_some() || self.is_overdue) && is_late && !std::mem::replace(&mut self.is_stuck, true)
@@ -135,7 +137,7 @@ impl ProcessTree {
     pub(super) fn request_stop(&mut self, stop_signal: Signal) {
         let is_refused = self.signal(stop_signal) == Err(Errno::EPERM);
         self.rights.log_refused(usize::from(is_refused));
-        // A stopped process does not handle signals.
+        // Resume the process, because a suspended process cannot handle the stop signal.
         let _ = self.signal(Signal::SIGCONT);
         tracing::debug!(
             election = self.election,
@@ -149,7 +151,7 @@ impl ProcessTree {
         if may_stop_command(signal) {
             self.forwarded = Some((signal, now));
         }
-        // The command may be ending.
+        // Ignore errors, because the command may be exiting.
         let _ = self.signal(signal);
         tracing::debug!(
             election = self.election,
@@ -159,8 +161,8 @@ impl ProcessTree {
         );
     }
 
-    /// What is left of the drain timeout, if a forwarded signal may have asked the command to stop and it ended in
-    /// time. The exit code does not matter: a server that was asked to stop ends with 0.
+    /// The remaining drain timeout, if the command exited in time after a forwarded signal that may have
+    /// asked it to stop. The exit code does not matter, because a server that was asked to stop exits with 0.
     pub(super) fn left_to_stop(&self, drain_timeout: Duration) -> Option<Duration> {
         let (_, asked) = self.forwarded?;
         drain_timeout.checked_sub(self.ended_at.observer_elapsed(asked))
@@ -171,7 +173,8 @@ impl ProcessTree {
         self.left_to_stop(plan.task.drain_timeout + SETTLE_TIME).is_some()
     }
 
-    /// A service that stops in time when it is asked to has not been cut off.
+    /// How the work was interrupted, if at all. A service that stops in time on request does not count as
+    /// interrupted.
     pub(super) fn cut_off(&self, plan: &CommandPlan, is_by_itself: bool) -> Option<CutOff> {
         if is_by_itself {
             (self.are_children_cut_off || self.was_killed()).then_some(CutOff::Children)
@@ -182,7 +185,7 @@ impl ProcessTree {
         }
     }
 
-    /// Records that they have to stop now.
+    /// Records that the command's leftover processes have to stop now, and logs a warning.
     pub(super) fn cut_off_children(&mut self, reason: &str) {
         self.are_children_cut_off = true;
         let remedy = (reason == TIMED_OUT)
@@ -196,7 +199,8 @@ impl ProcessTree {
         self.forwarded.map(|(signal, _)| signal)
     }
 
-    /// The forwarded signal that ended the command. A shell that dies of a signal has not passed it on.
+    /// The forwarded signal that ended the command. A shell that dies of a signal has not passed the signal
+    /// on to its children.
     fn died_of_forwarded(&self) -> Option<Signal> {
         let (signal, _) = self.forwarded?;
         self.end.filter(|ended| ended.is_from(signal)).map(|_| signal)
@@ -206,14 +210,15 @@ impl ProcessTree {
         if self.end.is_none() { kill(self.pid, signal) } else { Ok(()) }
     }
 
-    /// Sends each process that the command left behind the signal that the command would have got, once. A process with a
-    /// living parent gets it only a stop grace before `kill_at`, because a worker may let its running tasks finish.
+    /// Sends the stop signal once to each process that the command left behind. A process whose parent is
+    /// alive is signalled only one stop grace before `kill_at`, because a worker may let its running tasks
+    /// finish.
     pub(super) fn signal_leftovers(&mut self, plan: &CommandPlan, kill_at: Moment, now: Moment) {
         if self.end.is_none() || self.has_signalled_all || self.was_killed() {
             return;
         }
         let last_call = kill_at.minus(plan.task.stop_grace);
-        // A search takes time, so the last one begins a little earlier.
+        // A search takes time, so the last search begins a little earlier.
         self.has_signalled_all = !now.plus(ORPHAN_SEARCH_INTERVAL).is_before(last_call);
         let stop_signal = self.died_of_forwarded().unwrap_or(plan.task.stop_signal);
         let mut new = Vec::new();
@@ -223,10 +228,10 @@ impl ProcessTree {
             new.extend(is_new.then_some(pid));
             is_new
         });
-        // If /proc cannot be read, no process is asked here. They are killed later.
+        // If `/proc` cannot be read, the leftover processes get no stop signal, and are killed later.
         self.rights.log_refused(asked.unwrap_or_default().refused);
         for &pid in &new {
-            // A stopped process does not handle signals.
+            // Resume the process, because a suspended process cannot handle the stop signal.
             let _ = kill(pid, Signal::SIGCONT);
         }
         if self.has_signalled_all && self.next_search.is_some() {
@@ -246,12 +251,13 @@ impl ProcessTree {
         self.next_search = (!self.has_signalled_all).then(|| now.plus(ORPHAN_SEARCH_INTERVAL));
     }
 
-    /// Kills the process group, and all descendants that left it. Logs processes that outlive that for longer than
-    /// `timeout`: they are in an uninterruptible wait, or belong to another user.
+    /// Kills the process group, and all descendants that left it. Logs processes that survive the kill for
+    /// longer than `timeout`: they are in an uninterruptible wait, or belong to another user.
     pub(super) fn kill(&mut self, reason: KillReason, now: Moment, timeout: Duration) -> Signalled {
         self.next_search = None;
         if self.end.is_none() || processes::has_child_in_group(self.pid) {
-            // First, because it is one call: a search takes many turns under CPU throttling.
+            // Kill the group first, which takes one system call. Under CPU throttling, a search of `/proc`
+            // takes many time slices.
             let _ = killpg(self.pid, Signal::SIGKILL);
         }
         // If /proc cannot be read, only the group is killed.
