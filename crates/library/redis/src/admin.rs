@@ -1,7 +1,7 @@
-//! What operators do with a voter apart from an election: list all that is stored for a key prefix, and remove it.
+//! Operators' commands for one voter: list everything that is stored for a key prefix, and remove it.
 //!
-//! No candidate does this. To candidates, a removal looks like a voter that lost its data. A memory may have 100,000
-//! names, so it is read in pages, which keeps each command short.
+//! Candidates never use these commands. To candidates, a removal looks like a voter that lost its data. A
+//! memory hash may have 100,000 records, so it is read in pages, which keeps each command short.
 
 mod names;
 mod survey;
@@ -19,13 +19,14 @@ pub(crate) use self::survey::Owner;
 use self::survey::surveyed;
 pub use self::survey::{Fingerprint, Survey, SurveyedKey, SurveyedRecord};
 
-/// Elections that one script reads or removes at most.
+/// The maximum number of elections that one script call reads or removes.
 const ELECTIONS_PER_SCRIPT: usize = 100;
 
-/// The history of sets is in so many keys.
+/// The number of keys over which the history of sets of elections is spread.
 const HISTORY_BUCKETS: u8 = 64;
 
-/// So many other databases are looked into; further ones count as having the key prefix. A server has 16 by default.
+/// How many other databases are searched for the key prefix. Any further database is assumed to have it. A
+/// server has 16 by default.
 const DATABASES_READ: usize = 16;
 
 /// An operator's access to the data of one key prefix at one voter. [`Voter::admin`] creates it.
@@ -39,9 +40,10 @@ pub struct Admin<'a> {
 /// The connections that are subscribed to the release notifications of some elections.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Listeners {
-    /// How many of them are certain to use the voter's database; of several elections the largest number.
+    /// How many subscribers certainly use the voter's database. With several elections, the largest count.
     pub own: u64,
-    /// If there are more, and it is unknown where they belong: the other databases that may have the key prefix.
+    /// The server's other databases that may use the same key prefix, and so may account for further
+    /// subscribers.
     pub maybe_of: Vec<u32>,
 }
 
@@ -50,17 +52,17 @@ pub struct Listeners {
 pub enum Removal {
     /// Everything that was surveyed is removed.
     Removed,
-    /// The data changed after the survey. The memory is still there.
+    /// The data changed after the survey, so the memory hash was not removed.
     Changed,
 }
 
 impl Admin<'_> {
-    /// What this voter stores for the scope's key prefix, also for other configurations; changes nothing. `old` is the
-    /// result of [`Self::elections_of_format_1`], if it is known. `timeout` is for one page.
+    /// Reads everything that the voter stores for the key prefix, including data of other configurations.
+    /// `old` is the result of [`Self::elections_of_format_1`], if the caller has it.
     ///
     /// # Errors
     ///
-    /// Why there is no survey; for a replica, [`VoterErrorKind::Replica`].
+    /// Fails if a request fails. For a replica, the error is [`VoterErrorKind::Replica`].
     pub async fn survey(self, old: Option<&BTreeSet<String>>) -> Result<Survey, VoterError> {
         let fields = self.records_in_memory().await?;
         let is_complete = old.is_some() && fields.is_some();
@@ -90,11 +92,12 @@ impl Admin<'_> {
         Ok(survey)
     }
 
-    /// Like [`Self::survey`], with all elections, for at most about `timeout`.
+    /// Like [`Self::survey`], but first scans for records of format 1. The timeout applies to the whole
+    /// operation.
     ///
     /// # Errors
     ///
-    /// As [`Self::survey`], and if the user may not list all elections.
+    /// Fails like [`Self::survey`], and if the user has no permission to list all elections.
     pub async fn survey_all(self) -> Result<Survey, VoterError> {
         let surveying = async {
             let old = self.elections_of_format_1().await?;
@@ -108,7 +111,8 @@ impl Admin<'_> {
     ///
     /// # Errors
     ///
-    /// Why it does not say; usually [`NoPerm`](VoterErrorKind::NoPerm), because nothing else needs the right to `SCAN`.
+    /// Fails if a request fails, usually with [`VoterErrorKind::NoPerm`], because elections do not need
+    /// permission for `SCAN`.
     pub async fn elections_of_format_1(self) -> Result<BTreeSet<String>, VoterError> {
         // In a pattern of Redis, braces are ordinary characters.
         let before = format!("{}{{", self.scope.prefix());
@@ -119,11 +123,11 @@ impl Admin<'_> {
         Ok(names.map(str::to_owned).collect())
     }
 
-    /// The records in the memory, of elections and of locks, by name. `timeout` is for one page.
+    /// Reads the records of all elections and locks from the memory hash, each with its name.
     ///
     /// # Errors
     ///
-    /// Why there is no response; [`NoPerm`](VoterErrorKind::NoPerm) without the right to `HSCAN`.
+    /// Fails if a request fails. Without permission for `HSCAN`, the error is [`VoterErrorKind::NoPerm`].
     pub async fn records(self) -> Result<Vec<(String, SurveyedRecord)>, VoterError> {
         let memory = self.scope.memory_key();
         let fields = self.pages(async |connection, cursor| connection.fields(memory, cursor).await).await?;
@@ -134,14 +138,15 @@ impl Admin<'_> {
         Ok(fields.chunks_exact(2).filter_map(record).collect())
     }
 
-    /// Goes through the server's keys until `limit` has passed, or a page fails, as it does without the right to `SCAN`.
-    /// `timeout` is for one page.
+    /// Scans the server's keys for the names of elections. Stops early after `limit`, or if a page fails, as
+    /// it does without permission for `SCAN`.
     pub async fn keyed_names(self, limit: Duration) -> KeyedNames {
         let mut elections = BTreeSet::new();
         let scanning = async {
             let mut cursor = "0".to_owned();
             loop {
-                // `[nr]` is for `notes` and `record`. It leaves out the lease keys, of which there may be many more.
+                // `[nr]` matches `notes` and `record`, and skips the lease keys, which may be far more
+                // numerous.
                 let page = self.voter.with_connection(self.timeout, async |connection| {
                     connection.keys_below(self.scope.prefix(), "{*}:[nr]*", &cursor).await
                 });
@@ -157,11 +162,14 @@ impl Admin<'_> {
         KeyedNames { elections, is_complete }
     }
 
-    /// Who listens for releases of one of these elections. Each candidate subscribes for each of its elections.
+    /// Counts the connections that are subscribed to the releases of these elections. Each candidate
+    /// subscribes for each of its elections. Channels span the whole server, so subscribers that use the same
+    /// key prefix in another database are subtracted.
     ///
     /// # Errors
     ///
-    /// Why the voter does not say; usually [`VoterErrorKind::NoPerm`], because nothing else needs this right.
+    /// Fails if the request fails, usually with [`VoterErrorKind::NoPerm`], because elections do not need
+    /// permission for `PUBSUB NUMSUB`.
     pub async fn listeners<'a>(
         self,
         elections: impl IntoIterator<Item = &'a str>,
@@ -181,7 +189,7 @@ impl Admin<'_> {
         else {
             return Ok(Listeners { own: 0, maybe_of: others });
         };
-        // The list shows each client's database, but not its channels.
+        // `CLIENT LIST` shows each client's database, but not its channels.
         let count = |databases: &[u32]| {
             let fields =
                 clients.split_whitespace().filter_map(|field| field.strip_prefix("db=")?.parse().ok());
@@ -221,12 +229,12 @@ impl Admin<'_> {
         others
     }
 
-    /// Removes the memory, old records and Quorate's lease keys, unless they changed after the survey; then
-    /// history and pauses. Lease keys of other clients stay.
+    /// Removes the memory hash, records of format 1 and Quorate's lease keys, unless they changed after the
+    /// survey. Then removes history and pauses. Lease keys of other clients stay.
     ///
     /// # Errors
     ///
-    /// Why there is no response. Unless the server is a replica, part of the data may have been removed.
+    /// Fails if a request fails. Unless the server is a replica, part of the data may have been removed.
     pub async fn remove(self, fingerprint: &Fingerprint) -> Result<Removal, VoterError> {
         let flag = if fingerprint.counts_writes { "1" } else { "0" };
         let close = ["close", &fingerprint.memory, &fingerprint.memory];
@@ -244,8 +252,8 @@ impl Admin<'_> {
         Ok(outcome)
     }
 
-    /// Removes the history and the operators' requests; the other notes expire. Not by the script: on a sharded
-    /// server they are in other slots than the memory.
+    /// Removes the history and the operators' requests; the other notes expire. The removal script cannot
+    /// delete these keys, because a sharded server keeps them in other slots than the memory hash.
     async fn remove_notes(self) -> Result<(), VoterError> {
         let of_sets = (0..HISTORY_BUCKETS).map(|bucket| format!("history:{bucket}"));
         let kinds = of_sets.chain(["history", "history:singles", "wishes"].map(str::to_owned));
@@ -253,7 +261,7 @@ impl Admin<'_> {
         self.voter.with_connection(self.timeout, async |connection| connection.delete(&keys).await).await
     }
 
-    /// Removes old records and lease keys.
+    /// Removes records of format 1 and lease keys.
     async fn remove_elections(self, fingerprint: &Fingerprint) -> Result<Removal, VoterError> {
         let in_memory = fingerprint.fields.keys().filter_map(|field| field.strip_prefix('='));
         let old =
@@ -285,7 +293,7 @@ impl Admin<'_> {
         Ok(Some(pairs.filter(is_record).cloned().map(<(String, String)>::from).collect()))
     }
 
-    /// All pages of a server's response; `timeout` is the limit for each.
+    /// Collects all pages of a cursor-based scan. The timeout applies to each page.
     async fn pages(
         self,
         page: impl AsyncFn(&VoterConnection, &str) -> Result<(String, Vec<String>), VoterError>,

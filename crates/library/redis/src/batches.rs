@@ -1,9 +1,9 @@
-//! Sends requests of the same moment together, as one command.
+//! Batches concurrent requests into one Redis command.
 //!
-//! Polls of all elections of a process are due at the same instants. So a poll waits until every task that is ready has
-//! made its request, and all go together. So does any other request while a command is under way, because many elections
-//! may be asking; else it is sent at once. If enough commands are under way (`queue`), requests wait until one of those is
-//! answered or they fill a command. A request whose caller has given up is not sent.
+//! The polls of all elections of a process are due at the same instants, so a poll waits until every ready
+//! task has queued its request. Any other request is sent at once if no command is in flight, and is batched
+//! like a poll otherwise. At the limit of commands in flight (`queue`), requests wait until a response
+//! arrives or they fill a batch. A request whose caller has given up is not sent.
 //!
 //! Requests keep their order, because a release should not arrive before the grant that it undoes. A command may be
 //! overtaken only if the server has lost the scripts or turns out to be sharded, or if the connection is replaced
@@ -12,8 +12,9 @@
 //! Each lane of timeouts has a queue and limits of its own. If more requests wait than fit into a command, confirms and
 //! releases go first, and polls last: a late poll costs time, and a late renewal costs a leadership.
 //!
-//! If the user has no right to the keys of one election, the server refuses the whole command. Its requests are then
-//! sent again, one by one, before all that wait; except for grants whose release was requested meanwhile.
+//! If the user has no permission for the keys of one election, the server refuses the whole command. The
+//! command's requests are then resent one by one, ahead of the queue. A grant is not resent if its release
+//! was requested meanwhile.
 
 mod queue;
 
@@ -37,12 +38,14 @@ use super::lanes::{Lane, PerLane};
 use super::redis::VoterConnection;
 use super::{ScopedRequest, lock, timeout};
 
-/// A command that takes this part of its timeout, besides a round trip, is slow.
+/// A command counts as slow if it takes longer than a round trip plus 1/N of its timeout.
 const SLOW_OF_TIMEOUT: u32 = 4;
-/// A round trip that is about as long as the server needs for a command with some tens of requests.
+/// The round-trip time below which a server counts as near. The server needs about this long for a batch of
+/// some tens of requests.
 const NEAR: Duration = Duration::from_millis(1);
 
-/// Limits [`Queue::released`], which may never become empty: more than are released during the longest command.
+/// The maximum length of [`Queue::released`], which may never be cleared under load. Exceeds the number of
+/// releases during the slowest command.
 const MAX_RELEASED: usize = 1 << 16;
 
 /// The script's response, and when it was read.
@@ -64,11 +67,11 @@ impl QueueHandle {
     }
 }
 
-/// A request that was made. Small, because thousands wait at a time.
+/// A future for the response to a request. Kept small, because thousands are pending at a time.
 pub(super) enum PendingReply {
-    /// It is sent together with others.
+    /// The request is queued, and will be sent in a batch.
     Waiting(oneshot::Receiver<ScriptReply>),
-    /// It is sent alone, once this future is polled.
+    /// The request is sent alone, once this future is polled.
     Alone(Pin<Box<dyn Future<Output = ScriptReply> + Send>>),
 }
 
@@ -117,15 +120,18 @@ impl VoterConnection {
             (reply, may_go)
         };
         if gathers {
-            // Without the lock: a runtime that shuts down drops the task at once, which takes the lock again.
+            // Spawn after unlocking: a runtime that is shutting down drops the task at once, and the drop
+            // takes the same lock.
             task::spawn(InFlightPermit::new(&queue, &[]).gather(Unsent(queue.clone())));
         }
         PendingReply::Waiting(reply)
     }
 
-    /// Returns what tells how much longer a request that `began` just now has to wait at least, because of the queue.
+    /// Returns a function that computes by how much the request's timeout must be extended for time spent in
+    /// the queue. Call this method when the request begins.
     ///
-    /// In a backlog it may not have been sent yet. Then only a command that times out shows that the server is silent.
+    /// During a backlog the request may not have been sent yet. Then only a command that times out shows that
+    /// the server is silent.
     pub(super) fn wait_in_queue(&self, began: Moment, timeout: Duration) -> impl Fn() -> Option<Duration> {
         let queue = self.batches.0.get(Lane::of(timeout));
         let delay_before = lock(queue).own_delay(began);
@@ -142,7 +148,8 @@ impl VoterConnection {
     }
 }
 
-/// The first poll of `request` gives the command to the connection. Then the next one may be sent.
+/// Polls `request` once, which hands its command to the connection. Then allows the next command to be sent,
+/// and awaits the response.
 async fn submit<T>(request: impl Future<Output = T>, unsent: Unsent) -> T {
     let mut request = pin!(request);
     let first = poll_fn(|context| Poll::Ready(request.as_mut().poll(context))).await;
@@ -155,7 +162,7 @@ async fn submit<T>(request: impl Future<Output = T>, unsent: Unsent) -> T {
 
 /// Sends requests that wait, if another command may be sent now.
 fn flush(queue: &QueueHandle, mut state: MutexGuard<'_, Queue>) {
-    // Without a runtime no caller waits.
+    // Outside a tokio runtime, no caller can be waiting for a response.
     let Ok(runtime) = Handle::try_current() else { return };
     if !state.has_room() {
         return;
@@ -168,16 +175,16 @@ fn flush(queue: &QueueHandle, mut state: MutexGuard<'_, Queue>) {
     }
 }
 
-/// One of the commands that may be under way. When it is dropped, requests that wait are sent.
+/// A permit for one command in flight. Dropping the permit sends queued requests.
 struct InFlightPermit {
     queue: QueueHandle,
-    /// Whether it counts in [`Queue::shared`].
+    /// Whether the command has several requests, and so counts in [`Queue::shared`].
     is_shared: bool,
     /// Requests to send again, with the server's error.
     refused: Vec<(QueuedRequest, ScriptReply)>,
 }
 
-/// A command that the connection has not been given yet.
+/// A guard that holds back later commands until this command has been handed to the connection.
 struct Unsent(QueueHandle);
 
 impl Drop for Unsent {
@@ -200,7 +207,7 @@ impl InFlightPermit {
         Ok((responses.into_iter().next().unwrap_or_default(), received))
     }
 
-    /// Lets every task that is ready make its request first.
+    /// Yields so that every ready task can queue its request, and then sends the batch.
     async fn gather(mut self, unsent: Unsent) {
         tokio::task::yield_now().await;
         let batch = self.queue.lock().next();
@@ -211,7 +218,8 @@ impl InFlightPermit {
     }
 
     async fn take(mut self, batch: Vec<QueuedRequest>, unsent: Unsent) {
-        // No caller waits for longer, and a server that does not respond must not keep the connection.
+        // Use the batch's longest timeout. No caller waits longer, and a wait for a silent server must not
+        // keep the connection alive.
         let limit = batch.iter().map(|waiting| waiting.timeout).max().unwrap_or_default();
         let go_alone = batch.first().is_some_and(|waiting| waiting.is_unbatched);
         let (asked, askers): (Vec<_>, Vec<_>) =
@@ -222,14 +230,16 @@ impl InFlightPermit {
                     return self.responses(&asked, limit).await;
                 }
                 let each = asked.iter().map(|asked| self.responses(slice::from_ref(asked), limit));
-                // Unconstrained, so that the first poll gives all of them to the connection.
+                // Bypass tokio's cooperative budget, so that the first poll hands all requests to the
+                // connection.
                 unconstrained(join_all(each)).await.into_iter().flatten().collect()
             };
             submit(request, unsent).await
         };
         let lacks_right =
             |reply: &ScriptReply| reply.as_ref().is_err_and(|error| error.kind == VoterErrorKind::NoPerm);
-        // It may be the right to the keys of one election; then the server has executed none of them.
+        // The missing permission may concern the keys of only one election. The server has then executed none
+        // of the requests.
         let is_refused = self.is_shared && responses.iter().any(lacks_right);
         for ((asked, (timeout, reply_to)), reply) in asked.into_iter().zip(askers).zip(responses) {
             if is_refused {
@@ -247,7 +257,7 @@ impl InFlightPermit {
     async fn responses(&self, asked: &[ScopedRequest], limit: Duration) -> Vec<ScriptReply> {
         let connection = &self.queue.connection;
         let sent = clock::now().at;
-        // The server responds in order: while it answers earlier commands, this one has not had its turn.
+        // Extend the timeout while the server is answering earlier commands, because it responds in order.
         let wait_in_queue = || self.queue.lock().rest_since_answer(limit);
         let responses =
             timeout::within(sent, sent, limit, pin!(connection.request(asked)), wait_in_queue).await;

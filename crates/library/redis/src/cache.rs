@@ -1,4 +1,5 @@
-//! What elections of a process have read from a voter, so that later ones need not read it again.
+//! Caches what the elections of a process have read from a voter, so that later elections need not read it
+//! again.
 
 use std::time::Duration;
 
@@ -9,18 +10,19 @@ use super::{Scope, VoterError, VoterErrorKind};
 
 #[derive(Default)]
 pub(super) struct VoterCache {
-    /// What the last observation showed that is true for all elections, and of which memory.
+    /// The part of the last poll's result that applies to all elections, with the scope that made the poll.
     voter: Option<(Scope, KnownVoter)>,
-    /// Why its last request has failed.
+    /// The error of the last request to the voter, if that request failed.
     pub(super) failure: Option<VoterError>,
     responded: Option<Moment>,
     polls: SharedPolls,
-    /// This process has seen a floor here, so a server without one is not a newcomer's: it replaces another.
+    /// Whether this process has ever seen a floor (a lower bound for terms) at the voter. If so, a server
+    /// without a floor is a replacement, and not a new installation.
     pub(super) has_seen_floor: bool,
 }
 
 impl VoterCache {
-    /// Records what a response shows.
+    /// Updates the cache from a response, and clears the recorded failure.
     pub(super) fn responded(
         &mut self,
         scope: &Scope,
@@ -40,7 +42,8 @@ impl VoterCache {
         }
     }
 
-    /// Records the failure of a request that `began` then. A timeout says nothing if others were answered meanwhile.
+    /// Records the failure of a request that started at `began`. A timeout is ignored if the voter has
+    /// answered other requests since.
     pub(super) fn failed(&mut self, failure: &VoterError, began: Moment) {
         let has_responded = self.responded.is_some_and(|responded| began.is_before(responded));
         if failure.kind != VoterErrorKind::Timeout || !has_responded {
@@ -48,7 +51,8 @@ impl VoterCache {
         }
     }
 
-    /// The voter's clock as another election's poll has read it, if a leader whose voter has this memory can use it.
+    /// Returns the voter's clock from another election's poll, if a leader can use that reading in place of
+    /// its own poll. `instance` must match the voter's current data.
     pub(super) fn share_poll(
         &mut self,
         scope: &Scope,
@@ -59,7 +63,7 @@ impl VoterCache {
         self.polls.share(clock::now().at, interval, known.map(|known| known.reading), self.responded)
     }
 
-    /// What a new election may rely on.
+    /// The cached state of the voter, if it applies to `scope` and the last request succeeded.
     pub(super) fn info(&self, scope: &Scope) -> Option<KnownVoter> {
         let voter = self.voter.as_ref().filter(|(of, _)| self.failure.is_none() && of.can_batch_with(scope));
         voter.map(|&(_, known)| known)

@@ -14,29 +14,30 @@ use std::fmt;
 pub(super) use self::server::is_cross_slot;
 use super::tls;
 
-/// Why a response was silence, *replica* or *mismatch*. Displays as a message: the problem and the remedy.
+/// Why a voter did not respond, or responded that it is a replica or has another configuration. Displays as
+/// the problem and its remedy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VoterError {
     /// The kind of error, for a metric's label and to notice changes.
     pub kind: VoterErrorKind,
     detail: String,
-    /// The problem, if there is a more precise one than that of the kind.
+    /// A specific description that replaces the kind's default problem.
     problem: Option<Box<str>>,
-    /// The remedy, if there is a more precise one than that of the kind.
+    /// A specific remedy that replaces the kind's default remedy.
     remedy: Option<String>,
-    /// The right that the user lacks, as in an ACL.
+    /// The permission that the user lacks, in ACL syntax such as `+select`.
     lacks: Option<String>,
     cause: Option<Cause>,
     /// Whether the server refuses `INFO` to scripts, for whichever cause.
     is_info_hidden: bool,
 }
 
-/// The causes on which a decision depends, and which the kind does not distinguish.
+/// Specific causes that the code has to tell apart, and that [`VoterErrorKind`] does not distinguish.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Cause {
     /// The server does not know a command.
     DisabledCommand,
-    /// The memory has the name of another voter of the same list.
+    /// The server's data was written for another voter of the same list.
     OtherName,
     /// A node of a cluster was expected, and a standalone server responds.
     Standalone,
@@ -66,33 +67,35 @@ words! {
         NoPerm = "noperm",
         /// `DENIED`: protected mode, which allows connections from the server's own host only.
         Protected = "denied",
-        /// `LOADING`: reading its data set from disk.
+        /// `LOADING`: the server is reading its data set from disk.
         Loading = "loading",
         /// `BUSY`: a script has been running for too long.
         Busy = "busy",
-        /// `MISCONF`: refuses writes because it cannot persist.
+        /// `MISCONF`: the server refuses writes because it cannot persist.
         Misconf = "misconf",
-        /// `NOREPLICAS`: refuses writes because too few replicas follow it.
+        /// `NOREPLICAS`: the server refuses writes because too few replicas follow it.
         NoReplicas = "noreplicas",
-        /// `READONLY`: refuses writes because it is a replica.
+        /// `READONLY`: the server refuses writes because it is a replica.
         ReadOnly = "readonly",
-        /// `OOM`: refuses writes because its memory is full.
+        /// `OOM`: the server refuses writes because its memory is full.
         OutOfMemory = "oom",
         /// A cluster does not serve the keys now, or the URL's scheme does not fit a Sentinel or a cluster.
         Cluster = "cluster",
         /// No majority of the Sentinels, or of the listed nodes of a cluster, names one primary.
         Witnesses = "witnesses",
-        /// Its connections are used up.
+        /// The server has reached its limit of connections.
         MaxClients = "maxclients",
-        /// It is not a primary.
+        /// The server is a replica, and only a primary can vote.
         Replica = "replica",
         /// The data belongs to another list of voters, another voter or another format.
         Mismatch = "mismatch",
-        /// It is the same server as another configured voter. Found by comparing the voters, not by a request.
+        /// The voter is the same server as another configured voter. Found by comparing the voters, not by a
+        /// request.
         Duplicate = "duplicate",
-        /// What listens there does not speak the Redis protocol.
+        /// The peer at the address does not speak the Redis protocol.
         Garbage = "garbage",
-        /// It speaks the protocol, but the response is not one that Quorate's scripts give.
+        /// The server speaks the Redis protocol, but its response has no format that Quorate's scripts
+        /// produce.
         Malformed = "malformed",
         /// A kind of server that cannot vote, such as Dragonfly.
         Unsuitable = "unsuitable",
@@ -102,7 +105,8 @@ words! {
 }
 
 impl VoterErrorKind {
-    /// The problem, a semicolon, and the remedy. The first part fits one voter and several: "a, b: no answer in time".
+    /// The kind's default message: the problem, a semicolon, and the remedy. The problem is worded to fit one
+    /// voter or several, as in "a, b: no answer in time".
     const fn message(self) -> &'static str {
         match self {
             Self::Timeout => "no answer in time; is the server stopped, overloaded or cut off?",
@@ -170,7 +174,7 @@ impl VoterErrorKind {
 }
 
 impl VoterError {
-    /// Whether requests for other names may succeed meanwhile.
+    /// Whether the error may affect only one election or lock, while other requests to the voter succeed.
     #[must_use]
     pub fn may_concern_one_name(&self) -> bool {
         use VoterErrorKind::{Malformed, Mismatch, NoPerm, Other};
@@ -199,7 +203,8 @@ impl VoterError {
         Self::with(kind, "")
     }
 
-    /// With a detail that helps to find the cause. Text from a server must be made harmless first.
+    /// Creates an error with a detail that helps to find the cause. The caller must sanitize text from a
+    /// server first.
     pub(super) fn with(kind: VoterErrorKind, detail: impl Into<String>) -> Self {
         Self {
             kind,
@@ -220,7 +225,7 @@ impl VoterError {
         self.cause == Some(cause)
     }
 
-    /// With the problem of this case, in place of that of the kind.
+    /// Replaces the kind's default description of the problem.
     #[must_use]
     pub fn with_problem(self, problem: &str) -> Self {
         Self { problem: Some(problem.into()), ..self }
@@ -233,24 +238,24 @@ impl VoterError {
         !matches!(self.kind, Timeout | Refused | Unreachable | Dns | Loading)
     }
 
-    /// Whether the cause is known more precisely than the kind says.
+    /// Whether the error has a specific remedy in place of its kind's default.
     pub(super) fn has_own_remedy(&self) -> bool {
         self.remedy.is_some()
     }
 
-    /// With a remedy for this case.
+    /// Replaces the kind's default remedy.
     pub(super) fn with_remedy(self, remedy: &str) -> Self {
         Self { remedy: Some(remedy.to_owned()), ..self }
     }
 
-    /// With one more detail.
+    /// Appends a detail to the error.
     pub(super) fn and(self, more: &str) -> Self {
         let detail =
             if self.detail.is_empty() { more.to_owned() } else { format!("{}; {more}", self.detail) };
         Self { detail, ..self }
     }
 
-    /// From an error when a stream was opened, read or written.
+    /// Converts an I/O error from opening, reading or writing a stream.
     pub(super) fn from_io_error(error: &std::io::Error) -> Self {
         if let Some(error) = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
             // A server that demands a client certificate says so only after the handshake.

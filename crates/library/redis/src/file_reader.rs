@@ -9,13 +9,14 @@ use std::time::Duration;
 
 use quorate_host::files::FileError;
 
-/// Less than the default timeout of voters, so that the last known password can still be used in time.
+/// The timeout for reading a file. Shorter than the default timeout of voters, so that the last known
+/// password can still be used in time.
 const LIMIT: Duration = Duration::from_millis(100);
 /// The most reads of one file at a time; several voters may share a file.
 const MAX_CONCURRENT_READS: usize = 16;
 
-/// The reads of each file that have not returned: each has a reference. Threads that read never lock this mutex: if the
-/// program forked meanwhile, the child would find it locked forever.
+/// Counts the unfinished reads of each file: each read holds an `Arc`. The reading threads never lock this
+/// mutex, because a child that is forked meanwhile would find it locked forever.
 static IN_FLIGHT: Mutex<BTreeMap<PathBuf, Weak<()>>> = Mutex::new(BTreeMap::new());
 
 /// Reads a file on a thread of its own. An error is a message that begins with the path.
@@ -38,7 +39,8 @@ pub(super) async fn read<T: Send + 'static>(
     }
 }
 
-/// `None` if too many reads have begun.
+/// Registers a read of `file`, and returns its guard. Returns `None` if too many reads of the file are
+/// unfinished.
 fn begin(file: &Path) -> Option<Arc<()>> {
     let mut in_flight = IN_FLIGHT.lock().unwrap_or_else(PoisonError::into_inner);
     in_flight.retain(|_, reads| reads.strong_count() > 0);

@@ -1,19 +1,21 @@
-//! Records of format 1, which the program of commit 1723ee8 writes: a hash for each election (protocol.md §7). The other
-//! modules call them *old records*. This module finds them for operators; `format_1.lua` reads and converts them.
+//! Records of format 1, which version 0.1.0-pre1 writes: a hash for each election (protocol.md §7). The other
+//! modules call them *old records*. This module represents them in surveys; `format_1.lua` reads and converts
+//! them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::admin::Owner;
 use super::{Survey, SurveyedKey, SurveyedRecord};
 
-/// The last part of an old record's key.
+/// The suffix of the key of a format 1 record.
 pub(super) const KEY_SUFFIX: &str = "record";
 
-/// The old records that a survey has found.
+/// The records of format 1 that a survey has found.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct OldRecords {
     by_election: BTreeMap<String, SurveyedRecord>,
-    /// The elections among them that have a holder: not released, and the lease key exists.
+    /// The elections whose format 1 record has a holder: the record is not released, and the lease key
+    /// exists.
     held: BTreeSet<String>,
 }
 
@@ -38,8 +40,8 @@ impl OldRecords {
     }
 }
 
-/// The elections that may have an old record, by the fields of the memory. As long as an old record counts, the memory
-/// has a record of that election without a holder.
+/// Lists the elections that may have a record of format 1, given the fields of the memory hash. While a
+/// format 1 record is in use, the hash has a record without a holder for that election.
 pub(super) fn noted_in_memory(fields: &BTreeMap<String, String>) -> impl Iterator<Item = &str> {
     let without_holder = fields.iter().filter(|(_, text)| text.split(' ').nth(4) == Some("-"));
     without_holder.filter_map(|(field, _)| field.strip_prefix('='))
@@ -52,8 +54,8 @@ impl Survey {
         self.old.held.contains(election)
     }
 
-    /// Whether that holder is a program of format 1. One of format 2 that keeps such a record also gives the memory a
-    /// floor, and a field for the election.
+    /// Whether the election is held by version 0.1.0-pre1, which knows only format 1. A later version that
+    /// holds such a record also writes a floor and a field for the election into the memory hash.
     #[must_use]
     pub fn is_held_by_format_1(&self, election: &str) -> bool {
         let lacks_field = self.is_complete && !self.has_field_for(election);

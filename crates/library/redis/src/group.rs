@@ -1,7 +1,9 @@
-//! Finds the primary of a voter that is under Sentinel or in a cluster, and lets witnesses confirm it.
+//! Finds the primary of a voter that is under Sentinel or in a cluster, and lets the Sentinels or nodes (the
+//! *witnesses*) confirm the primary.
 //!
-//! Each request waits for a query that is sent after it has begun. Requests of the same moment share one, such as the
-//! renewals of all elections of a process. The rule itself is [`quorate_proto::Witnesses`].
+//! Each request waits for a query that is sent after the request has begun. Concurrent requests share a
+//! query, such as the renewals of all elections of a process. The rule itself is
+//! [`quorate_proto::Witnesses`].
 
 mod cluster_nodes;
 mod discovered;
@@ -28,26 +30,29 @@ use super::kind::no_node;
 use super::settings::{Address, Credentials, Endpoint, Group, VoterSettings};
 use super::{Voter, lock};
 
-/// How long a query waits for the verdict on the one before. It limits the queries of a process to 200 a second
-/// where witnesses are slow.
+/// How long a query to the witnesses waits for the previous query's result. If witnesses are slow, this wait
+/// limits a process to 200 queries per second.
 const MAX_QUEUE_TIME: Duration = Duration::from_millis(5);
-/// How many nodes of a cluster without witnesses are asked next to the configured ones.
+/// How many discovered nodes are queried in addition to the configured nodes, in a cluster without witnesses.
 const MAX_OTHER_NODES: usize = 6;
-/// How long such nodes may respond after the first. A node that is cut off may be the quickest.
+/// How long to wait for further cluster nodes after the first response. The fastest node may be cut off from
+/// its cluster, and outdated.
 const GRACE: Duration = Duration::from_millis(50);
 
-/// What all members say, for people.
+/// The responses of all Sentinels or cluster nodes of a voter, for display to operators.
 #[derive(Clone, Debug)]
 pub struct GroupSurvey {
-    /// The members. For an ordinary URL that leads to a cluster, that node.
+    /// The configured Sentinels or nodes. If an ordinary URL leads to a cluster, the group has only that
+    /// URL's node.
     pub group: Group,
-    /// The response of each, and then of each other Sentinel that was discovered.
+    /// The response of each configured member, followed by the responses of discovered Sentinels.
     pub answers: Vec<(Address, Result<MemberInfo, VoterError>)>,
-    /// The response that counts.
+    /// The response that determines the primary, or the reason why no primary was found.
     pub verdict: Result<MemberInfo, VoterError>,
     /// The number of witnesses, of which a majority is needed.
     pub witnesses: usize,
-    /// Why the other Sentinels cannot be asked, if one Sentinel's word has to do.
+    /// Why the Sentinels that the URL does not name cannot be queried. Set while a single Sentinel determines
+    /// the primary.
     pub hidden: Option<VoterError>,
 }
 
@@ -56,30 +61,31 @@ type Verdict = Result<Arc<MemberInfo>, VoterError>;
 /// The Sentinels or nodes of one voter, with their connections.
 pub(super) struct Members {
     pub(super) group: Group,
-    /// In a cluster: the key prefix, whose slot is asked for.
+    /// The key prefix whose slot is looked up in the cluster; `None` for Sentinels.
     pub(super) key_prefix: Option<Arc<str>>,
     slot: u16,
     credentials: Credentials,
     configured: Vec<Voter>,
     rule: Mutex<Rule>,
-    /// The query that is not sent yet, and the longest timeout of those who wait for it.
+    /// The result channel of the next query, which is not sent yet, and the longest timeout among its waiting
+    /// callers.
     next: Mutex<Option<(watch::Receiver<Option<Verdict>>, Duration)>>,
-    /// Held from the sending of a query to its verdict.
+    /// Serializes queries: locked from the sending of a query until its result is known.
     turn: tokio::sync::Mutex<()>,
-    /// What a cluster without witnesses has said last, for its other nodes.
+    /// The last result from a cluster without witnesses, kept for the addresses of the cluster's other nodes.
     last: Mutex<Option<Arc<MemberInfo>>>,
 }
 
-/// Who the witnesses are.
+/// Whether the witnesses are only the members in the URL, or include discovered Sentinels.
 enum Rule {
     Configured(Witnesses),
     Discovered(Box<Discovered>),
 }
 
-/// What one member has said, or why it has not.
+/// The response or error of one Sentinel or cluster node.
 struct Answer {
     address: Address,
-    /// The id under which it was listed, unless it is configured.
+    /// The ID of a discovered Sentinel; `None` for a member that the URL names.
     peer: Option<String>,
     result: Result<MemberInfo, VoterError>,
 }
@@ -94,7 +100,7 @@ impl Rule {
 }
 
 impl Members {
-    /// `key_prefix` is `None` for Sentinels.
+    /// Creates the members, without connecting. `key_prefix` is `None` for Sentinels.
     pub(super) fn new(group: Group, credentials: &Credentials, key_prefix: Option<Arc<str>>) -> Self {
         let credentials =
             if key_prefix.is_some() { credentials.clone() } else { credentials.for_sentinels() };
@@ -122,7 +128,7 @@ impl Members {
         let kind = if self.key_prefix.is_some() { Kind::Node } else { Kind::Sentinel };
         let name = address.server();
         let credentials = self.credentials.clone();
-        // A witness runs no script.
+        // The trust mode is irrelevant here, because a witness runs no script.
         let trust = quorate_proto::TrustServers::None;
         Voter::with_kind(
             VoterSettings {
@@ -147,21 +153,23 @@ impl Members {
         self.configured.iter().map(|member| member.root.connector.route.last_step())
     }
 
-    /// Where the primary is.
+    /// Asks the Sentinels or nodes for the current primary.
     pub(super) async fn find(self: &Arc<Self>, timeout: Duration) -> Verdict {
         if self.group.has_witnesses() { self.query(timeout).await } else { self.query_any(timeout).await }
     }
 
-    /// Why the other Sentinels cannot be asked, while one Sentinel's word has to do.
+    /// Why the Sentinels that the URL does not name cannot be queried. Set while a single Sentinel determines
+    /// the primary.
     pub(super) fn hidden(&self) -> Option<VoterError> {
         if let Rule::Discovered(discovered) = &*lock(&self.rule) { discovered.hidden.clone() } else { None }
     }
 
-    /// The verdict on a query that is sent after this call has begun.
+    /// Asks the witnesses for the primary. Concurrent callers share a query, which is always sent after their
+    /// calls began.
     async fn query(self: &Arc<Self>, timeout: Duration) -> Verdict {
         let mut verdict = {
             let mut next = lock(&self.next);
-            // A query whose sender is gone has ended with its runtime.
+            // If the sender is gone, the query's task was dropped with its tokio runtime.
             next.take_if(|(verdict, _)| verdict.has_changed().is_err());
             let (verdict, longest) = next.get_or_insert_with(|| {
                 let (sender, verdict) = watch::channel(None);
@@ -175,12 +183,13 @@ impl Members {
         verdict.unwrap_or_else(|| Err(VoterError::new(VoterErrorKind::Witnesses)))
     }
 
-    /// Sends the verdict as soon as there is one. Later responses may still raise the epoch.
+    /// Queries all witnesses, and publishes the result as soon as a majority agrees. Later responses may
+    /// still raise the known epoch.
     async fn query_all(self: Arc<Self>, verdict: watch::Sender<Option<Verdict>>) {
         tokio::task::yield_now().await;
         let mut turn = tokio::time::timeout(MAX_QUEUE_TIME, self.turn.lock()).await.ok();
         let Some((_, timeout)) = lock(&self.next).take() else { return };
-        // Ends before the requests do, so that their error names the witnesses.
+        // The query times out before the waiting requests do, so that their error names the witnesses.
         let mut query = WitnessQuery::send(&self, timeout * 4 / 5);
         while query.advance().await {
             if let Some(named) = query.named()
@@ -196,7 +205,8 @@ impl Members {
         }
     }
 
-    /// An address in front of several Sentinels may lead to one that is cut off from the others, and to another next time.
+    /// Reconnects to the configured Sentinels if the URL names fewer than three. A load-balanced address may
+    /// have led to a partitioned Sentinel, and may reach another Sentinel next time.
     fn reconnect_to_short_list(&self, timeout: Duration) {
         if !self.group.discovers_sentinels() {
             return;
@@ -208,7 +218,8 @@ impl Members {
         }
     }
 
-    /// The newest that any node of a cluster without witnesses knows. If it is wrong, the named node says `MOVED`.
+    /// Finds the primary in a cluster without witnesses, from the response with the highest epoch. If that
+    /// response is outdated, the named node replies `MOVED`.
     async fn query_any(&self, timeout: Duration) -> Verdict {
         let last = lock(&self.last).clone();
         let others = last.iter().flat_map(|last| &last.nodes).take(MAX_OTHER_NODES);
@@ -240,8 +251,9 @@ impl Members {
         Ok(Arc::clone(lock(&self.last).insert(Arc::new(named.clone()))))
     }
 
-    /// A remembered address may now be of another cluster. So such a node counts only if it has another node in common
-    /// with a configured one, or, if none of those responds, with the last response.
+    /// Picks the newest response from this cluster. A remembered address may now belong to another cluster.
+    /// So a remembered node counts only if it knows a node that a configured node knows, too. If no
+    /// configured node responds, the previous result serves for that comparison.
     fn newest_of_cluster<'a>(
         &self,
         answers: &'a [Answer],
@@ -260,11 +272,13 @@ impl Members {
         self.configured.iter().any(|member| member.address() == address)
     }
 
-    /// Boxed, because connecting asks members, and asking them connects.
+    /// Asks one member for the primary. The future is boxed because it is recursive: connecting queries the
+    /// members, and querying a member connects.
     fn send_request(&self, member: Voter, peer: Option<String>, timeout: Duration) -> BoxFuture<'_, Answer> {
         Box::pin(async move {
             let mut result = member::send_request(&member, &self.group, self.slot, timeout).await;
-            // The address of a dead Sentinel may now be that of another deployment, whose epochs say nothing.
+            // The address of a dead Sentinel may now belong to another deployment, whose epochs are
+            // unrelated.
             if result
                 .as_ref()
                 .is_ok_and(|said| peer.as_ref().is_some_and(|id| *id != said.witness_report.witness))
@@ -277,7 +291,7 @@ impl Members {
         })
     }
 
-    /// Why these responses name no primary.
+    /// Builds the error for responses that do not agree on a primary.
     fn failure(&self, answers: &[Answer]) -> VoterError {
         let mut answers: Vec<(String, _)> =
             answers.iter().map(|response| (response.address.server(), &response.result)).collect();

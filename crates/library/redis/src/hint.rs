@@ -1,22 +1,23 @@
-//! The message that tells candidates to read the notes (protocol.md §8).
+//! A *hint*: the published message that asks candidates to reread the notes (protocol.md §8).
 
 use super::scope::Scope;
 
-/// The whole message if it concerns everybody.
+/// The text of a hint without a topic, which concerns all elections of the key prefix.
 const FOR_ALL: &str = "notes";
-/// What comes before a topic.
+/// The prefix of a hint that names an election or a set as its topic.
 const BEFORE_TOPIC: &str = "notes ";
 
-/// Who gets a hint. A voter takes time for each of them, concerned or not.
+/// Which candidates receive a hint. Each recipient costs the voter time, whether or not the hint concerns it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Audience {
     /// All candidates of the key prefix.
     Prefix,
-    /// Those of the election that is the topic. Version 0.2.0 does not read the notes then.
+    /// Only the candidates of the election that the hint names. Version 0.2.0 does not reread the notes after
+    /// such a hint.
     Election,
 }
 
-/// A message, and its channel.
+/// A published message that asks candidates to reread the notes, with its channel.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Hint {
     pub(super) channel: String,
@@ -24,7 +25,8 @@ pub struct Hint {
 }
 
 impl Scope {
-    /// A hint for the listeners of [`Self::for_prefix`]. The topic is an election or a set; `None` concerns all.
+    /// A hint for the listeners of [`Self::for_prefix`]. The topic is an election or a set; `None` concerns
+    /// all elections.
     #[must_use]
     pub fn hint(&self, topic: Option<&str>, audience: Audience) -> Hint {
         let election = if audience == Audience::Election { topic.unwrap_or_default() } else { "" };
@@ -33,7 +35,8 @@ impl Scope {
     }
 }
 
-/// For a hint with a topic: the channel of its key prefix, whose listeners it is for, and the topic.
+/// Parses a hint with a topic. Returns the channel of the key prefix, whose listeners must get the hint, and
+/// the topic.
 pub(super) fn parse<'a>(channel: &str, message: &'a str) -> Option<(String, &'a str)> {
     let topic = message.strip_prefix(BEFORE_TOPIC)?;
     let (prefix, _) = channel.split_once('{')?;

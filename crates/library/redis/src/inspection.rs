@@ -1,4 +1,4 @@
-//! Checks a server for everything that an election needs, without disturbing one.
+//! Checks a server for everything that an election needs, without disturbing running elections.
 //!
 //! Nothing is written. Rights are tested by commands that fail or do nothing after the server has checked the rights
 //! (probe.lua): the documented user may not call `ACL DRYRUN`, and Redis 6.2 does not have it.
@@ -21,19 +21,21 @@ use super::{Address, CertificateValidity, Endpoint, Group, Scope, Voter, product
 
 pub use self::backends::Backend;
 
-/// After this time without a result the search for a cause begins, so that a silent server costs one timeout, not two.
+/// How long an inspection runs before the diagnosis of its address starts in parallel. A silent server then
+/// costs one timeout, not two.
 const HEAD_START: Duration = Duration::from_secs(1);
 
-/// The result of an inspection.
+/// What [`Voter::inspect`] has found out about a server and the user's permissions.
 #[derive(Clone, Debug)]
 pub struct Inspection {
     /// The time to connect: dialling, TLS, login, loading the scripts.
     pub connect: Duration,
     /// What the server reports about itself (`INFO`); empty if that is not allowed.
     pub facts: BTreeMap<String, String>,
-    /// The server's wall clock minus this host's, in µs, if the server read it half-way through the request.
+    /// The server's wall clock minus this host's, in µs, assuming that the server read its clock half-way
+    /// through the request.
     pub clock_offset_us: Option<i64>,
-    /// The rights that the user lacks, as in an ACL.
+    /// The permissions that the user lacks, in ACL syntax.
     pub lacking: Vec<String>,
     /// Whether the user may clean up old records (`HSCAN`, `HDEL`); nothing else depends on that.
     pub may_clean_up: bool,
@@ -51,9 +53,10 @@ pub struct Inspection {
     pub client_certificate: Option<CertificateValidity>,
 }
 
-/// Rights that the first release did not need.
+/// The permissions for cleaning up old records. They are optional, because version 0.1.0-pre1 did not need
+/// them.
 const CLEANUP_RIGHTS: [&str; 2] = ["+hdel", "+hscan"];
-/// The right to notify others of a release. The scripts go on without it.
+/// The permission to publish release notifications. The scripts also work without it.
 const NOTIFY_RIGHT: &str = "+publish";
 
 impl Inspection {
@@ -138,7 +141,8 @@ impl Inspector<'_> {
             .await
     }
 
-    /// The error with the URL that names all Sentinels, if this voter's address is that of one that says so.
+    /// If the voter's address leads to a Sentinel, adds a remedy with the `redis+sentinel://` URL that names
+    /// all Sentinels.
     async fn with_url_of_sentinels(&self, error: VoterError) -> VoterError {
         if self.voter.is_cluster() {
             return error;
@@ -154,7 +158,7 @@ impl Inspector<'_> {
         let url =
             Endpoint { address: Address::Group(Box::new(group)), ..self.voter.settings().endpoint.clone() }
                 .to_string();
-        // A server's text goes into a message only if it is a URL.
+        // The URL contains text from the server, so show it only if it parses.
         if Endpoint::parse(&url).is_err() {
             return error;
         }
@@ -173,13 +177,14 @@ async fn facts(
 ) -> Result<BTreeMap<String, String>, VoterError> {
     let text = match connection.info(&[]).await {
         Ok(text) => text,
-        // Nothing needs `INFO` then. If the connection has failed, the next command reports that.
+        // With `trustServers`, the scripts do not need `INFO`. If the connection has failed, the next command
+        // reports that.
         Err(_) if connection.trust != TrustServers::None => String::new(),
         Err(error) if error.kind == VoterErrorKind::NoPerm => {
             lacking.push("+info".to_owned());
             String::new()
         }
-        // The probe of the scripts' commands reports it.
+        // `rights` reports a disabled `INFO` later.
         Err(error) if error.is_disabled_command() => String::new(),
         Err(error) => return Err(error),
     };
@@ -219,7 +224,7 @@ async fn rights(
         let [command, place, error] = refusal else { continue };
         match Denial::of(error) {
             Some(Denial::Command) => lacking.push(format!("+{}", command.to_ascii_lowercase())),
-            // The user needs no right to the key and the channel next to the election's.
+            // The probe also uses a scratch key and channel, for which the user needs no permission.
             Some(Denial::Place) if place == "beside" => {}
             Some(Denial::Place) => lacking.push(all_keys.clone()),
             None => {
@@ -246,7 +251,8 @@ enum Denial {
 }
 
 impl Denial {
-    /// From the error texts of Redis 6.2, Redis 7.0 and Valkey 8.1; inside a script there is no other sign.
+    /// Classifies a denial by the error texts of Redis 6.2, Redis 7.0 and Valkey 8.1. Inside a script, only
+    /// the text shows what was denied.
     fn of(error: &str) -> Option<Self> {
         let has = |words: &str| error.contains(words);
         if has("can't run this command") || has("no permissions to run") {

@@ -1,5 +1,5 @@
-//! What a connection leads to, and how it gets there: a standalone server, a primary that a group names, or a member of
-//! such a group.
+//! Opens a connection to each kind of server: a standalone server, a primary that a group names, or a member
+//! of such a group.
 
 use std::borrow::Cow;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -18,16 +18,16 @@ use super::{VoterSettings, lock};
 
 pub(super) enum Kind {
     Standalone,
-    /// The server that the members name.
+    /// The primary that a group of Sentinels or cluster nodes names.
     Named(Arc<Members>),
-    /// Only asked where the primary is.
+    /// A Sentinel, which is only asked for the primary's address.
     Sentinel,
-    /// The same, in a cluster.
+    /// A cluster node, which is only asked for the primary's address.
     Node,
 }
 
 impl Kind {
-    /// The `mode` in the server's `HELLO`.
+    /// The `mode` that a server of this kind reports in `HELLO`.
     fn mode(&self) -> &'static str {
         match self {
             Self::Sentinel => "sentinel",
@@ -42,27 +42,29 @@ impl Kind {
     }
 }
 
-/// What the members of a group said of a connection's server before it was opened.
+/// What the Sentinels or cluster nodes reported about a connection's server when the connection was opened.
 #[derive(Clone, Default)]
 pub(super) struct Naming {
-    /// `None` for a standalone server.
+    /// The primary that the group has named; `None` for a standalone server.
     pub(super) primary: Option<Primary<String>>,
-    /// The epoch that a majority of witnesses has named; else 0.
+    /// The failover epoch that a majority of witnesses has reported; 0 without witnesses.
     pub(super) epoch: u64,
     /// The server's `run_id` as a Sentinel has last shown it. A Sentinel may learn it only after naming the server.
     run_id: Arc<Mutex<Option<String>>>,
-    /// In a cluster.
+    /// The key prefix that serves as the hash tag; `None` outside a cluster.
     pub(super) key_prefix: Option<Arc<str>>,
 }
 
 impl Naming {
-    /// A key as this server has it. In a cluster the key prefix is the hash tag, so that all its keys share a slot.
+    /// Translates a key to its name on this server. In a cluster the key prefix is the hash tag, so that all
+    /// its keys share a slot.
     pub(super) fn key<'a>(&self, key: &'a str) -> Cow<'a, str> {
         let parts = self.key_prefix.as_deref().and_then(|prefix| Some((prefix, key.strip_prefix(prefix)?)));
         parts.map_or(key.into(), |(prefix, rest)| format!("{{{prefix}}}{rest}").into())
     }
 
-    /// The epoch as the script takes it. With `data` the server follows, because the script cannot tell servers apart.
+    /// Formats the epoch as the script's argument. With `trustServers: data`, appends the server's identity,
+    /// because the script cannot tell servers apart.
     pub(super) fn argument(&self, trust: TrustServers) -> Cow<'static, str> {
         match &self.primary {
             Some(primary) if trust == TrustServers::Data => {
@@ -74,13 +76,14 @@ impl Naming {
         }
     }
 
-    /// Whether the voter may have been at another server before, of which this one knows nothing.
+    /// Whether a failover or resharding may have moved the voter here from another server, whose history this
+    /// server does not know.
     pub(super) fn may_have_moved(&self) -> bool {
         self.epoch > 0 || self.key_prefix.is_some()
     }
 }
 
-/// A node of a cluster was expected, and a standalone server responds.
+/// The error for a standalone server at an address where a cluster node was expected.
 pub(super) fn no_node() -> VoterError {
     VoterError::new(VoterErrorKind::Cluster)
         .with_cause(Cause::Standalone)
@@ -109,7 +112,8 @@ impl Connector {
         of_members.fold(self.route.last_step(), Moment::latest)
     }
 
-    /// A connection that is ready for what this kind is asked. Members have `timeout` to respond.
+    /// Opens a connection that is ready for requests. In a group, first asks the members for the primary,
+    /// within `timeout`.
     pub(super) async fn connect(
         &self,
         timeout: Duration,
@@ -133,7 +137,8 @@ impl Connector {
         let epoch = if members.group.has_witnesses() { primary.epoch } else { 0 };
         let run_id = Arc::new(Mutex::new(named.run_id.clone()));
         let naming = Naming { primary: Some(primary), epoch, run_id, key_prefix: members.key_prefix.clone() };
-        // It may list itself at an address that it has left. If another node responds here, its id shows that.
+        // A node may list an outdated address for itself, so first try the address at which it responded.
+        // `open` checks the node's ID.
         if let Some(address) = named.asked_at.as_ref().filter(|address| **address != named.address)
             && let Ok(connection) = self.open(address, naming.clone(), command_timeout, on_push).await
         {
@@ -207,7 +212,7 @@ impl Connector {
         VoterError::new(VoterErrorKind::Cluster).with_problem(what).with_remedy(remedy)
     }
 
-    /// Ends with an error unless the witnesses, if there are any, still name the connection's server.
+    /// Checks that the witnesses, if there are any, still name the connection's server as the primary.
     pub(super) async fn witnessed(
         &self,
         connection: &VoterConnection,

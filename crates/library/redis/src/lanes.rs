@@ -1,14 +1,17 @@
-//! Keeps users of one voter apart by their timeouts, so that the limits of one do not hit another.
+//! Groups the requests to one voter into *lanes* by their timeouts, so that the limits of one lane do not
+//! affect another.
 //!
 //! Timeouts of one lane are less than a factor of two apart. All requests of an election are in the same lane, except at a slow
 //! voter.
 
 use std::time::Duration;
 
-/// One for each power of two of milliseconds, up to the longest timeout: 150 s, a quarter of the longest ttl.
+/// The number of lanes: one for each power of two of milliseconds, up to the longest timeout: 150 s, a
+/// quarter of the longest TTL.
 const LANES: usize = 18;
 
-/// The users whose timeouts are about the same.
+/// A class of requests whose timeouts differ by less than a factor of two. Each lane has its own queue and
+/// connection attempt.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Lane(usize);
 

@@ -1,8 +1,10 @@
 //! One configured Redis server as a voter: one request, one response, within a time limit.
 //!
-//! [`Voter::send_request`] ends when the server has been silent for its timeout, and the server executes a request at most once,
-//! except for a release. Without a well-formed response the result is *silent* or *replica*, with a
-//! [`VoterError`] that says why. This module decides nothing. All elections of a process share a [`Voter`].
+//! [`Voter::send_request`] ends when the server has been silent for its timeout, and the server executes a
+//! request at most once, except for a release. Without a well-formed response the result is *silent* or
+//! *replica*, with a [`VoterError`] that says why. This crate makes no election decisions. All elections of a
+//! process share a [`Voter`]. A voter's *memory* is the Redis hash that stores its state and its records for
+//! one key prefix.
 
 mod admin;
 mod batches;
@@ -77,7 +79,7 @@ pub use self::voter::Voter;
 pub use self::voter_lists::{Listed, VoterLists};
 pub use self::warnings::Warnings;
 
-/// Locks a poisoned mutex, too: code that holds one of these locks does not panic.
+/// Locks a mutex and ignores poisoning, because code that holds this crate's locks does not panic.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

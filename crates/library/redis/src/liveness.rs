@@ -1,7 +1,7 @@
 //! Distinguishes a connection that may be dead from a timeout that is too short for its voter.
 //!
-//! A connection is suspect if a request has timed out and nothing has been answered for several round trips. Any response
-//! ends that, also a late one. This module only keeps the times.
+//! A connection is suspect if a request has timed out and nothing has been answered for several round trips.
+//! Any response clears the suspicion, even a late response. This module only keeps the times.
 
 use std::pin::pin;
 use std::sync::Mutex;
@@ -13,7 +13,8 @@ use tokio::sync::Notify;
 
 use super::lock;
 
-/// A timeout that is too short ends within one round trip, and the `PING` that follows takes another. One more is margin.
+/// How many round trips of silence make a connection suspect. A timeout that is too short ends within one
+/// round trip, and the `PING` that follows takes another. One more is margin.
 const SILENT_ROUND_TRIPS: u32 = 3;
 
 #[derive(Default)]
@@ -24,11 +25,12 @@ pub(super) struct Liveness {
 
 #[derive(Default)]
 struct Times {
-    /// The last one that was measured on purpose, or a shorter one since. A stall of the server must not count.
+    /// The shortest round-trip time since the last `PING` probe. Taking the minimum keeps a server's stall
+    /// out of the estimate.
     round_trip: Option<Duration>,
     last_round_trip: Duration,
     responded: Moment,
-    /// When the first request was sent that has timed out since the last response.
+    /// The send time of the first request that has timed out since the last response.
     silent_since: Option<Moment>,
     is_probing: bool,
 }
@@ -58,7 +60,8 @@ impl Liveness {
         !std::mem::replace(&mut times.is_probing, true)
     }
 
-    /// Waits for a sign of life without a limit, then measures the round trip. `ping` is false if the connection has ended.
+    /// Pings without a timeout until the server responds, then pings again to measure the round trip. `ping`
+    /// returns `false` if the connection has closed.
     pub(super) async fn probe<F: Future<Output = bool>>(&self, ping: impl Fn() -> F) {
         for is_measured in [false, true] {
             let sent = clock::now().at;
@@ -73,7 +76,7 @@ impl Liveness {
         }
     }
 
-    /// The shortest one that is known.
+    /// The shortest known round-trip time, or zero before the first response.
     pub(super) fn round_trip(&self) -> Duration {
         lock(&self.times).round_trip.unwrap_or_default()
     }

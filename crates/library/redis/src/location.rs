@@ -1,12 +1,13 @@
-//! On which node of Kubernetes a bundled voter runs.
+//! Finds the Kubernetes node on which a voter from the Helm chart runs.
 //!
 //! The chart starts each server with an empty configuration file that is named after the node (`voter-start.sh`). So `INFO`
 //! shows the node from the first moment on, whatever happens to the data, and no user needs a further right.
 
-/// What comes before the node's name in the path of that file.
+/// The text before the node's name in the path of the server's configuration file.
 const PREFIX: &str = "/quorate-node=";
 
-/// The node in a reply to `INFO server`. Other servers have none.
+/// Extracts the Kubernetes node from a reply to `INFO server`. Returns `None` for servers that the chart has
+/// not started.
 pub(super) fn node(info: &str) -> Option<&str> {
     let file = info.lines().find_map(|line| line.strip_prefix("config_file:"))?;
     let (_, name) = file.rsplit_once(PREFIX)?;

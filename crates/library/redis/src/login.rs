@@ -13,9 +13,10 @@ use super::settings::{Address, PasswordSource, Passwords, secret_in};
 use super::transport::{self, Route};
 use super::{VoterSettings, lock};
 
-/// Between two readings of a password file.
+/// How often a password file is reread.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
-/// After a password that the server has refused: the file may change before the server does.
+/// The delay before retrying a new password that the server has refused. The file may be updated before the
+/// server is.
 const PAUSE_AFTER_REFUSAL: Duration = Duration::from_secs(10);
 
 /// Receives the channel and the text of each message that the server publishes to a connection.
@@ -35,7 +36,8 @@ impl Authenticator {
         lock(&self.unreadable).clone()
     }
 
-    /// A connection that has logged in, and the password that it used.
+    /// Connects and logs in, with the previous password as a fallback. Returns the connection and the
+    /// accepted password.
     pub(super) async fn log_in(
         &self,
         settings: &VoterSettings,
@@ -75,7 +77,8 @@ impl Authenticator {
         }
     }
 
-    /// Managed services end a connection when the token expires with which it has logged in last.
+    /// Logs in again whenever the password file changes. Managed services close a connection when its latest
+    /// login token expires.
     pub(super) fn keep_logged_in(
         &self,
         settings: &VoterSettings,
@@ -96,7 +99,7 @@ impl Authenticator {
     }
 }
 
-/// Follows the password file for one connection.
+/// Watches the password file for one connection.
 struct PasswordFollower {
     voter: String,
     user: String,
@@ -106,7 +109,8 @@ struct PasswordFollower {
 }
 
 impl PasswordFollower {
-    /// Ends with the connection. A refused `AUTH` leaves the connection logged in as it was.
+    /// Sends `AUTH` whenever the file changes, until the connection is dropped. A refused `AUTH` leaves the
+    /// connection logged in as it was.
     async fn follow(self, connection: Weak<VoterConnection>, mut sent: Secret) {
         let mut pause = RELOAD_INTERVAL;
         let mut refused = None;

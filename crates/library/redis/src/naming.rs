@@ -1,5 +1,5 @@
 //! Rules for the names of elections, key prefixes and voters, and which addresses are the same server. The
-//! configuration and the library share them.
+//! configuration and the library share these rules.
 
 mod election;
 
@@ -11,18 +11,18 @@ pub use self::election::{MAX_SLOTS, check_election, is_dns_label, object_name, s
 pub(super) use self::election::{from_key, in_key};
 
 const KEY_PREFIX_LIMIT: usize = 64;
-/// A voter's name is a label of metrics, and every voter stores it.
+/// The maximum length of a voter's name. A voter's name is a label of metrics, and every voter stores it.
 const VOTER_LIMIT: usize = 63;
-/// The length of the longest DNS name; names for people need no more.
+/// The maximum length of a display name, which equals the maximum length of a DNS name.
 const MAX_DISPLAY_NAME_LENGTH: usize = 253;
 
 /// A name that breaks a rule.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{rule}: {remedy}")]
 pub struct InvalidText {
-    /// The rule; continues an error message that begins with the setting.
+    /// The broken rule, worded to follow the setting's name in an error message.
     pub rule: String,
-    /// The remedy.
+    /// What the user should write or do instead.
     pub remedy: &'static str,
 }
 
@@ -35,7 +35,7 @@ fn fit(is_fit: bool, rule: impl FnOnce() -> String, remedy: &'static str) -> Res
 ///
 /// # Errors
 ///
-/// If it is empty, too long, or has other characters than these.
+/// The prefix is empty, too long, or has characters other than ASCII letters, digits and `._-:/`.
 pub fn check_key_prefix(prefix: &str) -> Result<(), InvalidText> {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-' | ':' | '/');
     let is_fit = (1..=KEY_PREFIX_LIMIT).contains(&prefix.len()) && prefix.chars().all(is_allowed);
@@ -47,7 +47,7 @@ pub fn check_key_prefix(prefix: &str) -> Result<(), InvalidText> {
 ///
 /// # Errors
 ///
-/// If it is empty, too long, or has other characters than these.
+/// The name is empty, too long, or has characters other than ASCII letters, digits and `._-`.
 pub fn check_voter(name: &str) -> Result<(), InvalidText> {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
     let is_fit = (1..=VOTER_LIMIT).contains(&name.len()) && name.chars().all(is_allowed);
@@ -55,11 +55,11 @@ pub fn check_voter(name: &str) -> Result<(), InvalidText> {
     fit(is_fit, rule, "choose a short name such as a, b, c; a voter keeps it for good")
 }
 
-/// Checks a text that people are shown.
+/// Validates a text that is only displayed to users.
 ///
 /// # Errors
 ///
-/// If it is too long or has control characters.
+/// The text is too long or has control characters.
 pub fn check_display_text(text: &str) -> Result<(), InvalidText> {
     let is_fit = text.len() <= MAX_DISPLAY_NAME_LENGTH && !text.chars().any(char::is_control);
     let rule = || format!("must be at most {MAX_DISPLAY_NAME_LENGTH} bytes without control characters");
@@ -67,8 +67,9 @@ pub fn check_display_text(text: &str) -> Result<(), InvalidText> {
 }
 
 impl Address {
-    /// The same text for all URLs of one server: host and port without scheme and database, and one name for the
-    /// loopback. Host names that resolve to one address are found at run time, by the server's `run_id`.
+    /// A canonical text that is equal for all URLs of one server: host and port without scheme and database,
+    /// and one name for the loopback. Host names that resolve to one address are found at run time, by the
+    /// server's `run_id`.
     #[must_use]
     pub fn server(&self) -> String {
         match self {

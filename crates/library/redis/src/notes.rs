@@ -1,8 +1,8 @@
-//! Short texts that voters keep: notes about an election or all elections of a key prefix, and the members of a set of
-//! elections. They do not decide who may lead.
+//! Short texts that voters keep: notes about an election or all elections of a key prefix, and the members of
+//! a set of elections. Notes do not decide who may lead.
 //!
-//! Each kind of note about an election is one key, which expires with its last note. A voter that loses its data loses
-//! its notes: write them to all voters, and use the newest of those that they return.
+//! Each kind of note about an election is one key, which expires with its last note. A voter that loses its
+//! data loses its notes: write them to all voters, and use the newest of the returned notes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,36 +16,37 @@ use super::scope::{Keys, Scope, Texts};
 pub const MAX_NOTE_BYTES: usize = 1000;
 /// The most notes of one kind, unless its [`Retention`] adds room.
 pub const MAX_NOTES: usize = 100;
-/// The most members of one group; those that were silent for longest are dropped.
+/// The maximum number of members of one group. Beyond it, the members with the oldest announcements are
+/// dropped.
 pub const MAX_MEMBERS: usize = 2000;
 /// The longest name and text of a member, in bytes. All members together need no more space than the longest notes.
 pub const MAX_MEMBER_BYTES: usize = 50;
-/// The longest time after which a note may expire.
+/// The maximum TTL of a note.
 pub const MAX_NOTE_TTL: Duration = Duration::from_hours(24 * 366);
 /// Into how many groups the elections of [`Retention::ByElection`] are divided.
 pub const ELECTION_GROUPS: u8 = 64;
 
-/// A short text at a voter.
+/// A short named text with a TTL that a voter stores, such as a pause or a history entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Note {
-    /// Its name: a new note with this name replaces it.
+    /// The note's name. Writing a note replaces any note with the same name.
     pub name: String,
-    /// At most [`MAX_NOTE_BYTES`] bytes; an empty one removes the note.
+    /// The content, of at most [`MAX_NOTE_BYTES`] bytes. Writing an empty text removes the note.
     pub text: String,
-    /// The time until it expires.
+    /// The time until the note expires.
     pub left: Duration,
 }
 
-/// What notes are about.
+/// Whether notes belong to one election or to a whole key prefix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NotesAbout {
     /// The scope's election.
     Election,
-    /// All elections of its key prefix.
+    /// All elections of the scope's key prefix.
     Prefix,
 }
 
-/// The key of the notes of one kind, and how a request treats it.
+/// The Redis key for the notes of one kind, with the options for reading and writing them.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct NotesKey {
     name: String,
@@ -57,16 +58,17 @@ pub struct NotesKey {
 /// Which notes of a kind a voter returns.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Selection {
-    /// All; but none of [`Retention::ByElection`], which may be megabytes.
+    /// All notes, except under [`Retention::ByElection`], whose notes may total megabytes and are not
+    /// returned.
     All,
-    /// Those named `TERM ELECTION` for these elections.
+    /// The notes named `TERM ELECTION` for these elections.
     Elections {
         /// The names of the elections.
         names: Arc<[String]>,
-        /// How many of each are enough.
+        /// How many of each election's latest notes the caller needs.
         latest: usize,
     },
-    /// Those of one of the [`ELECTION_GROUPS`].
+    /// The notes of all elections in one of the [`ELECTION_GROUPS`].
     Group(u8),
 }
 
@@ -74,14 +76,15 @@ pub enum Selection {
 /// [`MAX_NOTES`] when they write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Retention {
-    /// The newest.
+    /// Keep the newest notes.
     Newest,
-    /// Operator requests: pauses come first, then switchovers, then the newest that have ended, up to 200 in all. None is
-    /// replaced by one with a smaller number.
+    /// Operator requests: pauses come first, then switchovers, then the newest that have ended, up to 200 in
+    /// all. A request is never replaced by a request with a smaller number.
     Requests,
     /// Notes named `TERM ELECTION`: the newest [`MAX_NOTES`], and the last ten of each election, up to 500 in all.
     History,
-    /// Such notes, stored apart for each election: its last [`MAX_NOTES`], or ten if its group needs the room.
+    /// History notes that are stored separately per election. Each election keeps its last [`MAX_NOTES`], or
+    /// ten if its group runs out of room.
     ByElection,
 }
 
@@ -94,19 +97,19 @@ impl NotesKey {
         Self::new(format!("{}:members:{group}", scope.memory_key()))
     }
 
-    /// The same key, whose writes apply this retention.
+    /// Sets the retention that writes to this key apply.
     #[must_use]
     pub fn with_retention(self, retention: Retention) -> Self {
         Self { retention, ..self }
     }
 
-    /// The same key, whose requests return these notes.
+    /// Sets which notes a request for this key returns.
     #[must_use]
     pub fn with_selection(self, selection: Selection) -> Self {
         Self { selection, ..self }
     }
 
-    /// The same key, whose requests publish this hint.
+    /// Sets the hint that a request for this key publishes.
     #[must_use]
     pub fn with_hint(self, hint: Option<Hint>) -> Self {
         Self { hint, ..self }
@@ -123,14 +126,14 @@ impl Scope {
         })
     }
 
-    /// The same for the notes about another election of the key prefix.
+    /// The key for the notes of one kind about another election of the same key prefix.
     #[must_use]
     pub fn notes_of(&self, election: &str, kind: &str) -> NotesKey {
         NotesKey::new(self.key(election, &format!("notes:{kind}")))
     }
 
-    /// A scope for all elections of the key prefix, like an election without a name. [Listeners](Voter::listen) of it
-    /// are notified of notes.
+    /// A scope for all elections of the key prefix, like an election without a name. The scope's
+    /// [listeners](Voter::listen) are notified when notes change.
     #[must_use]
     pub fn for_prefix(&self) -> Self {
         let key = |what| self.key("", what);

@@ -1,7 +1,8 @@
-//! Releases that a voter has not acknowledged. They belong to the process, because their lock may have ended.
+//! Retries releases that a voter has not acknowledged. The retries belong to the process, because they may
+//! outlive their lock.
 //!
-//! A voter that has missed a release keeps the dead ballot until a candidate has watched it for a ttl, however old it is.
-//! A late or repeated release does no harm.
+//! A voter that has missed a release keeps the dead ballot until a candidate has watched it for a TTL,
+//! however old the ballot is. A late or repeated release does no harm.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Weak};
@@ -14,24 +15,26 @@ use tokio::sync::oneshot;
 
 use super::{Scope, Voter, lock};
 
-/// For each voter. Past that the oldest is given up, whose lease is the nearest to its expiry.
+/// The maximum number of pending releases per voter. Beyond it, the oldest release is dropped, because its
+/// lease expires soonest.
 const CAPACITY: usize = 10_000;
-/// So many are sent together once the voter responds. Until then it gets one at a time.
+/// How many releases are sent together once the voter responds. A silent voter gets one release at a time.
 const MAX_ROUND: usize = 100;
-/// Between two tries at a voter that does not respond: a fifth of the shortest ttl.
+/// The delay between retries at a voter that does not respond: a fifth of the shortest TTL.
 const PAUSE: Duration = Duration::from_millis(200);
-/// The same once all releases are older than their ttl. The voter may be gone for good.
+/// The delay between retries once all pending releases are older than their TTL. The voter may be gone
+/// permanently.
 const LONG_PAUSE: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
 pub(super) struct OwedReleases {
     queue: VecDeque<OwedRelease>,
-    /// Alive while a task repeats them. That may end with its runtime.
+    /// Has a strong reference while the retry task runs. The task may be dropped with its tokio runtime.
     task: Weak<()>,
 }
 
 pub(super) struct OwedRelease {
-    /// In a cluster it chooses the connection.
+    /// The key prefix of the release, which selects the connection in a cluster.
     key_prefix: Arc<str>,
     scope: Scope,
     ballot: Ballot,
@@ -63,7 +66,7 @@ impl OwedReleases {
         !self.queue.iter().any(|release| now.is_before(release.expires))
     }
 
-    /// `None` ends the task.
+    /// Takes the next releases to send. Returns `None` if the retry task should exit.
     fn take_round(&mut self, size: usize, is_voter_used: bool) -> Option<Vec<OwedRelease>> {
         if self.queue.is_empty() || !is_voter_used && self.are_all_old() {
             *self = Self::default();
@@ -87,7 +90,7 @@ impl OwedRelease {
         (Self { key_prefix, scope, ballot, timeout, expires, acknowledged }, acknowledgement)
     }
 
-    /// Returns whether it is settled. If not, it is owed again.
+    /// Sends the release, and returns whether it needs no further retry. Otherwise queues it again.
     async fn send(self, voter: &Voter) -> bool {
         if self.scope.lists().is_retired(voter.name()) {
             return true;
@@ -99,7 +102,7 @@ impl OwedRelease {
         if is_missed {
             lock(&voter.root.owed_releases).push(self);
         } else {
-            // Only a process that ends waits for it.
+            // The receiver is often gone, because only an exiting process waits for the acknowledgement.
             let _ = self.acknowledged.send(());
         }
         !is_missed

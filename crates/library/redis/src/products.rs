@@ -33,7 +33,7 @@ pub(super) fn by_memory(info: &str) -> Option<VoterError> {
     })
 }
 
-/// From an error reply to a script, or to a command inside a script.
+/// Classifies an error reply to a script, or to a command inside a script.
 pub(super) fn classify_script_error(code: &str, message: &str) -> VoterError {
     if message.contains(NOT_IN_SCRIPTS) {
         unsuitable("refuses INFO in scripts, as Redis Enterprise, Redis Cloud and Azure Managed Redis do")

@@ -1,7 +1,8 @@
-//! Tickets in the queue that a voter keeps for a lock (`queue.lua`). A queue decides who asks, never who holds.
+//! Tickets in the queue that a voter keeps for a lock (`queue.lua`). The queue only orders the attempts to
+//! acquire the lock, and never grants the lock.
 //!
-//! A process hears of all its turns on one channel. An error here is not a reason to replace the connection: the voter may
-//! still vote.
+//! A process receives the notifications for all its tickets on one channel. A queue error does not replace
+//! the connection, because the voter may still vote.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
@@ -12,40 +13,42 @@ use tokio::sync::Notify;
 use super::error::{VoterError, VoterErrorKind};
 use super::{Scope, Voter, lock};
 
-/// What a waiter does at a queue.
+/// An operation of a waiter on a lock's queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum QueueVisit {
     /// As [`Self::Wait`], but only if others wait or the lease is held.
     Peek,
-    /// Enters unless it has, and passes over a first waiter that does not take the free lease.
+    /// Joins the queue unless already queued. Skips the first waiter if that waiter fails to take the free
+    /// lease.
     Wait,
-    /// As [`Self::Wait`], but the lease counts as held. The holder need not have this voter.
+    /// Like [`Self::Wait`], but treats the lease as held, because the holder's quorum may not include this
+    /// voter.
     WaitForHolder,
     /// Keeps the queue from expiring.
     Stay,
-    /// Leaves. If it was the first, the next one is called.
+    /// Leaves the queue. If the waiter was first, the next waiter is notified.
     Leave,
 }
 
-/// Where a waiter is.
+/// A waiter's position in a lock's queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct QueuePlace {
-    /// How many wait in front of it.
+    /// How many waiters are ahead in the queue.
     pub ahead: u32,
-    /// The lease is free: when to see whether the first has taken it.
+    /// If the lease is free, the delay after which to check whether the first waiter has taken it.
     pub check_in: Option<Duration>,
 }
 
-/// One wait for one lock at one voter. Dropping it does not leave the queue.
+/// A waiter's entry in the queue for one lock at one voter. Dropping the ticket does not leave the queue.
 pub struct Ticket {
     voter: Voter,
     scope: Scope,
-    /// The numbers of the process and of the wait, in 16 and 8 hexadecimal digits.
+    /// The ticket's ID: 16 hexadecimal digits for the process, and 8 for the wait.
     text: String,
     calls: Arc<Calls>,
 }
 
-/// What a voter has published about one ticket.
+/// The notifications that a ticket has reached the first or the second place of its queue.
 #[derive(Default)]
 struct Calls {
     first: Notify,
@@ -64,11 +67,12 @@ impl Ticket {
         Self { voter: voter.clone(), scope: scope.clone(), text, calls }
     }
 
-    /// Returns `None` if a [`QueueVisit::Peek`] finds nothing to wait for.
+    /// Runs a queue operation, and returns the ticket's position. Returns `None` if a [`QueueVisit::Peek`]
+    /// finds nothing to wait for.
     ///
     /// # Errors
     ///
-    /// Why there is no response.
+    /// Fails if the voter does not respond, or refuses the request.
     pub async fn visit(
         &self,
         visit: QueueVisit,
@@ -95,12 +99,13 @@ impl Ticket {
         Ok(u32::try_from(ahead).ok().map(|ahead| QueuePlace { ahead, check_in }))
     }
 
-    /// Returns when the voter has said that this ticket is the first. Dropping the future loses nothing.
+    /// Waits until the voter announces that this ticket is first in the queue. Cancel-safe.
     pub async fn called(&self) {
         self.calls.first.notified().await;
     }
 
-    /// The same for the second place. A waiter of commit a473ba2 that leaves does not make the voter say that.
+    /// Waits until the voter announces that this ticket is second. No announcement is made when a waiter of
+    /// version 0.1.0 leaves.
     pub async fn became_second(&self) {
         self.calls.second.notified().await;
     }
@@ -113,7 +118,7 @@ impl Drop for Ticket {
 }
 
 impl Tickets {
-    /// Handles a message that may be the text of a ticket.
+    /// Wakes the ticket that a published message names. Ignores all other messages.
     pub(super) fn call(&self, message: &str) {
         let second = message.strip_suffix(" second");
         if let Some(calls) = lock(&self.0).get(second.unwrap_or(message)) {

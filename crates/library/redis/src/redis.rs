@@ -1,8 +1,9 @@
 //! One open connection to a server. Only this module uses the redis crate.
 //!
 //! The caller provides the stream and limits every wait: the crate has no timeouts of its own here, and never
-//! reconnects or repeats a command. Scripts are called by `EVALSHA`. If the server has lost one, it is loaded and
-//! called once more. So is a script that a sharded server has refused, with other keys.
+//! reconnects or repeats a command. Scripts are called by `EVALSHA`. If the server has lost a script, the
+//! script is loaded and called again. A call that a sharded server has refused is repeated with the sharded
+//! key layout.
 
 mod admin;
 mod marker;
@@ -37,13 +38,13 @@ use super::settings::Endpoint;
 use super::transport::Stream;
 use super::{ScopedRequest, products, wire};
 
-/// Commands that may be queued for the connection; more wait for their turn within their own timeouts.
+/// How many commands the connection's buffer holds. Further commands wait for room, within their own
+/// timeouts.
 pub(super) const MAX_REQUESTS_IN_FLIGHT: usize = 256;
 
 /// The first major version that supports `#!lua` headers.
 const FIRST_WITH_FLAGS: u32 = 7;
 
-/// The credentials.
 pub(super) struct Login<'a> {
     pub(super) username: Option<&'a str>,
     pub(super) password: Option<&'a Secret>,
@@ -60,16 +61,18 @@ pub(super) struct VoterConnection {
     is_replica: bool,
     version: String,
     node: Option<String>,
-    /// Also set by the connection's own task, as soon as the server closes the connection.
+    /// Whether the connection is unusable. The connection's task sets the flag as soon as the server closes
+    /// the connection.
     is_broken: Arc<AtomicBool>,
     pub(super) liveness: Arc<Liveness>,
-    /// Whether it has tried the channels that had listeners when it was opened.
+    /// Whether the connection has tried to subscribe to all channels that had listeners when it was opened.
     pub(super) has_subscribed: AtomicBool,
-    /// The limit for confirming a subscription.
+    /// How long the server may take to confirm a subscription.
     command_timeout: Duration,
-    /// The last memory for which the marker was loaded. Behind a proxy a connection may outlive its server.
+    /// The instance of the voter's data for which the marker script was loaded. Behind a proxy a connection
+    /// may outlive its server.
     marked: tokio::sync::Mutex<Option<Instance>>,
-    /// The channels on which queues call this process: one for each key prefix.
+    /// The subscribed channels on which lock queues notify this process, one per key prefix.
     turn_channels: tokio::sync::Mutex<Vec<String>>,
     pub(super) batches: Batches,
     pub(super) naming: Naming,
@@ -132,9 +135,9 @@ impl VoterConnection {
         }
     }
 
-    /// Refuses products that cannot vote. Returns the server's mode.
+    /// Sends `HELLO`, and returns the server's mode. Fails for server products that cannot vote.
     pub(super) async fn hello(&mut self) -> Result<String, VoterError> {
-        // The crate has sent a `HELLO` to log in, but does not show the reply.
+        // The redis crate has sent a `HELLO` to log in, but does not show the reply.
         let hello = self.call(cmd("HELLO").arg(3)).await?;
         let fact = |name| fact(&hello, name).unwrap_or_default();
         if let Some(error) = products::by_hello(|name| self::fact(&hello, name)) {
@@ -154,14 +157,14 @@ impl VoterConnection {
         Ok(())
     }
 
-    /// Loads the script of the operations.
+    /// Prepares the connection for voting: loads the election script, and rejects unsuitable servers.
     pub(super) async fn get_ready(&mut self, naming: Naming) -> Result<(), VoterError> {
         // Without `INFO` the scripts cannot recognize a replica that takes writes.
         if self.is_replica && self.trust != TrustServers::None {
             return Err(VoterError::new(VoterErrorKind::Replica));
         }
         self.naming = naming;
-        // Together, so that connecting takes no extra round trip.
+        // Pipeline the three commands, so that connecting takes no extra round trip.
         let (loaded, memory, server) =
             future::join3(self.load(&OPERATIONS), self.info(&["memory"]), self.info(&["server"])).await;
         loaded?;
@@ -225,7 +228,8 @@ impl VoterConnection {
         self.confirmed(connection.unsubscribe(channels)).await
     }
 
-    /// Waits with a limit, because a call that waits keeps the connection open.
+    /// Awaits the confirmation of a subscription change. A timeout is needed, because a pending call keeps
+    /// the connection open.
     async fn confirmed(&self, response: impl Future<Output = RedisResult<()>>) -> Result<(), VoterError> {
         let Ok(response) = tokio::time::timeout(self.command_timeout, response).await else {
             return Err(VoterError::new(VoterErrorKind::Timeout));
@@ -238,7 +242,7 @@ impl VoterConnection {
         &self.version
     }
 
-    /// The node of a bundled voter.
+    /// The Kubernetes node of a voter that the Helm chart has started.
     pub(super) fn node(&self) -> Option<&str> {
         self.node.as_deref()
     }
@@ -248,7 +252,7 @@ impl VoterConnection {
         if !self.liveness.record_timeout(sent) {
             return;
         }
-        // The task does not keep the connection open, and ends with it.
+        // The probe's task does not keep the connection open, and exits when the connection closes.
         let liveness = Arc::clone(&self.liveness);
         let connection = self.connection.clone();
         let ping = move || {
@@ -259,7 +263,7 @@ impl VoterConnection {
         task::spawn(async move { liveness.probe(ping).await });
     }
 
-    /// Whether no further request should be sent here.
+    /// Whether no further request should be sent on this connection.
     pub(super) fn is_broken(&self) -> bool {
         self.is_broken.load(Ordering::Relaxed)
     }
@@ -270,7 +274,8 @@ impl VoterConnection {
 
     async fn load(&self, script: &Script) -> Result<(), VoterError> {
         let script = self.text_of(script);
-        // Without the crate's function for this, which panics in a debug build if the server returns another hash.
+        // Avoid the redis crate's script loader, which panics in a debug build if the server returns another
+        // hash.
         let hash = text(self.call(cmd("SCRIPT").arg("LOAD").arg(&script.text)).await?);
         if hash.as_deref() == Some(&script.hash) {
             return Ok(());
@@ -343,13 +348,13 @@ impl VoterConnection {
 
 impl Drop for VoterConnection {
     fn drop(&mut self) {
-        // The crate would keep the socket open while responses are outstanding, which may be forever.
+        // The redis crate would keep the socket open while responses are outstanding, which may be forever.
         self.driver.abort();
     }
 }
 
-/// `SELECT` is sent separately, because the crate drops the reason of a refusal. `CLIENT SETINFO` is not sent, because
-/// Redis 7.0 cannot read an ACL that names it.
+/// The login settings for the redis crate. `SELECT` is sent separately, because that crate drops the reason
+/// of a refusal. `CLIENT SETINFO` is not sent, because Redis 7.0 cannot read an ACL that names it.
 fn info(login: &Login<'_>) -> RedisConnectionInfo {
     let mut info =
         RedisConnectionInfo::default().set_protocol(ProtocolVersion::RESP3).set_skip_set_lib_name();
@@ -372,7 +377,7 @@ fn classify_error(error: &RedisError) -> VoterError {
         ErrorKind::Parse => VoterError::new(VoterErrorKind::Garbage),
         ErrorKind::RESP3NotSupported => VoterError::disabled("HELLO"),
         ErrorKind::Io => {
-            // The crate keeps the error of the stream in an `Arc`.
+            // The redis crate keeps the error of the stream in an `Arc`.
             let source =
                 std::error::Error::source(error).and_then(|source| source.downcast_ref::<SharedError>());
             let stream = source.and_then(|source| source.downcast_ref());

@@ -7,17 +7,17 @@ use super::VoterError;
 /// A voter's response, or why there is none.
 #[derive(Clone, Debug)]
 pub struct Reply {
-    /// Yes, no, or silence.
+    /// The voter's response, or `Silent` if the request has failed.
     pub response: VoterResponse,
-    /// Read when the whole response had arrived, or the request had failed.
+    /// The local time when the whole response had arrived, or the request had failed.
     pub received: Moment,
-    /// For an observation or a *mismatch*.
+    /// Information for display. Set for the result of a poll, and for a configuration mismatch.
     pub details: Option<Details>,
-    /// Why the response is silence, *replica* or *mismatch*.
+    /// The reason, if the voter was silent, is a replica, or has data of another configuration.
     pub error: Option<VoterError>,
 }
 
-/// What people are shown about a voter's data; no decision uses it.
+/// Facts about a voter's data that are only displayed. No election decision uses them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Details {
     /// JSON about the holder: identity, cluster, address; empty if the voter has no record of the election.
@@ -26,16 +26,18 @@ pub struct Details {
     pub electorate: Option<String>,
     /// In a *mismatch*, the format of the voter's data if it is not the expected one.
     pub foreign_format: Option<String>,
-    /// `maxmemory_policy`; empty if the request had a proposal, because reading it costs as much as everything else.
+    /// The server's `maxmemory_policy`. Empty if the poll had a proposal, because reading the policy costs as
+    /// much as the rest of the request.
     pub eviction_policy: String,
     /// The server's version, as the server reports it.
     pub server_version: String,
-    /// The node of a bundled voter.
+    /// The Kubernetes node of a voter that the Helm chart has started.
     pub node: Option<String>,
 }
 
 impl Reply {
-    /// For a request that this process has not sent. It says nothing about the voter.
+    /// The reply for a request that this process has not sent. It has no error, because the voter is not at
+    /// fault.
     #[must_use]
     pub fn unsent() -> Self {
         let received = quorate_host::clock::now().at;

@@ -16,7 +16,8 @@ use super::timeout::{self, TimedOut};
 use super::wire::{self, ParsedResponse};
 use super::{ConnectedVoter, Reply, Scope, Voter, VoterError, VoterErrorKind, lock};
 
-/// A request as the script gets it.
+/// A request with everything that the Lua script needs: its keys, the version of the voter list, and the
+/// holder's details.
 #[derive(Clone, Debug)]
 pub(super) struct ScopedRequest {
     pub(super) scope: Scope,
@@ -26,16 +27,16 @@ pub(super) struct ScopedRequest {
     pub(super) who: Option<Arc<str>>,
 }
 
-/// A request and how far it has come.
+/// The state of one request while it is in flight.
 pub(super) struct Call<'a> {
     scope: &'a Scope,
     request: &'a VoterRequest,
     list: ListVersion,
     timeout: Duration,
     began: Moment,
-    /// The connection that it uses, and since when.
+    /// The connection that the request uses, and since when.
     connection: Option<(Arc<VoterConnection>, Moment)>,
-    /// It is a poll that asks whether the server is unused, and the response is known to be no.
+    /// Whether Quorate is known to have used the server before, so that this poll need not ask.
     is_server_used: bool,
 }
 
@@ -77,7 +78,7 @@ impl<'a> Call<'a> {
         let wait_in_queue = is_queued.then(|| connection.wait_in_queue(began, timeout));
         let wait_in_queue = || wait_in_queue.as_ref()?();
         let shared = voter.shared();
-        // A release promises nothing.
+        // A release grants nothing, so the witnesses need not confirm the primary for it.
         if shared.connector.kind.members().is_none()
             || matches!(self.request.operation, Operation::Release { .. })
         {
@@ -88,7 +89,8 @@ impl<'a> Call<'a> {
         Ok(outcome.map(|(response, ())| response))
     }
 
-    /// Connects, and does what has to come before the operation. Also returns the request if that connection has it already.
+    /// Connects, and handles the marker script. Also returns the pending reply if the request was already
+    /// sent on that connection.
     async fn prepare(
         &mut self,
         voter: &Voter,
@@ -103,19 +105,21 @@ impl<'a> Call<'a> {
         Ok((connection, sent))
     }
 
-    /// The connection may only have become slow. To wait for its sign of life first would cost a renewal a second round trip.
-    /// After a silence as long as the timeout nothing is sent, so that confirms do not pile up at a server that hangs.
+    /// Sends a renewal at once on a connection that may be dead or only slow. Waiting for a sign of life
+    /// first would cost a second round trip. After a silence as long as the timeout nothing is sent, so that
+    /// renewals do not pile up at a hanging server.
     fn confirm_on_suspect(&self, shared: &ConnectedVoter) -> Option<(Arc<VoterConnection>, PendingReply)> {
         let is_confirm = matches!(self.request.operation, Operation::Confirm { .. });
         let suspect = shared.connected().filter(|open| {
             is_confirm && open.liveness.suspect_for().is_some_and(|silence| silence < self.timeout)
         })?;
         let mut pending = suspect.send_request(self.scoped_request(""), self.timeout);
-        // The first poll sends it.
+        // Poll the future once, which sends the request.
         (&mut pending).now_or_never().is_none().then_some((suspect, pending))
     }
 
-    /// A stalled server reads it later, when this process may have ended. A second release does no harm.
+    /// Sends an extra copy of a release on a connection that may be dead. A stalled server reads the copy
+    /// later, even if this process has exited. A duplicate release does no harm.
     fn release_on_suspect(&self, shared: &ConnectedVoter) {
         if matches!(self.request.operation, Operation::Release { .. })
             && let Some(suspect) = shared.connected().filter(|open| open.liveness.suspect_for().is_some())
@@ -134,7 +138,7 @@ impl<'a> Call<'a> {
         ScopedRequest { scope: self.scope.clone(), request, list: self.list, who }
     }
 
-    /// Makes the reply, and notes what it shows about the voter and the connection.
+    /// Builds the reply, and records the outcome in the voter's cache and in the connection's state.
     pub(super) fn finish(self, voter: &Voter, outcome: Outcome) -> Reply {
         let shared = voter.shared();
         let response = match outcome {
@@ -164,7 +168,7 @@ impl<'a> Call<'a> {
             Ok(ParsedResponse { response: VoterResponse::Observed(shown), .. }) if self.is_server_used => {
                 shown.server_use = Some(ServerUse::Used);
             }
-            // Later responses on this connection may belong to other requests.
+            // Give up the connection, because later responses on it may belong to other requests.
             Err(error) if error.kind == VoterErrorKind::Malformed && !is_about_data(text) => {
                 self.connection.iter().for_each(|(connection, _)| connection.set_broken());
             }
@@ -186,7 +190,8 @@ impl<'a> Call<'a> {
 
     fn failed(self, shared: &ConnectedVoter, error: VoterError) -> Reply {
         lock(&shared.known).failed(&error, self.began);
-        // A replica may refuse to run the script, which then cannot answer *replica*.
+        // A replica may refuse to run the script at all, so treat that error like the script's own `replica`
+        // response.
         let is_replica = matches!(error.kind, VoterErrorKind::ReadOnly | VoterErrorKind::Replica);
         let response = if is_replica { VoterResponse::Replica } else { VoterResponse::Silent };
         Reply { response, received: clock::now().at, details: None, error: Some(error) }

@@ -22,7 +22,8 @@ pub struct Scope {
 impl Scope {
     /// The keys and names of an election at one of its voters.
     ///
-    /// `voters` are the names of all voters of the election, in any order; `voter` is this one's.
+    /// `voters` are the names of all voters of the election, in any order; `voter` is the name of this
+    /// scope's voter.
     #[must_use]
     pub fn new<'a>(
         key_prefix: &str,
@@ -33,10 +34,10 @@ impl Scope {
         Self::with_lists(key_prefix, election, VoterLists::for_names(voters), voter)
     }
 
-    /// The same with lists that other scopes of the key prefix share.
+    /// Like [`Self::new`], but with voter lists that are shared with the other scopes of the key prefix.
     #[must_use]
     pub fn with_lists(key_prefix: &str, election: &str, lists: Arc<VoterLists>, voter: &str) -> Self {
-        // The braces are a hash tag: all keys of an election belong together.
+        // The braces are a hash tag, which puts all keys of an election into one slot.
         let tag = naming::in_key(election);
         let key = |what| format!("{key_prefix}:{{{tag}}}:{what}");
         let texts = Texts {
@@ -50,26 +51,27 @@ impl Scope {
         Self::with_keys(Arc::new(Keys::new(lists, texts)), voter)
     }
 
-    /// All elections share the voter's name with the lists.
+    /// Creates a scope. Reuses the lists' allocation of the voter's name, so that all elections share it.
     fn with_keys(keys: Arc<Keys>, voter: &str) -> Self {
         let listed = keys.lists.names().iter().find(|name| ***name == *voter);
         Self { voter: listed.map_or_else(|| voter.into(), Arc::clone), keys }
     }
 
-    /// The same election at another of its voters.
+    /// Returns the scope of this election at another voter.
     #[must_use]
     pub fn at(&self, voter: &str) -> Self {
         Self::with_keys(Arc::clone(&self.keys), voter)
     }
 
-    /// Another election at the same voter.
+    /// Returns the scope of another election at this voter.
     #[must_use]
     pub fn for_election(&self, election: &str) -> Self {
         let key_prefix = self.prefix().strip_suffix(':').unwrap_or_default();
         Self::with_lists(key_prefix, election, Arc::clone(&self.keys.lists), &self.voter)
     }
 
-    /// Whether one request may have both: they use the same memory with the same list of voters and voter name.
+    /// Whether requests of both scopes can share a command: their key prefix, list of voters and voter name
+    /// must be equal.
     pub(super) fn can_batch_with(&self, other: &Self) -> bool {
         let ours = &self.keys;
         let theirs = &other.keys;
@@ -88,13 +90,13 @@ impl Scope {
         &self.keys.lists
     }
 
-    /// The key of the memory, which all elections of the key prefix share.
+    /// The key of the memory, the hash with the voter's state, which all elections of the key prefix share.
     #[must_use]
     pub fn memory_key(&self) -> &str {
         self.keys.memory()
     }
 
-    /// The key of the election's old record.
+    /// The key of the election's record in format 1.
     #[must_use]
     pub fn record_key(&self) -> &str {
         self.keys.record()

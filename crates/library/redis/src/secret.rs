@@ -1,4 +1,4 @@
-//! A text that must not be seen: it is printed as [`MASK`].
+//! A wrapper for passwords that prints as [`MASK`].
 
 use std::fmt;
 
@@ -10,7 +10,7 @@ pub const MASK: &str = "***";
 pub struct Secret(String);
 
 impl Secret {
-    /// Wraps a text.
+    /// Wraps a password, so that it cannot be printed by accident.
     #[must_use]
     pub fn new(text: impl Into<String>) -> Self {
         Self(text.into())
@@ -21,7 +21,7 @@ impl Secret {
         self.0.trim().len() < self.0.len()
     }
 
-    /// The text itself, for the one place that sends it to a voter.
+    /// The password in plain text. Use it only to log in to a voter.
     pub(super) fn expose(&self) -> &str {
         &self.0
     }

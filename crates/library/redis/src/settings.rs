@@ -1,6 +1,7 @@
 //! A voter's address and credentials: parsed, so that every value is valid, and masked when shown.
 //!
-//! Files are named here, not read: passwords and certificates are read again at every connection.
+//! The settings store only the paths of files, because passwords and certificates are read again at every
+//! connection.
 
 use std::path::{Path, PathBuf};
 
@@ -12,7 +13,7 @@ use super::file_reader::read;
 use super::naming::InvalidText;
 use super::secret::Secret;
 
-/// One configured server.
+/// The configuration of one voter.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VoterSettings {
     /// The voter's name in the configuration.
@@ -21,9 +22,10 @@ pub struct VoterSettings {
     pub endpoint: Endpoint,
     /// The user and password.
     pub credentials: Credentials,
-    /// What is assumed of the server; the same for all voters of an election.
+    /// The setting `trustServers`: which guarantees of the server are assumed without a check. All voters of
+    /// an election use the same value.
     pub trust: TrustServers,
-    /// Which lists of the configuration name it.
+    /// Whether the voter is listed in `voters`, in `formerVoters`, or in both.
     pub listed: crate::Listed,
 }
 
@@ -37,7 +39,7 @@ impl VoterSettings {
 /// The address of a voter and the database to use. Displays as a URL without user and password.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Endpoint {
-    /// The address.
+    /// Where to connect: a server, or the Sentinels or cluster nodes that name the server.
     pub address: Address,
     /// The database number; any other than 0 needs the right `+select`.
     pub database: u32,
@@ -46,28 +48,28 @@ pub struct Endpoint {
 /// The address of a server. Displays as a URL.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Address {
-    /// `redis://`
+    /// A plain TCP address, from a `redis://` URL.
     Tcp {
         /// A host name or an IP address, IPv6 without brackets.
         host: String,
-        /// The port.
+        /// The server's TCP port; 6379 unless the URL names another port.
         port: u16,
     },
-    /// `rediss://`
+    /// A TCP address with TLS, from a `rediss://` URL.
     Tls {
         /// A host name or an IP address, IPv6 without brackets.
         host: String,
-        /// The port.
+        /// The server's TCP port; 6379 unless the URL names another port.
         port: u16,
-        /// How server and client prove who they are.
+        /// The certificates with which server and client authenticate each other.
         tls: TlsSettings,
     },
-    /// `unix://`
+    /// A Unix socket, from a `unix://` URL.
     Unix {
         /// The absolute path of the socket.
         path: PathBuf,
     },
-    /// `redis+sentinel://` or `redis+cluster://`
+    /// Sentinels or cluster nodes, from a `redis+sentinel://` or `redis+cluster://` URL.
     Group(Box<Group>),
 }
 
@@ -103,10 +105,11 @@ pub struct Group {
 }
 
 impl Group {
-    /// The fewest members that make a list of witnesses. With fewer, the loss of one would silence the voter.
+    /// The minimum number of listed members that can serve as the witnesses. With fewer, the loss of one
+    /// member would silence the voter.
     const MIN_WITNESSES: usize = 3;
 
-    /// The Sentinels or nodes.
+    /// The addresses of the Sentinels or nodes that the URL names.
     pub fn members(&self) -> impl Iterator<Item = Address> {
         self.members.iter().map(|(host, port)| self.member(host, *port))
     }
@@ -117,7 +120,8 @@ impl Group {
         self.primary_name.is_some() || self.members.len() >= Self::MIN_WITNESSES
     }
 
-    /// Whether the other Sentinels are asked, too. An address of a short list may lead to any of them.
+    /// Whether Sentinels that the URL does not name are queried, too. In a URL with fewer than three
+    /// Sentinels, an address may be a balancer for all of them.
     #[must_use]
     pub fn discovers_sentinels(&self) -> bool {
         self.primary_name.is_some() && self.members.len() < Self::MIN_WITNESSES
@@ -150,25 +154,26 @@ impl Group {
     }
 }
 
-/// User and password. If all fields are absent, the server's default user without a password.
+/// User and password. If all fields are absent, the login uses the server's default user without a password.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Credentials {
     /// The ACL user; `None` for `default`.
     pub username: Option<String>,
     /// The source of the password.
     pub password: Option<PasswordSource>,
-    /// The password to try when the first one is refused, for password rotation. The file may be absent.
+    /// A file with the password to try if the current password is refused, for password rotation. The file
+    /// may be absent.
     pub previous_password_file: Option<PathBuf>,
     /// The ACL user at the Sentinels.
     pub sentinel_username: Option<String>,
-    /// The password at the Sentinels. They never get that of the servers.
+    /// The password for the Sentinels. The servers' password is never sent to a Sentinel.
     pub sentinel_password: Option<PasswordSource>,
 }
 
 /// The source of a password.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PasswordSource {
-    /// In the URL.
+    /// A password that is given directly, as in the URL.
     Literal(Secret),
     /// An environment variable; a line end after the password is ignored.
     Env(String),
@@ -176,10 +181,10 @@ pub enum PasswordSource {
     File(PathBuf),
 }
 
-/// How the server's certificate is checked, and the client's own.
+/// How the server's certificate is verified, and which certificate the client presents.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TlsSettings {
-    /// The only trusted authorities; `None` for those of the operating system.
+    /// A file with the only trusted certificate authorities; `None` uses the operating system's store.
     pub ca_file: Option<PathBuf>,
     /// The client's certificate, for servers that demand one.
     pub identity: Option<TlsIdentity>,
@@ -192,14 +197,14 @@ pub struct TlsSettings {
 pub struct TlsIdentity {
     /// The chain, beginning with the client's certificate.
     pub cert_file: PathBuf,
-    /// The private key.
+    /// The file with the private key of the client's certificate.
     pub key_file: PathBuf,
 }
 
 /// The passwords to log in with.
 pub(super) struct Passwords {
     pub(super) current: Option<Secret>,
-    /// Tried if the current one is refused.
+    /// The password to try if `current` is refused.
     pub(super) previous: Option<Secret>,
     /// Why the password's file cannot be read; `current` is then the last known password.
     pub(super) unreadable: Option<VoterError>,
@@ -210,7 +215,7 @@ impl Credentials {
     ///
     /// # Errors
     ///
-    /// If one of them is given here, too, or there is a user without a password.
+    /// The Sentinels' user or password is set both in the URL and in `self`, or a user has no password.
     pub fn add_for_sentinels(&mut self, from_url: &Self) -> Result<(), InvalidText> {
         let refuse = |rule: &str, remedy| Err(InvalidText { rule: rule.to_owned(), remedy });
         if self.sentinel_username.is_some() && from_url.sentinel_username.is_some()

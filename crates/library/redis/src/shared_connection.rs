@@ -1,15 +1,18 @@
 //! The one connection to a voter's server, which all elections of the process share, and the attempts to open it.
 //!
-//! The address may lead to another server than when the connection was opened: after a failover the old primary keeps its
-//! connections. So every error on an open connection leads to a new one, at a limited rate. The old connection stays in
-//! use until the new one is ready, because the error may concern one election only. Requests under way end on the old one.
+//! The address may lead to another server than when the connection was opened: after a failover the old
+//! primary keeps its connections. So every error on an open connection triggers a reconnect, at a limited
+//! rate. The old connection stays in use until the new one is ready, because the error may concern one
+//! election only. Requests in flight finish on the old connection.
 //!
-//! A timeout breaks nothing. If the connection may be dead (`super::liveness`), requests wait for what comes first: a
-//! response on it, or a new connection.
+//! A timeout does not close the connection. If the connection may be dead (`super::liveness`), requests wait
+//! for what comes first: a response on it, or a new connection.
 //!
-//! Each lane of timeouts has at most one attempt, and the first that succeeds ends all others. So a short timeout does not
-//! cut off the handshake of a long one, and a long one that hangs does not delay a short one. An attempt that times out
-//! starts one with [`CONNECT_TIMEOUT`], in case the voter is only slow. That one ends early if requests stop coming.
+//! Each lane of timeouts has at most one connection attempt, and the first success cancels the other
+//! attempts. So a short timeout does not abort the handshake for a request with a long timeout, and a long
+//! attempt that hangs does not delay short requests. After an attempt times out, a longer attempt with
+//! [`CONNECT_TIMEOUT`] starts, in case the voter is only slow. The longer attempt ends early if requests stop
+//! coming.
 
 use std::collections::HashMap;
 use std::slice;
@@ -35,31 +38,38 @@ use super::redis::VoterConnection;
 use super::subscriptions::Subscriptions;
 use super::{Group, SharedLog, lock};
 
-/// An attempt to connect may last twice as long as the requests of its lane. So a handshake of several round trips
-/// that is too slow for one request is finished for the next one, and an attempt that began during an outage soon makes
-/// room for a new one.
+/// An attempt to connect may last twice as long as the requests of its lane. So a handshake of several round
+/// trips that is too slow for one request is finished for the next request, and an attempt that began during
+/// an outage soon makes room for a new attempt.
 pub(super) const CONNECT_TIMEOUT_FACTOR: u32 = 2;
-/// For a slow voter. Connecting takes four round trips, and up to fourteen with TLS and Sentinels. Each may take a second.
+/// The timeout for connecting to a slow voter. Connecting takes four round trips, and up to fourteen with TLS
+/// and Sentinels. Each round trip may take a second.
 pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
-/// A standby polls at least every four timeouts. One more is margin.
+/// For how many timeouts after a request a connection attempt continues. A standby polls at least every four
+/// timeouts, and the fifth is margin.
 const WANTED_FOR_TIMEOUTS: u32 = 5;
-/// A command gives up connecting after this long without a response: a round trip of a second, and a margin.
+/// A caller that does not retry, such as an operator's command, gives up connecting after this long without a
+/// response: a round trip of a second, and a margin.
 pub(super) const CONNECT_STEP_TIMEOUT: Duration = Duration::from_millis(1400);
-/// The least time for a subscription to be confirmed, whichever user has opened the connection: that of the default ttl.
+/// The minimum timeout for confirming a subscription, whichever request has opened the connection. The value
+/// is the timeout that the default TTL yields.
 const MIN_COMMAND_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The least time between an attempt to connect and the next, if the server refuses to vote. Not more than the shortest
-/// ttl, which a promoted replica has to wait anyway.
+/// The minimum delay between two connection attempts if the server refuses to vote. Not more than the
+/// shortest TTL, which a promoted replica has to wait anyway.
 const PAUSE_AFTER_SERVER_ERROR: Duration = Duration::from_secs(1);
-/// The same for errors that may last for good while other requests succeed. Each connection subscribes to all channels.
+/// The minimum delay between two connection attempts after an error that may persist while other requests
+/// succeed. Reconnecting is costly, because it subscribes to all channels again.
 const PAUSE_AFTER_REQUEST_ERROR: Duration = Duration::from_secs(10);
 
-/// The most channels in one command. Requests wait for its confirmations, which take up to 500 bytes each.
+/// The maximum number of channels in one `SUBSCRIBE` or `UNSUBSCRIBE`. Requests wait behind the
+/// confirmations, which take up to 500 bytes each.
 const MAX_BATCH_SIZE: usize = 500;
 
-/// How long after the last attempt to connect this error leads to another one.
+/// The minimum delay after the last connection attempt before this error triggers a reconnect.
 fn pause_after(error: &VoterError) -> Duration {
-    // An address that was crossed for a moment must be looked up again before the server at its end is renamed.
+    // If the address briefly led to another voter's server, reconnect soon, before that server would be
+    // renamed.
     if error.may_concern_one_name() && !error.is_of_other_name() {
         PAUSE_AFTER_REQUEST_ERROR
     } else {
@@ -67,13 +77,13 @@ fn pause_after(error: &VoterError) -> Duration {
     }
 }
 
-/// Slow Sentinels or nodes show as missing witnesses.
+/// Whether an error may be due to slowness. Slow Sentinels or nodes cause a `Witnesses` error.
 fn is_timeout(error: &VoterError) -> bool {
     matches!(error.kind, VoterErrorKind::Timeout | VoterErrorKind::Witnesses)
 }
 
 pub(super) type Opened = Result<Arc<VoterConnection>, VoterError>;
-/// `None` while the attempt goes on.
+/// A receiver for the result of a connection attempt. The value is `None` while the attempt runs.
 type Attempt = watch::Receiver<Option<Opened>>;
 
 /// The state that all handles of a voter share: one connection, and the parts that use it.
@@ -95,10 +105,10 @@ pub(super) struct ConnectedVoter {
 #[derive(Default)]
 struct ConnectionState {
     connection: Option<Arc<VoterConnection>>,
-    /// When the last connection was opened. A change ends all attempts.
+    /// When the last connection was opened. A change cancels all running connection attempts.
     opened: watch::Sender<Moment>,
     lanes: PerLane<LaneState>,
-    /// Until when the requests so far make an attempt worth finishing.
+    /// When running connection attempts are abandoned, unless a new request extends this time.
     wanted_until: Moment,
 }
 
@@ -107,7 +117,8 @@ struct LaneState {
     attempt: Option<Attempt>,
     /// When the last attempt ended.
     attempted: Moment,
-    /// For an attempt, by the longest timeout that has asked for one.
+    /// The timeout of a connection attempt, derived from the longest request timeout that has needed an
+    /// attempt in this lane.
     limit: Duration,
 }
 
@@ -170,7 +181,7 @@ impl ConnectedVoter {
         attempts.filter(|attempt| attempt.has_changed().is_ok()).count()
     }
 
-    /// Whether the channel is of a key prefix that uses this connection.
+    /// Whether the channel belongs to a key prefix that uses this connection.
     fn serves(&self, channel: &str) -> bool {
         let prefix = self.connector.kind.members().and_then(|members| members.key_prefix.as_deref());
         prefix.is_none_or(|prefix| channel.strip_prefix(prefix).is_some_and(|rest| rest.starts_with(":{")))
@@ -189,7 +200,8 @@ impl ConnectedVoter {
                 }
             }
         };
-        // In a `Box`, because this is rare and thousands of requests wait at a time.
+        // Box the rare wait for a connection to keep the future small, because thousands of requests wait at
+        // a time.
         let opened = async move {
             openings.changed().await.ok()?;
             self.connected()
@@ -205,7 +217,7 @@ impl ConnectedVoter {
         sent: Moment,
         timeout: Duration,
     ) {
-        // A timeout is shown as one of the name service while a look-up hangs.
+        // While a DNS lookup hangs, timeouts are reported as `Dns` errors.
         if matches!(error.kind, VoterErrorKind::Timeout | VoterErrorKind::Dns) {
             connection.record_timeout(sent);
         } else {
@@ -213,7 +225,7 @@ impl ConnectedVoter {
         }
     }
 
-    /// Begins to replace a connection because of an error, unless it is too early for that.
+    /// Begins to replace a connection because of an error, unless the last attempt was too recent.
     pub(super) fn replace(
         self: &Arc<Self>,
         connection: &Arc<VoterConnection>,
@@ -223,26 +235,26 @@ impl ConnectedVoter {
         let mut state = lock(&self.state);
         let last = state.lanes.get(Lane::of(timeout)).attempted.latest(*state.opened.borrow());
         let is_due = clock::now().at.leader_elapsed(last) >= pause_after(error);
-        // The next request replaces a broken connection.
+        // A broken connection needs no attempt here, because the next request reconnects.
         if is_due && state.is_present(connection) && !connection.is_broken() {
             state.record_wanted(timeout);
             self.attempt(&mut state, timeout);
         }
     }
 
-    /// The attempt of this timeout's lane, which begins now if there is none.
+    /// Returns the running connection attempt of this timeout's lane, or starts an attempt.
     fn attempt(self: &Arc<Self>, state: &mut ConnectionState, timeout: Duration) -> Attempt {
         let lane = Lane::of(timeout);
         let own = state.lanes.get_mut(lane);
         own.limit = own.limit.max(timeout * CONNECT_TIMEOUT_FACTOR);
-        // An attempt whose sender is gone has ended with its runtime.
+        // If the sender is gone, the task was dropped with its tokio runtime, and must be started again.
         if let Some(attempt) = own.attempt.as_ref().filter(|attempt| attempt.has_changed().is_ok()) {
             return attempt.clone();
         }
         let (outcome_sender, attempt) = watch::channel(None);
         let limit = own.limit;
         own.attempt = Some(attempt.clone());
-        // The long attempt allows for many round trips, and a command takes one.
+        // `CONNECT_TIMEOUT` allows for many round trips, which is too long for a single command.
         let for_command = |lane: &LaneState| {
             if lane.limit == CONNECT_TIMEOUT { 2 * CONNECT_STEP_TIMEOUT } else { lane.limit }
         };
@@ -307,11 +319,13 @@ impl ConnectedVoter {
             let Ok(new) = outcome else { return };
             state.lanes.iter_mut().for_each(|other| other.attempt = None);
             state.opened.send_replace(now);
-            // It stays open, and receives notifications, until the new connection has subscribed.
+            // The old connection stays open, and receives notifications, until the new connection has
+            // subscribed.
             (Arc::clone(&new), state.connection.replace(new).filter(|old| !old.is_broken()))
         };
         drop(outcome_sender);
-        // Only after the state was set: a listener that is added from now on subscribes by itself.
+        // Read the channels only after storing the connection. A listener that is added later then subscribes
+        // by itself.
         let channels = self.subscriptions.channels(|channel| self.serves(channel));
         self.subscribe(&new, &channels).await;
         new.has_subscribed.store(true, Ordering::Relaxed);
@@ -327,12 +341,13 @@ impl ConnectedVoter {
         self.connected().filter(|connection| connection.liveness.suspect_for().is_none())
     }
 
-    /// Whether this is the present connection, even if it is broken.
+    /// Whether `connection` is the current connection, even if it is broken.
     fn is_present(&self, connection: &Arc<VoterConnection>) -> bool {
         lock(&self.state).is_present(connection)
     }
 
-    /// Passes notifications to the listeners, by a weak reference: a connection does not keep its voter alive.
+    /// Returns the handler that passes published messages to tickets and listeners. The handler holds a weak
+    /// reference, so that a connection does not keep its voter alive.
     fn push_handler(self: &Arc<Self>) -> PushHandler {
         let shared: Weak<Self> = Arc::downgrade(self);
         Arc::new(move |channel, message| {
@@ -344,14 +359,15 @@ impl ConnectedVoter {
         })
     }
 
-    /// Replaces the connection if a subscription has failed. Only a new connection tries it again.
+    /// Replaces the connection if a subscription has failed. Only a new connection retries failed
+    /// subscriptions.
     pub(super) fn retry_subscriptions(
         self: &Arc<Self>,
         connection: &Arc<VoterConnection>,
         timeout: Duration,
     ) {
         let failure = self.subscriptions.any_failure();
-        // Until then the failure may be that of the connection before.
+        // Until this connection has subscribed, a recorded failure may stem from the previous connection.
         if let Some(error) = failure
             && connection.has_subscribed.load(Ordering::Relaxed)
         {
@@ -388,18 +404,20 @@ impl ConnectedVoter {
         }
     }
 
-    /// Ends subscriptions, except for those with a new listener: the server may get the two commands in either order.
+    /// Unsubscribes, and then resubscribes to channels that have gained a listener meanwhile. The new
+    /// listener's `SUBSCRIBE` may have reached the server first.
     async fn unsubscribe(&self, connection: &Arc<VoterConnection>, mut channels: Vec<String>) {
         for together in channels.chunks(MAX_BATCH_SIZE) {
-            // If it fails, messages arrive without a listener, which does no harm.
+            // If unsubscribing fails, messages arrive without a listener, which does no harm.
             let _ = connection.unsubscribe(together).await;
         }
         channels.retain(|channel| self.subscriptions.has_listener(channel));
         self.subscribe(connection, &channels).await;
     }
 
-    /// Lets the subscription of a channel follow its listeners, and returns the task that does so. `None` without a
-    /// connection: the next one subscribes to all channels.
+    /// Schedules a subscription update for a channel whose listeners have changed. The returned receiver
+    /// closes when the update is done. Returns `None` without a connection, because the next connection
+    /// subscribes to all channels.
     pub(super) fn record_changed(self: &Arc<Self>, channel: &str) -> Option<watch::Receiver<()>> {
         let runtime = self.connected().and(Handle::try_current().ok())?;
         let (task, new_task) = self.subscriptions.mark_changed(runtime.id(), channel);
@@ -410,7 +428,7 @@ impl ConnectedVoter {
     }
 
     async fn update_subscriptions(self: Arc<Self>, runtime: runtime::Id, _running: watch::Sender<()>) {
-        // Lets every task that is ready note its channel first.
+        // Yield, so that every ready task can add its channel to this batch.
         tokio::task::yield_now().await;
         let mut channels = self.subscriptions.take_changed(runtime);
         let Some(connection) = self.connected() else { return };
@@ -422,7 +440,8 @@ impl ConnectedVoter {
     }
 }
 
-/// The outcome of an attempt, or the suspect connection if that responds first, or one that is `opened` for another request.
+/// Waits for a usable connection: the attempt's result, the suspect connection if it responds first, or a
+/// connection that was `opened` for another request.
 async fn next_connection(
     suspect: Option<Arc<VoterConnection>>,
     mut attempt: Attempt,
@@ -439,7 +458,8 @@ async fn next_connection(
         if outcome.is_err()
             && let Some(silence) = suspect.liveness.suspect_for()
         {
-            // Only a silence as long as its own timeout makes this request give up the connection.
+            // This request fails only once the suspect connection has been silent for the request's whole
+            // timeout.
             if let Ok(Some(new)) = tokio::time::timeout(timeout.saturating_sub(silence), opened).await {
                 return Ok(new);
             }

@@ -1,4 +1,4 @@
-//! Logs a message about a voter once per process, however many elections notice the same.
+//! Logs a message about a voter once per process, however many elections notice the same problem.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use quorate_proto::Moment;
 
-/// A message: what it is about, and what was said of it. The empty text says that all is well again.
+/// The identity of a log message: a topic and a text. An empty text means that the problem is resolved.
 pub type Message = (&'static str, &'static str);
 
 /// Which election last logged each message about one voter, and when.
@@ -14,8 +14,8 @@ pub type Message = (&'static str, &'static str);
 pub struct SharedLog(Mutex<HashMap<Message, (String, Moment)>>);
 
 impl SharedLog {
-    /// Whether this election should log the message: not if another one did so less than `interval` ago, and nobody has logged the
-    /// opposite since.
+    /// Whether this election should log the message. Returns `false` if another election logged it within
+    /// `interval`, unless the topic has switched between failure and recovery since.
     pub fn is_first(&self, election: &str, message: Message, now: Moment, interval: Duration) -> bool {
         let mut logged = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let by_another = logged
@@ -29,7 +29,8 @@ impl SharedLog {
         !by_another
     }
 
-    /// Whether nobody has logged the message for `interval`. For locks, each of which is too short to know that.
+    /// Whether the message has not been logged within `interval`. Locks use this method, because each lock is
+    /// too short-lived to limit its own log rate.
     pub fn is_new(&self, message: Message, now: Moment, interval: Duration) -> bool {
         let mut logged = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let is_new = logged.get(&message).is_none_or(|(_, at)| now.observer_elapsed(*at) >= interval);

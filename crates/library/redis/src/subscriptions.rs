@@ -1,7 +1,7 @@
 //! Release notifications: the listeners of each election, and the subscriptions on the connection that they share.
 //!
-//! A channel that the server refuses does not affect other elections, and late responses on an old connection do not
-//! affect the one that replaced it. Channels whose listeners come or go at the same time share their commands.
+//! A channel that the server refuses does not affect other elections, and late responses on an old connection
+//! do not affect its replacement. Channels whose listeners come or go at the same time share their commands.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex};
@@ -12,13 +12,14 @@ use tokio::sync::{mpsc, watch};
 
 use super::{Scope, VoterError, hint, lock};
 
-/// A release notification. It wakes a candidate, which may then skip the poll; it decides nothing. Sent in a `Box`,
-/// because each election has room for many.
+/// A message that a voter has published, usually about a release. The message only wakes a candidate, which
+/// may then skip a poll. Notifications are sent boxed, because each election's channel reserves room for
+/// many.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Notification {
     /// The election's name.
     pub election: Arc<str>,
-    /// The configured name of the voter that sent it.
+    /// The configured name of the voter that sent the notification.
     pub voter: Arc<str>,
     /// What was released; `None` if the message does not say.
     pub released: Option<ReleasedRecord>,
@@ -36,14 +37,16 @@ impl Notification {
     }
 }
 
-/// A listener, and the notification that it gets. Several candidates of one election may share a voter.
+/// A template for a listener's notifications, and the listener's channel. Several candidates of one election
+/// may share a voter.
 type Listener = (Notification, mpsc::Sender<Box<Notification>>);
 
-/// Channels that have gained a listener or lost their last one, since the server was last told.
+/// Channels that have gained a listener or lost their last listener since the subscriptions were last
+/// updated.
 #[derive(Default)]
 struct ChangedChannels {
     channels: Vec<String>,
-    /// The task that will tell the server. It has the sender, and drops it when it ends.
+    /// Tracks the task that will update the subscriptions. The task drops the sender when it finishes.
     task: Option<watch::Receiver<()>>,
 }
 
@@ -103,7 +106,8 @@ impl Subscriptions {
         let of_channel = listeners.get(of_prefix.as_deref().unwrap_or(channel));
         for (notification, listener) in of_channel.into_iter().flatten() {
             let notification = Notification { released, topic: topic.map(Box::from), ..notification.clone() };
-            // A full listener wakes up anyway, and a closed one belongs to an election that has ended.
+            // Ignore errors: a listener with a full channel wakes up anyway, and a closed channel belongs to
+            // an election that has ended.
             let _ = listener.try_send(Box::new(notification));
         }
     }
@@ -151,7 +155,7 @@ impl Subscriptions {
         let mut of_runtimes = lock(&self.changed);
         let changed = of_runtimes.entry(runtime).or_default();
         changed.channels.push(channel.to_owned());
-        // A task whose sender is gone has ended with its runtime.
+        // If the sender is gone, the task was dropped with its tokio runtime, and must be started again.
         if let Some(task) = changed.task.as_ref().filter(|task| task.has_changed().is_ok()) {
             return (task.clone(), None);
         }

@@ -1,4 +1,5 @@
-//! A timeout that is about the voter: time in which this process has kept the request waiting does not count.
+//! A request timeout that measures only the voter's delay. Time for which this process has kept the request
+//! waiting does not count.
 
 use std::pin::Pin;
 use std::time::Duration;
@@ -6,30 +7,33 @@ use std::time::Duration;
 use quorate_host::{clock, task};
 use quorate_proto::Moment;
 
-/// After so many timeouts the wait is not extended any more.
+/// The total wait, as a multiple of the timeout, after which a request's timeout is no longer extended.
 const MAX_WAIT: u32 = 10;
-/// The longest time between two looks, in timeouts.
+/// The longest single extension of the wait, as a multiple of the timeout.
 const MAX_STEP: u32 = 3;
-/// A timer that is late by this part of the timeout shows a busy process, which may not have read the response yet.
+/// A timer that is late by 1/N of the timeout indicates a busy process, which may not have read the response
+/// yet.
 const LATE_OF_TIMEOUT: u32 = 10;
-/// tokio's timers count whole milliseconds, so they are always a little late.
+/// The lateness that is always tolerated. tokio's timers count whole milliseconds, so they are always a
+/// little late.
 const MIN_LATENESS: Duration = Duration::from_millis(3);
 
-/// With so many tasks in the runtime's shared queue, the one that reads responses may be waiting there. A timer need not
-/// be late then, because a worker runs the tasks that it has woken itself first.
+/// The length of tokio's global run queue from which the process counts as busy, because the task that reads
+/// responses may be waiting there. Timers may still fire on time, because a worker prefers the tasks that it
+/// has woken itself.
 const LONG_RUN_QUEUE: usize = 64;
 
-/// Why there is no response.
+/// Whether a timeout is the voter's fault or was caused by queueing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum TimedOut {
-    /// The voter has had its time.
+    /// The voter has not responded within the full timeout.
     Voter,
-    /// The request still waits in this process, or behind others that the voter answers.
+    /// The request still waits in this process, or behind other requests that the voter answers.
     InQueue,
 }
 
-/// Waits for a request that `began` then; `since` is the present time. While the request is not the voter's to answer yet,
-/// `wait_in_queue` says for how long at least.
+/// Awaits a request that started at `began`. `since` is the current time. While the request is still queued,
+/// `wait_in_queue` returns the minimum extension of the timeout.
 pub(super) async fn within<F: Future>(
     began: Moment,
     mut since: Moment,
@@ -48,7 +52,7 @@ pub(super) async fn within<F: Future>(
         let is_late = now.leader_elapsed(since) > wait + margin.max(MIN_LATENESS);
         let is_too_long = now.leader_elapsed(began) >= timeout * MAX_WAIT;
         let has_long_queue = task::run_queue_length() >= LONG_RUN_QUEUE;
-        // After such a queue the response needs a moment to arrive.
+        // Extend once more after a long run queue has drained, because the response needs a moment to arrive.
         let is_busy = is_late || has_long_queue || was_queue_long;
         was_queue_long = has_long_queue;
         since = now;
@@ -58,7 +62,8 @@ pub(super) async fn within<F: Future>(
             None if is_busy && !is_too_long => margin,
             None => return Err(TimedOut::Voter),
         };
-        // Ever less often: thousands of requests that wake up to look would keep the process busy by themselves.
+        // Check at growing intervals. Otherwise the wakeups of thousands of waiting requests would keep the
+        // process busy.
         wait = rest.max(now.leader_elapsed(began).saturating_sub(timeout)).min(timeout * MAX_STEP);
     }
 }

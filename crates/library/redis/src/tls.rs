@@ -1,7 +1,9 @@
-//! TLS to a voter. Its files are read at every connection, the operating system's authorities at most once a minute.
+//! TLS to a voter. The configured files are read at every connection, the operating system's authorities at
+//! most once a minute.
 //!
-//! If a `caFile` is configured, only its certificates are trusted, and the operating system's store is not read. The
-//! provider of cryptography is named here, so nothing depends on one that another crate installed.
+//! If a `caFile` is configured, only its certificates are trusted, and the operating system's store is not
+//! read. The provider of cryptography is named here, so nothing depends on a default provider that another
+//! crate installed.
 
 mod advice;
 mod validity;
@@ -26,7 +28,8 @@ use super::settings::{TlsIdentity, TlsSettings};
 
 pub use self::validity::CertificateValidity;
 
-/// Reading the system's store takes longer than a request may, and an unreachable voter is dialled repeatedly.
+/// How long the system's certificate authorities are cached. Reading the system's store takes longer than a
+/// request may, and an unreachable voter is dialled repeatedly.
 const SYSTEM_ROOTS_TTL: Duration = Duration::from_mins(1);
 
 /// The operating system's authorities, and when they were read.
@@ -66,13 +69,13 @@ pub(super) fn server_name(settings: &TlsSettings, host: &str) -> Result<ServerNa
         .map_err(|_| tls_error(format!("{name:?} is not a name for a certificate")))
 }
 
-/// Why a handshake failed, and the remedy.
+/// Converts the I/O error of a failed TLS handshake into an error with a remedy.
 pub(super) fn no_session(error: &std::io::Error) -> VoterError {
     let cause = error.get_ref().and_then(|inner| inner.downcast_ref::<Error>());
     cause.map_or_else(|| tls_error(error.to_string()), refused)
 }
 
-/// Why one end refused the other, and the remedy.
+/// Converts a TLS error, and adds the cause and the remedy if they are known.
 pub(super) fn refused(error: &Error) -> VoterError {
     let refusal = tls_error(error.to_string());
     match advice::of(error) {
@@ -105,7 +108,7 @@ async fn certified_key(
     }
 }
 
-/// What a `caFile` makes trusted: certificates that its authorities have signed, and its own certificates.
+/// Reads a `caFile`. Its certificates are trusted both as authorities and as pinned server certificates.
 async fn roots_of(file: &Path) -> Result<(Arc<RootCertStore>, Vec<CertificateDer<'static>>), VoterError> {
     let mut roots = RootCertStore::empty();
     let certificates = read(file, files::read_certificates).await?;
@@ -116,13 +119,15 @@ async fn roots_of(file: &Path) -> Result<(Arc<RootCertStore>, Vec<CertificateDer
 }
 
 async fn system_roots() -> Result<Arc<RootCertStore>, VoterError> {
-    // No mutex: if the program forked while a thread reads, the child would wait for that thread forever.
+    // The cache has no mutex: if the program forked while a thread reads, the child would wait for that
+    // thread forever.
     static CACHE: ArcSwapOption<CachedRoots> = ArcSwapOption::const_empty();
     let read = tokio::task::spawn_blocking(|| cached_or_read(&CACHE, SYSTEM_ROOTS_TTL)).await;
     read.map_err(|error| tls_error(error.to_string()))?
 }
 
-/// Blocks. If a caller runs out of time, the next one gets what was read.
+/// Returns the system's authorities from the cache, or reads them, which blocks. If the caller times out, the
+/// result is still cached for the next caller.
 fn cached_or_read(
     kept: &ArcSwapOption<CachedRoots>,
     longest: Duration,

@@ -1,7 +1,7 @@
 //! Opens a byte stream to a voter over TCP, TLS or a Unix socket, with errors that say what went wrong.
 //!
-//! Callers limit every wait. A stream reads no more than its writes allow, so that an endless response cannot fill the
-//! memory.
+//! Callers limit every wait. Each write adds to a limited budget of bytes that the stream may read, so that
+//! an endless response cannot fill the memory.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -20,35 +20,35 @@ use super::error::{VoterError, VoterErrorKind};
 use super::settings::Address;
 use super::tls::{self, CertificateValidity};
 
-/// The bytes that each write allows to be read. At most 1,600 observations of a lane are outstanding (`super::batches`),
-/// usually of less than 1 KiB each, and notifications have about 100 bytes.
+/// How many bytes each write adds to the stream's read budget. At most 1,600 polls of a lane are outstanding
+/// (`super::batches`), usually of less than 1 KiB each, and notifications have about 100 bytes.
 const MAX_RESPONSE_BYTES: usize = 1 << 20;
 /// The most bytes that are read between two writes: enough for five lanes that are all full.
 const BUDGET_LIMIT: usize = 8 * MAX_RESPONSE_BYTES;
-/// A server that expects TLS hangs up at a plain request.
+/// The advice for a connection that is closed early, as a TLS server does after a plaintext request.
 const HUNG_UP: &str =
     "closed before any session came about: does the url's scheme fit (rediss:// for TLS), or is it a proxy?";
-/// A server that expects no TLS waits for the end of a line.
+/// The advice for an unanswered TLS handshake. A plaintext server stays silent, because it waits for the end
+/// of a line.
 const NO_HANDSHAKE: &str =
     "no answer to the TLS handshake yet: the server is slow, or the url's scheme does not fit";
 
 pub(super) type Stream = Bounded<Box<dyn net::Stream>>;
 
-/// The result of a look-up.
 type Resolved = Result<Vec<SocketAddr>, VoterError>;
 
 /// Resolves one host name, with one look-up at a time.
 ///
-/// A look-up cannot be cancelled and occupies a thread of the runtime. So when an attempt runs out of time, the next
-/// one waits for the same look-up.
+/// A look-up cannot be cancelled and occupies a thread of the runtime. So when an attempt runs out of time,
+/// the next attempt waits for the same look-up.
 #[derive(Default)]
 struct Resolver {
-    /// Locked while a caller waits for the result.
+    /// The current DNS lookup. The mutex stays locked while a caller waits for the result.
     running: Mutex<Option<Lookup>>,
 }
 
 struct Lookup {
-    /// The host and port. Those of a group's primary change.
+    /// The host and port being resolved. They change when a group's primary fails over.
     name: (String, u16),
     task: JoinHandle<io::Result<Vec<SocketAddr>>>,
     found: Option<Resolved>,
@@ -89,7 +89,7 @@ impl Resolver {
         running.take().and_then(|lookup| lookup.found).unwrap_or_else(|| Ok(Vec::new()))
     }
 
-    /// Returns when the look-up has ended. Its result is for the next call of [`Self::resolve`].
+    /// Resolves the host name in advance, and keeps the result for the next call of [`Self::resolve`].
     async fn look_up(&self, host: &str, port: u16) {
         if host.parse::<IpAddr>().is_err() {
             let mut running = self.running.lock().await;
@@ -104,13 +104,14 @@ impl Resolver {
     }
 }
 
-/// The route to one voter, and how far connections have come.
+/// The DNS resolver of one voter, and the progress of its connection attempts, which makes errors more
+/// specific.
 #[derive(Default)]
 pub(super) struct Route {
     resolver: Resolver,
-    /// The present attempt has a network connection, and no TLS session.
+    /// Whether the current attempt has a TCP connection, but no TLS session.
     is_connected: AtomicBool,
-    /// The present attempt is one with TLS.
+    /// Whether the current attempt uses TLS.
     is_tls: AtomicBool,
     /// A connection was opened completely at least once.
     is_known: AtomicBool,
@@ -133,7 +134,8 @@ impl Route {
         *crate::lock(&self.last_step)
     }
 
-    /// To be called when a connection is open: the server is what it should be.
+    /// Records that a connection was opened successfully, so that later errors are not blamed on the URL's
+    /// scheme.
     pub(super) fn mark_known(&self) {
         self.is_known.store(true, Ordering::Relaxed);
     }
@@ -197,7 +199,8 @@ pub(super) async fn dial(address: &Address, route: &Route) -> Result<Stream, Vot
     Ok(Bounded { stream, budget: MAX_RESPONSE_BYTES })
 }
 
-/// Tries all addresses at once, so that an unreachable one does not use up the time; the first connection wins.
+/// Tries all addresses at once, so that an unreachable address does not use up the time; the first connection
+/// wins.
 async fn connect(addresses: Vec<SocketAddr>) -> Result<Box<dyn net::Stream>, VoterError> {
     let mut attempts: JoinSet<_> = addresses.into_iter().map(net::connect).map(task::own).collect();
     let mut last = VoterError::new(VoterErrorKind::Unreachable);
@@ -211,7 +214,7 @@ async fn connect(addresses: Vec<SocketAddr>) -> Result<Box<dyn net::Stream>, Vot
     Err(last)
 }
 
-/// A stream that fails if more is read than its writes allow.
+/// A stream that fails when its read budget is used up. Each write adds to the budget.
 pub(super) struct Bounded<S> {
     stream: S,
     budget: usize,

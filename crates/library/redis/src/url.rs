@@ -1,7 +1,7 @@
 //! Parses a voter's URL: `redis://host:6379/0`, `rediss://host:6380`, `unix:///run/redis.sock?db=0`.
 //!
-//! A URL may have a password, so no error repeats it. What is shown is an [`Endpoint`] or an [`Address`], which have
-//! none.
+//! A URL may contain a password, so no error quotes the URL. Messages show an [`Endpoint`] or an [`Address`],
+//! which contain no password.
 
 mod foreign_syntax;
 mod group;
@@ -20,11 +20,11 @@ use super::settings::{Address, Credentials, Endpoint, PasswordSource, TlsSetting
 
 /// The port of Redis, if a URL has none.
 const DEFAULT_PORT: u16 = 6379;
-/// Redis counts its databases in a C int.
+/// The largest database number. Redis stores the number in a C `int`.
 const DATABASE_LIMIT: u32 = 2_147_483_647;
-/// `sun_path` has 108 bytes with the closing zero.
+/// The maximum length of a socket's path: `sun_path` has 108 bytes with the closing zero.
 const SOCKET_PATH_LIMIT_BYTES: usize = 107;
-/// No host has this name.
+/// A placeholder host for `unix://` URLs with credentials. No real host has this name.
 const SOCKET_HOST: &str = "~";
 
 fn complaint<T>(rule: &str, remedy: &'static str) -> Result<T, InvalidText> {
@@ -39,14 +39,15 @@ impl Endpoint {
     ///
     /// # Errors
     ///
-    /// If the text is not such a URL.
+    /// The text is not a valid URL of a voter.
     pub fn parse(text: &str) -> Result<(Self, Credentials), InvalidText> {
         let text = foreign_syntax::unwrapped(text);
         Self::parse_native(text).map_err(|error| foreign_syntax::advice(text).unwrap_or(error))
     }
 
     fn parse_native(text: &str) -> Result<(Self, Credentials), InvalidText> {
-        // A Kubernetes Secret may end with a line end, and be used as the user or the password.
+        // Drop a newline after the user or the password. Values from a Kubernetes Secret often end with a
+        // newline.
         let text = &text.replace("\r\n", "\n").replacen("\n:", ":", 1).replacen("\n@", "@", 1);
         if text.chars().any(|c| c.is_control() || c.is_whitespace()) {
             return complaint("must not contain blanks or control characters", "percent-encode them, as %20");
@@ -100,12 +101,12 @@ impl Endpoint {
         Ok((Self { address, database }, credentials(&url, &options)?))
     }
 
-    /// Adds the settings for TLS that were given next to the URL, if it is one for TLS. Reads the files that the URL
-    /// names, so that a missing one is reported now.
+    /// Merges separately configured TLS settings into an endpoint that uses TLS. Reads the files that the URL
+    /// names, so that a missing file is reported now.
     ///
     /// # Errors
     ///
-    /// If such a file cannot be used, or the settings name another one, because one of the two would be ignored.
+    /// A file in the URL is unusable, or the URL and the settings name different files for the same purpose.
     pub fn add_tls(&mut self, given: &TlsSettings) -> Result<(), InvalidText> {
         let uses_tls = self.address.tls().is_some();
         let tls = match &mut self.address {
@@ -137,7 +138,7 @@ impl Endpoint {
         Ok(())
     }
 
-    /// As a URL, with `password` (a mask) if one is given.
+    /// Formats the endpoint as a URL. `password` is the mask to show in place of a password, if any.
     #[must_use]
     pub fn url(&self, password: Option<&str>) -> String {
         let Self { address, database } = self;
@@ -179,7 +180,8 @@ impl fmt::Display for Endpoint {
     }
 }
 
-/// The library refuses credentials without a host, so a socket's URL with credentials gets [`SOCKET_HOST`].
+/// The `url` crate refuses credentials without a host, so a socket's URL with credentials gets
+/// [`SOCKET_HOST`].
 fn with_socket_host(text: &str) -> String {
     match text.strip_prefix("unix://").and_then(|rest| rest.split_once('/')) {
         Some((user, path)) if user.ends_with('@') => format!("unix://{user}{SOCKET_HOST}/{path}"),
@@ -260,7 +262,7 @@ fn database(text: &str) -> Result<u32, InvalidText> {
 
 /// Percent-decodes a text; `None` if it is empty.
 fn decoded(text: &str) -> Result<Option<String>, InvalidText> {
-    // The library would keep such a `%` as it is.
+    // Reject an incomplete escape, which the `percent_encoding` crate would leave unchanged.
     let is_escape = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
     if !text.split('%').skip(1).all(is_escape) {
         return complaint("has a `%` that two hexadecimal digits do not follow", "write a `%` as %25");

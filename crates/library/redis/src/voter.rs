@@ -27,12 +27,14 @@ use super::{
     Notification, Reply, Scope, SharedLog, Ticket, VoterError, VoterErrorKind, VoterSettings, Warnings, lock,
 };
 
-/// The first call of a script takes three round trips, because it loads the script. One more is margin.
+/// How many round trips an adapted timeout allows. The first call of a script takes three round trips,
+/// because it loads the script. One more is margin.
 const ROUND_TRIPS_IN_TIMEOUT: u32 = 4;
-/// So the default timeout grows to 4 s, which allows for round trips of a second.
+/// The maximum factor by which a timeout grows for a slow voter. The default timeout can reach 4 s, which
+/// allows for round trips of a second.
 const MAX_TIMEOUT_FACTOR: u32 = 8;
 
-/// One configured server.
+/// A handle to one configured Redis server. Clones are cheap, and share the connection.
 #[derive(Clone)]
 pub struct Voter {
     pub(super) root: Arc<ConnectedVoter>,
@@ -40,7 +42,7 @@ pub struct Voter {
 }
 
 impl Voter {
-    /// A voter without a connection, for the default key prefix; the first request opens one.
+    /// Creates a voter for the default key prefix. The first request opens the connection.
     #[must_use]
     pub fn new(settings: VoterSettings) -> Self {
         let Address::Group(group) = &settings.endpoint.address else {
@@ -63,13 +65,14 @@ impl Voter {
         }
     }
 
-    /// The same voter for the keys of this prefix. It shares the connection, unless the voter is a cluster.
+    /// Returns a handle to this voter for another key prefix. Both handles share the connection, unless the
+    /// voter is a cluster.
     #[must_use]
     pub fn for_prefix(&self, key_prefix: &str) -> Self {
         Self { root: Arc::clone(&self.root), key_prefix: key_prefix.into() }
     }
 
-    /// What has the connection for this key prefix.
+    /// The shared state whose connection serves this handle's key prefix.
     pub(super) fn shared(&self) -> Arc<ConnectedVoter> {
         if self.is_cluster() {
             self.root.for_cluster_prefix(&self.key_prefix)
@@ -82,18 +85,19 @@ impl Voter {
         &self.root.connector.settings
     }
 
-    /// Whether the voter is a cluster. For an ordinary URL that is known after the first request.
+    /// Whether the voter is a cluster. With an ordinary URL, a cluster is detected only by the first request.
     #[must_use]
     pub fn is_cluster(&self) -> bool {
         self.root.connector.is_cluster.load(Ordering::Relaxed)
     }
 
-    /// What each Sentinel or node says; `None` for a standalone server, as far as is [known](Self::is_cluster).
+    /// Asks each Sentinel or cluster node for the primary. Returns `None` for a standalone server, and for a
+    /// cluster that is not [detected](Self::is_cluster) yet.
     pub async fn survey_group(&self, timeout: Duration) -> Option<GroupSurvey> {
         Some(self.shared().connector.kind.members()?.survey(timeout).await)
     }
 
-    /// The configured name.
+    /// The voter's name in the configuration.
     #[must_use]
     pub fn name(&self) -> &str {
         &self.settings().name
@@ -105,13 +109,14 @@ impl Voter {
         &self.settings().endpoint.address
     }
 
-    /// What is assumed of the server.
+    /// The setting `trustServers`: which guarantees of the server are assumed without a check. All voters of
+    /// an election use the same value.
     #[must_use]
     pub fn trust(&self) -> quorate_proto::TrustServers {
         self.settings().trust
     }
 
-    /// Which lists of the configuration name it.
+    /// Whether the voter is listed in `voters`, in `formerVoters`, or in both.
     #[must_use]
     pub fn listed(&self) -> Listed {
         self.settings().listed
@@ -123,7 +128,8 @@ impl Voter {
         self.settings().username()
     }
 
-    /// What the elections of this process have logged about the voter.
+    /// The record of logged messages about this voter, with which the elections of a process avoid duplicate
+    /// lines.
     #[must_use]
     pub fn log(&self) -> Arc<SharedLog> {
         Arc::clone(&self.root.log)
@@ -145,13 +151,15 @@ impl Voter {
         }
     }
 
-    /// What earlier elections of this key prefix have read from this voter, if it answered the last request.
+    /// The voter's state as earlier elections of this key prefix have read it; `None` if the last request has
+    /// failed.
     #[must_use]
     pub fn known(&self, scope: &Scope) -> Option<KnownVoter> {
         lock(&self.shared().known).info(scope)
     }
 
-    /// The quickest response on the open connection. Unlike the last ones, it does not grow when the host is busy.
+    /// The shortest round-trip time on the open connection. Unlike the latest round trip, the minimum does
+    /// not grow when this host is busy.
     #[must_use]
     pub fn shortest_round_trip(&self) -> Option<Duration> {
         Some(self.shared().connected()?.liveness.round_trip())
@@ -169,7 +177,8 @@ impl Voter {
         lock(&self.shared().known).failure.clone()
     }
 
-    /// The voter's clock as another election polled it in this interval, if the voter still has the memory `instance`.
+    /// Returns the voter's clock from another election's poll in this `interval`, so that the caller can skip
+    /// a poll. `instance` must match the voter's current data.
     #[must_use]
     pub fn share_poll(&self, scope: &Scope, instance: Instance, interval: Duration) -> Option<ClockReading> {
         lock(&self.shared().known).share_poll(scope, instance, interval)
@@ -195,9 +204,10 @@ impl Voter {
 
     /// Sends one request and waits for the response for `timeout`, connecting included. A grant stores `who`.
     ///
-    /// Any number of requests may be under way. They share the connection and the attempt to open it, and many at a
-    /// time are sent together. One that waits behind others gets up to ten timeouts while the voter answers those.
-    /// A request without a version of the lists is repeated if the voter has a later one.
+    /// Any number of requests may be under way. They share the connection and the attempt to open it, and
+    /// many at a time are sent together. A queued request may wait for up to ten timeouts while the voter
+    /// answers earlier requests. A request that fixes no version of the voter lists is repeated if the voter
+    /// has a later version.
     ///
     /// Must be called inside a tokio runtime.
     pub async fn send_request(
@@ -219,8 +229,9 @@ impl Voter {
         }
     }
 
-    /// Connects for a caller that does not retry its requests. The wait goes on while the server responds to each step, for
-    /// which it has at least `timeout`. So a dead voter costs one step. [`Self::failure`] has the error.
+    /// Connects for a caller that does not retry its requests. The server gets at least `timeout` for each
+    /// step of the handshake, so a dead voter costs only the timeout of one step. [`Self::failure`] has the
+    /// error.
     pub async fn connect(&self, timeout: Duration) {
         let began = clock::now().at;
         let step_timeout = timeout.max(CONNECT_STEP_TIMEOUT);
@@ -254,7 +265,8 @@ impl Voter {
         self.shared().healthy_connection().is_some()
     }
 
-    /// `timeout`, or more if the last response was slow. For requests on which no lease depends.
+    /// Returns `timeout`, extended if the voter's last response was slow. Use only for requests on which no
+    /// lease depends.
     #[must_use]
     pub fn adapted_timeout(&self, timeout: Duration) -> Duration {
         let Some(connection) = self.shared().healthy_connection() else { return timeout };
@@ -262,7 +274,8 @@ impl Voter {
         needed.clamp(timeout, timeout.saturating_mul(MAX_TIMEOUT_FACTOR))
     }
 
-    /// The connection to the voter's server. The first one shows whether an ordinary URL leads to a cluster.
+    /// Returns the connection, and opens it if necessary. Connects again if the attempt reveals that an
+    /// ordinary URL leads to a cluster.
     pub(super) async fn connection(&self, timeout: Duration) -> Opened {
         let before = self.shared();
         match before.connection(timeout).await {
@@ -292,8 +305,9 @@ impl Voter {
         acted.map_err(|error| error.for_user(self.username()))
     }
 
-    /// Repeats a release in the background until it is acknowledged: for `ttl`, and after that while the program has this
-    /// voter. The result reports the acknowledgement, and may be dropped.
+    /// Retries a release in the background until the voter acknowledges it. Retries continue for `ttl`, and
+    /// after that as long as the program holds a handle to this voter. The returned receiver reports the
+    /// acknowledgement, and may be dropped.
     ///
     /// Must be called inside a tokio runtime.
     #[must_use]
@@ -310,10 +324,11 @@ impl Voter {
         acknowledgement
     }
 
-    /// From now on sends `listener` a notification whenever this voter publishes a release of the scope's election, on
-    /// this connection and all later ones. A notification for a full listener is dropped; the next poll makes up for
-    /// it. If there is a connection already, returns a future that ends when the server has responded or its time has
-    /// passed. The subscription does not depend on that future.
+    /// From now on sends `listener` a notification whenever this voter publishes a release of the scope's
+    /// election, on this connection and all later ones. A notification for a full listener is dropped; the
+    /// next poll makes up for it. If there is a connection already, returns a future that ends when the
+    /// server has responded or the subscription has timed out. The subscription does not depend on that
+    /// future.
     #[expect(clippy::must_use_candidate, reason = "few need to wait for it")]
     pub fn listen(
         &self,
@@ -325,7 +340,7 @@ impl Voter {
         Some(async move { while task.changed().await.is_ok() {} })
     }
 
-    /// Removes a listener of this scope's releases. The last one to go ends the subscription.
+    /// Removes a listener of this scope's releases. Removing the last listener ends the subscription.
     pub fn stop_listening(&self, scope: &Scope, listener: &mpsc::Sender<Box<Notification>>) {
         let channel = scope.keys.notification();
         if self.shared().subscriptions.remove_listener(channel, listener) {
@@ -333,24 +348,26 @@ impl Voter {
         }
     }
 
-    /// A ticket that is in no queue yet. `process` is random, and the same for all tickets that share the connection.
+    /// Creates a ticket for a lock's queue, without joining the queue yet. `process` is random, and the same
+    /// for all tickets that share the connection.
     #[must_use]
     pub fn ticket(&self, scope: &Scope, process: u64, number: u32) -> Ticket {
         Ticket::new(self, scope, process, number)
     }
 
-    /// The last memory to which this process has copied the notes of other voters. Locked during a copy.
+    /// The last instance of this voter's data to which this process has copied the other voters' notes. The
+    /// mutex is held during a copy.
     #[must_use]
     pub fn memory_with_notes(&self) -> &tokio::sync::Mutex<Option<Instance>> {
         &self.root.memory_with_notes
     }
 
-    /// Writes notes of the first of these kinds if any are given, and returns all notes of each kind, newest first, in
+    /// Writes `notes` under the first key of `kinds`, and returns the notes of every key, newest first. Takes
     /// one request.
     ///
     /// # Errors
     ///
-    /// Why there is no response, or that a note is too long or lasts for too long.
+    /// Fails if the request fails, or if a note is too long or its TTL too large.
     pub async fn notes(
         &self,
         kinds: &[NotesKey],
@@ -366,7 +383,7 @@ impl Voter {
     ///
     /// # Errors
     ///
-    /// The same.
+    /// Fails if the request fails, or if a note is too long or its TTL too large.
     pub async fn exchange_notes(
         &self,
         writes: &[(&NotesKey, &[Note])],
@@ -375,12 +392,12 @@ impl Voter {
         NotesRequest::for_notes(writes)?.send(self, timeout).await
     }
 
-    /// Announces a member of a group if one is given, and returns all members. A group may have more members than there
-    /// are notes of any other kind, because they are short.
+    /// Registers `member` in a group, if given, and returns all members. Members' notes are short, so a group
+    /// may hold more of them than other kinds of notes.
     ///
     /// # Errors
     ///
-    /// Why there is no response, or that the note is too long.
+    /// Fails if the request fails, or if the member's note is too long.
     pub async fn members(
         &self,
         scope: &Scope,
@@ -403,7 +420,7 @@ impl Voter {
     ///
     /// # Errors
     ///
-    /// Why the server cannot be inspected.
+    /// Fails if the connection or an essential command fails. The error names the likely cause.
     pub async fn inspect(&self, scope: &Scope, timeout: Duration) -> Result<Inspection, VoterError> {
         Inspector { voter: self, scope, timeout }.inspect().await
     }

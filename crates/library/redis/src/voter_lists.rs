@@ -1,4 +1,5 @@
-//! The configured voters of a key prefix by name, and which of them decide as far as this process knows.
+//! The names of a key prefix's configured voters, and which voters count for a quorum as far as this process
+//! knows.
 
 use std::sync::{Arc, Mutex};
 
@@ -6,31 +7,32 @@ use quorate_proto::{ListStage, ListVersion, VoterIndex, VoterList, VoterSet};
 
 use super::{Voter, VoterSettings, lock};
 
-/// Which lists of a configuration name a voter.
+/// Whether the voter is listed in `voters`, in `formerVoters`, or in both.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Listed {
-    /// `voters` alone.
+    /// The voter is only in `voters`.
     #[default]
     Present,
-    /// `formerVoters` alone.
+    /// The voter is only in `formerVoters`.
     Former,
-    /// Both.
+    /// The voter is in both `voters` and `formerVoters`.
     Both,
 }
 
-/// The names of `voters` and `formerVoters`. All elections of a process share one for each key prefix, so that a new
-/// one begins with the version that earlier ones have followed.
+/// The names of `voters` and `formerVoters`. All elections of a process share one instance per key prefix, so
+/// that a new election starts with the latest known version of the lists.
 #[derive(Debug)]
 pub struct VoterLists {
     names: Box<[Arc<str>]>,
-    /// The configured address of each; empty if only the names are known.
+    /// The configured address of each voter; empty if only the names are known.
     addresses: Vec<String>,
     text: String,
     latest: Mutex<VoterList>,
 }
 
 impl VoterLists {
-    /// The voters of both lists, each once, in the order of the core's indices.
+    /// Creates the lists. `voters` must name each voter once, in the order of the voters' indices in
+    /// `quorate_proto`.
     #[must_use]
     pub fn new<'a>(voters: impl IntoIterator<Item = (&'a str, Listed)>) -> Arc<Self> {
         Self::with_addresses(voters, Vec::new())
@@ -50,27 +52,27 @@ impl VoterLists {
         Arc::new(Self { names: names.into(), addresses, text, latest: Mutex::new(list) })
     }
 
-    /// One list with these names.
+    /// Creates the lists for these voters, without former voters.
     #[must_use]
     pub fn for_names<'a>(names: impl IntoIterator<Item = &'a str>) -> Arc<Self> {
         Self::new(names.into_iter().map(|name| (name, Listed::Present)))
     }
 
-    /// The lists of a configuration.
+    /// Creates the lists from the configured voters, with their addresses.
     #[must_use]
     pub fn from_settings(voters: &[VoterSettings]) -> Arc<Self> {
         let addresses = voters.iter().map(|voter| voter.endpoint.address.to_string()).collect();
         Self::with_addresses(voters.iter().map(|voter| (voter.name.as_str(), voter.listed)), addresses)
     }
 
-    /// The lists of these voters.
+    /// Creates the lists from voter handles, with their addresses.
     #[must_use]
     pub fn from_voters(voters: &[Voter]) -> Arc<Self> {
         let addresses = voters.iter().map(|voter| voter.address().to_string()).collect();
         Self::with_addresses(voters.iter().map(|voter| (voter.name(), voter.listed())), addresses)
     }
 
-    /// The names of both lists, by index.
+    /// The names of all current and former voters, by voter index.
     #[must_use]
     pub fn names(&self) -> &[Arc<str>] {
         &self.names
@@ -93,7 +95,7 @@ impl VoterLists {
         names.into_iter().filter_map(|name| self.index_of(name)).collect()
     }
 
-    /// Whether the voters with these names are a quorum, by the latest version.
+    /// Whether the voters with these names are a quorum, under the latest known version of the lists.
     #[must_use]
     pub fn is_quorum<'a>(&self, names: impl IntoIterator<Item = &'a str>) -> bool {
         self.list().is_quorum(self.set_of(names))
@@ -111,7 +113,7 @@ impl VoterLists {
         self.list().asked().contains(voter)
     }
 
-    /// Whether a change of voters has ended the part of this one.
+    /// Whether a completed change of voters has removed the named voter.
     #[must_use]
     pub fn is_retired(&self, name: &str) -> bool {
         self.index_of(name).is_some_and(|voter| !self.asks(voter))
@@ -129,7 +131,7 @@ impl VoterLists {
         *lock(&self.latest)
     }
 
-    /// That version as voters store it.
+    /// The latest version of the lists, in the text form that voters store.
     #[must_use]
     pub fn electorate(&self) -> String {
         self.list().version().text(&self.text)
@@ -163,7 +165,7 @@ fn sorted(names: &[Arc<str>], voters: VoterSet) -> Vec<&str> {
     sorted
 }
 
-/// The same configuration, whatever each has followed.
+/// Lists are equal if they are configured with the same names, regardless of the version that each has seen.
 impl PartialEq for VoterLists {
     fn eq(&self, other: &Self) -> bool {
         self.text == other.text

@@ -2,7 +2,8 @@
 
 use super::error::VoterError;
 
-/// Problems with a voter that responds. They are rare, so they are boxed: there may be thousands of elections.
+/// Problems with a voter that still responds. The errors are boxed because they are rare, and each of
+/// thousands of elections has this struct.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Warnings {
     /// Why release notifications cannot be received; most likely a right is missing.

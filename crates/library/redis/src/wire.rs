@@ -1,4 +1,4 @@
-//! The script's arguments and responses as text. Knows the order of arguments, and nothing about connections.
+//! Encodes the Lua script's arguments, and parses its responses. This module knows nothing about connections.
 
 use std::fmt::{Display, Write as _};
 use std::str::FromStr;
@@ -19,14 +19,15 @@ use super::{Details, Scope};
 pub(super) struct Arguments<F> {
     push: F,
     scratch: String,
-    /// The instance of the last high-water mark.
+    /// The instance in the latest request's high-water mark. A repetition of this instance is sent as `=`.
     last_instance: Option<Instance>,
-    /// When the last request was made, and that as text. Requests of one millisecond have the same.
+    /// The send time of the previous request, with its cached text. Requests within one millisecond share the
+    /// value.
     last_sent: (Option<HostReading>, String),
 }
 
 impl<F: FnMut(&str)> Arguments<F> {
-    /// `push` gets the arguments in order.
+    /// Creates an encoder that passes each argument to `push`, in order.
     pub(super) fn new(push: F) -> Self {
         Self {
             push,
@@ -101,7 +102,8 @@ impl<F: FnMut(&str)> Arguments<F> {
         }
     }
 
-    /// Instances would be a third of a command's bytes, and are nearly always the same.
+    /// Writes an instance ID, or `=` if it repeats the last ID. The IDs are nearly always equal, and would
+    /// make up a third of a command's bytes.
     fn instance(&mut self, instance: Option<Instance>) {
         if instance.is_some() && instance == self.last_instance {
             self.text("=");
@@ -151,7 +153,7 @@ fn claim_text(claim: NameClaim, scope: &Scope) -> String {
     format!(" {} \t{}\t", claim.ttl.as_millis(), addresses.join("\t"))
 }
 
-/// A response, its details for people, and the error that explains a *replica* or *mismatch*.
+/// A parsed response, with details for display. `error` explains a `Replica` or `Mismatch` response.
 pub(super) struct ParsedResponse {
     pub(super) response: VoterResponse,
     pub(super) details: Option<Details>,
@@ -164,8 +166,8 @@ impl From<VoterResponse> for ParsedResponse {
     }
 }
 
-/// Parses the script's response to one request. The error is [`VoterErrorKind::Malformed`] if this operation has no
-/// such response, else the one that the server reported.
+/// Parses the script's response to one request. Fails with the server's error, or with
+/// [`VoterErrorKind::Malformed`] if the response does not fit the operation.
 pub(super) fn parse_response(
     scope: &Scope,
     endpoint: &Endpoint,
@@ -223,7 +225,8 @@ pub(super) fn parse_response(
     Ok(response.into())
 }
 
-/// Splits without an allocation, and byte by byte: most fields are shorter than the set-up of a search.
+/// Splits a response at tabs, without allocating. Scans byte by byte, because most fields are too short for
+/// an optimized search to pay off.
 fn split_fields<'a, 'text>(text: &'text str, fields: &'a mut [&'text str; MAX_FIELDS]) -> &'a [&'text str] {
     if text.is_empty() {
         return &[];
@@ -241,12 +244,14 @@ fn split_fields<'a, 'text>(text: &'text str, fields: &'a mut [&'text str; MAX_FI
     &fields[..=count]
 }
 
-/// The number of fields of an observation, which has most. The last one is free text and may contain tabs.
+/// The number of fields in a poll's response, which is the longest response. The last field is free text and
+/// may contain tabs.
 const MAX_FIELDS: usize = 25;
-/// How many of them are about the memory, before those about the server and the record.
+/// How many leading fields of a poll's response describe the memory hash. The fields for the server and the
+/// record follow.
 const MEMORY_FIELDS: usize = 9;
 
-/// The index of the holder's ttl in an observation.
+/// The index of the holder's TTL in an observation.
 const TTL_FIELD: usize = 17;
 
 fn memory(fields: &[&str]) -> Option<Memory> {
@@ -254,7 +259,8 @@ fn memory(fields: &[&str]) -> Option<Memory> {
     else {
         return None;
     };
-    // A hint, of which at most twice the candidate's ttl counts: a damaged one must not exclude the voter.
+    // These TTLs are advisory, and count for at most twice the candidate's TTL. A damaged value must not
+    // exclude the voter.
     let hint = |ttl| ms(ttl).map_or(MAX_TTL, |ttl| ttl.min(MAX_TTL));
     let proven = |time| number(time).map(Duration::from_millis).unwrap_or_default();
     let waited = number(waited).map(Duration::from_millis)?;
@@ -329,7 +335,8 @@ fn observed(fields: &[&str]) -> Option<ParsedResponse> {
     })
 }
 
-/// A field that is absent has not been written yet, and counts as no difference.
+/// Interprets a `mismatch` response. An empty field has not been written yet, and does not count as a
+/// difference.
 fn mismatch(
     scope: &Scope,
     endpoint: &Endpoint,
@@ -349,7 +356,7 @@ fn mismatch(
     {
         return VoterResponse::LaterList(version).into();
     }
-    // In another format, these fields may mean something else.
+    // Compare the formats first, because in another format the remaining fields may mean something else.
     let modes = if is_foreign { trust_of_format(format).zip(trust_of_format(ours)) } else { None };
     let told = if let Some((theirs, ours)) = modes {
         format!("trustServers there: {theirs}, here: {ours}")
@@ -411,7 +418,7 @@ const fn name(operation: Operation) -> &'static str {
     }
 }
 
-/// Outer `None`: unreadable; inner `None`: an empty field.
+/// Parses an optional field. Returns `None` if the field is invalid, and `Some(None)` if it is empty.
 #[expect(clippy::option_option, reason = "unreadable and absent are two things")]
 fn optional<T: FromStr>(text: &str) -> Option<Option<T>> {
     if text.is_empty() { Some(None) } else { text.parse().ok().map(Some) }
@@ -421,12 +428,13 @@ fn ms(text: &str) -> Option<Duration> {
     text.parse().ok().map(Duration::from_millis)
 }
 
-/// A ttl as voters store it, `None` if it is out of range: no candidate writes such a ttl, and none should wait for it.
+/// Parses a TTL as voters store it. Returns `None` if it is out of range, because no candidate writes such a
+/// TTL or should wait for it.
 pub(super) fn stored_ttl(text: &str) -> Option<Duration> {
     ms(text).filter(|ttl| (MIN_TTL..=MAX_TTL).contains(ttl))
 }
 
-/// A term or a version: whole and below 2^53.
+/// Parses a term or a version, which must be an integer below 2^53.
 fn number(text: &str) -> Option<u64> {
     text.parse().ok().filter(|&number| number < TERM_LIMIT)
 }

@@ -1,4 +1,4 @@
-//! Finds the names of a key prefix at one voter, page by page. Changes nothing.
+//! Derives the names of elections from the keys that a scan of one voter finds.
 
 use std::collections::BTreeSet;
 
@@ -7,13 +7,14 @@ use crate::{format_1, naming};
 /// The elections that have keys of their own at a voter.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct KeyedNames {
-    /// Those with notes, or with a record of format 1.
+    /// The elections that have notes or a record of format 1.
     pub elections: BTreeSet<String>,
-    /// Whether all keys of the server were gone through.
+    /// Whether the scan has covered all keys of the server.
     pub is_complete: bool,
 }
 
-/// The election that has this key for its notes or its old record. The key is without the key prefix.
+/// Extracts the election's name from a key for notes or for a record of format 1. `key` comes without the key
+/// prefix.
 pub(super) fn election_of(key: &str) -> Option<String> {
     let (name, what) = key.strip_prefix('{')?.split_once("}:")?;
     (what.starts_with("notes:") || what == format_1::KEY_SUFFIX).then(|| naming::from_key(name))

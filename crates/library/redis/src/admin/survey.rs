@@ -11,19 +11,21 @@ use crate::wire::stored_ttl;
 /// What a voter stores for a key prefix.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Survey {
-    /// The server's process and history of writes.
+    /// Identifies the server's process and its history of writes, so that a restart or a replacement of its
+    /// data shows.
     pub run: ServerLife,
     /// The server's `TIME`, in microseconds since 1970.
     pub time_us: u64,
-    /// The owners of the data: of the memory, and of old records with the names of their elections.
+    /// The configurations that wrote the memory hash or records of format 1. Each maps to the elections of
+    /// its format 1 records.
     pub owners: BTreeMap<Owner, Vec<String>>,
-    /// Whether the memory has a floor.
+    /// Whether the memory hash has a floor, the lower bound for new terms that a voter gets when it joins.
     pub has_floor: bool,
-    /// The largest term that the memory has stored, if it is a number.
+    /// The largest term in the memory hash; `None` if the field is not a number.
     pub highest: Option<Term>,
-    /// The longest ttl that the memory knows (`:told`), if it is a valid one.
+    /// The longest TTL recorded in the memory hash (`:told`); `None` if the field is not a valid TTL.
     pub longest_ttl: Option<Duration>,
-    /// The lease key of the scope's election.
+    /// Who owns the lease key of the scope's election.
     pub key: SurveyedKey,
     /// Whether the user may list all elections (`HSCAN`, `SCAN`). If not, only the scope's election is known, and any
     /// write to the server counts as a change.
@@ -32,40 +34,41 @@ pub struct Survey {
     pub(super) fingerprint: Fingerprint,
 }
 
-/// The configuration that a memory or a record belongs to, as its fields say; absent ones are empty.
+/// The configuration that wrote a memory hash or a record, as stored in its fields. Missing fields are empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Owner {
-    /// The format.
+    /// The version of the storage format.
     pub format: String,
     /// The generation and the names of the voters.
     pub voters: String,
-    /// The name of this voter.
+    /// The name that this voter has in the stored configuration.
     pub voter: String,
 }
 
-/// Two stamps are equal if the surveyed data did not change in between and the server did not restart.
+/// Two fingerprints are equal if the surveyed data did not change in between and the server did not restart.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Fingerprint {
-    /// Covers the server's life, and the memory without its records.
+    /// A fingerprint of the server's process, and of the memory hash without its records.
     pub(super) memory: String,
     /// Whether any write to the server changes [`Self::memory`].
     pub(super) counts_writes: bool,
     /// The memory's records, by field.
     pub(super) fields: BTreeMap<String, String>,
-    /// The stamps of old records, by election; empty if there is none.
+    /// The fingerprints of format 1 records, by election. The text is empty for an election without such a
+    /// record.
     pub(super) old: BTreeMap<String, String>,
 }
 
-/// The fields of a record as they are stored, unchecked; absent ones are empty.
+/// The fields of an election's record as stored, without validation. Missing fields are empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SurveyedRecord {
     /// The ballot of the present or last holder.
     pub holder: String,
-    /// Whether the holder released it.
+    /// Whether the holder has released the lease.
     pub is_released: bool,
     /// The largest term stored, if it is a number.
     pub term: Option<Term>,
-    /// The holder's ttl, if it is a valid one.
+    /// The holder's TTL; `None` if the stored value is invalid.
     pub ttl: Option<Duration>,
     /// JSON that the holder wrote about itself.
     pub who: String,
@@ -76,14 +79,14 @@ pub struct SurveyedRecord {
 pub enum SurveyedKey {
     /// There is no lease key.
     Free,
-    /// It has a ballot of Quorate.
+    /// The key contains the ballot of a Quorate candidate.
     Ours,
-    /// It belongs to another client.
+    /// The key belongs to a client other than Quorate.
     Foreign,
 }
 
 impl Survey {
-    /// See [`Fingerprint`].
+    /// The fingerprint with which a removal detects changes since this survey.
     #[must_use]
     pub fn fingerprint(&self) -> &Fingerprint {
         &self.fingerprint
@@ -104,7 +107,7 @@ impl Survey {
         in_memory.chain(self.old.iter())
     }
 
-    /// An election whose record differs from that of an earlier survey.
+    /// Finds an election whose record has changed since the survey `before`.
     #[must_use]
     pub fn changed_since(&self, before: &Self) -> Option<(&str, SurveyedRecord)> {
         self.records().find(|(election, _)| {
@@ -140,7 +143,7 @@ impl Survey {
 }
 
 impl SurveyedRecord {
-    /// Parses a field of the memory; parts that cannot be parsed are absent.
+    /// Parses a record from a field of the memory hash. Invalid parts are left empty.
     pub(super) fn from_field(text: &str) -> Self {
         let mut parts = text.splitn(6, ' ').skip(1);
         let mut next = || parts.next().unwrap_or_default();

@@ -1,4 +1,4 @@
-//! The requests of one lane that wait for a command, and the order in which they are sent.
+//! The queue of requests of one lane, and the order in which they are sent.
 
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
@@ -11,9 +11,11 @@ use tokio::sync::oneshot;
 use super::ScriptReply;
 use crate::ScopedRequest;
 
-/// Commands of one lane under way at a time. One election has at most a poll, a renewal and an extra poll.
+/// The maximum number of commands in flight per lane. One election has at most a poll, a renewal and an extra
+/// poll.
 const MAX_CONCURRENT_REQUESTS: usize = 4;
-/// The same if each is full, so that a distant voter gets enough to do.
+/// The maximum number of commands in flight while batches are full. The higher limit keeps a distant voter
+/// busy.
 const MAX_CONCURRENT_FULL_REQUESTS: usize = 16;
 /// The most requests in one command: the server is blocked while it answers them, for about a millisecond.
 const MAX_BATCH_SIZE: usize = 100;
@@ -21,31 +23,35 @@ const MAX_BATCH_SIZE: usize = 100;
 #[derive(Default)]
 pub(super) struct Queue {
     pub(super) in_flight: usize,
-    /// Set while the connection does not have the last command yet. The next one waits for that, as tasks run in any order.
+    /// Since when the latest command has been waiting to be handed to the connection. The next command waits
+    /// for that step, because tasks run in any order.
     sending_since: Option<Moment>,
-    /// How long that has taken for all earlier commands.
+    /// The total time that earlier commands have waited to be handed to the connection.
     sending_time: Duration,
     waiting: VecDeque<QueuedRequest>,
-    /// Grants and joins that are sent after all of `waiting`, and what has to follow them.
+    /// Grants and joins that a backlog has deferred behind `waiting`, and later requests with the same
+    /// ballots.
     late: VecDeque<QueuedRequest>,
-    /// How many requests of each ballot are among them.
+    /// How many requests of each ballot are in `late`.
     late_ballots: HashMap<Ballot, usize>,
-    /// Polls that are sent last.
+    /// Polls that a backlog has deferred behind all other requests.
     late_polls: VecDeque<QueuedRequest>,
     /// When a command was last answered.
     pub(super) responded: Option<Moment>,
-    /// When one last timed out.
+    /// When a command last timed out.
     pub(super) timed_out: Option<Moment>,
-    /// When a request last found more waiting than fit into a command.
+    /// When a new request last found a backlog, that is, more queued requests than fit into one command.
     pub(super) last_backlog: Option<Moment>,
-    /// The last response took long, so more commands at a time would only wait at the server, and renewals behind them.
+    /// Whether the last response was slow. More commands in flight would then only queue at the server, and
+    /// delay renewals.
     pub(super) is_slow: bool,
     /// The last command had several requests, and the server is near. Then waiting for a response costs less than the
     /// smaller commands that would be sent meanwhile.
     pub(super) is_busy_and_near: bool,
     /// How many commands with several requests are under way.
     pub(super) shared: usize,
-    /// Ballots whose release was requested since the first of those commands was sent.
+    /// Ballots whose release was requested while commands with several requests were in flight. Their refused
+    /// grants are not resent.
     pub(super) released: Vec<Ballot>,
 }
 
@@ -53,9 +59,9 @@ pub(super) struct QueuedRequest {
     pub(super) asked: ScopedRequest,
     pub(super) timeout: Duration,
     pub(super) reply_to: oneshot::Sender<ScriptReply>,
-    /// It was refused together with others, and is sent alone now.
+    /// Whether the request is sent alone, because the server has refused its batch.
     pub(super) is_unbatched: bool,
-    /// Under which ballot it counts in [`Queue::late_ballots`].
+    /// The ballot under which the request is counted in [`Queue::late_ballots`].
     pub(super) late_ballot: Option<Ballot>,
 }
 
@@ -101,7 +107,7 @@ impl Queue {
         self.waiting.len() + self.late.len() + self.late_polls.len()
     }
 
-    /// What is left of `timeout` since a command was last answered.
+    /// The remainder of `timeout`, counted from the server's last response.
     pub(super) fn rest_since_answer(&self, timeout: Duration) -> Option<Duration> {
         timeout.checked_sub(clock::now().at.leader_elapsed(self.responded?))
     }
@@ -116,7 +122,7 @@ impl Queue {
         self.sending_since = None;
     }
 
-    /// How long commands have waited for this process to run, in all.
+    /// The total time that commands have been delayed because this process was busy.
     pub(super) fn own_delay(&self, now: Moment) -> Duration {
         self.sending_time + self.sending_since.map_or(Duration::ZERO, |since| now.leader_elapsed(since))
     }
@@ -133,7 +139,7 @@ impl Queue {
         self.in_flight < max && self.sending_since.is_none()
     }
 
-    /// The first request that waits and those that can go with it, in the order in which they came.
+    /// Takes the next batch: the first queued request and all compatible requests, in queue order.
     pub(super) fn next(&mut self) -> Vec<QueuedRequest> {
         let mut batch: Vec<QueuedRequest> = Vec::with_capacity(self.len().min(MAX_BATCH_SIZE));
         for queue in [&mut self.waiting, &mut self.late, &mut self.late_polls] {
@@ -158,7 +164,7 @@ impl Queue {
             }
             others.into_iter().rev().for_each(|waiting| queue.push_front(waiting));
             if queue.is_empty() {
-                // It may have been large: thousands of elections renew at the same time.
+                // Free memory, because the queue grows large when thousands of elections renew at once.
                 queue.shrink_to(MAX_BATCH_SIZE);
             }
         }
@@ -166,7 +172,7 @@ impl Queue {
         batch
     }
 
-    /// Puts refused requests before all others, except for those that were refused earlier.
+    /// Requeues refused requests at the front, behind only the requests that were refused earlier.
     pub(super) fn send_again(&mut self, refused: impl IntoIterator<Item = QueuedRequest>) {
         let place = self.waiting.iter().take_while(|waiting| waiting.is_unbatched).count();
         refused

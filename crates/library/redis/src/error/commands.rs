@@ -2,7 +2,8 @@
 
 use super::{Cause, VoterError, VoterErrorKind};
 
-/// Replies of proxies that read the Redis protocol, such as Envoy and redis-cluster-proxy. No server gives them.
+/// Error texts of proxies that read the Redis protocol, such as Envoy and redis-cluster-proxy. Redis and
+/// Valkey never send these texts.
 const OF_PROXIES: [&str; 5] = [
     "unsupported command",
     "NOPROTO",
@@ -18,7 +19,7 @@ impl VoterError {
         if OF_PROXIES.iter().any(|words| reply.contains(words)) {
             return Some(Self::proxy());
         }
-        // Redis and Valkey put their names between the two parts.
+        // Match two fragments, because the product's name (Redis or Valkey) stands between them.
         if reply.contains("Unknown ") && reply.contains("command called from") {
             let remedy =
                 "`quorate check` names it; remove its `rename-command` from the server's configuration";
@@ -33,7 +34,7 @@ impl VoterError {
         is_command.then(|| Self::disabled(&command.to_ascii_uppercase()))
     }
 
-    /// The server does not know this command. It logs nothing about that.
+    /// The error for a command that the server does not know. The server's own log does not show this case.
     pub(crate) fn disabled(command: &str) -> Self {
         let enable =
             format!("remove `rename-command {command} …` from the server's configuration, and restart it");
@@ -51,7 +52,7 @@ impl VoterError {
         }
     }
 
-    /// The address is that of a proxy that reads the Redis protocol.
+    /// The error for an address that leads to a proxy which parses the Redis protocol.
     pub(crate) fn proxy() -> Self {
         Self::new(VoterErrorKind::Unsuitable)
             .with_problem("a proxy that does not pass on Quorate's commands, such as twemproxy or Envoy's redis_proxy")

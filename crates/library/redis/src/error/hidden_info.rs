@@ -1,9 +1,10 @@
-//! A server that hides `INFO` from scripts: it votes only if `trustServers` says so.
+//! The error for a server that refuses `INFO` to scripts. Such a server votes only if `trustServers` allows
+//! it.
 
 use super::{VoterError, VoterErrorKind};
 
 impl VoterError {
-    /// The same error, caused by a server that refuses `INFO` to scripts.
+    /// Marks the error as caused by a server that refuses `INFO` to scripts, and sets the remedy.
     pub(crate) fn for_hidden_info(self) -> Self {
         let (kind, allow) = match self.kind {
             VoterErrorKind::NoPerm => (VoterErrorKind::NoPerm, "grant +info"),

@@ -1,22 +1,24 @@
-//! A server whose memory has another name than the configured one.
+//! The errors for a server whose stored voter name or list of voters differs from the configuration.
 
 use quorate_proto::ListVersion;
 
 use super::{Cause, VoterError};
 use crate::{Endpoint, Scope};
 
-/// Begins as every mismatch does: the Python package recognizes one by these words.
+/// The problem text for a wrong voter name. It must begin like every other mismatch, because the Python
+/// package matches those words.
 const PROBLEM: &str = "its data belongs to another configuration, or to another voter whose address led here";
 const REMEDY: &str = "correct the URLs if they are wrong. If addresses were only crossed for a moment, a running candidate \
                       renames the voter after two ttls; else see \"Crossed addresses\" in docs/voters.md";
 
 impl VoterError {
-    /// The same mismatch, if only the voter's name differs.
+    /// Marks a mismatch in which only the voter's name differs, and sets its problem and remedy.
     pub(crate) fn for_other_name(self) -> Self {
         self.with_cause(Cause::OtherName).with_problem(PROBLEM).with_remedy(REMEDY)
     }
 
-    /// Adds the setting to write, for a server that is the voter `name` of another `electorate` than the configured one.
+    /// Adds a remedy for a server whose data names it `name` in `electorate`, a list of voters that differs
+    /// from the configured list.
     pub(crate) fn for_other_list(
         self,
         electorate: &str,
@@ -38,7 +40,8 @@ impl VoterError {
         } else if is_used_alone {
             format!("this server is one of the voters {list}, and must never be used alone: give all of them")
         } else if list == name {
-            // A stray client may have written this. Following it would split the configured list in two.
+            // A stray client may have written this data. Advice to adopt its settings would split the
+            // configured voters in two.
             "a client has used this server alone. If that was a mistake, stop that client and restart this voter empty; if its \
              elections are other ones, give this list its own key prefix".to_owned()
         } else if name != &*scope.voter {

@@ -6,9 +6,9 @@ use super::{VoterError, VoterErrorKind};
 const MESSAGE_LIMIT: usize = 160;
 
 impl VoterError {
-    /// From an error reply: its first word, and the rest.
+    /// Converts a server's error reply. `code` is the reply's first word, and `message` is the rest.
     pub(crate) fn from_server_error(code: &str, message: &str) -> Self {
-        // These two codes come from Quorate's scripts, and are not shown.
+        // `NOINFO` and `DAMAGED` are internal codes of Quorate's scripts, so users do not see them.
         match code {
             "NOINFO" => Self::from_reply("ERR", &format!("INFO in a script: {message}")).for_hidden_info(),
             "DAMAGED" => Self::with(VoterErrorKind::Other, sanitize(message))
@@ -32,7 +32,8 @@ impl VoterError {
                 .with_remedy("give it the standard hashing policy, or use a database without sharding");
         }
         let kind = kind_of_code(code)
-            // 6.2 wraps errors inside a script: "ERR Error running script (call to f_…): @user_script: 12: -OOM …".
+            // Redis 6.2 wraps errors inside a script: "ERR Error running script (call to f_…): @user_script:
+            // 12: -OOM …".
             .or_else(|| message.split([' ', '-', ':']).find_map(kind_of_code))
             .or_else(|| kind_of_words(message))
             .unwrap_or(VoterErrorKind::Other);
@@ -49,7 +50,8 @@ impl VoterError {
     }
 }
 
-/// Whether the server has refused a command because its keys are in several slots. Some put `ERR` before the code.
+/// Whether the server has refused a command because its keys are in several slots. Some servers put `ERR`
+/// before the code.
 pub(crate) fn is_cross_slot(code: &str, message: &str) -> bool {
     code == "CROSSSLOT" || message.starts_with("CROSSSLOT")
 }
@@ -73,7 +75,7 @@ fn kind_of_code(code: &str) -> Option<VoterErrorKind> {
     })
 }
 
-/// For errors without a code of their own.
+/// Classifies an error that has no specific code, by its message.
 fn kind_of_words(message: &str) -> Option<VoterErrorKind> {
     let has = |words: &str| message.contains(words);
     if has("max number of clients") {
@@ -87,7 +89,7 @@ fn kind_of_words(message: &str) -> Option<VoterErrorKind> {
     }
 }
 
-/// A remedy for messages for which that of the kind is not precise enough.
+/// A specific remedy for server messages that the kind's default remedy does not fit.
 fn remedy_of_words(message: &str) -> Option<&'static str> {
     if message.contains("DB index is out of range") {
         Some(
@@ -111,7 +113,8 @@ fn remedy_of_words(message: &str) -> Option<&'static str> {
     }
 }
 
-/// The command in "… no permissions to run the 'select' command", as an ACL grants it.
+/// Extracts the missing permission in ACL syntax: `+select` from "… no permissions to run the 'select'
+/// command".
 fn missing_right(message: &str) -> Option<String> {
     let (_, rest) = message.split_once("permissions to run the '")?;
     let (command, _) = rest.split_once('\'')?;

@@ -6,9 +6,9 @@ const SLOTS: u16 = 16384;
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Node<'a> {
     pub(super) id: &'a str,
-    /// Its host name if it announces one; else its IP address.
+    /// The node's host name if it announces one, and otherwise its IP address.
     pub(super) host: &'a str,
-    /// Empty if the node does not know its own address yet.
+    /// The node's IP address; empty if the node does not know its own address yet.
     pub(super) ip: &'a str,
     pub(super) port: u16,
     flags: &'a str,
@@ -17,7 +17,7 @@ pub(super) struct Node<'a> {
 }
 
 impl<'a> Node<'a> {
-    /// `ID IP:PORT@BUS[,HOST[,…]] FLAGS PRIMARY PING PONG EPOCH LINK SLOTS…`
+    /// Parses a line of the form `ID IP:PORT@BUS[,HOST[,…]] FLAGS PRIMARY PING PONG EPOCH LINK SLOTS…`
     pub(super) fn parse(line: &'a str) -> Option<Self> {
         let fields: Vec<&str> = line.split_ascii_whitespace().collect();
         let [id, address, flags, _, _, _, epoch, _, slots @ ..] = &fields[..] else { return None };
@@ -39,12 +39,13 @@ impl<'a> Node<'a> {
         self.flags.split(',').any(|own| own == flag)
     }
 
-    /// Whether it may be worth asking.
+    /// Whether the node may respond: it has not failed, has finished its handshake, and has an address.
     pub(super) fn is_up(&self) -> bool {
         !["fail", "handshake", "noaddr"].iter().any(|flag| self.has_flag(flag))
     }
 
-    /// A slot that is being moved is listed once more in brackets, which are not a range.
+    /// Whether the node serves `slot`. Ignores the extra entries in brackets for slots that are being
+    /// migrated.
     pub(super) fn owns(&self, slot: u16) -> bool {
         self.slots.iter().any(|range| {
             let (first, last) = range.split_once('-').unwrap_or((range, range));
@@ -53,7 +54,7 @@ impl<'a> Node<'a> {
     }
 }
 
-/// The slot of all keys with this hash tag: its CRC-16/XMODEM, as the specification of Redis Cluster has it.
+/// The slot of all keys with this hash tag: its CRC-16/XMODEM, as Redis Cluster specifies.
 pub(super) fn slot_of(tag: &str) -> u16 {
     let shifted = |sum: u16, _| if sum & 0x8000 == 0 { sum << 1 } else { (sum << 1) ^ 0x1021 };
     tag.bytes().fold(0, |sum, byte| (0..8).fold(sum ^ (u16::from(byte) << 8), shifted)) % SLOTS

@@ -12,15 +12,16 @@ use crate::settings::{Address, Group};
 
 pub(super) struct Discovered {
     pub(super) rule: Discovery<String>,
-    /// By the Sentinel's id.
+    /// The connection to each discovered Sentinel, by the Sentinel's ID.
     peers: BTreeMap<String, PeerConnection>,
-    /// Why the other Sentinels cannot be asked, while one Sentinel's word has to do.
+    /// Why the Sentinels that the URL does not name cannot be queried. Set while a single Sentinel determines
+    /// the primary.
     pub(super) hidden: Option<VoterError>,
 }
 
 struct PeerConnection {
     voter: Voter,
-    /// That of the last request.
+    /// The error of the last request to this Sentinel, if that request failed.
     error: Option<VoterError>,
 }
 
@@ -35,7 +36,7 @@ impl Discovered {
         self.peers.iter().map(|(id, peer)| (id.clone(), peer.voter.clone())).collect()
     }
 
-    /// Records the newest of the responses to one query, and returns the primary by all of them.
+    /// Records the latest entry of `answers`, and returns the primary that all responses so far determine.
     pub(super) fn verdict(
         &mut self,
         answers: &[Answer],
@@ -57,7 +58,8 @@ impl Discovered {
         primary
     }
 
-    /// A connection that works stays: Sentinels may know one peer under different addresses.
+    /// Updates the connections from the peers that a Sentinel lists. A working connection is kept, because
+    /// Sentinels may know one peer under different addresses.
     fn follow_addresses(&mut self, response: &Answer, connect: impl Fn(Address) -> Voter) {
         self.peers.retain(|id, _| self.rule.is_member(id));
         for (peer, address) in response.result.iter().flat_map(|response| response.peers.iter().flatten()) {

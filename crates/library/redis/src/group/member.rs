@@ -11,19 +11,22 @@ use crate::error::{VoterError, VoterErrorKind};
 use crate::redis::VoterConnection;
 use crate::settings::{Address, Group};
 
-/// Each is asked at every renewal. A Sentinel lists more only if most of them are dead.
+/// The maximum number of discovered Sentinels, each of which is queried at every renewal. A Sentinel lists
+/// more only if most entries are dead.
 const MAX_PEERS: usize = 15;
 
-/// What a Sentinel or a node says.
+/// The response of a Sentinel or cluster node about the primary and the other members.
 #[derive(Clone, Debug)]
 pub struct MemberInfo {
-    /// Its own identifier, and that of the primary: a Sentinel's `HOST:PORT`, or the id of a node.
+    /// The IDs of the responding member and of the primary. The primary's ID is `HOST:PORT` under Sentinel,
+    /// and a node ID in a cluster.
     pub witness_report: WitnessReport<String>,
-    /// Where the primary is.
+    /// The address of the primary.
     pub address: Address,
-    /// How many other Sentinels or nodes it knows.
+    /// How many other Sentinels or nodes the member knows.
     pub others: usize,
-    /// The other Sentinels, if they are [discovered](Group::discovers_sentinels); or why it does not list them.
+    /// The other Sentinels, if they are [discovered](Group::discovers_sentinels); or why the member does not
+    /// list them.
     pub peers: Result<Vec<(Peer<String>, Address)>, VoterError>,
     /// A Sentinel's setting `quorum`.
     pub quorum: usize,
@@ -33,14 +36,15 @@ pub struct MemberInfo {
     pub nodes: Vec<Address>,
     /// The ids of all other nodes.
     pub(super) ids: Vec<String>,
-    /// Where the primary is if its host name does not resolve.
+    /// The primary's IP address, as a fallback if its host name does not resolve.
     pub(crate) by_ip: Option<Address>,
-    /// Where it was asked, if it is the primary itself.
+    /// The address at which the node was queried, if the node is itself the primary.
     pub(crate) asked_at: Option<Address>,
 }
 
 impl MemberInfo {
-    /// A node that restarts at another address goes on listing itself at the old one. The others learn the new one.
+    /// Whether the responding node is itself the primary. Such a response is less reliable: a node that
+    /// restarts at another address keeps listing its old address, while other nodes learn the new address.
     pub(super) fn names_itself(&self) -> bool {
         self.witness_report.witness == self.witness_report.primary.server
     }
@@ -85,7 +89,7 @@ async fn query_sentinel(
             .with_problem(&format!("it watches no primary {name:?}"))
             .with_remedy("write a name that `SENTINEL MASTERS` lists after the hosts in the voter's url"));
     };
-    // Only a refusal lets one Sentinel's word do, not a lost response.
+    // Rely on a single Sentinel only if it refuses to list its peers. A broken connection is an error.
     if let Err(error) = &peers
         && connection.is_broken()
     {
@@ -156,7 +160,7 @@ fn from_cluster_nodes(
     })
 }
 
-/// The host goes into messages, so it must be one.
+/// Whether a server's text looks like a host name or IP address, and so is safe to show in messages.
 fn is_host(host: &str) -> bool {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_' | ':');
     (1..=253).contains(&host.len()) && host.chars().all(is_plain)

@@ -1,4 +1,4 @@
-//! One query to the witnesses of a voter: to those of its URL, and to the Sentinels that these list.
+//! One query for the primary, sent to the witnesses in a voter's URL and to the Sentinels that they list.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -19,7 +19,7 @@ pub(super) struct WitnessQuery<'a> {
     /// The ids of the discovered Sentinels that were asked.
     asked: BTreeSet<String>,
     pub(super) answers: Vec<Answer>,
-    /// By the responses so far.
+    /// The primary according to the responses received so far.
     primary: Option<Primary<String>>,
 }
 
@@ -36,24 +36,27 @@ impl<'a> WitnessQuery<'a> {
         query
     }
 
-    /// Waits for the next response. Returns `false` if all have responded or failed.
+    /// Waits for the next response. Returns `false` if all witnesses have responded or failed.
     pub(super) async fn advance(&mut self) -> bool {
         let Some(response) = self.asking.next().await else { return false };
         self.answers.push(response);
         self.primary = self.verdict();
-        // Half, so that a first request succeeds even if packets to the others are dropped.
+        // Newly discovered Sentinels get half the timeout, so that the first request succeeds even if packets
+        // to them are dropped.
         self.query_discovered(self.timeout / 2);
         true
     }
 
-    /// A response that names the primary; if there is a choice, that of another server, with the `run_id`.
+    /// A response that names the agreed primary. Prefers responses from other servers than the primary, and
+    /// then responses with a `run_id`.
     pub(super) fn named(&self) -> Option<&MemberInfo> {
         let naming =
             self.given().filter(|response| Some(&response.witness_report.primary) == self.primary.as_ref());
         naming.min_by_key(|response| (response.names_itself(), response.run_id.is_none()))
     }
 
-    /// The responses in the order of the URL, then by address. A Sentinel that was also asked at its own address is there once.
+    /// The responses in the order of the URL, then by address. A Sentinel that is both configured and
+    /// discovered appears once.
     pub(super) fn into_distinct_responses(self) -> Vec<Answer> {
         let Self { members, mut answers, .. } = self;
         let configured = answers.iter().filter(|response| response.peer.is_none());
@@ -75,7 +78,8 @@ impl<'a> WitnessQuery<'a> {
     fn verdict(&self) -> Option<Primary<String>> {
         match &mut *lock(&self.members.rule) {
             Rule::Configured(witnesses) => {
-                // A node that no other witness knows may be of another cluster, whose epochs say nothing.
+                // A node that no other witness knows may belong to another cluster, whose epochs are
+                // unrelated.
                 let counts = |response: &&MemberInfo| {
                     self.members.key_prefix.is_none()
                         || self.given().any(|other| other.ids.contains(&response.witness_report.witness))

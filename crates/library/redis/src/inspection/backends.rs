@@ -1,7 +1,7 @@
 //! Finds out how many servers are behind a voter's address.
 //!
-//! It opens new connections, to each IP address of the host name, and compares the servers' `run_id`. A balancer that
-//! sends all connections of one client to the same server cannot be seen from one host.
+//! The search opens new connections, to each IP address of the host name, and compares the servers' `run_id`.
+//! A balancer that sends all connections of one client to the same server cannot be seen from one host.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -12,17 +12,19 @@ use futures_util::future::join_all;
 use super::fields;
 use crate::{Address, Voter, VoterSettings};
 
-/// Connections that are open at the same time, so that a balancer that prefers idle servers spreads them, too.
+/// How many connections are open at once, so that a least-connections balancer also spreads them over its
+/// servers.
 const MAX_CONCURRENT: usize = 4;
-/// With the voter's own connection these are 17. They miss one of two servers, chosen at random, once in 65,536 times.
+/// How many rounds of connections are opened. With the voter's own, that makes 17 connections, which miss one
+/// of two randomly chosen servers once in 65,536 times.
 const ROUNDS: usize = 4;
 
 /// One of the servers behind an address.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Backend {
-    /// Whether it is a replica.
+    /// Whether the server is a replica.
     pub is_replica: bool,
-    /// The addresses of the host name that led to it; empty if the name has only one.
+    /// The IP addresses of the host name that led to this server; empty if the name has only one address.
     pub addresses: BTreeSet<IpAddr>,
 }
 
@@ -33,7 +35,7 @@ pub(crate) async fn find(
 ) -> BTreeMap<String, Backend> {
     let mut servers = BTreeMap::<String, Backend>::new();
     if matches!(settings.endpoint.address, Address::Group(_)) {
-        // Its members name one server.
+        // Sentinels and cluster nodes name exactly one primary, so there is nothing to count.
         return servers;
     }
     let counting = async {
@@ -57,12 +59,13 @@ pub(crate) async fn find(
             }
         }
     };
-    // What was found until then counts.
+    // After a timeout, return the servers found so far.
     let _ = tokio::time::timeout(timeout, counting).await;
     servers
 }
 
-/// The settings for each IP address of the host name, or the given ones if there are not several.
+/// A copy of the settings for each IP address of the host name. With fewer than two addresses, returns the
+/// settings unchanged.
 async fn routes(settings: &VoterSettings) -> Vec<(Option<IpAddr>, VoterSettings)> {
     let addresses: BTreeSet<IpAddr> = match &settings.endpoint.address {
         Address::Tcp { host, port } | Address::Tls { host, port, .. } => {

@@ -1,4 +1,4 @@
-//! Finds out what listens at an address at which no session comes about.
+//! Diagnoses what listens at an address after a Redis connection to it has failed.
 //!
 //! A wrong scheme, a proxy, a balancer without a server and a slow server all look alike to a client: silence, or a closed
 //! connection. They differ in how they treat a plain `PING` and a TLS handshake. Neither carries a password.
@@ -16,27 +16,28 @@ use crate::{Address, VoterError, VoterErrorKind};
 
 const PING: &[u8] = b"*1\r\n$4\r\nPING\r\n";
 const HELLO: &[u8] = b"*2\r\n$5\r\nHELLO\r\n$1\r\n3\r\n";
-/// An inspection takes about fifteen round trips in five seconds. With shorter ones than this, time is not what it lacked.
+/// The round-trip time from which latency is blamed for a timeout. An inspection has five seconds for about
+/// fifteen round trips.
 const SLOW: Duration = Duration::from_millis(150);
 
 /// What listens at an address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Peer {
-    /// It responds in the Redis protocol, without TLS, after this time.
+    /// A server that speaks the Redis protocol without TLS, with its round-trip time.
     Plain(Duration),
-    /// It answers `PING`, and hangs up at `HELLO`, as twemproxy does.
+    /// A proxy that answers `PING` and closes the connection at `HELLO`, as twemproxy does.
     Proxy,
-    /// It answers a TLS handshake, after this time.
+    /// A server that answers a TLS handshake, with its round-trip time.
     Tls(Duration),
     Http,
-    /// It accepts connections and closes them.
+    /// The peer accepts connections and closes them.
     HangsUp,
-    /// It accepts connections and sends nothing.
+    /// The peer accepts connections and sends nothing.
     Silent,
     Unknown,
 }
 
-/// What listens at `address`, within `timeout`.
+/// Probes `address` for at most `timeout`, to find out what listens there.
 pub(super) async fn peer(address: &Address, timeout: Duration) -> Peer {
     let (Address::Tcp { host, port } | Address::Tls { host, port, .. }) = address else {
         return Peer::Unknown;
@@ -63,7 +64,8 @@ pub(super) async fn peer(address: &Address, timeout: Duration) -> Peer {
     tokio::time::timeout(timeout, probing).await.map_or(so_far, |peer| peer.unwrap_or(Peer::Unknown))
 }
 
-/// The beginning of the reply; empty if the connection is closed instead.
+/// Sends `request`, and returns the first bytes of the reply. The result is empty if the peer closes the
+/// connection.
 async fn first_bytes(mut socket: TcpStream, request: &[u8]) -> Vec<u8> {
     let mut reply = Vec::with_capacity(64);
     if socket.write_all(request).await.is_ok() {
@@ -73,7 +75,8 @@ async fn first_bytes(mut socket: TcpStream, request: &[u8]) -> Vec<u8> {
     reply
 }
 
-/// Trusts nobody, so the handshake ends at the server's certificate at the latest.
+/// Whether the peer speaks TLS. The probe trusts no authority, so the handshake ends at the server's
+/// certificate at the latest.
 async fn speaks_tls(socket: TcpStream, host: &str) -> Option<bool> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions().ok()?;
@@ -90,7 +93,7 @@ pub(super) fn is_vague(error: &VoterError) -> bool {
     matches!(error.kind, Timeout | Unreachable | Garbage | Tls) && !error.has_own_remedy()
 }
 
-/// The error with the cause and the remedy that follow from what listens at the address.
+/// Replaces a vague error by the cause and remedy that the diagnosed `peer` implies.
 pub(super) fn explained(error: VoterError, address: &Address, peer: Peer) -> VoterError {
     let is_tls = matches!(address, Address::Tls { .. });
     let is_timeout = error.kind == VoterErrorKind::Timeout;

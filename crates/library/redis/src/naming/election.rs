@@ -1,8 +1,8 @@
 //! Names of elections: which are valid, and how they are written in keys and in Kubernetes.
 //!
-//! Names that look the same are the same text ([`check_election`]), two elections never share a key on a voter
-//! ([`in_key`]), and every name has a name for Kubernetes ([`object_name`]). Names that are DNS labels are the same
-//! everywhere.
+//! Names that look the same are the same text ([`check_election`]), two elections never share a key on a
+//! voter ([`in_key`]), and every name maps to a valid Kubernetes name ([`object_name`]). Names that are DNS
+//! labels are the same everywhere.
 
 use std::borrow::Cow;
 use std::fmt::Write as _;
@@ -14,21 +14,25 @@ use ring::digest::{SHA256, digest};
 
 use super::InvalidText;
 
-/// In bytes. An Event of Kubernetes has at most 1024, and this leaves room for the message around the name.
+/// The maximum length of an election's name, in bytes. A Kubernetes Event has at most 1024 bytes, and needs
+/// room for the message around the name.
 const ELECTION_LIMIT: usize = 200;
 /// The longest DNS label, and the longest value of a label in Kubernetes.
 const LABEL_LIMIT: usize = 63;
-/// 40 bits: among 1000 elections whose names begin alike, two share a hash once in two million installations.
+/// The hexadecimal digits of the hash in an object's name. With these 40 bits, among 1000 elections whose
+/// names begin alike, two share a hash once in two million installations.
 const HASH_DIGITS: usize = 10;
 const URL_BEGINNINGS: [&str; 3] = ["redis://", "rediss://", "unix://"];
-/// Used for names without an ASCII letter or digit.
+/// The readable part of the object name for an election whose name has no ASCII letter or digit.
 const SLUG_OF_OTHERS: &str = "election";
 
-/// The most slots of one name. A process that waits for a slot polls all of them.
+/// The maximum number of slots (concurrent holders) of one lock. A process that waits for a slot polls all of
+/// them.
 pub const MAX_SLOTS: usize = 64;
 
-/// The name of a slot of a lock that several may hold. Slot 0 is the lock itself, and no name depends on the number of
-/// slots. The others read `exports #1`, with a no-break space: [`check_election`] refuses that in the names of users.
+/// The name of a slot of a lock with several holders. Slot 0 is the lock itself, and no name depends on the
+/// number of slots. Other slots are named like `exports #1`, with a no-break space, which [`check_election`]
+/// refuses in user-chosen names.
 #[must_use]
 pub fn slot_name(checked_name: &str, slot: usize) -> String {
     if slot == 0 { checked_name.to_owned() } else { format!("{checked_name}\u{a0}#{slot}") }
@@ -45,7 +49,7 @@ pub fn without_slot(election: &str) -> &str {
 ///
 /// # Errors
 ///
-/// If it is empty, too long, a voter's URL, or has characters that people do not see.
+/// The text is empty, too long, a voter's URL, or has characters that people do not see.
 pub fn check_election(name: &str) -> Result<String, InvalidText> {
     let name = ComposingNormalizerBorrowed::new_nfc().normalize(name);
     let refuse = |rule: String, remedy| Err(InvalidText { rule, remedy });
@@ -53,7 +57,7 @@ pub fn check_election(name: &str) -> Result<String, InvalidText> {
         return refuse(rule, remedy);
     }
     if URL_BEGINNINGS.iter().any(|beginning| name.starts_with(beginning)) {
-        // It may hold a password, and names are shown.
+        // A URL may contain a password, and the names of elections are displayed.
         return refuse("must be a name, and is the URL of a voter".to_owned(), "give that as a voter");
     }
     if name.starts_with(' ') || name.ends_with(' ') {
@@ -85,7 +89,7 @@ fn character_problem(character: char) -> Option<(String, &'static str)> {
                 "remove it",
             ))
         }
-        // A later version of Unicode may define them, and change their normalization.
+        // A later version of Unicode may define these code points, and change their normalization.
         GeneralCategory::Unassigned | GeneralCategory::PrivateUse | GeneralCategory::Surrogate => Some((
             format!("must be printable text, and has {}, which is not a character of Unicode", number()),
             "remove it, or choose another character",
@@ -135,7 +139,7 @@ pub fn object_name(election: &str) -> Cow<'_, str> {
     name.into()
 }
 
-/// Whether it is a DNS label, as the name of a Kubernetes Service must be.
+/// Whether `text` is a DNS label, as the name of a Kubernetes Service must be.
 #[must_use]
 pub fn is_dns_label(text: &str) -> bool {
     let is_edge = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();

@@ -25,7 +25,7 @@ impl VoterConnection {
     ///
     /// # Errors
     ///
-    /// Why there is no response.
+    /// Fails if the voter does not respond, or refuses the request.
     pub(crate) async fn note(
         &self,
         keys: &[&str],
@@ -41,7 +41,8 @@ impl VoterConnection {
         kinds.ok_or_else(|| VoterError::new(VoterErrorKind::Malformed))
     }
 
-    /// Notes keep their keys on a sharded server, so each kind takes a command of its own there.
+    /// Runs `notes.lua`. On a sharded server the keys of notes are in different slots, so each key needs its
+    /// own command.
     async fn run_notes(
         &self,
         keys: &[&str],
@@ -81,7 +82,7 @@ impl VoterConnection {
         }
     }
 
-    /// Subscribes to the channel of turns for as long as this connection lasts.
+    /// Subscribes to a channel for lock queue notifications, unless this connection is already subscribed.
     pub(crate) async fn subscribe_once(&self, channel: String) -> Result<(), VoterError> {
         let mut channels = self.turn_channels.lock().await;
         if !channels.contains(&channel) {
@@ -125,8 +126,8 @@ impl VoterConnection {
         }
     }
 
-    /// A page of a hash, its fields and values in turn, and the cursor of the next page, `0` after the last one. Needs
-    /// the right to `HSCAN`.
+    /// Reads one page of a hash with `HSCAN`. Returns the next cursor (`0` after the last page), and
+    /// alternating fields and values.
     pub(crate) async fn fields(&self, hash: &str, cursor: &str) -> Result<(String, Vec<String>), VoterError> {
         paged(self.call(cmd("HSCAN").arg(&*self.naming.key(hash)).arg(cursor).arg("COUNT").arg(PAGE)).await?)
     }
@@ -166,8 +167,9 @@ impl VoterConnection {
         }
     }
 
-    /// After how many seconds without a replica the server drops its replication backlog, 0 for never. `None` if it
-    /// does not say. Redis 6.2 is not asked: its statistics show a `CONFIG GET` like a `CONFIG RESETSTAT`.
+    /// After how many seconds without a replica the server drops its replication backlog, 0 for never. `None`
+    /// if the setting cannot be read. Redis 6.2 is not asked: its statistics show a `CONFIG GET` like a
+    /// `CONFIG RESETSTAT`.
     pub(crate) async fn backlog_ttl(&self) -> Option<u64> {
         let name = "repl-backlog-ttl";
         if !self.has_flags {
@@ -177,7 +179,8 @@ impl VoterConnection {
         super::fact(&settings, name)?.parse().ok()
     }
 
-    /// How many connections are subscribed to the channel that has most. Only this needs the right `pubsub|numsub`.
+    /// The largest number of subscribers among these channels. Only this method needs the permission
+    /// `pubsub|numsub`.
     pub(crate) async fn listeners(&self, channels: &[String]) -> Result<u64, VoterError> {
         let counted = match self.call(cmd("PUBSUB").arg("NUMSUB").arg(channels)).await? {
             Value::Array(pairs) => pairs,

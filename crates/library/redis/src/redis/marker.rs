@@ -1,5 +1,6 @@
-//! The marker: a script by which a server shows that Quorate has used it, whatever has happened to its data since
-//! (protocol.md §3). A server keeps its scripts until it ends, or until a command that its statistics show.
+//! The *marker*: a cached script that proves that Quorate has used a server, even after the server's data was
+//! deleted (protocol.md §3). A server loses its scripts only when it exits, or through a command that shows
+//! in its statistics.
 
 use std::sync::LazyLock;
 
@@ -10,15 +11,15 @@ use redis::{ServerErrorKind, Value, cmd};
 use super::{Script, ScriptTexts, VoterConnection};
 use crate::error::VoterError;
 
-/// Never change this text: later versions look for it.
+/// The marker script. Never change its text, because later versions look for its hash.
 const MARKER_TEXT: &str = "return 'Quorate has used this server'";
 static MARKER: LazyLock<Script> = LazyLock::new(|| Script {
     with_flags: ScriptTexts::new(MARKER_TEXT),
     plain: ScriptTexts::new(MARKER_TEXT),
 });
 
-/// The scripts with which the programs of commits 1723ee8 and 8712a15 poll, with and without flags. They load no marker.
-/// Called without keys, they fail before they write.
+/// The hashes of the polling scripts of versions 0.1.0-pre1 and 0.1.0-pre2, with and without flags. Those
+/// versions load no marker. When called without keys, the scripts fail before they write.
 const RELEASED_SCRIPTS: [&str; 4] = [
     "18abb3e5d8b1c370ddfcc0865e92775ac4f500a0",
     "8408cebff42a4436ddb30d0fea400454daa97bc6",
@@ -26,14 +27,16 @@ const RELEASED_SCRIPTS: [&str; 4] = [
     "5201055f116ce2174ee8fd352352c8637cea6ad5",
 ];
 
-/// What has to come before an operation.
+/// The step concerning the marker script that must precede an operation.
 enum Preparation {
     None,
-    /// Before a poll that asks whether the server is unused.
+    /// Check for the marker before a poll that asks whether the server is unused.
     LookForMarker,
-    /// Before an operation that lets the server with this memory grant.
+    /// Load the marker before an operation that enables the server to grant leases with this instance of its
+    /// data.
     LoadMarker(Instance),
-    /// A release must not overtake an adopt that waits for the marker: the voter would stay held for a ttl.
+    /// Wait until the marker is loaded. If a release overtook an adopting grant that waits for the marker,
+    /// the voter would stay held for a TTL.
     AwaitMarker,
 }
 
@@ -64,8 +67,9 @@ impl VoterConnection {
         }
     }
 
-    /// Does what has to come before an operation. Returns `true` for a poll that need not ask whether the server is
-    /// unused, because the marker is there or `may_be_unused` is false.
+    /// Checks for, loads or awaits the marker script, as the operation requires. Returns `true` for a poll
+    /// that need not ask whether the server is unused, because the marker is there or `may_be_unused` is
+    /// false.
     pub(crate) async fn prepare(
         &self,
         operation: &Operation,
@@ -88,7 +92,8 @@ impl VoterConnection {
         Ok(false)
     }
 
-    /// By `EVALSHA`, because users may lack the right to `SCRIPT EXISTS`.
+    /// Whether the server has the marker or a script of an early release. Tests with `EVALSHA`, because the
+    /// user may lack permission for `SCRIPT EXISTS`.
     async fn knows_quorate(&self) -> Result<bool, VoterError> {
         let hashes = RELEASED_SCRIPTS.into_iter().chain([MARKER.plain.of(self.trust).hash.as_str()]);
         let replies =

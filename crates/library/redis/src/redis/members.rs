@@ -9,10 +9,11 @@ use redis::{Value, cmd};
 use super::{VoterConnection, fact, text};
 use crate::error::{VoterError, VoterErrorKind};
 
-/// A Sentinel sends the next ping at least 100 ms after the last, so a shorter distance does not count.
+/// Two ping times of a Sentinel within this tolerance count as equal. Distinct pings are at least 100 ms
+/// apart.
 const SAME_INSTANT_MS: u64 = 5;
 
-/// What a Sentinel says of a primary.
+/// A Sentinel's response about one primary.
 pub(crate) struct SentinelResponse {
     pub(crate) id: String,
     pub(crate) host: String,
@@ -20,11 +21,11 @@ pub(crate) struct SentinelResponse {
     pub(crate) epoch: u64,
     pub(crate) others: usize,
     pub(crate) quorum: usize,
-    /// The `run_id` of the server that it has last found at this address.
+    /// The `run_id` of the server that the Sentinel has last found at this address.
     pub(crate) run_id: Option<String>,
 }
 
-/// Another Sentinel, and where it is.
+/// A peer that a Sentinel lists, with its address.
 pub(crate) struct ListedSentinel {
     pub(crate) peer: Peer<String>,
     pub(crate) host: String,
@@ -35,12 +36,13 @@ pub(crate) struct ListedSentinel {
 pub(crate) struct Watched {
     pub(crate) name: String,
     pub(crate) other_sentinels: Vec<(String, u16)>,
-    /// Whether it watches further primaries.
+    /// Whether the Sentinel watches further primaries.
     pub(crate) has_more: bool,
 }
 
 impl VoterConnection {
-    /// `None` if the Sentinel watches nothing.
+    /// Asks a Sentinel for its alphabetically first primary, and for its peers. Returns `None` if the
+    /// Sentinel watches no primary.
     pub(crate) async fn watched(&self) -> Result<Option<Watched>, VoterError> {
         let primaries = self.sentinel_list(&["MASTERS"]).await?;
         let Some(name) = primaries.iter().filter_map(|primary| fact(primary, "name")).min() else {
@@ -52,7 +54,8 @@ impl VoterConnection {
         Ok(Some(Watched { name: name.to_owned(), other_sentinels, has_more: primaries.len() > 1 }))
     }
 
-    /// The other Sentinels of this primary. Redis 6.2 keeps one whose address another has taken, with the port 0.
+    /// Lists the other Sentinels of this primary. Skips entries with port 0, which Redis 6.2 keeps for a
+    /// Sentinel whose address was taken over.
     pub(crate) async fn other_sentinels(&self, name: &str) -> Result<Vec<ListedSentinel>, VoterError> {
         let entries = self.sentinel_list(&["SENTINELS", name]).await?;
         let others: Option<Vec<_>> = entries.iter().map(listed_sentinel).collect();
@@ -65,8 +68,9 @@ impl VoterConnection {
         Ok(if let Value::Array(entries) = reply { entries } else { Vec::new() })
     }
 
-    /// `None` if it watches no primary of this name. The address in `SENTINEL MASTER` is of no use: until the end of a
-    /// failover it is the old one, next to the new epoch.
+    /// Asks a Sentinel about the primary `name`; `None` if it watches no such primary. The address in
+    /// `SENTINEL MASTER` is not used, because during a failover that reply pairs the old address with the new
+    /// epoch.
     pub(crate) async fn sentinel(&self, name: &str) -> Result<Option<SentinelResponse>, VoterError> {
         let send_request = async |words: &[&str]| self.call(cmd("SENTINEL").arg(words)).await;
         let (id, facts, address) = join3(
@@ -106,7 +110,8 @@ fn listed_sentinel(entry: &Value) -> Option<ListedSentinel> {
     let age_ms = |name| fact(entry, name)?.parse::<i64>().ok().map(|age| u64::try_from(age).unwrap_or(0));
     let ping = age_ms("last-ping-sent")?;
     let reply = age_ms("last-ok-ping-reply")?;
-    // Both times begin when the Sentinel starts, or learns of the peer. The first is 0 once a ping is answered.
+    // Both ages count from when the Sentinel starts, or learns of the peer. `ping` is 0 once a ping is
+    // answered.
     let has_never_replied = ping > 0 && ping + SAME_INSTANT_MS >= reply;
     let is_flagged = fact(entry, "flags")?.split(',').any(|flag| matches!(flag, "s_down" | "disconnected"));
     let peer = Peer {

@@ -1,22 +1,23 @@
-//! The texts of the scripts. Those for the modes of `trustServers` differ in one line, so that a mode costs a request no
-//! argument.
+//! The sources of the Lua scripts. Each mode of `trustServers` gets a variant that differs in one line, so
+//! that requests need no argument for the mode.
 
 use std::sync::{LazyLock, OnceLock};
 
 use quorate_proto::TrustServers;
 
-/// The line that names the mode, in the scripts that depend on it.
+/// The line of a script that is replaced to select the mode of `trustServers`.
 const MODE_LINE: &str = "local TRUST = 'none'";
 
-/// A script, for servers that know flags and for the others.
+/// A Lua script in two variants: with a `#!lua` flags header for Redis 7 and later, and without it for older
+/// servers.
 pub(crate) struct Script {
     pub(super) with_flags: ScriptTexts,
     pub(super) plain: ScriptTexts,
 }
 
-/// The text of a main file, after the function `include(file, ...)` by which it runs the other files. Redis has no
-/// `require`. Each file is a Lua chunk, which gets its inputs as `...` and returns its outputs. A file that a call does
-/// not include costs that call nothing.
+/// Concatenates Lua files into one script. The main file runs the other files through a generated
+/// `include(file, ...)`, because Redis has no `require`. Each file is a Lua chunk, which gets its inputs as
+/// `...` and returns its outputs. A file that a call does not include costs that call nothing.
 macro_rules! source {
     ($main:literal) => { include_str!(concat!("../../lua/", $main, ".lua")) };
     ($main:literal, includes $($file:literal),+) => {
@@ -29,8 +30,8 @@ macro_rules! source {
     };
 }
 
-/// A script from these files. Without the flag, a server of version 7 with full memory would not run it; 6.2 has no
-/// flags.
+/// Builds a [`Script`] from Lua files. Without `allow-oom`, Redis 7 would refuse the script when its memory
+/// is full. Redis 6.2 supports no flags.
 macro_rules! script {
     ($($files:tt)+) => {
         LazyLock::new(|| Script {
@@ -63,7 +64,7 @@ pub(super) struct ScriptText {
     pub(super) hash: String,
 }
 
-/// A script's text for each mode, made when it is first needed.
+/// A script's text for each mode of `trustServers`, built on first use.
 pub(super) struct ScriptTexts {
     source: &'static str,
     by_mode: [OnceLock<ScriptText>; TrustServers::ALL.len()],

@@ -1,8 +1,9 @@
 //! Servers that are sharded behind one address, such as Redis Enterprise: they show no cluster mode, but refuse a script whose
 //! keys are in several slots (protocol.md §2).
 //!
-//! The memory keeps its key, so that all clients share it whatever they believe of the server. The keys of elections join
-//! its slot. A connection learns of the sharding from a refusal, by the server or by a memory that has these keys.
+//! The memory hash has the same key in both layouts, so all clients share it whether or not they have
+//! detected the sharding. The keys of elections move into its slot. A connection detects sharding from a
+//! refusal, either by the server or by a script that finds the sharded layout in use.
 
 use std::borrow::Cow;
 use std::sync::atomic::Ordering;
@@ -24,7 +25,7 @@ impl VoterConnection {
         if self.is_sharded.load(Ordering::Relaxed) { KeyLayout::Sharded } else { KeyLayout::Ordinary }
     }
 
-    /// A key as this server has it.
+    /// Translates a key to its name on this server.
     pub(super) fn key<'a>(&self, key: &'a str, layout: KeyLayout) -> Cow<'a, str> {
         match layout {
             KeyLayout::Ordinary => self.naming.key(key),
@@ -32,16 +33,18 @@ impl VoterConnection {
         }
     }
 
-    /// Records if this reply shows that the server is sharded. It has then not executed the command.
+    /// Returns and records whether this reply shows that the server is sharded. If so, the server has not
+    /// executed the command.
     pub(super) fn finds_sharding(&self, reply: &Value) -> bool {
         let is_refused = matches!(reply, Value::ServerError(error) if is_cross_slot(error.code(), error.details().unwrap_or_default()));
-        // A cluster has a layout of its own.
+        // In a Redis Cluster the key prefix is already the hash tag, so the sharded layout does not apply.
         let is_sharded = is_refused && self.naming.key_prefix.is_none();
         self.is_sharded.fetch_or(is_sharded, Ordering::Relaxed);
         is_sharded
     }
 
-    /// Sends the `EVALSHA` for the server's layout, and once more if the reply shows that it is another.
+    /// Sends the `EVALSHA` with the known key layout. Repeats it with the sharded layout if the reply reveals
+    /// sharding.
     pub(super) async fn evaluate_in_layout(
         &self,
         script: &Script,
@@ -57,9 +60,10 @@ impl VoterConnection {
     }
 }
 
-/// `PREFIX:{ELECTION}:lease` becomes `PREFIX:{PREFIX:memory}:(ELECTION):lease`. A key without a hash tag is hashed whole,
-/// so this tag has the memory's slot. It is the only pair of braces, because Redis Enterprise's standard policy takes the
-/// last pair and Redis Cluster the first. The key still begins with the prefix, so access rights stay the same.
+/// `PREFIX:{ELECTION}:lease` becomes `PREFIX:{PREFIX:memory}:(ELECTION):lease`. A key without a hash tag is
+/// hashed whole, so this tag has the memory's slot. The tag is the only pair of braces, because Redis
+/// Enterprise's standard policy takes the last pair and Redis Cluster the first. The key still begins with
+/// the prefix, so access rights stay the same.
 fn in_slot_of_memory(key: &str) -> Cow<'_, str> {
     let parts = key.split_once('{').and_then(|(prefix, rest)| Some((prefix, rest.split_once('}')?)));
     parts.map_or(key.into(), |(prefix, (election, what))| {

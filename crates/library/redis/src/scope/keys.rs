@@ -4,12 +4,13 @@ use std::sync::Arc;
 
 use crate::VoterLists;
 
-/// Each request reads all texts. With thousands of elections, each allocation would be one more wait for memory.
+/// The keys and names of one election, packed into one string. Each request reads them all, and with
+/// thousands of elections each separate allocation would cost a cache miss.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Keys {
     pub(crate) lists: Arc<VoterLists>,
     texts: String,
-    /// Where each text begins, and where the last one ends.
+    /// The offset in `texts` at which each key or name begins, followed by the total length.
     bounds: [usize; 7],
 }
 
@@ -17,7 +18,7 @@ pub(crate) struct Keys {
 pub(crate) struct Texts<'a> {
     pub(crate) election: &'a str,
     pub(crate) memory: &'a str,
-    /// The field of the memory for removed records of this election's group.
+    /// The field of the memory hash that stands in for the removed records of this election's group.
     pub(crate) group: &'a str,
     pub(crate) record: &'a str,
     pub(crate) lease: &'a str,

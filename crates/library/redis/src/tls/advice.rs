@@ -6,7 +6,7 @@
 use quorate_host::pinned::is_webpki;
 use rustls::{AlertDescription, CertificateError, Error};
 
-/// Signs a certificate again, for the same key, as version 3 with a name.
+/// The advice on how to reissue a certificate for the same key, as X.509 version 3 with a `subjectAltName`.
 macro_rules! sign_again {
     () => {
         "sign it again with the name in the voter's url: `echo subjectAltName=DNS:NAME >ext; openssl req -new -key server.key \
@@ -15,7 +15,7 @@ macro_rules! sign_again {
     };
 }
 
-/// The cause and the remedy, if more can be said than the error does.
+/// The cause and the remedy for a TLS error; `None` if there is no advice beyond the error's own text.
 pub(super) fn of(error: &Error) -> Option<(&'static str, &'static str)> {
     Some(match error {
         _ if is_webpki(error, "UnsupportedCertVersion") => {

@@ -20,7 +20,8 @@ pub struct CertificateValidity {
 }
 
 impl CertificateValidity {
-    /// rustls shows a certificate's dates only in the error for a time outside them. `None` if it cannot read the certificate.
+    /// Reads a certificate's dates by verifying it at two extreme times, because rustls reveals the dates
+    /// only in errors. Returns `None` if rustls cannot parse the certificate.
     fn of(certificate: &CertificateDer<'_>) -> Option<Self> {
         let parsed = ParsedCertificate::try_from(certificate).ok()?;
         let violated_at = |time| {
@@ -40,7 +41,8 @@ impl CertificateValidity {
         })
     }
 
-    /// The certificate that expires next in an accepted chain. One that has expired already was not needed.
+    /// The certificate that expires next in an accepted chain. Expired certificates are skipped, because the
+    /// verification cannot have used them.
     pub(crate) fn of_chain(chain: &[CertificateDer<'_>]) -> Option<Self> {
         let valid = chain.iter().filter_map(Self::of).filter(|one| !one.remaining().is_zero());
         valid.min_by_key(|one| one.not_after)

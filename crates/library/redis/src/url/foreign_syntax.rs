@@ -8,14 +8,14 @@ use crate::naming::InvalidText;
 /// Longer texts get no advice; a list of nine hosts with the longest names is shorter.
 const LIMIT_BYTES: usize = 8 * 1024;
 
-/// The text without the blanks and the pair of quotes that a file of variables leaves around it.
+/// Strips the surrounding whitespace and quotes that an environment file may leave on a value.
 pub(super) fn unwrapped(text: &str) -> &str {
     let text = text.trim();
     let inside = |quote: char| text.strip_prefix(quote)?.strip_suffix(quote);
     inside('"').or_else(|| inside('\'')).map_or(text, str::trim)
 }
 
-/// What to write instead of a text that is not a voter's URL, if it is known from another client.
+/// Suggests the URL to write, if an invalid text matches the address syntax of another Redis client.
 pub(super) fn advice(text: &str) -> Option<InvalidText> {
     if text.is_empty() || text.len() > LIMIT_BYTES {
         return None;
@@ -49,7 +49,8 @@ pub(super) fn advice(text: &str) -> Option<InvalidText> {
     })
 }
 
-/// Whether the last `@` comes after the place at which a URL's host ends, and is not part of an option's value.
+/// Whether the credentials contain an unencoded `/`, `?` or `#`: the last `@` follows such a character, and
+/// is not in an option's value.
 fn has_raw_password(rest: &str) -> bool {
     rest.rsplit_once('@').is_some_and(|(before, _)| {
         let is_in_option = before.split_once('?').is_some_and(|(_, query)| query.contains('='));
@@ -66,14 +67,14 @@ enum Kind {
     Cluster,
 }
 
-/// What a text most likely means.
+/// The most likely meaning of an address in another client's syntax.
 #[derive(Debug, Default)]
 struct LikelyAddress<'a> {
     kind: Kind,
     is_tls: bool,
     has_user: bool,
     has_password: bool,
-    /// With their ports; or a socket's path.
+    /// The hosts with their ports, or the path of a socket.
     places: Vec<&'a str>,
     /// The Sentinels' name for the primary.
     name: Option<&'a str>,
@@ -81,7 +82,8 @@ struct LikelyAddress<'a> {
 }
 
 impl<'a> LikelyAddress<'a> {
-    /// `None` if the scheme is unknown, or if it is Quorate's own and the mistake is elsewhere.
+    /// Interprets a URL with another client's scheme. Returns `None` if the scheme is unknown, or if it is
+    /// Quorate's own and the mistake is elsewhere.
     fn from_url(scheme: &str, rest: &'a str) -> Option<Self> {
         let mut meant = Self::default();
         for word in scheme.split(['+', '-']) {
@@ -108,10 +110,11 @@ impl<'a> LikelyAddress<'a> {
         (!is_own).then_some(meant)
     }
 
-    /// Reads what follows the scheme.
+    /// Parses the part of a URL after the scheme.
     fn read(&mut self, url: &'a str) {
         let rest = match url.rsplit_once('@') {
-            // The `@` may be in a password of the query, which then goes on after it.
+            // The `@` may be inside a password in the query. Stop parsing, because the rest could be part of
+            // that password.
             Some((before, _)) if before.contains('?') => {
                 self.has_password = true;
                 return;
@@ -145,7 +148,8 @@ impl<'a> LikelyAddress<'a> {
         }
     }
 
-    /// Without a scheme: `host:port`, a socket's path, or a connection string of StackExchange.Redis.
+    /// Interprets an address without a scheme: `host:port`, a socket's path, or a connection string of
+    /// StackExchange.Redis.
     fn from_bare(text: &'a str) -> Self {
         let mut meant = Self::default();
         let path = text.strip_prefix("unix:").unwrap_or(text);
@@ -157,7 +161,7 @@ impl<'a> LikelyAddress<'a> {
             meant.places.extend(parts().take_while(|part| is_host(part)));
             parts().for_each(|option| meant.option(option));
         } else if text.contains(':') {
-            // A single word may be anything, a password too.
+            // Require a colon, because a single word could be anything, including a password.
             meant.read(text);
         }
         meant
@@ -219,7 +223,7 @@ fn is_path(text: &str) -> bool {
     text.split('/').all(|part| part.is_empty() || is_name(part))
 }
 
-/// A host, with a port or without.
+/// Whether `text` is a host, with or without a port.
 fn is_host(text: &str) -> bool {
     let host = text.rsplit_once(':').filter(|(_, port)| is_number(port)).map_or(text, |(host, _)| host);
     let inside = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));

@@ -12,13 +12,13 @@ use crate::naming::InvalidText;
 use crate::settings::{Address, Credentials, Endpoint, Group};
 
 const SENTINEL_PORT: u16 = 26379;
-/// Each is asked at every renewal.
+/// The maximum number of hosts in a URL. Each host is queried at every renewal.
 const MAX_MEMBERS: usize = 15;
 const ENCODED_IN_NAME: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 const HOW: &str = "write redis+sentinel://s1:26379,s2:26379,s3:26379/NAME or redis+cluster://n1:6379,n2:6379,n3:6379, \
                    and percent-encode `/`, `?`, `#` and `@` in a password";
 
-/// `None` if the scheme is not one of a group.
+/// Parses a `+sentinel` or `+cluster` URL. Returns `None` for any other scheme.
 pub(super) fn parse(text: &str) -> Option<Result<(Endpoint, Credentials), InvalidText>> {
     let (scheme, rest) = text.split_once("://")?;
     let scheme = scheme.to_ascii_lowercase();
@@ -36,7 +36,8 @@ pub(super) fn lists_hosts(text: &str) -> bool {
     text.split_once("://").is_some_and(|(_, rest)| parts(rest).1.contains(','))
 }
 
-/// What follows the scheme, in three parts: user and password with the `@`, the hosts, and the rest.
+/// Splits the text after the scheme into three parts: user and password with the `@`, the hosts, and the
+/// rest.
 fn parts(text: &str) -> (&str, &str, &str) {
     let (authority, rest) = text.split_at(text.find(['/', '?', '#']).unwrap_or(text.len()));
     let (login, hosts) = authority.split_at(authority.rfind('@').map_or(0, |at| at + 1));
@@ -47,7 +48,8 @@ fn read(text: &str, are_sentinels: bool, is_tls: bool) -> Result<(Endpoint, Cred
     let (login, hosts, rest) = parts(text);
     let members = members(hosts, if are_sentinels { SENTINEL_PORT } else { DEFAULT_PORT })?;
     let url = Url::parse(&format!("redis://{login}host{rest}")).ok();
-    // With an `@` in the path, the hosts are the beginning of a password.
+    // An `@` in the path means that a password has an unencoded `/`, so the apparent hosts are part of the
+    // credentials.
     let Some(url) = url.filter(|url| url.fragment().is_none() && !url.path().contains('@')) else {
         return complaint("is not a URL", HOW);
     };
@@ -119,7 +121,7 @@ fn members(hosts: &str, default_port: u16) -> Result<Vec<(String, u16)>, Invalid
 }
 
 impl Group {
-    /// `login` is empty, or ends with `@`.
+    /// Formats the group as a URL. `login` is empty, or ends with `@`.
     pub(super) fn url(&self, login: &str, database: u32) -> String {
         let product = if self.servers_use_tls { "rediss" } else { "redis" };
         let kind = if self.primary_name.is_some() { "sentinel" } else { "cluster" };

@@ -1,7 +1,7 @@
 //! The options in the query of a voter's URL, with the names and the meaning that redis-py gives them.
 //!
-//! An option is used, ignored because it only tunes another client, or refused. No error shows a value. It shows the
-//! name of an unknown option only if that cannot be a piece of a password.
+//! An option is used, ignored because it only tunes another client, or refused. No error shows a value. An
+//! error shows the name of an unknown option only if the name cannot be a piece of a password.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -10,7 +10,8 @@ use super::{complaint, decoded};
 use crate::naming::InvalidText;
 use crate::settings::{TlsIdentity, TlsSettings};
 
-/// Options for the timeouts, retries, pools, caches and data types of another client. Quorate has its own.
+/// Options for the timeouts, retries, pools, caches and data types of another client. Quorate ignores these
+/// options.
 const IGNORED: [&str; 27] = [
     "cache_enabled",
     "cache_max_size",
@@ -44,18 +45,18 @@ const IGNORED: [&str; 27] = [
 const TLS_1_2: i32 = 0x0303;
 /// `ssl.TLSVersion.MINIMUM_SUPPORTED`.
 const ANY_TLS: i32 = -2;
-/// Longer than the name of any option.
+/// The longest name of an unknown option that an error quotes. Every real option has a shorter name.
 const NAME_LIMIT_BYTES: usize = 40;
 
 /// The values of the options that are used, decoded.
 pub(super) struct Options(BTreeMap<&'static str, String>);
 
-/// What becomes of an option.
+/// How Quorate treats an option in a URL's query.
 enum Verdict {
-    /// Under this name.
+    /// The option is used, under this canonical name.
     Used(&'static str),
     Ignored,
-    /// What Quorate does instead, and the remedy.
+    /// The option is refused. The fields say what Quorate does instead, and what the user should do.
     Refused(&'static str, &'static str),
     Unknown,
 }
@@ -123,7 +124,7 @@ impl Options {
     }
 }
 
-/// The one value of something that a URL can have before its query and in it.
+/// Merges a setting that a URL can give both before and in its query. Fails if the two values differ.
 pub(super) fn either<T: PartialEq>(
     name: &str,
     before: Option<T>,
@@ -150,7 +151,7 @@ fn unknown<T>(name: &str, number: usize, may_be_password: bool) -> Result<T, Inv
     )
 }
 
-/// As redis-py reads a switch.
+/// Parses a boolean option as redis-py does.
 pub(super) fn is_on(value: &str) -> bool {
     !matches!(value.to_ascii_lowercase().as_str(), "0" | "f" | "false" | "n" | "no")
 }
@@ -161,7 +162,7 @@ fn verdict(name: &str, value: &str, is_tls: bool) -> Verdict {
     let is_on = is_on(&value);
     match name {
         "db" => Used("db"),
-        // The short names are those of the crate `redis`.
+        // `user` and `pass` are the names that the `redis` crate uses.
         "username" | "user" => Used("username"),
         "password" | "pass" => Used("password"),
         "sentinel_username" => Used("sentinel_username"),
@@ -172,7 +173,8 @@ fn verdict(name: &str, value: &str, is_tls: bool) -> Verdict {
         "ssl_keyfile" => Used("ssl_keyfile"),
         "ssl" if is_on == is_tls => Ignored,
         "ssl" => Refused("its scheme says the opposite", "write rediss:// for TLS, and remove the option"),
-        // For a client, `optional` is the same as `required`. Celery writes them with `CERT_`.
+        // For a client, `optional` is the same as `required`. Celery writes the values with the prefix
+        // `CERT_`.
         "ssl_cert_reqs"
             if matches!(value.trim_start_matches("cert_"), "required" | "optional" | "2" | "1") =>
         {
