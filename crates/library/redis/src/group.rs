@@ -24,9 +24,9 @@ use self::discovered::Discovered;
 pub use self::member::MemberInfo;
 pub(super) use self::member::own_id;
 use self::query::WitnessQuery;
+use super::connector::Kind;
+use super::connector::no_node;
 use super::error::{Cause, VoterError, VoterErrorKind};
-use super::kind::Kind;
-use super::kind::no_node;
 use super::settings::{Address, Credentials, Endpoint, Group, VoterSettings};
 use super::{Voter, lock};
 

@@ -14,8 +14,8 @@ use futures_util::future;
 use quorate_host::clock;
 use quorate_proto::{Moment, Now, TrustServers};
 
+use super::connector::Kind;
 use super::error::{VoterError, VoterErrorKind};
-use super::kind::Kind;
 use super::redis::{PROBE, VoterConnection};
 use super::{Address, CertificateValidity, Endpoint, Group, Scope, Voter, products};
 

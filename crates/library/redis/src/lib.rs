@@ -9,13 +9,13 @@
 mod admin;
 mod batches;
 mod cache;
+mod connector;
 mod error;
 mod file_reader;
 mod format_1;
 mod group;
 mod hint;
 mod inspection;
-mod kind;
 mod lanes;
 mod liveness;
 mod location;

@@ -27,9 +27,9 @@ use tokio::runtime::{self, Handle};
 use tokio::sync::watch;
 
 use super::cache::VoterCache;
+use super::connector::{Connector, Kind};
 use super::error::{VoterError, VoterErrorKind};
 use super::group::Members;
-use super::kind::{Connector, Kind};
 use super::lanes::{Lane, PerLane};
 use super::login::PushHandler;
 use super::owed_releases::OwedReleases;

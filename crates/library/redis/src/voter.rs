@@ -12,9 +12,9 @@ use quorate_host::clock;
 use quorate_proto::{Ballot, ClockReading, Instance, KnownVoter, VoterRequest, VoterResponse};
 use tokio::sync::{mpsc, oneshot};
 
+use super::connector::{Connector, Kind};
 use super::group::Members;
 use super::inspection::{Inspector, backends};
-use super::kind::{Connector, Kind};
 use super::notes::NotesRequest;
 use super::owed_releases::OwedRelease;
 use super::redis::VoterConnection;
