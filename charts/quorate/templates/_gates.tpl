@@ -15,18 +15,14 @@
 {{- if or .Values.gates.endpointSlice.enabled .Values.gates.podLabel.enabled (eq .Values.readiness "leader") }}true{{ end -}}
 {{- end -}}
 
+{{/* The name of the mirrored Lease. The default is the election's name, made into a DNS label in the way that candidates do. */}}
 {{- define "quorate.leaseName" -}}
-{{- default (include "quorate.objectName" (include "quorate.election" .)) .Values.gates.leaseMirror.name -}}
+{{- $name := include "quorate.election" . -}}
+{{- if not (regexMatch `^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$` $name) -}}
+{{- $words := regexReplaceAll `[^A-Za-z0-9]+` $name "-" | lower | trimAll "-" | trunc 52 | trimSuffix "-" -}}
+{{- $name = printf "%s-%s" (default "election" $words) (sha256sum $name | trunc 10) -}}
 {{- end -}}
-
-{{/* An election's name as an object of Kubernetes: itself where it is a DNS label, else what candidates make of it. */}}
-{{- define "quorate.objectName" -}}
-{{- if regexMatch `^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$` . -}}
-{{- . -}}
-{{- else -}}
-{{- $words := regexReplaceAll `[^A-Za-z0-9]+` . "-" | lower | trimAll "-" | trunc 52 | trimSuffix "-" -}}
-{{- printf "%s-%s" (default "election" $words) (sha256sum . | trunc 10) -}}
-{{- end -}}
+{{- default $name .Values.gates.leaseMirror.name -}}
 {{- end -}}
 
 {{/* Their part of the configuration; nothing where there is none. */}}

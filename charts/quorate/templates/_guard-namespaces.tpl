@@ -1,34 +1,3 @@
-{{/* Refuses lists of namespaces and service accounts that cannot work, and an upgrade that would cut running Pods off. */}}
-{{- define "quorate.guardNamespaces" -}}
-{{- $label := `[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?` -}}
-{{- range include "quorate.otherNamespaces" . | fromJsonArray -}}
-{{- if not (regexMatch (printf "^%s$" $label) .) -}}
-{{- fail (printf "quorate: namespaces has %q, which is not the name of a namespace: list each one by its name, of at most 63 lower-case letters, digits and dashes. Patterns are not supported" .) -}}
-{{- end -}}
-{{- end -}}
-{{- $served := include "quorate.namespaces" . | fromJsonArray -}}
-{{- range include "quorate.listed" (.Values.traffic).serviceAccounts | fromJsonArray -}}
-{{- $space := splitList "/" . | first -}}
-{{- if not (regexMatch (printf `^%s/[a-z0-9]([a-z0-9.-]*[a-z0-9])?$` $label) .) -}}
-{{- fail (printf "quorate: traffic.serviceAccounts has %q: write NAMESPACE/NAME in lower case, such as %s/default" . $.Release.Namespace) -}}
-{{- else if not (has $space $served) -}}
-{{- fail (printf "quorate: traffic.serviceAccounts has %s, and the release does not serve the namespace %s: add it to namespaces, or remove the account" . $space) -}}
-{{- end -}}
-{{- end -}}
-{{- range include "quorate.allVoters" . | fromYamlArray -}}
-{{- /* It may have a password, so it is not shown. */ -}}
-{{- if and .qualifiedUrl (not (include "quorate.isUrl" .qualifiedUrl)) -}}
-{{- fail (printf "quorate: the chart does not take the qualifiedUrl of voter %s: write it like its url, without a login, and with a host that is found from every namespace" .name) -}}
-{{- end -}}
-{{- end -}}
-{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "quorate.fullname" .) -}}
-{{- range dig "metadata" "annotations" "quorate.dev/namespaces" "" $installed | splitList " " | compact -}}
-{{- if not (has . $served) -}}
-{{- include "quorate.guardLeft" (list $ . (include "quorate.seenIn" (list $ .) | fromJson)) -}}
-{{- end -}}
-{{- end -}}
-{{- end -}}
-
 {{/* What a namespace has: the `map` with the configuration of injected Pods, and all `pods`, without their specs. Takes the root and the
 namespace. Returns JSON. */}}
 {{- define "quorate.seenIn" -}}

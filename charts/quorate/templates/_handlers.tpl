@@ -44,17 +44,3 @@ Returns JSON with these keys:
 {{- end -}}
 {{- dict "handler" (ternary $handler dict $isUsable) "unknown" (uniq $unknown | sortAlpha) "newer" $newer | toJson -}}
 {{- end -}}
-
-{{/* Lines for the notes about the probes of another container. Takes the root and the container. */}}
-{{- define "quorate.otherProbeNotes" -}}
-{{- $container := last . -}}
-{{- range $key := list "readinessProbe" "startupProbe" "livenessProbe" -}}
-{{- $known := include "quorate.knownHandler" (list (first $) (get $container $key | default dict) true) | fromJson -}}
-{{- with $known.unknown }}
-A trial ignores these unknown fields in the {{ $key }} of container {{ $container.name }}: {{ join ", " . }}.
-{{- end -}}
-{{- with $known.newer }}
-A trial can only open the port of the {{ $key }} of container {{ $container.name }}, because its {{ . }} needs Quorate 0.3.0.
-{{- end -}}
-{{- end -}}
-{{- end -}}

@@ -14,29 +14,6 @@
 {{- toYaml $resources -}}
 {{- end -}}
 
-{{/* `podAnnotations`. cluster-autoscaler keeps a node that has an emptyDir on disk, unless an annotation says that the volume may go. */}}
-{{- define "quorate.podAnnotations" -}}
-{{- $annotations := default dict .Values.podAnnotations | deepCopy -}}
-{{- if eq .Values.mode "exec" -}}
-{{- $key := "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" -}}
-{{- $_ := set $annotations $key (append (get $annotations $key | splitList ",") "program" | compact | uniq | join ",") -}}
-{{- end -}}
-{{- with $annotations }}{{ toYaml . }}{{ end -}}
-{{- end -}}
-
-{{/* The variables of a candidate after those that every one has. A variable in the values replaces one that is derived here. */}}
-{{- define "quorate.moreEnv" -}}
-{{- $own := concat (default list .Values.extraEnv) (default list .Values.work.env) -}}
-{{- $derived := dict -}}
-{{- if include "quorate.hasTrials" . -}}
-{{- $_ := set $derived (include "quorate.revisionVariable" .) (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" "metadata.labels['pod-template-hash']"))) -}}
-{{- end -}}
-{{- with include "quorate.fittedDrain" . }}{{ $_ := set $derived "QUORATE_TIMING_DRAIN_TIMEOUT" (dict "value" .) }}{{ end -}}
-{{- range $own }}{{ $_ := unset $derived (toString .name) }}{{ end -}}
-{{- range $name, $variable := $derived }}{{ $own = prepend $own (set $variable "name" $name) }}{{ end -}}
-{{- include "quorate.withFlagVariables" (list $own (eq .Values.mode "exec" | ternary .Values.work.options .Values.extraArgs)) -}}
-{{- end -}}
-
 {{/* Names of Secrets for the registry, as text or as objects, those of the parent chart included, as far as they are names. Empty if
 there are none. */}}
 {{- define "quorate.pullSecrets" -}}

@@ -10,32 +10,6 @@ keep the installed ones in formerVoters
 {{- end -}}
 {{- end -}}
 
-{{/* Refuses values with which a hook could only fail, or former voters would be deleted. */}}
-{{- define "quorate.guardHooks" -}}
-{{- $bundled := .Values.bundledVoters -}}
-{{- $isChanging := include "quorate.formerSet" . -}}
-{{- if and $bundled.formerReplicas .Values.formerVoters -}}
-{{- fail "quorate: formerVoters and bundledVoters.formerReplicas are both given: the former voters are your own, or the bundled ones" -}}
-{{- else if and .Values.resetVoters (ne (include "quorate.replicas" .) "0") -}}
-{{- fail "quorate: resetVoters=true needs all candidates stopped: set replicas=0, or after the reset resetVoters=false" -}}
-{{- else if and .Values.resetVoters $isChanging -}}
-{{- fail "quorate: resetVoters=true with former voters: after a reset there is nothing to change from. Remove one of the two" -}}
-{{- end -}}
-{{- range .Values.formerVoters -}}
-{{- if contains (printf "//%s-0.%s-voters" (include "quorate.voterName" $) (include "quorate.fullname" $)) .url -}}
-{{- fail (printf "quorate: formerVoters names the bundled voters, whose Pods would not be kept for it: set bundledVoters.formerReplicas=%d instead" (len $.Values.formerVoters)) -}}
-{{- end -}}
-{{- end -}}
-{{- if $isChanging -}}
-{{- $retired := include "quorate.retired" . | splitList " " -}}
-{{- range (.Values.voterChange).gone -}}
-{{- if not (has . $retired) -}}
-{{- fail (printf "quorate: voterChange.gone has %s, which is not among the former voters that the new list leaves out: remove it" .) -}}
-{{- end -}}
-{{- end -}}
-{{- end -}}
-{{- end -}}
-
 {{/* The names of the voters that are only former, between blanks. */}}
 {{- define "quorate.retired" -}}
 {{- $names := list -}}

@@ -71,15 +71,6 @@ true
 {{- end -}}
 {{- end -}}
 
-{{/* The name of the variable for the Pod's revision. It is another if the values have the usual one for something else. */}}
-{{- define "quorate.revisionVariable" -}}
-{{- $name := "POD_REVISION" -}}
-{{- range concat (default list .Values.extraEnv) (default list .Values.work.env) -}}
-{{- if eq (toString .name) "POD_REVISION" }}{{ $name = "POD_REVISION_FOR_QUORATE" }}{{ end -}}
-{{- end -}}
-{{- $name -}}
-{{- end -}}
-
 {{/* The probe of another container that a trial waits for, as JSON in an argument; empty if it has no usable one. A command would run
 in the wrong container, and a probe of the candidate may wait for ready work. Takes the root and the container. */}}
 {{- define "quorate.otherProbe" -}}
@@ -127,87 +118,8 @@ the value, and the value. */}}
 {{- toJson $handler | replace "$" "$$" -}}
 {{- end -}}
 
-{{/* The options before `--`, as a list. A flag in `work.options` replaces the one that is derived from a value. */}}
-{{- define "quorate.execOptions" -}}
-{{- $work := .Values.work -}}
-{{- $hooks := default dict $work.lifecycle -}}
-{{- $derived := list -}}
-{{- if include "quorate.isSupervised" . -}}
-{{- range $key := list "startupProbe" "livenessProbe" "readinessProbe" -}}
-{{- with get $work $key -}}
-{{- $derived = append $derived (list (kebabcase $key) (include "quorate.handler" (list $ (print "work." $key) .))) -}}
-{{- end -}}
-{{- end -}}
-{{- range $key := list "postStart" "preStop" -}}
-{{- with get $hooks $key -}}
-{{- $derived = append $derived (list (kebabcase $key) (include "quorate.handler" (list $ (print "work.lifecycle." $key) .))) -}}
-{{- end -}}
-{{- end -}}
-{{- if include "quorate.hasTrials" . -}}
-{{- range include "quorate.otherContainers" . | fromYamlArray -}}
-{{- with include "quorate.otherProbe" (list $ .) }}{{ $derived = append $derived (list "other-container-probe" .) }}{{ end -}}
-{{- end -}}
-{{- end -}}
-{{- $derived = concat $derived (list
-      (list "probe-host" (empty $derived | ternary "" "$(POD_IP)"))
-      (list "stop-signal" $hooks.stopSignal)
-      (list "on-failure" (include "quorate.hasOption" (list . "--on-exit") | empty | or (include "quorate.restartsInPlace" . | eq "true") | ternary "exit" ""))
-      (list "state-dir" "/run/quorate-state")
-      (list "unready-timeout" $work.unreadyTimeout)) -}}
-{{- end -}}
-{{- if include "quorate.hasTrials" . -}}
-{{- $seconds := int64 .Values.minReadySeconds -}}
-{{/* The default of --min-ready is 5s. */}}
-{{- $derived = concat $derived (list
-      (list "revision" (printf "$(%s)" (include "quorate.revisionVariable" .)))
-      (list "workload" (printf "$(POD_NAMESPACE)/deployment/%s" (include "quorate.fullname" .)))
-      (list "min-ready" (gt $seconds 5 | ternary (printf "%ds" $seconds) ""))
-      (list "trials" (include "quorate.trialCount" .))
-      (list "trial-timeout" $work.trialTimeout)) -}}
-{{- end -}}
-{{- if include "quorate.hasOption" (list . "--once") -}}
-{{/* Its defaults are for cron, and stronger than the configuration. The kubelet could not probe the candidate. */}}
-{{- $derived = concat $derived (list
-      (list "listen" (printf "[::]:%d" (int .Values.service.port)))
-      (list "log-level" .Values.log.level)
-      (list "pid-namespace" "auto")) -}}
-{{- end -}}
-{{- $options := list -}}
-{{- range $derived -}}
-{{- if and (last .) (not (include "quorate.hasOption" (list $ (print "--" (first .))))) -}}
-{{- $options = append $options (printf "--%s=%s" (first .) (last .)) -}}
-{{- end -}}
-{{- end -}}
-{{- concat $options $work.options | toYaml -}}
-{{- end -}}
-
-{{/* Refuses values of the work that would be dropped. */}}
-{{- define "quorate.guardWork" -}}
-{{- $work := .Values.work -}}
-{{- $hooks := default dict $work.lifecycle -}}
-{{- $handlers := dict "startupProbe" $work.startupProbe "livenessProbe" $work.livenessProbe "readinessProbe" $work.readinessProbe
-      "lifecycle.postStart" $hooks.postStart "lifecycle.preStop" $hooks.preStop -}}
-{{- $others := dict "lifecycle.stopSignal" $hooks.stopSignal "trialTimeout" $work.trialTimeout "unreadyTimeout" $work.unreadyTimeout -}}
-{{- range $key, $value := merge $others $handlers -}}
-{{- if and $value (include "quorate.formerWrapping" $) -}}
-{{- fail (printf "quorate: work.%s needs Quorate 0.2.0, and %s asks for the wrapping of 0.1.0: remove one of the two" $key (include "quorate.formerWrapping" $)) -}}
-{{- else if and $value (hasKey $handlers $key) (include "quorate.hasOption" (list $ "--promote")) -}}
-{{- fail (printf "quorate: work.%s is for work that runs only while its Pod leads, and with --promote it runs in every Pod: use %s" $key (hasSuffix "Probe" $key | ternary "--health-http or --health-cmd in work.options" "lifecycle, or --demote in work.options")) -}}
-{{- end -}}
-{{- end -}}
-{{- if include "quorate.trialCount" . -}}
-{{- include "quorate.needs03" (list . "a number in work.trials") -}}
-{{- with include "quorate.formerWrapping" . }}{{ fail (printf "quorate: work.trials has a number, and with %s there are no trials: remove one of the two" .) }}{{ end -}}
-{{- end -}}
-{{- if include "quorate.restartsInPlace" . }}{{ include "quorate.needs03" (list . "--on-exit restart") }}{{ end -}}
-{{- range $work.options -}}
-{{- include "quorate.needs03" (list $ (regexFind "^--(once|trials|termination-log|children-timeout|health-probe)(=|$)" . | trimSuffix "=")) -}}
-{{- if regexMatch `(?s)^(--[a-z-]+=)?\s*\{.*"(protocol|mode)"\s*:` . }}{{ include "quorate.needs03" (list $ "a probe or hook with protocol or mode") }}{{ end -}}
-{{- end -}}
-{{- with (($hooks.preStop).sleep).seconds -}}
-{{- $drain := include "quorate.fittedDrain" $ | default $.Values.timing.drainTimeout | default "30s" -}}
-{{- if ge (mul . 1000) (include "quorate.milliseconds" $drain | int64) -}}
-{{- fail (printf "quorate: work.lifecycle.preStop sleeps for %ds, and hook and work together have %s to stop: raise timing.drainTimeout, and terminationGracePeriodSeconds if it is set" (int64 .) $drain) -}}
-{{- end -}}
-{{- end -}}
+{{/* Not empty if the chart adds --on-failure=exit, so that a crash of the work shows as a restart of its container. */}}
+{{- define "quorate.addsExitOnFailure" -}}
+{{- $hasOwnExit := and (include "quorate.hasOption" (list . "--on-exit")) (not (include "quorate.restartsInPlace" .)) -}}
+{{- if and (include "quorate.isSupervised" .) (not $hasOwnExit) (not (include "quorate.hasOption" (list . "--on-failure"))) }}true{{ end -}}
 {{- end -}}

@@ -1,4 +1,3 @@
-{{- include "quorate.guards" . -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:

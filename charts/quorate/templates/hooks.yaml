@@ -1,9 +1,101 @@
-{{- if include "quorate.hasChangeHook" . }}
-{{- /* It waits by itself. Its default leaves a minute of Helm's five for the Pod's start and for the leases of the former list. */}}
-{{- $command := list "change-voters" "--yes" (printf "--timeout=%s" ((.Values.voterChange).timeout | default "4m")) }}
-{{- with (.Values.voterChange).maxTtl }}{{ $command = append $command (printf "--max-ttl=%s" .) }}{{ end }}
-{{ include "quorate.hook" (list . $command 0) }}
-{{- else if .Values.resetVoters }}
-{{- /* It refuses while candidates are still stopping. Kubernetes tries again after 10, 20, 40 and 80 s. */}}
-{{ include "quorate.hook" (list . (list "reset" "--yes") 4) }}
+{{- /* Runs `quorate change-voters` or `quorate reset` with the candidates' configuration and credentials. */}}
+{{- $isChange := include "quorate.hasChangeHook" . }}
+{{- if or $isChange .Values.resetVoters }}
+{{- $command := empty $isChange | ternary "reset" "change-voters" }}
+{{- $change := default dict .Values.voterChange }}
+{{- $check := default dict .Values.check }}
+{{- /* Volumes that may hold credentials. Others may be in use by a candidate. */}}
+{{- $volumes := dict }}
+{{- range concat (default list .Values.extraVolumes) (default list .Values.volumes) }}
+{{- if or .secret .configMap .projected .csi }}{{ $_ := set $volumes .name . }}{{ end }}
+{{- end }}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ include "quorate.fullname" . }}-{{ $command }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "quorate.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: post-install,post-upgrade
+    # It stays for its log, and for the next upgrade to see whether it has succeeded.
+    helm.sh/hook-delete-policy: before-hook-creation
+    helm.sh/hook-output-log-policy: hook-succeeded,hook-failed
+spec:
+  {{- /* `change-voters` waits by itself. `reset` fails while candidates are stopping, and is retried after 10, 20, 40 and 80 s. */}}
+  backoffLimit: {{ if $isChange }}0{{ else }}4{{ end }}
+  # The command may be killed anywhere, so an eviction only starts it again.
+  podFailurePolicy:
+    rules:
+      - {action: Ignore, onPodConditions: [{type: DisruptionTarget, status: "True"}]}
+  template:
+    metadata:
+      # Network policies and service meshes treat it like the Pod of `helm test`.
+      labels: {{- include "quorate.labelsWith" (list . (merge (dict "app.kubernetes.io/component" "check") (default dict $check.podLabels))) | nindent 8 }}
+      {{- with $check.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      restartPolicy: Never
+      serviceAccountName: {{ include "quorate.serviceAccount" . }}
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      {{- with include "quorate.everyPod" . }}
+      {{- . | trim | nindent 6 }}
+      {{- end }}
+      {{- with include "quorate.resolving" . }}
+      {{- . | trim | nindent 6 }}
+      {{- end }}
+      {{- with .Values.nodeSelector }}
+      nodeSelector: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.tolerations }}
+      tolerations: {{- include "quorate.texts" . | nindent 8 }}
+      {{- end }}
+      securityContext: {{- include "quorate.candidatePodSecurity" . | nindent 8 }}
+      containers:
+        - name: {{ $command }}
+          image: {{ include "quorate.image" (list . .Values.image .Chart.AppVersion) }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          args:
+            - {{ $command }}
+            - --yes
+            {{- if $isChange }}
+            {{- /* The default leaves one of Helm's five minutes for the Pod's start and for the leases of the former list. */}}
+            - --timeout={{ $change.timeout | default "4m" }}
+            {{- with $change.maxTtl }}
+            - --max-ttl={{ . }}
+            {{- end }}
+            {{- end }}
+            {{- range $change.gone }}
+            - --gone={{ . }}
+            {{- end }}
+          terminationMessagePolicy: FallbackToLogsOnError
+          {{- with .Values.envFrom }}
+          envFrom: {{- toYaml . | nindent 12 }}
+          {{- end }}
+          {{- with .Values.extraEnv }}
+          env: {{- include "quorate.texts" . | nindent 12 }}
+          {{- end }}
+          resources: {{- include "quorate.resources" . | nindent 12 }}
+          securityContext: {{- include "quorate.candidateSecurity" (list . dict) | nindent 12 }}
+          volumeMounts:
+            - {name: configuration, mountPath: /etc/quorate, readOnly: true}
+            {{- range $directory, $_ := include "quorate.secrets" . | fromYaml }}
+            - {name: {{ $directory }}, mountPath: /etc/quorate-secrets/{{ $directory }}, readOnly: true}
+            {{- end }}
+            {{- range concat (default list .Values.extraVolumeMounts) (default list .Values.volumeMounts) }}
+            {{- if hasKey $volumes .name }}
+            - {{ toJson . }}
+            {{- end }}
+            {{- end }}
+      volumes:
+        - name: configuration
+          configMap: {name: {{ include "quorate.fullname" . }}}
+        {{- range $directory, $secret := include "quorate.secrets" . | fromYaml }}
+        - name: {{ $directory }}
+          secret: {secretName: {{ $secret }}, defaultMode: {{ include "quorate.secretMode" $ }}}
+        {{- end }}
+        {{- range $volumes }}
+        - {{ toJson . }}
+        {{- end }}
 {{- end }}

@@ -7,7 +7,22 @@ the ConfigMap `…-injected`, the Secret `…-voters`, the label `quorate.dev/re
 {{- $all := include "quorate.configuration" . | fromYaml -}}
 {{- $configuration := pick $all "keyPrefix" "cluster" "priority" "failback" "voters" "formerVoters" "allowSingleVoter" "trustServers" "auth" "tls" "timing" "onEpochReset" "log" -}}
 {{- $others := include "quorate.otherNamespaces" . | fromJsonArray -}}
-{{- $elsewhere := include "quorate.configurationElsewhere" (list . $configuration) -}}
+{{- /* Other namespaces get qualified URLs. Voters are identified by name, so other addresses of the same servers make the same election. */ -}}
+{{- $elsewhere := deepCopy $configuration -}}
+{{- range $voter := include "quorate.allVoters" $ | fromYamlArray -}}
+  {{- $url := include "quorate.urlElsewhere" (list $ $voter) -}}
+  {{- range $entry := concat $elsewhere.voters (default list $elsewhere.formerVoters) -}}
+    {{- if eq $entry.name $voter.name }}{{ $_ := set $entry "url" $url }}{{ end -}}
+  {{- end -}}
+  {{- /* The certificate of a single server is still checked for the name in the values. A voter's settings are in its first entry. */ -}}
+  {{- $isRenamed := and (ne $url $voter.url) (not $voter.qualifiedUrl) (regexMatch `^(redis|valkey)s://` $url) -}}
+  {{- if and $isRenamed (not (or ($voter.tls).serverName $.Values.tls.serverName)) -}}
+    {{- $tls := dict "tls" (dict "serverName" (include "quorate.hosts" $voter.url | splitList ":" | first)) -}}
+    {{- range $entry := concat $elsewhere.voters (default list $elsewhere.formerVoters) -}}
+      {{- if eq $entry.name $voter.name }}{{ $_ := merge $entry $tls }}{{ $tls = dict }}{{ end -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
 {{- $served := prepend $others .Release.Namespace -}}
 {{- range $index, $space := $served }}
 {{- if $index }}
@@ -24,7 +39,7 @@ data:
   command: {{ printf "quorate inject %s" (join " " $flags) | quote }}
   # Each workload brings its own election, readiness and port.
   quorate.yaml: |
-    {{- eq $index 0 | ternary (toYaml $configuration) $elsewhere | nindent 4 }}
+    {{- eq $index 0 | ternary $configuration $elsewhere | toYaml | nindent 4 }}
 {{- end }}
 {{- if and (include "quorate.bundledPods" .) .Values.networkPolicy.enabled }}
 ---

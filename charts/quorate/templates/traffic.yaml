@@ -1,7 +1,12 @@
 {{- /* The rights of deploy/rbac/label.yaml, for injected Pods that label the leader's Pod. */ -}}
 {{- if .Values.rbac.create }}
 {{- $name := printf "%s-traffic" (include "quorate.fullname" .) }}
-{{- range $space, $accounts := include "quorate.trafficAccounts" . | fromJson }}
+{{- $byNamespace := dict }}
+{{- range include "quorate.listed" (.Values.traffic).serviceAccounts | fromJsonArray | sortAlpha }}
+  {{- $parts := splitList "/" . }}
+  {{- $_ := set $byNamespace (first $parts) (append (get $byNamespace (first $parts) | default list) (last $parts)) }}
+{{- end }}
+{{- range $space, $accounts := $byNamespace }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role

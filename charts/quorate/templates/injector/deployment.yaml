@@ -2,7 +2,9 @@
 {{- $name := include "quorate.injectorName" . }}
 {{- $injector := .Values.injector }}
 {{- $selector := include "quorate.injector" . }}
-{{- $authorities := ($injector.registry).caConfigMap -}}
+{{- $replicas := $injector.replicas | default 2 | int }}
+{{- $registry := default dict $injector.registry }}
+{{- $authorities := $registry.caConfigMap -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -10,7 +12,7 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "quorate.injectorLabels" . | nindent 4 }}
 spec:
-  replicas: {{ include "quorate.injectorReplicas" . }}
+  replicas: {{ $replicas }}
   {{- if $injector.hostNetwork }}
   # Each Pod takes the port of its node, and there may be no node for one more.
   strategy: {rollingUpdate: {maxUnavailable: 1}}
@@ -50,7 +52,47 @@ spec:
         - name: injector
           image: {{ include "quorate.image" (list . .Values.image .Chart.AppVersion) }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          args: {{- include "quorate.injectorArguments" . | fromJsonArray | toYaml | nindent 12 }}
+          args:
+            - injector
+            - --listen=[::]:{{ include "quorate.injectorPort" . }}
+            {{- range include "quorate.namespaces" . | fromJsonArray }}
+            - {{ print "--namespace=" . | quote }}
+            {{- end }}
+            - --certificate-secret={{ include "quorate.injectorSecret" . }}
+            {{- if not ($injector.certManager).enabled }}
+            - --webhook-configuration={{ include "quorate.webhookName" . }}
+            - --host={{ $name }}.{{ .Release.Namespace }}.svc
+            {{- end }}
+            {{- range include "quorate.injectorPullSecrets" . | fromJsonArray }}
+            - {{ print "--pull-secret=" . | quote }}
+            {{- end }}
+            {{- range include "quorate.listed" (.Values.traffic).serviceAccounts | fromJsonArray }}
+            - {{ print "--traffic-account=" . | quote }}
+            {{- end }}
+            {{- with (.Values.log).level }}
+            - --log-level={{ . }}
+            {{- end }}
+            {{- with (.Values.log).format }}
+            - --log-format={{ . }}
+            {{- end }}
+            - --
+            {{- include "quorate.injectFlags" . | fromJsonArray | toYaml | nindent 12 }}
+            {{- if eq (toString $registry.enabled) "false" }}
+            - --no-registry
+            {{- else }}
+            {{- range include "quorate.listed" $registry.insecure | fromJsonArray }}
+            - {{ print "--insecure-registry=" . | quote }}
+            {{- end }}
+            {{- range include "quorate.listed" $registry.mirrors | fromJsonArray }}
+            - {{ print "--registry-mirror=" . | quote }}
+            {{- end }}
+            {{- range include "quorate.listed" $registry.allowed | fromJsonArray }}
+            - {{ print "--allowed-registry=" . | quote }}
+            {{- end }}
+            {{- if $authorities }}
+            - --registry-ca=/etc/quorate-registry/ca.crt
+            {{- end }}
+            {{- end }}
           env:
             {{- /* The injector of an older image would refuse a flag. */}}
             - {name: QUORATE_TRUST_SERVERS, value: {{ .Values.trustServers | default "none" | quote }}}
@@ -90,7 +132,7 @@ spec:
       {{- with $injector.tolerations }}
       tolerations: {{- include "quorate.texts" . | nindent 8 }}
       {{- end }}
-{{- if gt (include "quorate.injectorReplicas" . | int) 1 }}
+{{- if gt $replicas 1 }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

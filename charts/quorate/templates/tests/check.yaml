@@ -13,4 +13,34 @@ metadata:
     {{- with (default dict .Values.check).podAnnotations }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
-spec: {{- include "quorate.commandPod" (list . "check" "[check]") | nindent 2 }}
+spec:
+  restartPolicy: Never
+  serviceAccountName: {{ include "quorate.serviceAccount" . }}
+  automountServiceAccountToken: false
+  enableServiceLinks: false
+  {{- with include "quorate.everyPod" . }}
+  {{- . | trim | nindent 2 }}
+  {{- end }}
+  {{- with include "quorate.resolving" . }}
+  {{- . | trim | nindent 2 }}
+  {{- end }}
+  securityContext: {{- include "quorate.candidatePodSecurity" . | nindent 4 }}
+  containers:
+    - name: check
+      image: {{ include "quorate.image" (list . .Values.image .Chart.AppVersion) }}
+      imagePullPolicy: {{ .Values.image.pullPolicy }}
+      args: [check]
+      resources: {{- include "quorate.resources" . | nindent 8 }}
+      securityContext: {{- include "quorate.candidateSecurity" (list . dict) | nindent 8 }}
+      volumeMounts:
+        - {name: configuration, mountPath: /etc/quorate, readOnly: true}
+        {{- range $directory, $_ := include "quorate.secrets" . | fromYaml }}
+        - {name: {{ $directory }}, mountPath: /etc/quorate-secrets/{{ $directory }}, readOnly: true}
+        {{- end }}
+  volumes:
+    - name: configuration
+      configMap: {name: {{ include "quorate.fullname" . }}}
+    {{- range $directory, $secret := include "quorate.secrets" . | fromYaml }}
+    - name: {{ $directory }}
+      secret: {secretName: {{ $secret }}, defaultMode: {{ include "quorate.secretMode" $ }}}
+    {{- end }}

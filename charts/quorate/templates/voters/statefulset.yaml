@@ -14,13 +14,11 @@
 {{- $servers := list }}
 {{- /* The former list until it is removed: another one would restart the voters in the middle of the change. */}}
 {{- range until ($voters.formerReplicas | default $voters.replicas | int) }}{{ $servers = append $servers (printf "%s-%d.%s-voters:6379" $name . $full) }}{{ end }}
-{{- $environment := dict "PROGRAM" $voters.image.program "SECRETS" "/etc/quorate-secrets" "KEY_PREFIX" .Values.keyPrefix "PORT" "6379"
-    "FORGOTTEN_AFTER" $forgottenAfter "PATIENCE" $stopTimeout "VOTERS" (join " " $servers) }}
-{{- $secrets := dict "secrets" (dict "secretName" (include "quorate.bundledAuth" . | fromYaml).existingSecret) }}
-{{- if include "quorate.onlyVoter" . }}
-{{- range $key, $value := include "quorate.onlyVoterEnvironment" . | fromYaml }}{{ $_ := set $environment $key $value }}{{ end }}
-{{- $secrets = include "quorate.onlyVoterSecrets" . | fromYaml }}
-{{- end }}
+{{- $peers := join " " $servers }}
+{{- $only := include "quorate.onlyVoter" . | fromYaml }}
+{{- if $only }}{{ $peers = include "quorate.askedVoters" . }}{{ end }}
+{{- $hasTlsPeers := and $voters.tlsSecret $peers }}
+{{- $secretMode := include "quorate.secretMode" (dict "Values" $voters) }}
 # Independent servers, each a primary of its own without replicas: a voter forgets with its Pod, and is let in again.
 apiVersion: apps/v1
 kind: StatefulSet
@@ -73,8 +71,30 @@ spec:
           imagePullPolicy: {{ $voters.image.pullPolicy }}
           command: [sh, /etc/quorate-voter/start.sh]
           env:
-            {{- range $name, $value := $environment }}
-            - {name: {{ $name }}, value: {{ $value | toString | quote }}}
+            {{- if $voters.tlsSecret }}
+            - {name: CERTIFICATE, value: "/etc/quorate-certificate"}
+            {{- end }}
+            - {name: FORGOTTEN_AFTER, value: {{ quote $forgottenAfter }}}
+            - {name: KEY_PREFIX, value: {{ toString .Values.keyPrefix | quote }}}
+            - {name: PATIENCE, value: {{ quote $stopTimeout }}}
+            - {name: PORT, value: "6379"}
+            - {name: PROGRAM, value: {{ toString $voters.image.program | quote }}}
+            - {name: SECRETS, value: "/etc/quorate-secrets"}
+            {{- if $only }}
+            - {name: SELF, value: {{ $only.address | replace "[" "" | replace "]" "" | quote }}}
+            - {name: SOCKET, value: "/tmp/voter.sock"}
+            {{- end }}
+            {{- if $hasTlsPeers }}
+            {{- $tls := include "quorate.tlsKeys" (list .Values.tls "/etc/quorate-tls") | fromYaml }}
+            {{- range $variable, $value := dict "TLS_CA" $tls.caFile "TLS_CERT" $tls.certFile "TLS_KEY" $tls.keyFile "TLS_SERVER_NAME" $tls.serverName }}
+            {{- if $value }}
+            - {name: {{ $variable }}, value: {{ quote $value }}}
+            {{- end }}
+            {{- end }}
+            {{- end }}
+            - {name: VOTERS, value: {{ quote $peers }}}
+            {{- if $only }}
+            - {name: VOTERS_USER, value: "quorate"}
             {{- end }}
             {{- if (($voters.resources).limits).memory }}
             - name: MEMORY_LIMIT
@@ -103,7 +123,7 @@ spec:
           readinessProbe:
             exec: {command: [sh, /etc/quorate-voter/may-vote.sh]}
             {{- mergeOverwrite (dict "periodSeconds" 2 "timeoutSeconds" 2 "failureThreshold" 1) (default dict $voters.readinessProbe) | toYaml | nindent 12 }}
-          {{- if $environment.VOTERS }}
+          {{- if $peers }}
           # An update does not wait for a voter that is missing, and the disruption budget is not asked.
           lifecycle:
             preStop:
@@ -113,16 +133,37 @@ spec:
           securityContext: {{- include "quorate.securityWith" (list (include "quorate.restricted" .) (list $voters.securityContext)) | nindent 12 }}
           volumeMounts:
             - {name: scripts, mountPath: /etc/quorate-voter, readOnly: true}
-            {{- range $volume, $_ := $secrets }}
-            - {name: {{ $volume }}, mountPath: /etc/quorate-{{ $volume }}, readOnly: true}
+            {{- if $voters.tlsSecret }}
+            - {name: certificate, mountPath: /etc/quorate-certificate, readOnly: true}
+            {{- end }}
+            - {name: secrets, mountPath: /etc/quorate-secrets, readOnly: true}
+            {{- if $hasTlsPeers }}
+            - {name: tls, mountPath: /etc/quorate-tls, readOnly: true}
             {{- end }}
             - {name: tmp, mountPath: /tmp}
       volumes:
         - name: scripts
           configMap: {name: {{ $full }}-voters}
-        {{- range $volume, $secret := $secrets }}
-        - name: {{ $volume }}
-          secret: {secretName: {{ $secret.secretName }}, defaultMode: {{ include "quorate.secretMode" (dict "Values" $voters) }}{{ with $secret.items }}, items: {{ toJson . }}{{ end }}}
+        {{- with $voters.tlsSecret }}
+        - name: certificate
+          secret: {secretName: {{ . }}, defaultMode: {{ $secretMode }}}
+        {{- end }}
+        - name: secrets
+          {{- with $only.auth }}
+          secret:
+            secretName: {{ .existingSecret }}
+            defaultMode: {{ $secretMode }}
+            items:
+              - {key: {{ default "password" .passwordKey | quote }}, path: password}
+              {{- with .previousPasswordKey }}
+              - {key: {{ quote . }}, path: previousPassword}
+              {{- end }}
+          {{- else }}
+          secret: {secretName: {{ (include "quorate.bundledAuth" . | fromYaml).existingSecret }}, defaultMode: {{ $secretMode }}}
+          {{- end }}
+        {{- if $hasTlsPeers }}
+        - name: tls
+          secret: {secretName: {{ .Values.tls.existingSecret }}, defaultMode: {{ $secretMode }}}
         {{- end }}
         - name: tmp
           emptyDir: {medium: Memory, sizeLimit: 8Mi}
