@@ -12,7 +12,7 @@ trap 'rm -rf "$chart"' EXIT
 # A chart with nothing but the rules.
 mkdir "$chart/files" "$chart/templates"
 cp charts/quorate/files/alerts.yaml "$chart/files"
-cp charts/quorate/templates/_{rules,timing}.tpl "$chart/templates"
+cp charts/quorate/templates/{_rules,shared/_timing}.tpl "$chart/templates"
 printf '{apiVersion: v2, name: hosts, version: 0.0.0}\n' >"$chart/Chart.yaml"
 cat >"$chart/templates/rules.yaml" <<'END'
 groups:

@@ -10,11 +10,10 @@ folder=${1:-charts/quorate-sidecar}
 mkdir -p "$folder/templates" "$folder/files"
 {
     printf '{{/* Written from templates of charts/quorate by scripts/share-templates.sh: change those, not this. */}}\n'
-    for name in platform timing configuration rollout probes variables voter-keys guard-election guard-timing guard-voters \
-        guard-upgrade guard-change guard-rendered guard-siblings removal rollback namespaces rules; do
+    for file in charts/quorate/templates/{shared/*,_rules}.tpl; do
         printf '\n'
         # Templates only: an annotation such as "quorate.dev/voters" is the same in both charts.
-        sed -E 's/\b(define|include) "quorate\./\1 "quorate-sidecar./g' "charts/quorate/templates/_$name.tpl"
+        sed -E 's/\b(define|include) "quorate\./\1 "quorate-sidecar./g' "$file"
     done
 } >"$folder/templates/_shared.tpl"
 cp charts/quorate/files/alerts.yaml "$folder/files/alerts.yaml"

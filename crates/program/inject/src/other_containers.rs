@@ -1,7 +1,7 @@
 //! Lets a trial see the other containers of the pod.
 //!
 //! If a release breaks only one of those, its work runs well in a pod that never gets Ready. The candidate cannot read the
-//! pod's status, so it repeats one network probe of each. `charts/quorate/templates/_work.tpl` chooses the same probes.
+//! pod's status, so it repeats one network probe of each. `charts/quorate/templates/_candidate.tpl` chooses the same probes.
 
 use serde_json::Value;
 

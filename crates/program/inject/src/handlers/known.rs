@@ -2,7 +2,7 @@
 //!
 //! The image may be older than this program, under any tag, and version 0.2.0 refuses every field that it does not know. So
 //! unknown fields are never passed on, and neither are the defaults of newer ones. `quorate.knownHandler` in
-//! `charts/quorate/templates/_handlers.tpl` has the same rules.
+//! `charts/quorate/templates/_candidate.tpl` has the same rules.
 
 use serde_json::{Value, json};
 

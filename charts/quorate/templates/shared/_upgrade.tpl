@@ -1,0 +1,222 @@
+{{/* Compared with the installed release, which only a cluster knows: nothing is refused under `helm template`. */}}
+{{- define "quorate.guardUpgrade" -}}
+{{- $compared := dict "--election" "election" "--election-file" "elections" "--voter" "voters" "--former-voter" "formerVoters" "--key-prefix" "keyPrefix" "--trust-servers" "trustServers" "--ttl" "timing.ttl" "--preset" "timing.preset" -}}
+{{- range .Values.extraArgs -}}
+{{- $flag := splitList "=" . | first -}}
+{{- with get $compared $flag -}}
+{{- fail (printf "quorate: extraArgs has %s, where the chart cannot see a change that makes two leaders: set %s" $flag .) -}}
+{{- end -}}
+{{- end -}}
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "quorate.fullname" .) -}}
+{{- include "quorate.guardChange" (list . (dig "metadata" "annotations" dict $installed)) -}}
+{{- end -}}
+
+{{- define "quorate.guardChange" -}}
+{{- $root := index . 0 -}}
+{{- $installed := index . 1 -}}
+{{- $set := include "quorate.bothSets" $root -}}
+{{- $name := include "quorate.led" $root -}}
+{{/* Helm refuses it as well, but only after this guard, which would speak of voters. */}}
+{{- $owner := get $installed "meta.helm.sh/release-name" | default $root.Release.Name -}}
+{{- $isEqual := and (eq $set (get $installed "quorate.dev/voters")) (eq $name (get $installed "quorate.dev/election")) -}}
+{{- if not (or (eq $owner $root.Release.Name) $isEqual (eq $root.Values.votersChanged "iStoppedEverything")) -}}
+{{- fail (printf "quorate: the objects %s belong to the release %s: set fullnameOverride, so that %s has its own" (include "quorate.fullname" $root) $owner $root.Release.Name) -}}
+{{- end -}}
+{{- with get $installed "quorate.dev/voters" -}}
+{{- if and (ne . $set) (ne $root.Values.votersChanged "iStoppedEverything") -}}
+{{- include "quorate.guardOtherVoters" (list $root .) -}}
+{{- end -}}
+{{- end -}}
+{{- if get $installed "quorate.dev/voters" -}}
+{{- $before := get $installed "quorate.dev/trust-servers" | default "none" -}}
+{{- $trust := include "quorate.trust" $root | default "none" -}}
+{{- if and (ne $before $trust) (ne $root.Values.votersChanged "iStoppedEverything") -}}
+{{- fail (printf "quorate: trustServers is %s and would become %s, and candidates that differ from what the voters store take no part: stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything" $before $trust) -}}
+{{- end -}}
+{{- end -}}
+{{- with get $installed "quorate.dev/election" -}}
+{{- if and (ne . $name) (ne $root.Values.votersChanged "iStoppedEverything") -}}
+{{- fail (printf "quorate: the election is %s and would become %s. Candidates of both names would lead side by side: stop all candidates (replicas=0), injected ones too, then upgrade with votersChanged=iStoppedEverything" . $name) -}}
+{{- end -}}
+{{- end -}}
+{{- $ttl := include "quorate.ttl" $root | int64 -}}
+{{- with get $installed "quorate.dev/ttl-ms" -}}
+{{- $before := int64 . -}}
+{{- $isFar := or (gt $ttl (mul 2 $before)) (gt $before (mul 2 $ttl)) -}}
+{{/* No candidate has ever run with a ttl that they refuse. */}}
+{{- $hasRun := and (ge $before 1000) (le $before 600000) -}}
+{{- if and $isFar $hasRun (ne $root.Values.votersChanged "iStoppedEverything") -}}
+{{- fail (printf "quorate: the ttl is %d ms and would become %d ms, and candidates that differ by more than a factor of two take no part: go in steps of at most two, or stop all candidates (replicas=0), injected ones too, then upgrade with votersChanged=iStoppedEverything" $before $ttl) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* What candidates lead, which may change only while none runs. The names of a set may change: candidates give up those that are gone. */}}
+{{- define "quorate.led" -}}
+{{- if include "quorate.isAgent" . -}}
+{{- printf "%s/ (any name)" .Values.keyPrefix -}}
+{{- else -}}
+{{- printf "%s/%s%s" .Values.keyPrefix (include "quorate.election" .) (empty .Values.elections | ternary "" " (several)") -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The steps by which the voters may change while candidates run: from OLD to `OLD > NEW`, and when `quorate change-voters` has
+finished, to NEW. Takes the root and the installed lists, which differ from those of the values. */}}
+{{- define "quorate.guardOtherVoters" -}}
+{{- $root := first . -}}
+{{- $installed := splitList " > " (last .) -}}
+{{- $set := include "quorate.voterSet" $root -}}
+{{- $former := include "quorate.formerSet" $root -}}
+{{- $stage := include "quorate.toldStage" $root -}}
+{{- $asFormer := include "quorate.asFormer" (list $root (last $installed)) -}}
+{{- if gt (len $installed) 1 -}}
+{{- if and (not $former) (eq $set (last $installed)) -}}
+{{- include "quorate.guardFinished" $root -}}
+{{- else if ne ($former | default $set) (first $installed) -}}
+{{- fail (printf "quorate: the voters are being changed from %s to %s. Finish that change, and upgrade once without former voters, before you begin another" (first $installed) (last $installed)) -}}
+{{- else if ne $stage "prepared" -}}
+{{- fail (printf "quorate: the voters are being changed from %s to %s, and a change that has begun cannot be undone or altered: upgrade with both of these lists to finish it. If `quorate status` shows the stage prepared and no `quorate change-voters` runs, it has not begun: then add voterChange.stage=prepared" (first $installed) (last $installed)) -}}
+{{- end -}}
+{{- else if $former -}}
+{{- if ne $former (last $installed) -}}
+{{- fail (printf "quorate: the former voters would be %s, and the installed voters are %s. Candidates of both lists could elect a leader: %s" $former (last $installed) $asFormer) -}}
+{{- else if $stage -}}
+{{- fail (printf "quorate: voterChange.stage=%s is left from an earlier change of voters: clear it" $stage) -}}
+{{- end -}}
+{{- else if not (include "quorate.isCorrected" (list (last $installed) $set)) -}}
+{{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader. To change them while candidates run, %s. Or stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything. If one voter only moves to an empty server, candidates may go on: stop its old server for good, then upgrade with that value. So they may if a URL gains or loses one Sentinel or node" (last $installed) $set $asFormer) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Not empty if the second set only corrects URLs of the first that candidates refuse: none has ever run with those. Older pods may
+still use the others. */}}
+{{- define "quorate.isCorrected" -}}
+{{- $allowed := list -}}
+{{- range regexReplaceAll ` ([^ =/]+=)` (first .) "\n${1}" | splitList "\n" -}}
+{{- $voter := splitn "=" 2 . -}}
+{{- $url := $voter._1 | default "" -}}
+{{- $allowed = append $allowed (include "quorate.isUrl" $url | empty | ternary (printf `%s=\S+` (regexQuoteMeta $voter._0)) (regexQuoteMeta .)) -}}
+{{- end -}}
+{{- if regexMatch (printf "^%s$" (join " " $allowed)) (last .) }}true{{ end -}}
+{{- end -}}
+
+{{/* The stage of a change, as the user has seen it in `quorate status`; usually empty. */}}
+{{- define "quorate.toldStage" -}}
+{{- (.Values.voterChange).stage | default "" -}}
+{{- end -}}
+
+{{/* What may change only while no candidate runs, as an object of its own; nothing unless `renderedOnly`. Without a cluster to ask,
+no template can compare it with what is installed. The API server does, because it refuses another content for an immutable
+object. During a change of voters it keeps the former list, which so must be the installed one. The new list alone is accepted only
+under another name, by which the user says that the change is finished. */}}
+{{- define "quorate.fixed" -}}
+{{- if and .Values.renderedOnly (ne .Values.votersChanged "iStoppedEverything") -}}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "quorate.fullname" . }}-fixed{{ if eq (include "quorate.toldStage" .) "finished" }}-finished{{ end }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "quorate.labels" . | nindent 4 }}
+  annotations:
+    # Argo CD applies it before the rest, and stops there if it is refused.
+    argocd.argoproj.io/sync-wave: "-1"
+immutable: true
+data:
+  election: {{ include "quorate.led" . | quote }}
+  voters: {{ include "quorate.formerSet" . | default (include "quorate.voterSet" .) | quote }}
+  {{- with include "quorate.trust" . }}
+  trustServers: {{ . }}
+  {{- end }}
+{{- end -}}
+{{- end -}}
+
+{{/* Removes an object that Helm does not know, by a hook of the same name: Helm deletes an object of that name before it makes the
+hook, and the hook at once when it is there. Takes the root, the API version, the object, and the hook's events. */}}
+{{- define "quorate.removal" -}}
+---
+apiVersion: {{ index . 1 }}
+kind: {{ (index . 2).kind }}
+metadata:
+  name: {{ (index . 2).metadata.name }}
+  namespace: {{ (index . 0).Release.Namespace | quote }}
+  labels: {{- include "quorate.labels" (index . 0) | nindent 4 }}
+  annotations:
+    helm.sh/hook: {{ index . 3 | trim }}
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+{{- end -}}
+
+{{/* Refuses a `helm rollback` to a revision whose voters have been retired.
+
+Each revision has a pre-rollback hook: a ConfigMap that is named after its lists of voters. An upgrade to other lists leaves an
+immutable ConfigMap of that name, so the API server refuses the hook, and Helm stops before it has changed anything. No Pod takes
+part, so the check works during any outage and never delays a rollback. */}}
+
+{{/* Not empty if Helm itself installs the release. `helm template` knows no kinds of resources. */}}
+{{- define "quorate.guardsRollback" -}}
+{{- if and (.Capabilities.APIVersions.Has "v1/ConfigMap") (not .Values.renderedOnly) }}true{{ end -}}
+{{- end -}}
+
+{{/* A hash of the voters, or `FORMER-VOTERS` during a change. */}}
+{{- define "quorate.listsId" -}}
+{{- with include "quorate.formerSet" . }}{{ sha256sum . | trunc 10 }}-{{ end }}{{ include "quorate.voterSet" . | sha256sum | trunc 10 -}}
+{{- end -}}
+
+{{/* The ids of all lists that the release has had, between blanks. */}}
+{{- define "quorate.listHistory" -}}
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "quorate.fullname" .) -}}
+{{- $earlier := dig "metadata" "annotations" "quorate.dev/voter-history" "" $installed | splitList " " -}}
+{{- /* A rollback to a revision of version 0.1.0 drops the annotation, but not the later revisions. */ -}}
+{{- with include "quorate.formerSet" . }}{{ $earlier = append $earlier (sha256sum . | trunc 10) }}{{ end -}}
+{{- append $earlier (include "quorate.listsId" .) | compact | uniq | join " " -}}
+{{- end -}}
+
+{{/* Helm's error shows nothing of a hook but its name, so the name has cause and remedy. Takes the root and an id. */}}
+{{- define "quorate.rollbackName" -}}
+{{- include "quorate.fullname" (first .) }}.voters-have-changed-since-this-revision.roll-back-to-the-last-upgrade.{{ last . -}}
+{{- end -}}
+
+{{/* The hook of this revision, and what refuses the hooks of earlier ones. */}}
+{{- define "quorate.rollbackGuard" -}}
+{{- if include "quorate.guardsRollback" . }}
+{{- $own := include "quorate.listsId" . }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "quorate.rollbackName" (list . $own) }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "quorate.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: pre-rollback
+    # Not before-hook-creation, which would delete what refuses it.
+    helm.sh/hook-delete-policy: hook-succeeded
+data:
+  rollback: allowed
+{{- range $id := include "quorate.listHistory" . | splitList " " }}
+{{- $name := include "quorate.rollbackName" (list $ $id) }}
+{{- /* After a change, candidates with both of its lists follow the new one. */}}
+{{- if not (or (eq $id $own) (hasSuffix (print "-" $own) $id)) }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}
+  namespace: {{ $.Release.Namespace | quote }}
+  labels: {{- include "quorate.labels" $ | nindent 4 }}
+  annotations:
+    # As a part of the release it would make Helm 3 fail the next rollback after a refused one.
+    helm.sh/hook: pre-upgrade
+    helm.sh/hook-delete-policy: before-hook-creation
+immutable: true
+data:
+  rollback: refused, because candidates with the voters of that revision could elect a second leader
+{{ include "quorate.removal" (list $ "v1" (dict "kind" "ConfigMap" "metadata" (dict "name" $name)) "post-delete") }}
+{{- else }}
+{{- /* These voters are in use again. */}}
+{{- with lookup "v1" "ConfigMap" $.Release.Namespace $name }}
+{{ include "quorate.removal" (list $ "v1" . "post-install,post-upgrade") }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end -}}
