@@ -23,11 +23,11 @@ pub(crate) use parts::{CONFIGURATION_VOLUME, SHARED_VARIABLE, STATE_DIRECTORY, S
 /// The name of the candidate's port, which monitors scrape, and of the container that is added.
 pub(crate) const NAME: &str = "quorate";
 pub(crate) const PROGRAM: &str = "/opt/quorate/quorate";
-/// What the network policy and the monitors of a release select by.
+/// The pod label by which a release's network policy and monitors select injected pods.
 pub(crate) const RELEASE_LABEL: &str = "quorate.dev/release";
 
 const DEFAULT_PORT: u16 = 9797;
-/// The annotation by which a pod names the container that `kubectl logs` and `kubectl exec` mean.
+/// The pod annotation that names the default container for `kubectl logs` and `kubectl exec`.
 const DEFAULT_CONTAINER: &str = "kubectl.kubernetes.io/default-container";
 
 /// The image that [`add`] would look up in [`Settings::images`] for a pod of this template.
@@ -35,7 +35,8 @@ pub(crate) fn needed_image(template: &Value, settings: &Settings) -> Option<Stri
     command::needed_image(choose_container(template, settings).ok()?, settings).map(str::to_owned)
 }
 
-/// Changes only the template of its pods, which must not have a candidate yet. The error has cause and remedy.
+/// Adds a candidate to the workload's pod template, which must not have one yet. Changes nothing outside the
+/// template. The error message gives cause and remedy.
 pub(crate) fn add(
     workload: &Workload,
     object: &mut Value,
@@ -80,7 +81,7 @@ pub(crate) fn add(
     Ok(record)
 }
 
-/// A candidate of the workload's own election.
+/// Adds a candidate for the workload's election, as a wrapper of the command or as a sidecar.
 fn add_candidate(
     parts: &Parts,
     object: &mut Value,
@@ -106,12 +107,13 @@ fn add_candidate(
     let env = without_own(env, work)?;
     record.env = names(&env);
     fields::append(container, "env", env)?;
-    // Last: a sidecar must not lead while other init containers still keep the work from starting.
+    // The new init container goes last: a sidecar must not lead while other init containers still delay the
+    // work.
     fields::append(workload.in_template(object, &["spec"])?, "initContainers", vec![added])
 }
 
-/// A copy of the manifest in another namespace would take the lease. `charts/quorate/templates/injector/hints.yaml` has the
-/// same rule.
+/// Warns if the election's name lacks the namespace, because a copy of the manifest in another namespace
+/// would compete for the lease. `charts/quorate/templates/injector/hints.yaml` has the same rule.
 fn warn_of_sharing(parts: &Parts, record: &Record, report: &mut Report) {
     let name = &record.election;
     let namespace = parts.workload.namespace.as_deref();
@@ -145,7 +147,7 @@ fn warn_of_network(pod: &Value, settings: &Settings, report: &mut Report) {
     }
 }
 
-/// Names the voters, and the prefix of the keys on them.
+/// Describes the voters and any key prefix, for the report and for [`Record::voters`].
 fn voters(settings: &Settings) -> String {
     let voters = match &settings.voters {
         Voters::Release { name, .. } => format!("the voters of the release {name}"),
@@ -156,7 +158,8 @@ fn voters(settings: &Settings) -> String {
     voters + &prefix.map(|prefix| format!("{WITH_KEY_PREFIX}{prefix}")).unwrap_or_default()
 }
 
-/// A variable of the work stays, although a flag is stronger for the candidate.
+/// Warns if a variable of the container differs from a flag in `--options`. The candidate follows the flag,
+/// but `quorate status` follows the variable.
 fn warn_of_shadowed_options(parts: &Parts, report: &mut Report) {
     for (name, value) in parts.option_variables() {
         if items(&parts.work["env"]).iter().any(|own| fields::name(own) == name && own["value"] != *value) {
@@ -174,7 +177,8 @@ fn sidecar(parts: &Parts, report: &mut Report) -> Value {
         fields::name(parts.work),
         parts.port
     ));
-    // The kubelet probes the pod's address. One of IPv6 needs the brackets, and `quorate run` allows them for IPv4.
+    // The kubelet probes the pod's IP address. An IPv6 address needs brackets, and `quorate run` also accepts
+    // them for IPv4.
     let host = if parts.settings.is_current() { format!("[{}]", parts.pod_ip()) } else { "localhost".into() };
     let mut derived = health::options(parts.work, parts.settings, &host, report);
     if crate::handlers::is_any_given(&derived, parts.settings) {
@@ -206,7 +210,8 @@ fn choose_container<'a>(template: &'a Value, settings: &Settings) -> Result<&'a 
             Err("its pod template needs a list of containers, each with a name".into())
         }
         ([only], _) | (_, &[only]) => Ok(only),
-        // An agent serves several. It takes only its limit of CPU from this one.
+        // An agent serves several containers. The first container only decides whether the agent gets a CPU
+        // limit.
         ([first, ..], _) if settings.mode == Mode::Agent => Ok(first),
         _ => default.filter(|_| named.is_empty()).ok_or_else(|| {
             format!(
@@ -221,7 +226,7 @@ fn containers(pod: &Value) -> impl Iterator<Item = &Value> {
     items(&pod["initContainers"]).iter().chain(items(&pod["containers"]))
 }
 
-/// A port that no container declares, and no probe asks.
+/// Chooses the candidate's port, which no container may declare and no probe may use.
 pub(crate) fn choose_port(pod: &Value, given: Option<u16>) -> Result<u16, String> {
     let is_free = |port: &u16| {
         let is_it = |used: &Value| *used == json!(port);
@@ -252,7 +257,8 @@ fn refuse_taken_names(pod: &Value, volumes: &[String]) -> Result<(), String> {
     volume.map_or(Ok(()), |name| taken("volume", &name))
 }
 
-/// A variable of the work stays, unless the candidate would then differ from what the rest of the manifest expects.
+/// Removes from `env` the variables that the work's container already sets. Fails if such a variable would
+/// override a setting on which the rest of the manifest depends.
 fn without_own(mut env: Vec<Value>, work: &Value) -> Result<Vec<Value>, String> {
     for own in items(&work["env"]).iter().map(fields::name) {
         let flag = match own {

@@ -1,6 +1,7 @@
-//! Reads the settings of an earlier injection from its result, whichever version has made it.
+//! Recovers the settings of an earlier injection from the injected manifest, whichever version wrote it.
 //!
-//! Nothing is stored for this. The options of the user are those words of the candidate that an injection does not derive.
+//! The settings are not stored. Each argument of the candidate that an injection would not derive counts as
+//! an option of the user.
 
 pub(crate) mod changes;
 
@@ -21,7 +22,8 @@ struct Injected<'a> {
     record: &'a Record,
 }
 
-/// `None` if the workload has no injection, or one that has been changed beyond recognition.
+/// Recovers the settings of the workload's injection. Returns `None` if there is no injection, or if later
+/// edits have made it unrecognisable.
 pub(crate) fn settings(workload: &Workload, object: &Value) -> Option<Settings> {
     let record = Record::of(workload, object).ok()??;
     let mut original = object.clone();
@@ -31,7 +33,7 @@ pub(crate) fn settings(workload: &Workload, object: &Value) -> Option<Settings> 
     let free_port = candidate::choose_port(&workload.template(&original)["spec"], None).ok();
     settings.port = settings.port.filter(|port| Some(*port) != free_port);
 
-    // The container may have got another image since.
+    // The container's image may have changed since the injection.
     if let Some(noted) = &record.image {
         let image = candidate::needed_image(workload.template(&original), &settings);
         settings.images.extend(image.map(|name| (name, Ok(noted.config.clone()))));
@@ -40,11 +42,11 @@ pub(crate) fn settings(workload: &Workload, object: &Value) -> Option<Settings> 
     settings.wrapping = wrapping(workload, &original, &settings, &words);
     let mut derived = derived_options(workload, &original, &settings)?;
     if settings.mode == Mode::Sidecar {
-        // It is also derived for a --health-probe of the user.
+        // --probe-host is also derived if the user gives --health-probe.
         derived.push("--probe-host=$(POD_IP)".into());
     }
     let later_words = words[surely_derived(&words)..].iter();
-    // The workload may have got another name since.
+    // The workload may have been renamed since the injection.
     let former_name = format!("--workload={}", record.election);
     settings.options =
         later_words.filter(|word| !derived.contains(word) && **word != former_name).cloned().collect();
@@ -59,7 +61,8 @@ pub(crate) fn settings(workload: &Workload, object: &Value) -> Option<Settings> 
     if settings.has_option("--trust-servers") {
         settings.trust_servers = None;
     }
-    // Under `exec`, only the options of the user turn a probe into a health check.
+    // Detect the wrapping again: under `exec`, a probe becomes a health check only with the user's options,
+    // which are known now.
     settings.wrapping = wrapping(workload, &original, &settings, &words);
     Some(settings)
 }
@@ -83,8 +86,8 @@ fn derived_options(workload: &Workload, original: &Value, settings: &Settings) -
     Some(Injected { workload, template: workload.template(&object), record: &record }.options())
 }
 
-/// How many words at the beginning were derived, whatever has changed in the workload since. They include all that comes
-/// from probes and hooks, in which even the API server makes changes.
+/// The number of leading arguments that were certainly derived, even if the workload has changed since. They
+/// include all arguments for probes and hooks, which even the API server modifies.
 fn surely_derived(words: &[String]) -> usize {
     const AFTER_THE_CHECK: [&str; 3] = ["--health-interval=", "--health-timeout=", "--health-failures="];
     let state_directory = format!("--state-dir={}", candidate::STATE_DIRECTORY);
@@ -104,7 +107,7 @@ impl Injected<'_> {
         found.unwrap_or(&Value::Null)
     }
 
-    /// The sidecar, or the init container that brings the program.
+    /// The injected container: the sidecar, or the init container that copies the `quorate` binary.
     fn added(&self) -> &Value {
         self.container("initContainers", NAME)
     }
@@ -152,7 +155,7 @@ impl Injected<'_> {
         items(&self.template["spec"]["volumes"]).iter().filter(is_added)
     }
 
-    /// All that does not show in the options.
+    /// Recovers the settings that do not depend on the candidate's command-line options.
     fn plain_settings(&self) -> Option<Settings> {
         let Self { record, .. } = self;
         let mode = self.mode();
@@ -209,7 +212,7 @@ impl Injected<'_> {
         Some(if usual.fullname() == fullname { usual } else { Voters::Release { name, fullname } })
     }
 
-    /// Only the Secret of the bundled voters is optional.
+    /// Recovers `--secret`. Skips the optional Secret, which belongs to the bundled voters.
     fn secrets(&self) -> BTreeMap<String, String> {
         let own = self.volumes().filter(|volume| volume["secret"]["optional"] != true);
         own.filter_map(|volume| {
@@ -219,7 +222,8 @@ impl Injected<'_> {
         .collect()
     }
 
-    /// Empty if there was no choice, or all are clients of an agent.
+    /// Recovers `--container`. Empty if the pod has one container, or if all containers are clients of an
+    /// agent.
     fn containers(&self) -> Vec<String> {
         let all: Vec<&str> = items(&self.template["spec"]["containers"]).iter().map(fields::name).collect();
         let chosen = if self.record.is_agent() {
@@ -231,14 +235,15 @@ impl Injected<'_> {
     }
 }
 
-/// The API server fills this in.
+/// The `imagePullPolicy` that the API server fills in for this image.
 fn default_policy(image: &str) -> &'static str {
     let (name, digest) = image.split_once('@').unwrap_or((image, ""));
     let tag = name.rsplit('/').next().and_then(|last| last.split_once(':')).map(|(_, tag)| tag);
     if tag == Some("latest") || tag.is_none() && digest.is_empty() { "Always" } else { "IfNotPresent" }
 }
 
-/// The URL of Sentinels or of a cluster has commas, too.
+/// Splits a comma-separated list of voters. Commas between the hosts of a Sentinel or Redis Cluster URL do
+/// not split.
 fn split_voters(list: &str) -> Vec<String> {
     let mut voters: Vec<String> = Vec::new();
     for piece in list.split(',') {

@@ -4,7 +4,7 @@ use serde_json::{Map, Value};
 
 pub(crate) type Object = Map<String, Value>;
 
-/// The items of a list; none of anything else.
+/// The items of a list, or an empty slice if the value is not a list.
 pub(crate) fn items(list: &Value) -> &[Value] {
     list.as_array().map_or(&[], Vec::as_slice)
 }
@@ -13,7 +13,7 @@ pub(crate) fn name(item: &Value) -> &str {
     item["name"].as_str().unwrap_or_default()
 }
 
-/// The mapping at the end of a path, which is made if it is missing.
+/// The mapping at `path`. Missing mappings along the path are created.
 pub(crate) fn mapping<'a>(value: &'a mut Value, path: &[&str]) -> Result<&'a mut Object, String> {
     let wrong = || format!("{} must be a mapping", path.join("."));
     let mut at = value.as_object_mut().ok_or_else(wrong)?;
@@ -37,7 +37,8 @@ pub(crate) fn append(parent: &mut Object, key: &str, more: Vec<Value>) -> Result
     Ok(())
 }
 
-/// Removes the items or keys of these names, and the list or mapping if they were all that it had.
+/// Removes the named items or keys from `parent[key]`. Also removes `key` if this empties its list or
+/// mapping.
 pub(crate) fn remove_named(parent: &mut Object, key: &str, names: &[impl AsRef<str>]) {
     let stays = |name: &str| !names.iter().any(|removed| removed.as_ref() == name);
     let is_emptied = match parent.get_mut(key) {

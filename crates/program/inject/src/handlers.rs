@@ -32,7 +32,7 @@ pub(crate) fn probes(work: &Value, settings: &Settings, report: &mut Report) -> 
     Ok(options)
 }
 
-/// Takes the hooks from the container, and returns their options.
+/// Removes the lifecycle hooks from the container, and returns the options that pass them to the candidate.
 pub(crate) fn hooks(
     work: &Value,
     settings: &Settings,
@@ -68,7 +68,7 @@ pub(crate) fn hooks(
     Ok(options)
 }
 
-/// Whether its action, or a value in that, is unknown.
+/// Whether the hook has an action, or a value in its action, that the candidate does not know.
 fn is_unknown_hook(hook: &Value) -> bool {
     Known::of(hook, false)
         .ok()
@@ -90,7 +90,7 @@ pub(crate) fn is_any_given(derived: &Options, settings: &Settings) -> bool {
     flags.any(|flag| is_derived(flag) || settings.has_option(flag))
 }
 
-/// Names the probes that neither the kubelet nor the candidate runs as they are written.
+/// Warns of probes that neither the kubelet nor the candidate will run as written.
 pub(crate) fn warn_of_replaced_probes(work: &Value, cause: &str, report: &mut Report) {
     let keys: Vec<&str> = PROBES.iter().map(|(key, _)| *key).filter(|key| work[key].is_object()).collect();
     if !keys.is_empty() {
@@ -99,7 +99,8 @@ pub(crate) fn warn_of_replaced_probes(work: &Value, cause: &str, report: &mut Re
     }
 }
 
-/// The keys of the handlers in `parent` that are kept, and their options.
+/// Converts the probes or hooks in `parent` to options. Returns the keys of the converted handlers, and the
+/// options.
 fn convert(
     handlers: &[(&'static str, &'static str)],
     parent: &Value,
@@ -129,7 +130,7 @@ fn convert(
     Ok((keys, options))
 }
 
-/// Names a handler whose command has another effect next to a candidate.
+/// Warns if the command of a probe or hook behaves differently once the container runs a candidate.
 fn warn_of_command(key: &str, command: &[Value], work: &Value, report: &mut Report) {
     let line = command.iter().filter_map(Value::as_str).collect::<Vec<_>>().join(" ");
     if line.split([';', '|', '&', '(', ')', '`', '\n']).any(finds_candidate) {
@@ -149,7 +150,8 @@ fn warn_of_command(key: &str, command: &[Value], work: &Value, report: &mut Repo
     }
 }
 
-/// Whether a simple command searches whole command lines, or signals process 1.
+/// Whether a shell command could mistake the candidate for the work, by searching full command lines or by
+/// signalling process 1.
 fn finds_candidate(command: &str) -> bool {
     let words = || command.split_whitespace();
     let runs = |program: &str| words().any(|word| word.rsplit('/').next() == Some(program));
@@ -175,11 +177,13 @@ pub(crate) fn argument(
     if let Some(port) = handler.get_mut(action).and_then(|action| action.get_mut("port")) {
         *port = port_number(port, work)?.into();
     }
-    // The kubelet replaces $(NAME) and $$ in a command. It must leave the handler to the candidate as it is.
+    // Escape `$`, because the kubelet expands $(NAME) and $$ in a command, and the handler must reach the
+    // candidate unchanged.
     Ok((handler.to_string().replace('$', "$$"), warnings))
 }
 
-/// As the kubelet finds it: a name of the container's ports, or a number, which may be written as a text.
+/// Resolves a port as the kubelet does: a port name of the container, or a number, which may be written as a
+/// string.
 pub(crate) fn port_number(port: &Value, work: &Value) -> Result<u64, &'static str> {
     let named = items(&work["ports"]).iter().find(|declared| *port == fields::name(declared));
     let port = named.map_or(port, |declared| &declared["containerPort"]);

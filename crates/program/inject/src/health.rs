@@ -1,8 +1,8 @@
 //! Turns a probe of the work into options for Quorate's health checks: for a sidecar, with `--promote` or a
 //! `--health-*` flag, and in the wrapping of version 0.1.0.
 //!
-//! The liveness probe comes first: it says when the work is to be given up. A startup probe is not meant to be repeated,
-//! so it gives only the time that the work may take to start.
+//! The liveness probe is preferred, because it defines when the work has failed. A startup probe is not meant
+//! to be repeated, so it only sets how long the work may take to start.
 
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use serde_json::{Value, json};
@@ -13,19 +13,21 @@ use crate::handlers::{self, Options};
 use crate::{Mode, Report, Settings, Wrapping};
 
 pub(crate) const PROBES: [&str; 3] = ["livenessProbe", "readinessProbe", "startupProbe"];
-/// Takes the requests that `--health-http` cannot send. Version 0.2.0 lacks it.
+/// The flag for probe requests that `--health-http` cannot send. Version 0.2.0 lacks this flag.
 pub(crate) const PROBE_FLAG: &str = "--health-probe";
 
-/// Kubernetes waits for readiness without a limit. This is how long a Deployment does by default.
+/// The start period for work that has only a readiness probe, for which Kubernetes has no limit. Equals a
+/// Deployment's default progress deadline.
 const START_WITHOUT_LIMIT_SECONDS: u64 = 600;
 
 const UNKNOWN_VALUE: &str = "has an unknown scheme, protocol or mode";
 
-/// What cannot stand in a URL. Braces would be taken for `{election}`.
+/// The characters to percent-encode in a probe's path. Braces would be mistaken for the placeholder
+/// `{election}`.
 const NOT_IN_URL: &AsciiSet =
     &CONTROLS.add(b' ').add(b'"').add(b'#').add(b'<').add(b'>').add(b'`').add(b'{').add(b'}');
 
-/// `host` is for a probe that names none.
+/// Derives the `--health-*` options from the work's probes. `host` is the default for a probe without a host.
 pub(crate) fn options(work: &Value, settings: &Settings, host: &str, report: &mut Report) -> Options {
     if settings.has_health_check() || !settings.converts_probes {
         return Vec::new();
@@ -99,7 +101,8 @@ fn warn_of_unknown_fields(key: &str, probe: &Value, report: &mut Report) {
     }
 }
 
-/// The kubelet goes on probing the worker of a sidecar, but only the `checked` probe decides who leads.
+/// Warns of how the worker's readiness probe relates to leadership. The kubelet still runs all probes, but
+/// only the `checked` probe makes the sidecar hand over.
 fn warn_of_readiness(work: &Value, checked: &str, report: &mut Report) {
     if checked == "readinessProbe" {
         report.warn(
@@ -114,7 +117,8 @@ fn warn_of_readiness(work: &Value, checked: &str, report: &mut Report) {
     }
 }
 
-/// The error says why a health check cannot do what the probe does.
+/// The flag and value of a health check that is equivalent to the probe. The error says why no such check
+/// exists.
 fn check(
     probe: &Value,
     work: &Value,
@@ -144,7 +148,8 @@ fn check(
     }
 }
 
-/// The `httpGet` or `grpc` of a probe as JSON. It is the same before and after the API server has filled in its defaults.
+/// The `httpGet` or `grpc` of a probe as JSON. Defaults are omitted, so the result is the same after the API
+/// server has filled them in.
 fn request(probe: &Value, work: &Value) -> Result<String, &'static str> {
     const DEFAULTS: [(&str, &str); 4] = [("path", "/"), ("path", ""), ("scheme", "HTTP"), ("service", "")];
     let known = Known::of(probe, true).or(Err(UNKNOWN_VALUE))?.handler;
@@ -185,7 +190,8 @@ fn url(probe: &Value, work: &Value, host: &str) -> Result<String, &'static str> 
     Ok(format!("http://{}/{}", address(probe, work, host)?, path.replace('$', "$$")))
 }
 
-/// One word for `sh`. Kubernetes replaces `$(NAME)` in it as it did in the probe, so that must stay in one piece.
+/// Quotes one argument for `sh`. A `$(NAME)` stays intact, so that Kubernetes expands it as in the original
+/// probe.
 fn quoted(word: &Value) -> String {
     let word = word.as_str().map_or_else(|| word.to_string(), str::to_owned);
     if !word.is_empty() && word.chars().all(|one| one.is_ascii_alphanumeric() || "-_./:".contains(one)) {
@@ -195,7 +201,7 @@ fn quoted(word: &Value) -> String {
     }
 }
 
-/// As long as Kubernetes would have let the work take to start.
+/// The seconds that the kubelet's probes would have allowed the work for its start.
 fn start_period(work: &Value, key: &str) -> u64 {
     let startup = &work["startupProbe"];
     let delay = |probe| number(probe, "initialDelaySeconds", 0);
@@ -215,7 +221,7 @@ fn failures(probe: &Value) -> u64 {
     number(probe, "failureThreshold", 3)
 }
 
-/// For Kubernetes these fields have 31 bits, and 0 stands for the default.
+/// Reads a numeric field of a probe. As in Kubernetes, the value has 31 bits, and 0 selects the default.
 fn number(probe: &Value, key: &str, default: u64) -> u64 {
     probe[key].as_u64().filter(|number| (1..1 << 31).contains(number)).unwrap_or(default)
 }

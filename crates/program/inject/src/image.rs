@@ -1,4 +1,4 @@
-//! What an image runs, and how Kubernetes combines that with a container that names no command.
+//! The command of an image, and how Kubernetes applies it to a container without `command`.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -10,47 +10,50 @@ const SIGNALS: [&str; 31] = [
     "VTALRM", "PROF", "WINCH", "IO", "PWR", "SYS",
 ];
 
-/// What the configuration of an image says about its process.
+/// The command and the stop signal from an image's configuration.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct ImageConfig {
-    /// `ENTRYPOINT`.
+    /// The image's `ENTRYPOINT`: the program and its fixed arguments.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub entrypoint: Vec<String>,
-    /// `CMD`.
+    /// The image's `CMD`, which follows the entrypoint unless the container has `args`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub cmd: Vec<String>,
-    /// `STOPSIGNAL`, as it is written.
+    /// The image's `STOPSIGNAL`, as an unparsed name or number.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stop_signal: Option<String>,
 }
 
-/// The image from which an injection has its command.
+/// The image from which an injection has read the work's command.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub(crate) struct ReadImage {
-    /// As the container names it.
+    /// The image's name, as written in the container.
     pub(crate) name: String,
     #[serde(flatten)]
     pub(crate) config: ImageConfig,
 }
 
 impl ImageConfig {
-    /// The `command` for a container. Its `args` would replace the `CMD`.
+    /// The container `command` that is equivalent to the image's command. Omits `CMD` if the container has
+    /// `args`.
     pub(crate) fn command(&self, has_args: bool) -> Vec<Value> {
-        // `ENTRYPOINT [""]` takes back that of the base image.
+        // `ENTRYPOINT [""]` clears the entrypoint of the base image.
         let entrypoint = if self.entrypoint == [""] { &[] } else { self.entrypoint.as_slice() };
         let cmd = if has_args { &[] } else { self.cmd.as_slice() };
         // The kubelet replaces $(NAME) and $$ in a container's command, and not in an image's.
         entrypoint.iter().chain(cmd).map(|word| word.replace('$', "$$").into()).collect()
     }
 
-    /// Whether [`Self::command`] gives these words. The container may have gained or lost its `args` since.
+    /// Whether [`Self::command`] returns `words`, with or without `args`, which may have changed since the
+    /// injection.
     pub(crate) fn has_command(&self, words: &[Value]) -> bool {
         self.command(true) == words || self.command(false) == words
     }
 }
 
-/// The usual name of a signal that is given by a number or a name in any case. `None` for real-time and unknown signals.
+/// The canonical name, such as `SIGTERM`, for a signal's number or case-insensitive name. `None` for
+/// real-time and unknown signals.
 pub(crate) fn signal_name(signal: &str) -> Option<String> {
     let signal = signal.trim().to_uppercase();
     let name = match signal.strip_prefix("SIG").unwrap_or(&signal) {

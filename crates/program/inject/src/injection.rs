@@ -1,4 +1,5 @@
-//! One run of the filter: gives each workload its candidate, and checks that the flags fit the input as a whole.
+//! One run of `quorate inject`: adds a candidate to each workload, and checks that the flags fit the input as
+//! a whole.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,12 +19,14 @@ use crate::{
 pub(crate) struct Injection<'a> {
     source: &'a dyn SettingsSource,
     neighbours: &'a Neighbours,
-    /// The containers that `--container` names, and those that have got a candidate or an agent's socket.
+    /// The containers that `--container` names. By the end of the run, each must also be in
+    /// `used_containers`.
     named_containers: BTreeSet<String>,
     used_containers: BTreeSet<String>,
-    /// The first workload that has got `--command`, and its image.
+    /// The name and image of the first workload to which `--command` was applied.
     given_command: Option<(String, Option<Value>)>,
-    /// For each `--election` that is not declared shared, how many workloads have it, and whether one has newly got it.
+    /// For each `--election` that is not declared shared: the number of its workloads, and whether any
+    /// workload joins it in this run.
     elections: BTreeMap<String, (usize, bool)>,
 }
 
@@ -139,10 +142,11 @@ impl<'a> Injection<'a> {
     }
 }
 
-/// Drops the advice that the next run might refuse. `original` is the workload without a candidate.
+/// Drops advised flags that the next run of `inject` might refuse. `original` is the workload without a
+/// candidate.
 fn keep_usable_advice(workload: &Workload, mut original: Value, settings: &Settings, report: &mut Report) {
     if report.advice.contains(&Advice::ReuseValues) {
-        // The other advice is for settings that this flag changes.
+        // Any other advice rests on settings that --reuse-values would change.
         report.advice = [Advice::ReuseValues].into();
     } else if report.advice.contains(&Advice::TrafficToLeader) {
         let advised = Settings { traffic: Traffic::Leader, ..settings.clone() };
@@ -154,7 +158,8 @@ fn keep_usable_advice(workload: &Workload, mut original: Value, settings: &Setti
     }
 }
 
-/// The settings, with what the last injection has read of an image that was not read now.
+/// Adds the image configuration that the last injection recorded to the settings, unless this run has read
+/// the image.
 fn with_noted_image<'a>(
     settings: &'a Settings,
     noted: Option<&ReadImage>,

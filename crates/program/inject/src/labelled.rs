@@ -1,16 +1,19 @@
-//! What the filter does about a workload that is labelled and annotated for the injector. It takes its options only from flags.
+//! Checks a workload that is labelled and annotated for the injector. `quorate inject` takes options only
+//! from flags, and ignores these annotations.
 
 use serde_json::Value;
 
 use crate::Report;
 use crate::record::Record;
 
-/// What the annotations for the injector begin with.
+/// The prefix of the annotations that the injector reads.
 pub const ANNOTATION_PREFIX: &str = "quorate.dev/";
-/// Annotations with that prefix that are not options: Quorate writes them, or only the filter reads them.
+/// Annotations under [`ANNOTATION_PREFIX`] that are not options: Quorate writes them, or only
+/// `quorate inject` reads them.
 pub const NOT_OPTIONS: [&str; 4] = ["configuration", "inject", "injected", "warnings"];
 
-/// Refuses to change the election: pods that the injector has made would lead next to the new ones. Warns of other options.
+/// Fails if an annotation names another election, because pods from the injector would then lead alongside
+/// the new pods. Warns that the other annotations are ignored.
 pub(crate) fn check_annotations(
     template: &Value,
     record: &Record,

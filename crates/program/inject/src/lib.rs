@@ -1,7 +1,9 @@
-//! `quorate inject`: manifests in, manifests out. The pods of each workload get a candidate, and the workload an election.
+//! `quorate inject`, a filter for manifests. The pods of each workload get a candidate, and the workload gets
+//! an election.
 //!
-//! It asks no cluster or registry, and reads no file. What it replaces is kept in an annotation of the pod template, and each
-//! injection begins by undoing the last one. So twice is the same as once, and removal needs no flags.
+//! This crate contacts no cluster or registry, and reads no file. Replaced fields are saved in an annotation
+//! of the pod template, and each injection first undoes the previous injection. So injection is idempotent,
+//! and removal needs no flags.
 
 mod candidate;
 mod earlier;
@@ -50,39 +52,39 @@ use workload::Workload;
 /// The changed manifests, and a report for each workload.
 #[derive(Debug)]
 pub struct Output {
-    /// In the format of the input.
+    /// The changed manifests, in YAML or JSON like the input.
     pub manifests: String,
-    /// In the order of the input.
+    /// The reports, in the order of the workloads in the input.
     pub reports: Vec<Report>,
     /// How many objects with pods have no report, because `only` does not name them.
     pub unnamed: usize,
 }
 
-/// Why there is no output.
+/// Why an injection or a removal has failed.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    /// Nothing but comments and blanks.
+    /// The input has only comments and whitespace.
     #[error(
         "the input has no manifests: if it comes from a pipe, see why the command before it printed none"
     )]
     Empty,
-    /// The text cannot be read.
+    /// The input cannot be parsed.
     #[error("the input is not valid YAML or JSON in line {line}: {problem}")]
     Syntax {
-        /// Counted from 1.
+        /// The line of the error, counted from 1.
         line: usize,
-        /// What is wrong there.
+        /// The description of the syntax error.
         problem: String,
     },
-    /// A document is a text or a number.
+    /// A document is a scalar instead of an object.
     #[error("the input has text that is not a manifest: if it comes from kubectl get, add `-o yaml`")]
     NoManifest,
     /// A workload cannot be changed as asked.
     #[error("{workload}: {problem}")]
     Workload {
-        /// As `deployment/billing`.
+        /// The workload's kind and name, such as `deployment/billing`.
         workload: String,
-        /// Cause and remedy.
+        /// The cause of the refusal, and its remedy.
         problem: String,
     },
     /// A flag does not fit the input.
@@ -106,7 +108,7 @@ pub fn needed_images(
         let noted = Record::undo(workload, &mut original)?.and_then(|former| former.image);
         let settings = source.settings(earlier::settings(workload, object).as_ref())?;
         let needed = candidate::needed_image(workload.template(&original), &settings);
-        // What a digest names cannot have changed.
+        // An image that is pinned by digest cannot have changed since it was recorded.
         images.extend(
             needed.filter(|image| !noted.is_some_and(|noted| noted.name == *image && image.contains('@'))),
         );
@@ -160,7 +162,8 @@ pub fn remove(manifests: &str, only: &[String], replicas: Option<u16>) -> Result
     })
 }
 
-/// With `removes_all`, Services, monitors and rights are also restored without their workloads.
+/// Applies `edit` to each chosen workload, then updates Services, monitors and RBAC objects. With
+/// `removes_all`, these objects are restored even if their workload is not in the input.
 fn change(
     manifests: &str,
     only: &[String],
@@ -218,10 +221,11 @@ fn is_chosen(workload: &Workload, only: &[String]) -> bool {
     only.is_empty() || only.iter().any(|name| workload.is_called(name))
 }
 
-/// The error is for a workload that `only` names in vain.
+/// The reason to skip a workload, if any. Fails if `only` explicitly names a workload that cannot be
+/// injected.
 fn why_left_alone(workload: &Workload, object: &Value, only: &[String]) -> Result<Option<String>, String> {
     if let Some(why) = workload.borrows_template(object) {
-        // A name without a kind may mean the Deployment, which often has the same.
+        // A name without a kind may mean the Rollout's Deployment, which often has the same name.
         let is_meant = only.iter().any(|name| name.contains('/') && workload.is_called(name));
         return if is_meant { Err(why) } else { Ok(Some(why)) };
     }

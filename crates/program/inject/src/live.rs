@@ -10,8 +10,8 @@ use crate::fields::{self, items};
 use crate::record::ANNOTATION;
 use crate::workload::{Kind, Workload};
 
-/// What the API server writes. With a `resourceVersion` in its last configuration, every later `apply` of a manifest
-/// without one fails.
+/// The metadata fields that the API server writes. If a `resourceVersion` gets into the last applied
+/// configuration, every later `apply` of a manifest without that field fails.
 const OF_THE_SERVER: [&str; 6] =
     ["creationTimestamp", "generation", "managedFields", "resourceVersion", "selfLink", "uid"];
 const OF_CONTROLLERS: [&str; 3] = [
@@ -48,13 +48,14 @@ pub(crate) fn is_live(object: &Value) -> bool {
     ["uid", "resourceVersion"].iter().any(|key| object["metadata"][key].is_string())
 }
 
-/// Whether `kubectl apply` has brought the injection, so that it can also remove it.
+/// Whether the injection was deployed by `kubectl apply`. Only then can `apply` remove the injected fields.
 pub(crate) fn is_injection_applied(object: &Value) -> bool {
     let applied = &object["metadata"]["annotations"]["kubectl.kubernetes.io/last-applied-configuration"];
     applied.as_str().is_some_and(|text| text.contains(ANNOTATION))
 }
 
-/// Helm 3 would merge the chart's probes into the candidate's, and Helm 4 refuses fields that kubectl has changed.
+/// Warns if Helm manages the injected workload. Helm 3 would merge the chart's probes with the candidate's
+/// probes, and Helm 4 refuses fields that kubectl has changed.
 fn warn_of_helm(workload: &Workload, object: &Value, report: &mut Report) {
     let is_injected = workload.template(object)["metadata"]["annotations"][ANNOTATION].is_string();
     if is_injected && object["metadata"]["annotations"]["meta.helm.sh/release-name"].is_string() {
@@ -93,7 +94,8 @@ fn make_anew(workload: &Workload, job: &mut Value, report: &mut Report) {
     }
 }
 
-/// The `podManagementPolicy` of a `StatefulSet` cannot be changed.
+/// Handles the immutable `podManagementPolicy` of a `StatefulSet`: keeps `Parallel`, or explains how to
+/// switch to it.
 fn keep_policy(workload: &Workload, before: &Value, after: &mut Value, report: &mut Report) {
     let is_parallel = |object: &Value| object["spec"]["podManagementPolicy"] == "Parallel";
     match (is_parallel(before), is_parallel(after), fields::mapping(after, &["spec"])) {
@@ -110,13 +112,14 @@ fn keep_policy(workload: &Workload, before: &Value, after: &mut Value, report: &
     }
 }
 
-/// Sets to null what `after` lacks: all of it, or only what is null in `before`, the output of an earlier run.
+/// Adds an explicit null for each field that `before` has and `after` lacks. Without `is_for_all`, only
+/// restores the nulls that an earlier run wrote into `before`.
 fn add_nulls(before: &Value, after: &mut Value, is_for_all: bool) {
     let (Some(before), Some(after)) = (before.as_object(), after.as_object_mut()) else { return };
     for (key, former) in before {
         match after.get_mut(key) {
             None if is_for_all || former.is_null() => _ = after.insert(key.clone(), Value::Null),
-            // In these, `kubectl replace` would take null for an empty text.
+            // In labels and annotations, `kubectl replace` would read null as an empty string.
             Some(_) if key == "labels" || key == "annotations" => {}
             Some(Value::Array(containers)) if key == "containers" => {
                 for (former, container) in items(former).iter().zip(containers) {

@@ -1,7 +1,7 @@
-//! A stream of manifests in YAML or JSON: each document as a value, and the text again with some values changed.
+//! Parses a stream of manifests in YAML or JSON, and writes changed values back into the text.
 //!
-//! What did not change keeps its bytes, comments included. Changed YAML is read again before it is handed out. If an
-//! edit in place would have changed more than it should, as with an anchor, the document is written anew.
+//! Unchanged parts keep their bytes, including comments. Edited YAML is parsed again as a check. If an edit
+//! in place changes too much, for instance through an anchor, the whole document is serialised again.
 
 mod edit;
 mod scalar;
@@ -15,8 +15,8 @@ use serde_json::Value;
 use crate::Error;
 use tree::Node;
 
-/// Calls `change` with each object, also within lists. It may set the object to null, which removes it, and returns
-/// objects that are to follow it.
+/// Calls `change` with each object, also within lists. `change` may remove the object by setting it to null,
+/// and returns objects to insert after it.
 pub(crate) fn map_objects(
     text: &str,
     mut change: impl FnMut(&mut Value) -> Result<Vec<Value>, Error>,
@@ -47,7 +47,7 @@ fn objects(
     }
 }
 
-/// As [`map_objects`], for whole documents.
+/// Like [`map_objects`], but passes whole documents to `change`, without descending into lists.
 pub(crate) fn map(
     text: &str,
     mut change: impl FnMut(&mut Value) -> Result<Vec<Value>, Error>,
@@ -109,7 +109,8 @@ pub(crate) fn one_line(value: &Value) -> String {
     write::flow(value, None)
 }
 
-/// One value, or several in a row as `jq` prints them. `None` if the text is not JSON.
+/// Parses one JSON value, or several in a row as `jq` prints them, with their byte ranges. `None` if the text
+/// is not JSON.
 fn json_documents(text: &str) -> Option<Vec<(Range<usize>, Value)>> {
     if !text.trim_start().starts_with(['{', '[']) {
         return None;
@@ -125,7 +126,8 @@ fn json_documents(text: &str) -> Option<Vec<(Range<usize>, Value)>> {
     Some(documents)
 }
 
-/// Each document with the number of its first line. As for kubectl, a line that begins with `---` starts a new one.
+/// The byte range and the first line number of each YAML document. As in kubectl, a line that begins with
+/// `---` starts a new document.
 fn yaml_documents(text: &str) -> Vec<(Range<usize>, usize)> {
     let mut documents = Vec::new();
     let mut start = 0;
@@ -151,7 +153,7 @@ fn yaml_documents(text: &str) -> Vec<(Range<usize>, usize)> {
 fn rewritten(source: &str, node: &Node, old: &Value, new: &Value) -> String {
     let is_right = |text: &String| matches!(tree::read(text, 1), Ok(Some((_, read))) if read == *new);
     edit::in_place(source, node, old, new).filter(is_right).unwrap_or_else(|| {
-        // The separator and the comments above the document, such as Helm's `# Source:`.
+        // Keep the separator and the comments above the document, such as Helm's `# Source:`.
         let is_above =
             |line: &&str| line.starts_with('#') || line.starts_with("---") || line.trim().is_empty();
         let above = source.split_inclusive('\n').take_while(is_above);

@@ -1,4 +1,5 @@
-//! The objects next to a workload that matter to its standbys, and which of them select its pods.
+//! The objects that affect a workload's standbys, such as Services and monitors, and which of them select the
+//! workload's pods.
 
 use serde_json::{Value, json};
 
@@ -12,18 +13,18 @@ const AUTOSCALER: &str = "HorizontalPodAutoscaler";
 /// The Services, monitors, claims, network policies and autoscalers of an input, or of a namespace.
 #[derive(Debug, Default)]
 pub struct Neighbours {
-    /// What [`Self::outline`] keeps of each.
+    /// The objects, each reduced by [`Self::outline`].
     pub outlines: Vec<Value>,
-    /// No Service exists but those among the outlines.
+    /// Whether `outlines` is known to contain every Service of the namespace.
     pub has_all_services: bool,
     /// The workloads of an input that this run leaves alone, so that `--traffic leader` would not reach their pods.
     pub workloads: Vec<PodGroup>,
-    /// Where the release runs its voters. `None` stands for the workload's namespace.
+    /// The namespace of the release's voters. `None` means the workload's namespace.
     pub release_namespace: Option<String>,
 }
 
 impl Neighbours {
-    /// What the injector has to list, as API group, version and kind. The first is the Service.
+    /// The kinds that the injector has to list, as API group, version and kind. Service must come first.
     pub const KINDS: [(&str, &str, &str); 6] = [
         ("", "v1", "Service"),
         ("", "v1", "PersistentVolumeClaim"),
@@ -47,7 +48,7 @@ impl Neighbours {
         Ok(neighbours)
     }
 
-    /// What is needed of an object, if its kind matters.
+    /// Reduces an object to the fields that the warnings need. Returns `None` for irrelevant kinds.
     #[must_use]
     pub fn outline(object: &Value) -> Option<Value> {
         let kind = kind(object)?;
@@ -65,7 +66,8 @@ impl Neighbours {
         self.outlines.iter().filter(move |object| object["kind"] == kind)
     }
 
-    /// The Services that select all pods of a workload, or would without what an injection has added.
+    /// The Services that select the workload's pods, ignoring any leader label that an injection has added to
+    /// the selector.
     pub(crate) fn services(&self, workload: &Workload, object: &Value) -> Vec<&Value> {
         let labels = &workload.template(object)["metadata"]["labels"];
         self.of_kind("Service")
@@ -99,7 +101,8 @@ impl Neighbours {
     }
 }
 
-/// The kind of an object, if it is one that matters here. Other groups have kinds of the same names.
+/// The object's kind, if [`Neighbours`] collects that kind. Checks the API group too, because other groups
+/// reuse the names.
 pub(crate) fn kind(object: &Value) -> Option<&'static str> {
     let (group, _) = object["apiVersion"].as_str()?.split_once('/').unwrap_or_default();
     // The injector may not list ConfigMaps, because it would see their content.
@@ -107,7 +110,7 @@ pub(crate) fn kind(object: &Value) -> Option<&'static str> {
     known.find(|(its, _, kind)| *its == group && object["kind"] == *kind).map(|(.., kind)| kind)
 }
 
-/// As `service/billing`.
+/// The object's kind and name for messages, such as `service/billing`.
 pub(crate) fn title(object: &Value) -> String {
     format!(
         "{}/{}",
@@ -116,7 +119,8 @@ pub(crate) fn title(object: &Value) -> String {
     )
 }
 
-/// Whether a Service selects pods with these labels, apart from the `ignored` labels and one that an injection has added.
+/// Whether a Service selects pods with these labels. Skips the `ignored` selector keys, and any key that an
+/// injection has added.
 pub(crate) fn selects(
     service: &Value,
     pod_namespace: Option<&str>,
@@ -124,7 +128,7 @@ pub(crate) fn selects(
     ignored: &[Option<&str>],
 ) -> bool {
     let added = service["metadata"]["annotations"][ANNOTATION].as_str();
-    // Controllers add these to the pods.
+    // Controllers add the revision labels to pods, so the template lacks them.
     let is_of_revision = |key: &str| key.ends_with("pod-template-hash");
     let counts = |key: &str| added != Some(key) && !ignored.contains(&Some(key)) && !is_of_revision(key);
     let selector = service["spec"]["selector"].as_object().into_iter().flatten();
@@ -134,7 +138,8 @@ pub(crate) fn selects(
         && selector.all(|(key, value)| labels[key] == *value)
 }
 
-/// An object without a namespace goes wherever it is applied, and a chart may name the namespace in only some.
+/// Whether the object may end up in the workload's namespace. A missing namespace matches any, because a
+/// chart may set the namespace on only some objects.
 fn may_share_namespace(workload: &Workload, object: &Value) -> bool {
     may_be_same(workload.namespace.as_deref(), namespace(object))
 }
@@ -147,7 +152,8 @@ pub(crate) fn may_be_same(namespace: Option<&str>, other: Option<&str>) -> bool 
     namespace.zip(other).is_none_or(|(namespace, other)| namespace == other)
 }
 
-/// Whether labels match a selector with `matchLabels` and `matchExpressions`. An empty one matches all.
+/// Whether labels match a selector with `matchLabels` and `matchExpressions`. An empty selector matches all
+/// labels.
 pub(crate) fn matches(selector: &Value, labels: &Value) -> bool {
     let holds = |expression: &Value| {
         let value = &labels[expression["key"].as_str().unwrap_or_default()];

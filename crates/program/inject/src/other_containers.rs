@@ -1,7 +1,8 @@
-//! Lets a trial see the other containers of the pod.
+//! Makes the trial of a new revision wait for the other containers of the pod.
 //!
-//! If a release breaks only one of those, its work runs well in a pod that never gets Ready. The candidate cannot read the
-//! pod's status, so it repeats one network probe of each. `charts/quorate/templates/_candidate.tpl` chooses the same probes.
+//! If a release breaks only another container, the work succeeds in a pod that never gets Ready. The
+//! candidate cannot read the pod's status, so it repeats one network probe of each container.
+//! `charts/quorate/templates/_candidate.tpl` chooses the same probes.
 
 use serde_json::Value;
 
@@ -11,12 +12,13 @@ use crate::{Report, Settings};
 
 pub(crate) const FLAG: &str = "--other-container-probe";
 
-/// First the one that says most about the pod's readiness.
+/// The probes in order of preference: the best indicator of the pod's readiness comes first.
 const PROBES: [&str; 3] = ["readinessProbe", "startupProbe", "livenessProbe"];
-/// A command would run in the wrong container.
+/// The probe actions that the candidate can repeat. An `exec` probe would run in the wrong container.
 const NETWORK_ACTIONS: [&str; 3] = ["httpGet", "tcpSocket", "grpc"];
 
-/// One option for each container that has a usable probe. The others are named in a warning.
+/// Returns an option for each other container that has a usable probe, and warns of containers without such a
+/// probe.
 pub(crate) fn probes(pod: &Value, work: &Value, settings: &Settings, report: &mut Report) -> Options {
     if settings.has_option(FLAG) {
         return Options::new();

@@ -1,12 +1,12 @@
-//! Objects that have pods, and are of a kind that cannot get a candidate. They are named, so that nobody takes them for
-//! singletons.
+//! Reports objects that have pods but are of a kind that cannot get a candidate, so that users do not mistake
+//! them for singletons.
 
 use serde_json::Value;
 
 use crate::Report;
 use crate::fields::items;
 
-/// A report, if the object has a list of containers anywhere but in its metadata and status.
+/// Reports that the object is skipped, if it has a list of containers outside its metadata and status.
 pub(crate) fn report(object: &Value) -> Option<Report> {
     let mut own =
         object.as_object()?.iter().filter(|(key, _)| !["metadata", "status"].contains(&key.as_str()));

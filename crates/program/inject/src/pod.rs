@@ -1,7 +1,8 @@
 //! Adds a candidate to one pod, for the injector.
 //!
-//! Promise: the pod becomes what the filter would have made of its workload's template. It is put into a stand-in for that
-//! workload, and changed by the filter's function. So a workload can move between filter and injector with one election.
+//! Promise: the result equals what `quorate inject` makes of the workload's template. The pod is wrapped in a
+//! stand-in workload, and changed by the same function. So a workload keeps its election when it moves
+//! between `quorate inject` and the injector.
 
 mod owner;
 
@@ -15,7 +16,7 @@ use crate::workload::{Kind, Workload};
 use crate::{ImageConfig, Mode, Neighbours, PodGroup, Readiness, Report, Settings, rollout};
 pub use owner::Owner;
 
-/// Whether a pod has a candidate or an agent, from the filter, the injector or its author.
+/// Whether a pod has a candidate or an agent, added by `quorate inject`, by the injector or by hand.
 ///
 /// The policy in `charts/quorate/templates/injector/policy.yaml` has the same rule.
 #[must_use]
@@ -32,7 +33,7 @@ pub fn has_candidate(pod: &Value) -> bool {
         || items(&pod["spec"]["initContainers"]).iter().any(is_sidecar)
 }
 
-/// The name of the image from which an injected pod has its command, and what was read of it.
+/// The name and configuration of the image from which an injected pod's command was read.
 #[must_use]
 pub fn noted_image(pod: &Value) -> Option<(String, ImageConfig)> {
     let record: Record = serde_json::from_str(pod["metadata"]["annotations"][ANNOTATION].as_str()?).ok()?;
@@ -51,20 +52,20 @@ pub struct Pod<'a> {
 /// A pod with its candidate.
 #[derive(Debug)]
 pub struct InjectedPod {
-    /// The whole object.
+    /// The complete Pod object after the injection.
     pub pod: Value,
-    /// `None` for an agent. It may have `$(POD_NAMESPACE)`.
+    /// The election's name, which may contain `$(POD_NAMESPACE)`. `None` for an agent.
     pub election: Option<String>,
-    /// What its author has to know.
+    /// Warnings for the author of the workload.
     pub warnings: Vec<String>,
 }
 
 impl<'a> Pod<'a> {
-    /// `owners` are the objects that [`Owner::next`] has named, in that order.
+    /// Prepares a pod for injection. `owners` are the objects that [`Owner::next`] has named, in that order.
     ///
     /// # Errors
     ///
-    /// The pod's election does not follow from its owners, and the settings name none.
+    /// The election cannot be derived from the pod's owners, and the settings name no election.
     pub fn new(pod: &'a Value, owners: &[Value], mut settings: Settings) -> Result<Self, String> {
         let workload = match owner::workload(pod, owners) {
             Ok(workload) => workload,
@@ -86,7 +87,7 @@ impl<'a> Pod<'a> {
                 .and_then(owner::desired_replicas)
                 .map(|count| ("replicas".to_owned(), count.into())),
         );
-        // The strategy of a Rollout names Services.
+        // Copy a Rollout's strategy, because the warnings need the Services that it names.
         spec.extend(
             owners.get(1).map(|rollout| ("strategy".to_owned(), rollout["spec"]["strategy"].clone())),
         );
@@ -95,7 +96,8 @@ impl<'a> Pod<'a> {
             Kind::CronJob => json!({"spec": {"jobTemplate": {"spec": spec}}}),
             _ => json!({"spec": spec}),
         };
-        // Applying the original manifest may have restored the command, and left the rest of the filter's work.
+        // Applying the original manifest may have restored the command, but left the other changes of
+        // `quorate inject` in place.
         if let Some(record) = Record::undo(&workload, &mut stand_in)?.filter(|record| !record.is_agent()) {
             let work =
                 items(&pod["spec"]["containers"]).iter().find(|work| fields::name(work) == record.container);
@@ -117,12 +119,12 @@ impl<'a> Pod<'a> {
         !neighbours.services(&self.workload, &self.stand_in).is_empty()
     }
 
-    /// `image` is what the registry has for [`Self::needed_image`], or why it cannot be read. `other_pods` are those of the
-    /// namespace, if they are known.
+    /// Adds the candidate. `image` is the result of reading [`Self::needed_image`] from the registry.
+    /// `other_pods` are the pods of the namespace, if known.
     ///
     /// # Errors
     ///
-    /// The filter would refuse the workload. The message has cause and remedy.
+    /// `quorate inject` would refuse the workload. The message gives cause and remedy.
     pub fn inject(
         mut self,
         image: Option<Result<ImageConfig, String>>,
@@ -159,7 +161,8 @@ impl<'a> Pod<'a> {
     }
 }
 
-/// The containers that the filter would choose, if other webhooks have added more. Empty if there is no such choice.
+/// The containers that `quorate inject` would choose from the owner's template, ignoring containers that
+/// other webhooks have added. Empty if the choice is ambiguous.
 fn own_containers(pod: &Value, template: &Value, mode: Mode) -> Vec<String> {
     let is_own =
         |name: &&str| items(&template["spec"]["containers"]).iter().any(|own| fields::name(own) == *name);

@@ -1,7 +1,7 @@
-//! The pods behind a Service, and whether the Service may select only a leader among them.
+//! The pods behind a Service, and whether the Service's selector may be narrowed to their leader.
 //!
-//! The filter narrows a Service, and the injector advises that, by this one rule. The filter knows the pods from the
-//! workloads of its input, and the injector from the namespace.
+//! `quorate inject` narrows a Service by this rule, and the injector gives advice by the same rule. The
+//! command knows the pods from the workloads in its input, and the injector lists the namespace.
 
 use serde_json::Value;
 
@@ -23,7 +23,7 @@ const OF_A_ROLLOUT: [&str; 6] = [
 /// The pods of one workload, as far as a Service is concerned.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PodGroup {
-    /// As `deployment/billing`.
+    /// The workload's kind and name, such as `deployment/billing`.
     pub(crate) workload: String,
     namespace: Option<String>,
     labels: Value,
@@ -50,7 +50,8 @@ impl PodGroup {
         }
     }
 
-    /// Reads only the pod's metadata. The result serves only warnings, so the workload may be guessed from a name.
+    /// Builds a group from a pod's metadata alone. The result is used only for warnings, so the workload may
+    /// be guessed from the owner's name.
     #[must_use]
     pub fn of_pod(pod: &Value) -> Self {
         let metadata = &pod["metadata"];
@@ -75,7 +76,8 @@ impl PodGroup {
     }
 }
 
-/// Cause and remedy, if the Service has to go on leading to all its pods. `key` is that of the leader's label.
+/// A warning with cause and remedy, if the Service must keep selecting all its pods. `key` is the key of the
+/// leader label.
 pub(crate) fn warning_against_narrowing(service: &Value, key: &str, groups: &[PodGroup]) -> Option<String> {
     let name = &service["metadata"]["name"];
     let mut selected = groups.iter().filter(|group| {

@@ -1,7 +1,8 @@
-//! What an injection added and replaced, and how to undo it.
+//! Records the additions and replacements of an injection, and undoes them.
 //!
-//! The record is an annotation of the pod template, so `kubectl rollout undo` takes it along. It is not a copy of the
-//! workload: what its owner changes later, such as the image or the arguments, stays.
+//! The record is an annotation of the pod template, so `kubectl rollout undo` restores it with the template.
+//! The record is not a copy of the workload: later changes, such as a new image or new arguments, survive an
+//! undo.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -18,22 +19,24 @@ pub(crate) const ANNOTATION: &str = "quorate.dev/injected";
 #[derive(Debug, Default, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Record {
-    /// The container of the work. Empty for an agent, as is the election.
+    /// The name of the work's container. For an agent, this field and `election` are empty.
     pub(crate) container: String,
     /// The containers that got the socket of an agent.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) clients: Vec<String>,
     pub(crate) election: String,
-    /// The release or the list: with the name it says whether two injections are of one election.
+    /// Describes the release or the list of voters. Two injections share an election if this field and
+    /// `election` are equal.
     pub(crate) voters: String,
     /// Variables that were added to the container of the work.
     pub(crate) env: Vec<String>,
     pub(crate) volumes: Vec<String>,
-    /// Former fields of the container of the work; null if there was none.
+    /// The original values of replaced fields of the work's container. Null means that the field was absent.
     pub(crate) former_container: Object,
-    /// The same of the workload's `spec`.
+    /// The original values of replaced fields of the workload's `spec`.
     pub(crate) former_spec: Object,
-    /// The same of the container's `lifecycle`. Records of version 0.1.0 lack this and all that follows.
+    /// The original values of replaced fields of the container's `lifecycle`. Records of version 0.1.0 lack
+    /// this field and all later fields.
     #[serde(default, skip_serializing_if = "Object::is_empty")]
     pub(crate) former_lifecycle: Object,
     /// Names that were added to `imagePullSecrets`.
@@ -42,7 +45,7 @@ pub(crate) struct Record {
     /// Whether the program's volume was added to the annotation for cluster-autoscaler.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_evictable: bool,
-    /// The image, if the command is from its registry.
+    /// The work's image, if the command was read from the registry.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) image: Option<ReadImage>,
     /// The key of the label that the leader puts on its pod.
@@ -112,7 +115,8 @@ impl Record {
         if let Some(Value::Array(command)) = container.get_mut("command") {
             let end = command.iter().position(|word| word == "--").filter(|_| command[0] == PROGRAM);
             command.drain(..end.map_or(0, |end| end + 1));
-            // The image's command must not replace one that the container was given since.
+            // Keep a command that the user has set since the injection, instead of falling back to the
+            // image's command.
             if end.is_none() || self.image.as_ref().is_some_and(|image| !image.config.has_command(command)) {
                 former.remove("command");
             }
@@ -127,7 +131,7 @@ impl Record {
         self.restore_lifecycle(container);
     }
 
-    /// Replaces or removes a field that the container's `lifecycle` has, and keeps its former value.
+    /// Replaces or removes an existing field of the container's `lifecycle`, and records the original value.
     pub(crate) fn replace_in_lifecycle(&mut self, container: &mut Object, key: &str, value: Value) {
         let Some(Value::Object(lifecycle)) = container.get_mut("lifecycle") else { return };
         if lifecycle.get(key).is_none_or(Value::is_null) {
@@ -139,7 +143,8 @@ impl Record {
         }
     }
 
-    /// A hook or a signal that the container was given since the injection is newer, and stays.
+    /// Restores the container's hooks and stop signal, except for fields that the user has set since the
+    /// injection.
     fn restore_lifecycle(&self, container: &mut Object) {
         for (key, former) in &self.former_lifecycle {
             let lifecycle = container.entry("lifecycle").or_insert(Value::Null);
@@ -151,7 +156,7 @@ impl Record {
     }
 }
 
-/// Replaces a field, and keeps its former value.
+/// Replaces a field of `parent`, and saves the original value in `former`.
 pub(crate) fn replace(parent: &mut Object, key: &str, value: Value, former: &mut Object) {
     former.insert(key.into(), fields::without_nulls(&fields::replace(parent, key, value)));
 }

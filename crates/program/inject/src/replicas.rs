@@ -1,7 +1,8 @@
-//! The number of pods. It stays as it is in later injections, and only a removal restores the former one.
+//! Sets a workload's replica count. Later injections keep the count, and only a removal restores the
+//! original.
 //!
-//! A workload that was scaled to 0 for its injection has lost its former number. A removal gives it one replica, because
-//! every pod works then.
+//! If a workload was scaled to 0 for its injection, the original count is unknown. A removal then sets one
+//! replica, because without a candidate every pod works.
 
 use serde_json::Value;
 
@@ -11,10 +12,12 @@ use crate::workload::Workload;
 use crate::{Report, Settings, fields};
 
 const KEY: &str = "replicas";
-/// An annotation of the workload itself. In the [`Record`] it would change the pod templates for released images.
+/// The workload annotation that marks an injection at 0 replicas. A field in the [`Record`] would change the
+/// pod templates for released images.
 const FROM_ZERO: &str = "quorate.dev/injected-from-zero";
 
-/// `before` is the workload as it came in. The undoing of the `former` injection has restored an older number in `object`.
+/// Applies `--replicas`, or keeps the count of `before`, the workload as it was read. In `object`, undoing
+/// the `former` injection has restored an older count.
 pub(crate) fn set(
     workload: &Workload,
     before: &Value,
@@ -57,7 +60,8 @@ pub(crate) fn is_from_zero(object: &Value) -> bool {
     object["metadata"]["annotations"][FROM_ZERO] == "true"
 }
 
-/// Sets the number in `object`, whose injection has been undone. Only `wanted` starts a workload that is scaled to 0.
+/// Sets the replica count of `object` after its injection was undone. A workload at 0 replicas stays at 0
+/// unless `wanted` is given.
 pub(crate) fn finish_removal(
     workload: &Workload,
     before: &Value,
@@ -79,7 +83,7 @@ pub(crate) fn finish_removal(
     }
 }
 
-/// Names each way in which two pods may work at once, now that `object` has no candidate.
+/// Warns of each way in which two pods may work at once, now that `object` has no candidate.
 pub(crate) fn warn_of_parallel_work(
     workload: &Workload,
     before: &Value,

@@ -1,27 +1,28 @@
-//! What was done to a workload, and what its owner has to know.
+//! The changes, notes and warnings that `quorate inject` reports for a workload.
 
 use std::collections::BTreeSet;
 use std::fmt;
 
-/// A flag that a warning asks for, and that needs no further decision or value.
+/// A flag that a warning recommends, and that the user can add without choosing a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Advice {
-    /// `--reuse-values`.
+    /// Recommends `--reuse-values`, because this run drops earlier settings.
     ReuseValues,
-    /// `--replicas 2`.
+    /// Recommends `--replicas 2`, because the workload has no standby.
     TwoReplicas,
-    /// `--traffic leader`.
+    /// Recommends `--traffic leader`, because requests or scrapes reach idle standbys.
     TrafficToLeader,
 }
 
-/// What was done to a workload. It repeats no command line, which may have a secret.
+/// The changes, notes and warnings for one workload. A report never quotes the work's command line, which may
+/// contain a secret.
 #[derive(Debug, Default)]
 pub struct Report {
-    /// As `deployment/billing`.
+    /// The workload's kind and name, such as `deployment/billing`.
     pub workload: String,
     /// The containers that have got a candidate or an agent's socket. Empty if nothing was injected.
     pub containers: Vec<String>,
-    /// The flags that the warnings ask for.
+    /// The flags that the warnings recommend.
     pub advice: BTreeSet<Advice>,
     changes: Vec<String>,
     notes: Vec<String>,
@@ -37,7 +38,7 @@ impl Report {
         self.changes.push(what.into());
     }
 
-    /// For what matters only in a case that the input does not show.
+    /// Adds a hint about a situation that may apply, but that the input does not reveal.
     pub(crate) fn note(&mut self, what: impl Into<String>) {
         self.notes.push(what.into());
     }

@@ -1,4 +1,5 @@
-//! Rollouts: a strategy that ends although only the leader is Ready, and the warning about pods from before.
+//! Sets a rollout strategy that completes although only the leader is Ready, and warns of old pods that would
+//! work alongside the new leader.
 
 use serde_json::{Value, json};
 
@@ -6,11 +7,12 @@ use crate::record::{self, Record};
 use crate::workload::{Kind, Workload};
 use crate::{Mode, Readiness, Report, Settings, Wrapping, fields, live, replicas};
 
-/// Up to so many replicas, 99 % rounds down to all but one.
+/// The largest replica count for which `maxUnavailable: 99%` rounds down to all pods but one.
 const MAX_REPLICAS_FOR_ALL_BUT_ONE: u64 = 100;
 /// Without this annotation Argo CD shows the application as Progressing for ever.
 const IGNORE_HEALTH: &str = "argocd.argoproj.io/ignore-healthcheck";
-/// Marks [`IGNORE_HEALTH`] as added. A mark in the [`Record`] would change the pod template, and so replace the pods.
+/// Marks that the injection added [`IGNORE_HEALTH`]. A field in the [`Record`] would change the pod template,
+/// and so replace the pods.
 const ADDED_ANNOTATION: &str = "quorate.dev/injected-annotation";
 
 pub(crate) fn allow_unready_pods(
@@ -35,7 +37,8 @@ pub(crate) fn allow_unready_pods(
             changes
                 .push(("updateStrategy", all_at_once(&spec["updateStrategy"], &0.into(), settings, report)));
         }
-        // Its rolling update waits for each new pod to be Ready, and its maxUnavailable needs a feature gate.
+        // A StatefulSet's rolling update waits for each new pod to be Ready, and its maxUnavailable needs a
+        // feature gate.
         Kind::StatefulSet => {
             changes.push(("podManagementPolicy", "Parallel".into()));
             changes.push(("updateStrategy", json!({"type": "OnDelete"})));
@@ -84,7 +87,8 @@ pub(crate) fn remove_annotation(object: &mut Value) {
     }
 }
 
-/// For the injector, which cannot do what [`allow_unready_pods`] does.
+/// Advises the strategy that [`allow_unready_pods`] would set, because the injector cannot change the
+/// workload.
 pub(crate) fn warn_of_needed_strategy(
     workload: &Workload,
     spec: &Value,
@@ -105,7 +109,8 @@ pub(crate) fn warn_of_needed_strategy(
     ));
 }
 
-/// Only a trial makes a new pod Ready while the old leader stays. Without trials a rollout would wait for ever.
+/// Whether a rollout can keep the old leader until a new pod is Ready. Without trials no new pod would get
+/// Ready, and the rollout would hang.
 fn can_keep_old_leader(spec: &Value, settings: &Settings) -> bool {
     settings.has_trials() && spec["replicas"].as_u64().unwrap_or(1) <= MAX_REPLICAS_FOR_ALL_BUT_ONE
 }
@@ -116,7 +121,7 @@ fn deployment_strategy(spec: &Value, settings: &Settings, report: &mut Report) -
         return all_at_once(&spec["strategy"], surge, settings, report);
     }
     report.change("a rollout keeps the old leader until a new pod is Ready (maxUnavailable: 99%)");
-    // A Deployment that forbids a further pod may have no room for it.
+    // Keep a maxSurge of 0, because the cluster may have no room for an extra pod.
     let allows_surge = *surge != 0 && *surge != "0%";
     rolling("99%", &u8::from(allows_surge).into())
 }
@@ -142,7 +147,8 @@ fn delete_pods(workload: &Workload, spec: &Value) -> String {
     format!("kubectl delete pods {pods}{}", workload.namespace_flag())
 }
 
-/// The flag with which kubectl selects the pods of a workload, if labels alone do that.
+/// The `-l` flag with which kubectl selects the workload's pods. `None` unless the selector consists of
+/// `matchLabels` alone.
 pub(crate) fn pod_selector(spec: &Value) -> Option<String> {
     let labels = spec["selector"]["matchLabels"].as_object().into_iter().flatten();
     let labels: Vec<String> =
@@ -151,7 +157,8 @@ pub(crate) fn pod_selector(spec: &Value) -> Option<String> {
     is_whole.then(|| format!("-l {}", labels.join(",")))
 }
 
-/// A trial gives the lease to the new revision, however few pods the Rollout lets it have.
+/// Warns that a canary of an Argo Rollout can take all the work: a trial gives the lease to the new revision,
+/// however few pods it has.
 pub(crate) fn warn_of_canaries(workload: &Workload, settings: &Settings, report: &mut Report) {
     if workload.kind == Kind::Rollout && settings.mode != Mode::Agent {
         report.warn(
@@ -160,8 +167,9 @@ pub(crate) fn warn_of_canaries(workload: &Workload, settings: &Settings, report:
     }
 }
 
-/// Pods without a candidate, or with one of another election, work next to the new leader until they are replaced. `before`
-/// is the workload as it came in.
+/// Warns if old pods, without a candidate or in another election, would work alongside the new leader. Fails
+/// if `--replicas` would add pods without a candidate to a live workload. `before` is the workload as it was
+/// read.
 pub(crate) fn check_old_pods(
     workload: &Workload,
     before: &Value,
@@ -171,7 +179,7 @@ pub(crate) fn check_old_pods(
     report: &mut Report,
 ) -> Result<(), String> {
     let old = match former {
-        // The application decides what it does without a lease.
+        // With an agent, the application itself decides what to do without a lease.
         None if record.is_agent() => return Ok(()),
         None => "pods that run already have no candidate",
         Some(former) if (&former.election, &former.voters) == (&record.election, &record.voters) => {
@@ -214,14 +222,15 @@ pub(crate) fn check_old_pods(
     Ok(())
 }
 
-/// Whether the candidate is told its revision, which trials need.
+/// Whether the candidate's command has the derived `--revision`, which trials need.
 pub(crate) fn has_revision(workload: &Workload, object: &Value) -> bool {
     let containers = fields::items(&workload.template(object)["spec"]["containers"]).iter();
     let mut words = containers.flat_map(|container| fields::items(&container["command"]));
     words.any(|word| word.as_str().is_some_and(|word| word.starts_with("--revision=$(")))
 }
 
-/// A leader without a revision could be in another cluster, so the new pods may not interrupt it.
+/// Warns that the first rollout with revisions has no trial. A leader without a revision could be in another
+/// cluster, so the new pods must not interrupt it.
 pub(crate) fn warn_of_untried_upgrade(settings: &Settings, report: &mut Report) {
     if settings.readiness != Readiness::Leader {
         report.warn(

@@ -1,11 +1,12 @@
-//! What the flags of `quorate inject` ask for, and the names that the chart gives to the objects of a release.
+//! The settings that the flags of `quorate inject` select, and the names that the chart gives to the objects
+//! of a release.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use crate::ImageConfig;
 
-/// How candidates are added.
+/// The settings for the injection of one workload.
 #[derive(Clone, Debug)]
 pub struct Settings {
     /// Where the candidates find their voters.
@@ -16,54 +17,58 @@ pub struct Settings {
     pub trust_servers: Option<String>,
     /// Quorate's image.
     pub image: String,
-    /// The `imagePullPolicy` for that image, if it is given.
+    /// The `imagePullPolicy` for Quorate's image, if given.
     pub pull_policy: Option<String>,
-    /// Secrets that the pods need to pull it.
+    /// The names of the pull secrets for Quorate's image.
     pub pull_secrets: Vec<String>,
-    /// Which version's manifests are written.
+    /// The Quorate version for which the manifests are written.
     pub wrapping: Wrapping,
     /// Where the candidate runs.
     pub mode: Mode,
     /// Which pods are Ready.
     pub readiness: Readiness,
-    /// Which pods a Service leads to.
+    /// Which pods receive a Service's traffic.
     pub traffic: Traffic,
-    /// Instead of `NAMESPACE/KIND/NAME`.
+    /// The election's name. The default is `NAMESPACE/KIND/NAME`.
     pub election: Option<String>,
     /// Whether other workloads or namespaces are meant to have this election, too.
     pub is_election_shared: bool,
-    /// The number of pods, if it is to be set.
+    /// The replica count to set. `None` keeps the workload's count.
     pub replicas: Option<u16>,
-    /// The container of the work, in pods that have several. For an agent: its clients, if not all containers.
+    /// The name of the work's container, in pods that have several. For an agent, the client containers;
+    /// empty means all.
     pub containers: Vec<String>,
-    /// For a container that names no command.
+    /// The work's command, used if the container has no `command`.
     pub command: Vec<String>,
-    /// What registries have said of images, by their names in the containers. An error has cause and remedy.
+    /// The configurations that were read from registries, keyed by the image's name in the container. An
+    /// error gives cause and remedy.
     pub images: BTreeMap<String, Result<ImageConfig, String>>,
-    /// The candidate's port, instead of the first free one from 9797.
+    /// The candidate's port. The default is the first free port from 9797.
     pub port: Option<u16>,
-    /// Whether the candidate checks the work by its probes.
+    /// Whether the candidate takes over the work's probes. `--no-health` turns this off.
     pub converts_probes: bool,
-    /// Whether a new revision has to show that it works, in workloads for which that is possible.
+    /// Whether a new revision must pass a trial before its pods are Ready, in workloads that support trials.
     pub allows_trials: bool,
-    /// More options of `quorate exec`, `run` or `agent`. They replace those that would be derived.
+    /// Extra options for `quorate exec`, `run` or `agent`. Each replaces a derived option of the same name.
     pub options: Vec<String>,
-    /// The options that are keys of the configuration, as names of variables with their values.
+    /// The entries of `options` that set configuration keys, as names and values of environment variables.
     pub variables: Vec<(String, String)>,
-    /// Says why the candidate would refuse this flag of a probe or hook with this value.
+    /// Validates the flag and JSON value of a probe or hook. The error says why the candidate would refuse
+    /// the value.
     pub validate_handler: fn(&str, &str) -> Result<(), String>,
 }
 
 /// Chooses the settings for each workload.
 pub trait SettingsSource {
-    /// `earlier` are the settings with which the workload was injected before.
+    /// Returns the settings for a workload. `earlier` has the settings of its previous injection.
     ///
     /// # Errors
     ///
-    /// With cause and remedy, if there are no valid settings for it.
+    /// There are no valid settings for the workload. The message gives cause and remedy.
     fn settings(&self, earlier: Option<&Settings>) -> Result<Cow<'_, Settings>, String>;
 
-    /// Whether it keeps earlier settings, so that none is dropped by mistake.
+    /// Whether this source carries earlier settings over, as `--reuse-values` does. A dropped setting is then
+    /// intentional.
     fn reuses(&self) -> bool {
         false
     }
@@ -85,43 +90,43 @@ pub enum Wrapping {
 /// Where the candidates find their voters.
 #[derive(Clone, Debug)]
 pub enum Voters {
-    /// In the objects of a release of the chart, in the workload's namespace.
+    /// The voters of a chart release, whose configuration is in the workload's namespace.
     Release {
         /// The name of the release.
         name: String,
-        /// What the names of its objects begin with, if its values change that.
+        /// The name prefix of the release's objects, if the chart's values override the default.
         fullname: Option<String>,
     },
-    /// Each as `NAME=URL`.
+    /// The user's own voters, each as `NAME=URL`.
     Own(Vec<String>),
 }
 
 /// Where the candidate runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mode {
-    /// In the container of the work, whose command it starts and stops.
+    /// The candidate runs in the work's container, and starts and stops the command.
     Exec,
-    /// In a container of its own.
+    /// The candidate runs in a sidecar, which the worker asks whether it leads.
     Sidecar,
-    /// In a container of its own, as an agent that holds leases for the other containers.
+    /// An agent runs in a sidecar, and holds leases for the other containers.
     Agent,
 }
 
 /// Which pods are Ready.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Readiness {
-    /// All that can take part.
+    /// Every pod that can take part in the election is Ready.
     Candidate,
-    /// The leader alone.
+    /// Only the leader's pod is Ready.
     Leader,
 }
 
-/// Which pods a Service leads to.
+/// Which pods receive a Service's traffic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Traffic {
-    /// All that are Ready.
+    /// All Ready pods receive traffic, including standbys.
     All,
-    /// The leader alone, which labels its pod.
+    /// Only the leader receives traffic, through a label that it puts on its pod.
     Leader,
 }
 
@@ -140,7 +145,7 @@ impl Settings {
         })
     }
 
-    /// Whether `options` names what a health check asks.
+    /// Whether `options` sets the target of a health check.
     #[must_use]
     pub fn has_health_check(&self) -> bool {
         ["--health-http", "--health-tcp", "--health-cmd", "--health-probe"]
@@ -155,8 +160,8 @@ impl Settings {
         flags.find(|flag| flag.starts_with("--health-"))
     }
 
-    /// Whether workloads other than Jobs get trials. The work of a sidecar, or with `--promote`, runs in every pod. With
-    /// `--acquire-timeout` it is a job.
+    /// Whether workloads other than Jobs get trials. There are no trials with a sidecar or `--promote`, where
+    /// the work runs in every pod, or with `--acquire-timeout`, which makes the work a job.
     #[must_use]
     pub fn has_trials(&self) -> bool {
         self.allows_trials
@@ -192,14 +197,16 @@ impl SettingsSource for Settings {
     }
 }
 
-/// Each flag among the options, with its own word and those of its value.
+/// Groups command-line arguments by flag. Yields each flag's name, and the arguments that make up the flag
+/// and its value.
 pub fn option_groups(options: &[String]) -> impl Iterator<Item = (&str, &[String])> {
     let groups = options.chunk_by(|_, next| !next.starts_with("--"));
     groups.map(|words| (words[0].split('=').next().unwrap_or_default(), words))
 }
 
 impl Voters {
-    /// The helper `quorate.fullname` of the chart. `tests/chart/injected.rs` compares the two.
+    /// The name prefix of the release's objects, as the chart's helper `quorate.fullname` computes it.
+    /// `tests/chart/injected.rs` compares both results.
     pub(crate) fn fullname(&self) -> Option<String> {
         let whole = match self {
             Self::Release { fullname: Some(fullname), .. } => fullname.clone(),

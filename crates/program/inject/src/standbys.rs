@@ -1,4 +1,5 @@
-//! What goes wrong once a workload has a candidate and standbys. The filter and the injector give the same warnings.
+//! Warns of problems that arise once a workload has a candidate and standbys. `quorate inject` and the
+//! injector give the same warnings.
 
 mod policies;
 pub(crate) mod scrapes;
@@ -15,12 +16,12 @@ use crate::record::Record;
 use crate::workload::Workload;
 use crate::{Advice, Readiness, Report, Settings, replicas};
 
-/// Who has added the candidate.
+/// The tool that has added the candidate, which determines the remedy in a warning.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Tool {
-    /// `quorate inject`, which can also change the workload and its neighbours.
+    /// `quorate inject`, which can also change the workload, its Services and its monitors.
     Filter {
-        /// The workload is from a cluster, which may have Services that the input lacks.
+        /// Whether the workload was read from a cluster, which may have Services that the input lacks.
         is_live: bool,
     },
     /// The webhook, which changes only pods.
@@ -33,12 +34,13 @@ pub(crate) struct Standbys<'a> {
     pub(crate) object: &'a Value,
     pub(crate) record: &'a Record,
     pub(crate) neighbours: &'a Neighbours,
-    /// Those of [`Neighbours::services`].
+    /// The Services that select the workload's pods, from [`Neighbours::services`].
     pub(crate) services: &'a [&'a Value],
 }
 
 impl Standbys<'_> {
-    /// `groups` are the pods that may share a Service with these, or `None` if they are unknown.
+    /// Adds all warnings about standbys to the report. `groups` are other pods that may share a Service with
+    /// this workload, or `None` if unknown.
     pub(crate) fn advise(
         &self,
         settings: &Settings,
@@ -50,18 +52,18 @@ impl Standbys<'_> {
         if self.record.is_agent() || self.workload.is_job() {
             return;
         }
-        // The standbys may be in another workload or cluster.
+        // In a shared election, the standbys may be in another workload or cluster.
         if !settings.is_election_shared {
             self.warn_of_one_replica(tool, report);
         }
         if self.are_idle() {
             volumes::warn(self, report);
         }
-        // With many elections every pod leads some.
+        // With a range of elections, every pod leads some of them, so no pod is a pure standby.
         if self.record.election.contains('{') {
             return;
         }
-        // With the label, the filter changes the Services and monitors of its input.
+        // With --traffic leader, `quorate inject` itself adjusts the Services and monitors in its input.
         let has_fixed_them = self.record.leader_label.is_some() && tool != Tool::Injector;
         if !has_fixed_them && settings.readiness == Readiness::Candidate {
             self.warn_of_services(tool, groups, report);
@@ -90,7 +92,7 @@ impl Standbys<'_> {
         containers.find(|container| fields::name(container) == self.record.container)
     }
 
-    /// The container that declares a port, which is given by its name or its number, and that declaration.
+    /// Finds a port by name or number. Returns the container that declares the port, and the declaration.
     fn declared_port(&self, port: &Value) -> Option<(&Value, &Value)> {
         let spec = &self.template()["spec"];
         let mut containers = items(&spec["initContainers"]).iter().chain(items(&spec["containers"]));
@@ -137,14 +139,15 @@ impl Standbys<'_> {
         ));
     }
 
-    /// Standbys in which the work runs may be meant to serve.
+    /// Recommends `--traffic leader` if standbys are idle. Standbys that run the work may be meant to serve
+    /// traffic.
     fn advise_leader_label(&self, report: &mut Report) {
         if self.are_idle() && self.record.leader_label.is_none() {
             report.advice.insert(Advice::TrafficToLeader);
         }
     }
 
-    /// The groups as they will be once all pods of this workload have a leader with the label `key`.
+    /// The pod groups as they will be after the rollout, when this workload's leader sets the label `key`.
     fn after_rollout(&self, groups: &[PodGroup], key: &str) -> Vec<PodGroup> {
         let mut own = PodGroup::of(self.workload, self.object);
         own.leader_label = Some(key.to_owned());
@@ -166,7 +169,7 @@ impl Standbys<'_> {
             let ports = items(&service["spec"]["ports"]);
             !ports.is_empty() && ports.iter().all(|port| self.is_candidates_port(target_port(port)))
         };
-        // The injector sees a Service as it is.
+        // The injector reads live Services, whose selector may already have the leader label.
         let is_narrowed = |service: &Value| has_label && service["spec"]["selector"][key] == LEADER;
         let Self { services, .. } = self;
         for service in
@@ -199,7 +202,7 @@ impl Standbys<'_> {
     }
 }
 
-/// The port of the pods to which a port of a Service leads.
+/// The pod port to which a Service port forwards.
 fn target_port(port: &Value) -> &Value {
     port.get("targetPort").filter(|target| !target.is_null()).unwrap_or(&port["port"])
 }

@@ -7,15 +7,16 @@ use crate::record::Record;
 use crate::{Mode, Report, Settings, image};
 
 pub(crate) const DRAIN_VARIABLE: &str = "QUORATE_TIMING_DRAIN_TIMEOUT";
-/// What stops a candidate cleanly.
+/// The signal that stops a candidate cleanly.
 pub(crate) const CANDIDATE_SIGNAL: &str = "SIGTERM";
 
-/// Left of the pod's grace period to release the lease after work that had to be killed.
+/// The part of the pod's grace period that is reserved for releasing the lease after the work had to be
+/// killed.
 const RELEASE_SECONDS: u64 = 2;
 /// The largest `timing.drainTimeout`.
 const MAX_DRAIN_SECONDS: u64 = 3600;
 
-/// The work keeps nearly all the time to stop that it had.
+/// The work's time to stop: the pod's grace period, less the time to release the lease.
 pub(crate) fn drain_seconds(pod: &Value, work: &Value, settings: &Settings) -> u64 {
     // With --promote the kubelet still runs preStop, before the candidate gets its signal.
     let is_hook_first = settings.mode == Mode::Exec && settings.is_current() && settings.promotes();
@@ -48,7 +49,7 @@ pub(crate) fn stop_signal(
         }
         return signal_of_image(settings, record, report);
     };
-    // Without the field, the candidate would get the STOPSIGNAL of the image.
+    // Set stopSignal instead of removing it, or the candidate would get the image's STOPSIGNAL.
     record.replace_in_lifecycle(container, "stopSignal", CANDIDATE_SIGNAL.into());
     if is_given {
         report.change("--stop-signal replaces its stopSignal");
@@ -81,7 +82,7 @@ fn usable_signal(field: &str, signal: &str, report: &mut Report) -> Option<Strin
     usable
 }
 
-/// Names each field whose meaning changes because the container now runs a candidate, too.
+/// Warns of each field whose meaning changes because the container now also runs a candidate.
 pub(crate) fn warn_of_changes(pod: &Value, work: &Value, settings: &Settings, report: &mut Report) {
     let grace = grace_seconds(pod);
     let drain = drain_seconds(pod, work, settings);
@@ -125,7 +126,8 @@ pub(crate) fn warn_of_changes(pod: &Value, work: &Value, settings: &Settings, re
     }
 }
 
-/// The same for the limits of a Job, whose `spec` this takes.
+/// Warns of a Job's deadline and failure policy, which now also apply to the candidate. `job` is the Job's
+/// `spec`.
 pub(crate) fn warn_of_job_limits(job: &Value, report: &mut Report) {
     if [job, &job["template"]["spec"]].iter().any(|spec| spec["activeDeadlineSeconds"].is_number()) {
         report.warn("activeDeadlineSeconds also counts the time for which a pod waits for the lease");

@@ -1,8 +1,9 @@
-//! What `--traffic leader` needs outside the pods: Services and monitors that select by the leader's label, and the rights
-//! to set it.
+//! Adjusts the other objects for `--traffic leader`: Services and monitors that select by the leader label,
+//! and the RBAC objects to set the label.
 //!
-//! This is a second pass, because a Service may precede its workload. It touches only objects that belong to a workload
-//! which the first pass has edited. An annotation marks what it has changed or added, so that it can be undone.
+//! This is a second pass, because a Service may precede its workload. Only objects that belong to a workload
+//! edited in the first pass are touched. An annotation marks each changed or added object, so that the change
+//! can be undone.
 
 mod monitors;
 mod rights;
@@ -15,7 +16,7 @@ use crate::record::Record;
 use crate::workload::Workload;
 use crate::{Error, PodGroup, Report, live, manifests};
 
-/// What the first pass has seen.
+/// The workloads and marked objects that the first pass over the input has collected.
 #[derive(Default)]
 pub(crate) struct Surroundings {
     backends: Vec<Backend>,
@@ -24,22 +25,22 @@ pub(crate) struct Surroundings {
     has_marked_object: bool,
 }
 
-/// A workload, as Services and rights see it.
+/// A workload, with the facts needed to update its Services, monitors and RBAC objects.
 struct Backend {
     workload: Workload,
     /// The workload after the first pass.
     object: Value,
-    /// The record of its injection, if it has one.
+    /// The workload's injection record after the first pass.
     record: Option<Record>,
-    /// The same before the first pass.
+    /// The workload's injection record before the first pass.
     former_record: Option<Record>,
-    /// It was scaled to 0 before the first pass.
+    /// Whether the workload had 0 replicas before the first pass.
     was_scaled_down: bool,
-    /// It is from a cluster.
+    /// Whether the workload was read from a cluster.
     is_live: bool,
-    /// The index of its report, if it was not left alone.
+    /// The index of the workload's report. `None` if the workload was skipped.
     report: Option<usize>,
-    /// Whether a Service in the input selects its pods.
+    /// Whether a Service in the input selects the workload's pods.
     has_service: bool,
 }
 
@@ -69,7 +70,8 @@ impl Surroundings {
         self.has_marked_object |= services::is_marked(object) || monitors::is_marked(object);
     }
 
-    /// With `removes_all`, what is marked is also undone if its workload is not in the input.
+    /// Runs the second pass over `text`. With `removes_all`, marked objects are restored even if their
+    /// workload is not in the input.
     pub(crate) fn apply(
         mut self,
         text: String,
@@ -114,12 +116,12 @@ impl Backend {
         self.workload.template(&self.object)
     }
 
-    /// The key of its leader's label, if it has one.
+    /// The key of the leader label after the first pass, if the workload uses that label.
     fn label(&self) -> Option<&str> {
         self.record.as_ref()?.leader_label.as_deref()
     }
 
-    /// The same before the first pass.
+    /// The key of the leader label before the first pass.
     fn former_label(&self) -> Option<&str> {
         self.former_record.as_ref()?.leader_label.as_deref()
     }

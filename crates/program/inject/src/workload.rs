@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::fields::{self, Object, items};
 use crate::record::ANNOTATION;
 
-/// The label, or annotation, by which a workload asks for a candidate or declines one.
+/// The label or annotation by which a workload opts in to injection, or out of it.
 const WISH: &str = "quorate.dev/inject";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,7 +17,7 @@ pub(crate) enum Kind {
     DaemonSet,
     Job,
     CronJob,
-    /// Of Argo Rollouts.
+    /// The `Rollout` resource of Argo Rollouts.
     Rollout,
     /// Stands for the workload of a pod whose owner the injector does not know.
     Pod,
@@ -31,7 +31,8 @@ pub(crate) struct Workload {
 }
 
 impl Workload {
-    /// `None` for all other objects, also those of other groups whose kind has the same name.
+    /// Identifies an object as a workload. Returns `None` for other kinds, including kinds of the same name
+    /// in other API groups.
     pub(crate) fn of(object: &Value) -> Option<Self> {
         let (group, _) = object["apiVersion"].as_str()?.split_once('/')?;
         let kind = match (group, object["kind"].as_str()?) {
@@ -52,7 +53,8 @@ impl Workload {
         })
     }
 
-    /// Whether it is `NAME` or `KIND/NAME`, with the kind as kubectl takes it.
+    /// Whether `called` names this workload, as `NAME` or `KIND/NAME`. The kind may be spelled as for
+    /// kubectl.
     pub(crate) fn is_called(&self, called: &str) -> bool {
         let Some((kind, name)) = called.split_once('/') else { return called == self.name };
         let short = match self.kind {
@@ -77,12 +79,13 @@ impl Workload {
         matches!(self.kind, Kind::Deployment | Kind::StatefulSet | Kind::Rollout)
     }
 
-    /// Names are global over all that shares the voters. Kubernetes fills in the namespace, which a manifest may lack.
+    /// The default election name. Names are global on the voters, so the name includes the namespace. The
+    /// kubelet fills that in, because a manifest may lack it.
     pub(crate) fn own_election(&self) -> String {
         format!("$(POD_NAMESPACE)/{self}")
     }
 
-    /// The label by which its controller tells the pods of one template from those of another.
+    /// The label in which the workload's controller stores the revision of a pod.
     pub(crate) fn revision_label(&self) -> Option<&'static str> {
         match self.kind {
             Kind::Deployment => Some("pod-template-hash"),
@@ -92,7 +95,7 @@ impl Workload {
         }
     }
 
-    /// How kubectl names it.
+    /// The kubectl arguments that name this workload, such as `deployment/billing -n shop`.
     pub(crate) fn for_kubectl(&self) -> String {
         format!("{self}{}", self.namespace_flag())
     }
@@ -108,12 +111,12 @@ impl Workload {
         }
     }
 
-    /// The template of its pods.
+    /// The workload's pod template.
     pub(crate) fn template<'a>(&self, object: &'a Value) -> &'a Value {
         self.path().iter().fold(object, |at, key| &at[key])
     }
 
-    /// A mapping within the template of its pods.
+    /// The mapping at `path` within the pod template, created if missing.
     pub(crate) fn in_template<'a>(
         &self,
         object: &'a mut Value,
@@ -131,7 +134,8 @@ impl Workload {
         })
     }
 
-    /// The reason, if its pods are a chart's candidates or voters, or were given a candidate by hand.
+    /// The reason to skip the workload, if its pods are a chart's candidates or voters, or were given a
+    /// candidate by hand.
     pub(crate) fn runs_quorate(&self, object: &Value) -> Option<&'static str> {
         let template = self.template(object);
         let is_ours = |container: &Value| {
@@ -147,7 +151,7 @@ impl Workload {
             .then_some("it runs a candidate or a voter already")
     }
 
-    /// The reason, if it is changed only when it is named.
+    /// The reason to skip the workload unless `--only` names it, if there is such a reason.
     pub(crate) fn is_exempt(&self, object: &Value) -> Option<&'static str> {
         if items(&object["metadata"]["ownerReferences"]).iter().any(|owner| owner["controller"] == true) {
             Some("another object controls it; inject that one, or name this one with --only")
@@ -169,7 +173,7 @@ impl Workload {
         }
     }
 
-    /// Whether its pods have the label that the injector selects.
+    /// Whether the pod template has the label that the injector selects.
     pub(crate) fn is_for_injector(&self, object: &Value) -> bool {
         self.template(object)["metadata"]["labels"][WISH] == "enabled"
     }
@@ -179,7 +183,7 @@ impl Workload {
         values.into_iter().flatten().any(|value| value.trim().eq_ignore_ascii_case(wish))
     }
 
-    /// The reason, if it is a Rollout that takes the template of its pods from another workload.
+    /// The reason to skip the workload, if it is a Rollout that takes its pod template from another workload.
     pub(crate) fn borrows_template(&self, object: &Value) -> Option<String> {
         let other = &object["spec"]["workloadRef"];
         (self.kind == Kind::Rollout && other.is_object()).then(|| {

@@ -1,18 +1,19 @@
-//! Each flag of `quorate inject` that concerns a pod is an annotation: `--port 9000` is `quorate.dev/port: "9000"`.
+//! Converts a pod's annotations to flags of `quorate inject`: `quorate.dev/port: "9000"` becomes
+//! `--port=9000`.
 //!
-//! A value becomes the value of its own flag, and never a further flag.
+//! An annotation's value is always passed as the value of its own flag, so it cannot add another flag.
 
 use std::collections::BTreeMap;
 
 use quorate_inject::{ANNOTATION_PREFIX as PREFIX, NOT_OPTIONS};
 
-/// What the injector has to say about a pod, for `kubectl describe pod`.
+/// The annotation in which the injector stores its warnings, for `kubectl describe pod`.
 pub(crate) const WARNINGS: &str = "quorate.dev/warnings";
 
 #[derive(Clone, Copy)]
 enum Shape {
     Text,
-    /// Separated by commas or blanks. The flag is repeated.
+    /// A list separated by commas or whitespace. The flag is repeated for each item.
     List,
     /// `true` or `false`. The flag has no value.
     Switch,
@@ -56,7 +57,7 @@ pub(crate) fn to_flags(annotations: &BTreeMap<String, String>) -> Result<Vec<Str
             continue;
         };
         let (_, shape) = OPTIONS.iter().find(|(known, _)| *known == name).ok_or_else(|| unknown(name))?;
-        // A block of YAML ends with a line break, and a chart renders a value that is not set as nothing.
+        // A YAML block scalar ends with a line break, and a chart renders an unset value as an empty string.
         let value = value.trim();
         match shape {
             _ if value.is_empty() => {}
@@ -82,7 +83,7 @@ fn unknown(name: &str) -> String {
     format!("the annotation {PREFIX}{name} is unknown: {remedy}")
 }
 
-/// Adds to a message of `quorate inject` which annotations stand for the flags that it names.
+/// Extends a message of `quorate inject` with the equivalent annotation for each flag that the message names.
 pub(crate) fn translate(message: &str) -> String {
     let words: Vec<&str> = message.split(|one: char| !one.is_ascii_alphanumeric() && one != '-').collect();
     let named = flag_names().filter(|name| words.iter().any(|word| word.strip_prefix("--") == Some(name)));

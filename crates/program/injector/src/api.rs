@@ -1,10 +1,11 @@
-//! Requests to the API server, with a limit of time and errors for people.
+//! Requests to the API server, with a timeout and readable error messages.
 
 use std::time::Duration;
 
 use kube::Client;
 
-/// A review makes a few requests in a row, and asks a registry, all within the webhook's timeout.
+/// The timeout of one API request. Several requests in a row and a registry lookup must fit into the
+/// webhook's timeout.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(4);
 
 #[derive(Clone)]
@@ -15,7 +16,7 @@ pub(crate) struct ApiServer {
 /// Why a request has failed.
 #[derive(Debug)]
 pub(crate) struct ApiError {
-    /// The status of the response, if there was one.
+    /// The HTTP status code, if a response arrived.
     pub(crate) code: Option<u16>,
     pub(crate) message: String,
 }
@@ -27,7 +28,7 @@ impl ApiServer {
     }
 }
 
-/// Waits for the response to a request.
+/// Awaits an API request for at most [`REQUEST_TIMEOUT`].
 pub(crate) async fn send<T>(request: impl Future<Output = kube::Result<T>>) -> Result<T, ApiError> {
     let (code, message) = match tokio::time::timeout(REQUEST_TIMEOUT, request).await {
         Ok(Ok(response)) => return Ok(response),

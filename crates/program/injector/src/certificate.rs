@@ -1,8 +1,9 @@
-//! Keeps the certificate that the injector shows to API servers.
+//! Maintains the TLS certificate that the injector serves to API servers.
 //!
-//! It is in a Secret, which every replica reads again and again. Either another program, such as cert-manager, fills that
-//! Secret, or the replicas do ([`rotation`]). Then they also put the certificates into the webhook's `caBundle`, and show
-//! only one that they have seen there. Each write names the version that was read, so replicas need no leader.
+//! Every replica polls the certificate's Secret. Either another program, such as cert-manager, fills that
+//! Secret, or the replicas do ([`rotation`]). In the latter case they also write the webhook's `caBundle`,
+//! and serve only a certificate that is in the bundle. Each write is conditional on the `resourceVersion`
+//! that was read, so replicas need no leader.
 
 mod rotation;
 
@@ -26,32 +27,34 @@ use serde_json::json;
 use crate::api::{self, ApiError, ApiServer};
 use rotation::Certificates;
 
-/// The longest time for which the webhook fails after somebody has emptied the Secret or the `caBundle`.
+/// The time between refreshes of the certificate. Bounds how long the webhook fails after the Secret or the
+/// `caBundle` was emptied.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(10);
-/// After a failure, and until the webhook's configuration exists.
+/// The time between refreshes after a failure, and until the webhook's configuration exists.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
-/// The key of the Secret that has the replicas' own certificates.
+/// The key in the Secret under which the self-signed certificates are stored.
 const OWN_KEY: &str = "certificates.json";
 /// The name under which the API server records who wrote a field.
 const FIELD_MANAGER: &str = "quorate-injector";
 
-/// Where the certificate is kept, and who makes it.
+/// Where the injector's certificate is stored, and whether it is self-signed.
 #[derive(Debug)]
 pub struct CertificateSettings {
-    /// The name of a Secret in the injector's namespace.
+    /// The name of the certificate's Secret, in the injector's namespace.
     pub secret: String,
-    /// `None` if another program writes `tls.crt` and `tls.key` to the Secret.
+    /// The settings for self-signed certificates. `None` if another program writes `tls.crt` and `tls.key` to
+    /// the Secret.
     pub self_signing: Option<SelfSigning>,
 }
 
 /// How the injector makes its own certificates.
 #[derive(Debug)]
 pub struct SelfSigning {
-    /// The name of the `MutatingWebhookConfiguration` that has to trust them.
+    /// The name of the `MutatingWebhookConfiguration` whose `caBundle` gets the certificates.
     pub webhook_configuration: String,
     /// The name or address by which API servers call the injector.
     pub host: String,
-    /// For how long each is valid.
+    /// How long each certificate is valid.
     pub lifetime: Duration,
 }
 
@@ -86,7 +89,8 @@ impl CertificateKeeper {
         ServerConfig::builder().with_no_client_auth().with_cert_resolver(self.served.clone())
     }
 
-    /// Never returns. After a failure the former certificate stays in use.
+    /// Refreshes the certificate periodically, and never returns. After a failure the previous certificate
+    /// stays in use.
     pub(crate) async fn run(&self) {
         let lifetime = self.settings.self_signing.as_ref().map(|signing| signing.lifetime);
         let interval = lifetime.map_or(REFRESH_INTERVAL, rotation::max_interval).min(REFRESH_INTERVAL);
@@ -114,7 +118,8 @@ impl CertificateKeeper {
     }
 
     async fn refresh_own(&self, signing: &SelfSigning) -> anyhow::Result<()> {
-        // Before the Secret: a replica that reads an outdated Secret then has an outdated version, and cannot write.
+        // Read the webhook before the Secret. A replica with an outdated Secret then also has an outdated
+        // webhook version, and cannot overwrite a newer bundle.
         let name = &signing.webhook_configuration;
         let webhook = api::send(self.webhooks.get(name)).await.map_err(|error| anyhow!(error.message))?;
         let secret = self.read_secret().await?;
@@ -137,7 +142,8 @@ impl CertificateKeeper {
         self.serve(current.chain.as_bytes(), current.key.as_bytes())
     }
 
-    /// Returns whether the webhook now trusts the bundle.
+    /// Writes the bundle to the webhook's `caBundle` if it differs. Returns whether the webhook now trusts
+    /// the bundle.
     async fn publish(
         &self,
         configuration: &MutatingWebhookConfiguration,
@@ -162,7 +168,7 @@ impl CertificateKeeper {
         api::send(self.secrets.get(&self.settings.secret)).await.map_err(|error| anyhow!(error.message))
     }
 
-    /// Takes both in PEM.
+    /// Uses this certificate chain and key, both in PEM, for new connections.
     fn serve(&self, chain: &[u8], key: &[u8]) -> anyhow::Result<()> {
         // The parser's message could quote the key.
         let unreadable =
@@ -185,7 +191,8 @@ fn params() -> PatchParams {
     PatchParams { field_manager: Some(FIELD_MANAGER.into()), ..PatchParams::default() }
 }
 
-/// `false` if another replica was faster. The next refresh reads what that one wrote.
+/// Whether a conditional write succeeded. `false` means that another replica wrote first; the next refresh
+/// reads its result.
 fn is_written<T>(response: Result<T, ApiError>) -> anyhow::Result<bool> {
     match response {
         Ok(_) => Ok(true),

@@ -1,7 +1,9 @@
-//! Reads the configuration of a pod's image, with the pull secrets that the kubelet would use. If that fails, it takes what
-//! was read for another pod: the nodes may have the image, and would start this pod without Quorate.
+//! Reads the configuration of a pod's image, with the pull secrets that the kubelet would use. On failure,
+//! falls back to the configuration recorded in another pod: the nodes may have cached the image, so the pod
+//! would start if it did not use Quorate.
 //!
-//! The API server has given a pod those of its service account before it calls a webhook, so the pod names them all.
+//! The API server adds the service account's pull secrets before it calls a webhook, so the pod lists all
+//! pull secrets.
 
 use std::time::Duration;
 
@@ -15,10 +17,11 @@ use crate::api::{self, ApiServer};
 use crate::load::Turn;
 use crate::namespace::Namespace;
 
-/// For all requests about one image. The rest of the webhook's timeout is for the API server.
+/// The total timeout of all registry requests for one image. The rest of the webhook's timeout is reserved
+/// for the API server.
 pub const REGISTRY_TIMEOUT: Duration = Duration::from_secs(8);
 
-/// The keys under which pull secrets have their logins.
+/// The keys under which pull secrets store their credentials.
 const LOGIN_KEYS: [&str; 2] = [".dockerconfigjson", ".dockercfg"];
 
 const GIVE_COMMAND: &str =
@@ -40,16 +43,18 @@ pub(crate) struct Images {
     pub(crate) pull_secrets: PullSecrets,
 }
 
-/// Why the registries give no command, with the remedy.
+/// Why an image's command could not be determined. Each message includes a remedy.
 enum ReadError {
     /// The image cannot be read.
     Unread(String),
-    /// It was read, so what another pod has from its tag is out of date.
+    /// The image was read but is unusable, so a command that another pod recorded for the same tag is
+    /// outdated.
     Unfit(String),
 }
 
 impl Images {
-    /// The error has cause and remedy. A warning says if the answer is that of another pod.
+    /// Reads the image's configuration, or reuses the configuration of another pod with a warning. The error
+    /// gives cause and remedy.
     pub(crate) async fn find<'a>(
         &self,
         namespace: &'a Namespace,
@@ -77,7 +82,8 @@ impl Images {
         Ok(config)
     }
 
-    /// The error also says which of the pod's pull secrets were not used.
+    /// Reads the image's configuration from its registry. The error also lists the pod's pull secrets that
+    /// could not be used.
     async fn read(&self, namespace: &str, pod: &Value, image: &str) -> Result<ImageConfig, ReadError> {
         let registries = self.registries.as_ref().ok_or_else(|| {
             ReadError::Unread(format!("the value injector.registry.enabled is false. Give {GIVE_COMMAND}"))
@@ -121,8 +127,8 @@ impl Images {
     }
 }
 
-/// The name of a pod that has its command from this image, and what was read for it. A tag may have moved, so a pod of the
-/// same owner comes first, and then the newest.
+/// Finds another pod whose command was read from this image, and returns its name and the recorded
+/// configuration. A tag may have moved, so pods of the same owner are preferred, and then the newest pod.
 async fn of_sibling(namespace: &Namespace, pod: &Value, image: &str) -> Option<(String, ImageConfig)> {
     let pods = namespace.labelled_pods().await;
     let owner = &pod["metadata"]["ownerReferences"][0]["uid"];
@@ -134,7 +140,7 @@ async fn of_sibling(namespace: &Namespace, pod: &Value, image: &str) -> Option<(
     Some((sibling.name.clone(), config.clone()))
 }
 
-/// What precedes [`GIVE_COMMAND`].
+/// The remedy for a registry error, worded to be followed by [`GIVE_COMMAND`].
 fn remedy(error: &Error) -> &'static str {
     match error {
         Error::NoLogin(_) | Error::Denied => "Check the image's name and the pod's pull secrets, or give",

@@ -1,10 +1,12 @@
-//! `quorate injector`: a mutating webhook that adds a candidate to each pod with the label `quorate.dev/inject: enabled`.
+//! `quorate injector`: a mutating webhook that adds a candidate to each pod with the label
+//! `quorate.dev/inject: enabled`.
 //!
-//! Promise: a pod that it admits has a candidate, in the election that `quorate inject` would give its workload. If it is
-//! not sure of that, it refuses the pod, because a pod without a candidate would be a second worker.
+//! Promise: every admitted pod has a candidate, in the election that `quorate inject` would give its
+//! workload. In doubt the injector refuses the pod, because a pod without a candidate would be a second
+//! worker.
 //!
-//! [`quorate_inject::Pod`] changes the pod. This crate fetches what that needs, and speaks to the API server. Replicas
-//! share nothing but their certificate.
+//! [`quorate_inject::Pod`] changes the pod. This crate fetches the inputs for that change, and talks to the
+//! API server. Replicas share nothing but their certificate.
 
 mod annotations;
 mod api;
@@ -40,31 +42,33 @@ use metrics::Metrics;
 use namespace::Namespace;
 use review::Reviewer;
 
-/// Turns the flags that a pod's annotations stand for into settings, as `quorate inject` does. The error has cause and remedy.
+/// Parses the flags from a pod's annotations into settings, as `quorate inject` does. The error gives cause
+/// and remedy.
 pub type SettingsParser = Box<dyn Fn(Vec<String>) -> Result<Settings, String> + Send + Sync>;
 
-/// What an injector serves, and how.
+/// The configuration of the webhook server, which [`Self::serve`] runs.
 pub struct Injector {
-    /// It refuses the pods of all other namespaces.
+    /// The namespaces to serve. Pods of all other namespaces are refused.
     pub namespaces: Vec<String>,
     /// The service accounts that may label pods, each as `NAMESPACE/NAME`.
     pub traffic_accounts: Vec<String>,
     /// The release's `trustServers`, if it is known.
     pub trust_servers: Option<String>,
-    /// Adds the flags of the release to those of a pod.
+    /// Combines the release's flags with a pod's flags, and parses them.
     pub parse_settings: SettingsParser,
-    /// `None` if no registry may be asked.
+    /// The registry client. `None` if registry lookups are disabled.
     pub registries: Option<CachedRegistries>,
-    /// The Secrets that it may read to log in at a registry.
+    /// The Secrets that the injector may read to log in to a registry.
     pub pull_secrets: PullSecrets,
-    /// Where its certificate is kept.
+    /// Where the injector's TLS certificate is stored.
     pub certificate: CertificateSettings,
-    /// For how long it still answers after `stop`. API servers learn only by and by that a pod ends.
+    /// How long the injector keeps serving after `stop`, because API servers learn of a terminating pod with
+    /// a delay.
     pub shutdown_delay: Duration,
 }
 
 impl Injector {
-    /// Answers admission reviews until some time after `stop` has returned.
+    /// Serves admission reviews until `shutdown_delay` after `stop` has completed.
     ///
     /// # Errors
     ///

@@ -1,21 +1,24 @@
-//! Bounds the memory of the reviews under way. Parsed, a request takes many times its size.
+//! Bounds the memory of concurrent admission reviews. A parsed request takes many times its size.
 //!
-//! A review that waits for a registry gives up its turn, and counts against its namespace instead. So a registry that hangs
-//! delays no pod of another namespace, and none that names its command.
+//! A review that waits for a registry releases its share of the global limit, and counts against a limit of
+//! its namespace instead. So a hanging registry delays neither pods of other namespaces nor pods with an
+//! explicit command.
 
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-/// etcd stores no object above 1.5 MiB, unless it is told otherwise.
+/// The maximum size of a review request. By default, etcd stores no object above 1.5 MiB.
 pub(crate) const MAX_REQUEST_BYTES: u32 = 2 << 20;
-/// So many small requests are handled at a time. More wait, until the API server gives them up.
+/// The maximum number of concurrent reviews of small requests. Further requests wait, at most until the API
+/// server cancels them.
 const MAX_IN_REVIEW: u32 = 64;
-/// So many small requests of one namespace wait for registries. The server has 512 connections.
+/// The maximum number of small requests per namespace that wait for registries. The server accepts 512
+/// connections.
 const MAX_WAITING: u32 = 128;
 
-/// The turns of all reviews. It has a permit for each byte.
+/// The global limit on concurrent reviews, with one permit per byte of a request.
 pub(crate) struct Turns(Semaphore);
 
-/// The waits of one namespace for registries. It has a permit for each byte.
+/// One namespace's limit on reviews that wait for registries, with one permit per byte of a request.
 pub(crate) struct RegistryWaits(Semaphore);
 
 pub(crate) struct Turn<'a> {
@@ -30,7 +33,7 @@ impl Default for Turns {
 }
 
 impl Turns {
-    /// `announced` is the size of the request, if it says that.
+    /// Waits until there is capacity for a review. `announced` is the request's content length, if known.
     pub(crate) async fn take(&self, announced: Option<u64>) -> Turn<'_> {
         let bytes =
             announced.and_then(|bytes| u32::try_from(bytes).ok()).unwrap_or(u32::MAX).min(MAX_REQUEST_BYTES);
@@ -45,7 +48,8 @@ impl Default for RegistryWaits {
 }
 
 impl<'a> Turn<'a> {
-    /// Exchanges the turn for a place among the waits. Returns whether there was one.
+    /// Moves this review from the global limit to its namespace's limit on registry waits. Returns `false` if
+    /// that limit is reached.
     pub(crate) fn begin_wait(&mut self, waits: &'a RegistryWaits) -> bool {
         let Ok(place) = waits.0.try_acquire_many(self.bytes.max(MAX_REQUEST_BYTES / MAX_WAITING)) else {
             return false;

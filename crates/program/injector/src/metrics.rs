@@ -2,7 +2,7 @@
 
 use prometheus::{IntCounterVec, IntGaugeVec, Opts, Registry, TextEncoder};
 
-/// Prometheus gives each series the injector's own `namespace`.
+/// The label for a pod's namespace. Prometheus already sets `namespace` to the injector's own namespace.
 const NAMESPACE: &str = "pod_namespace";
 
 /// How a review has ended.
@@ -24,7 +24,7 @@ impl Outcome {
     }
 }
 
-/// Clones share the series.
+/// The injector's Prometheus metrics. Clones share the same series.
 #[derive(Clone)]
 pub(crate) struct Metrics {
     registry: Registry,
@@ -54,7 +54,7 @@ impl Metrics {
         metrics.registry.register(Box::new(metrics.reviews.clone()))?;
         metrics.registry.register(Box::new(metrics.pods_without_candidate.clone()))?;
         metrics.registry.register(Box::new(metrics.pods_listed.clone()))?;
-        // Else `increase` would miss the first one.
+        // Export each counter at 0, or `increase` would miss the first review.
         for outcome in [Outcome::Injected, Outcome::Unchanged, Outcome::Refused] {
             metrics.reviews.with_label_values(&[outcome.word()]).reset();
         }

@@ -1,4 +1,4 @@
-//! What the injector reads of a namespace that it serves: its pods, and the objects that matter to standbys.
+//! Lists the pods of a served namespace, and the objects that affect standbys.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,9 +12,9 @@ use crate::api::{self, ApiError, ApiServer};
 use crate::load::RegistryWaits;
 use crate::recent::Recent;
 
-/// Of a list. Only what is needed of a page is kept.
+/// The number of objects per page of a list request. Only the needed fields of each page are kept.
 const PAGE_SIZE: u32 = 100;
-/// The neighbours serve only warnings, for which a pod does not wait long.
+/// The timeout for lists that are needed only for warnings, and so must not delay a pod for long.
 const NEIGHBOURS_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(crate) struct Namespace {
@@ -29,15 +29,15 @@ pub(crate) struct Namespace {
 /// A pod that has the label `quorate.dev/inject: enabled`.
 pub(crate) struct LabelledPod {
     pub(crate) name: String,
-    /// As `deployment/billing`.
+    /// The kind and name of the pod's workload, such as `deployment/billing`.
     pub(crate) workload: String,
-    /// The UID of its first owner.
+    /// The UID of the pod's first owner.
     pub(crate) owner: Value,
-    /// In RFC 3339.
+    /// The pod's creation time, in RFC 3339.
     pub(crate) created: String,
-    /// It has not ended, and nothing keeps it from working.
+    /// Whether the pod has no candidate, and is neither finished nor being deleted.
     pub(crate) lacks_candidate: bool,
-    /// The image from which it has its command.
+    /// The name and configuration of the image from which the pod's command was read.
     pub(crate) image: Option<(String, ImageConfig)>,
 }
 
@@ -66,7 +66,8 @@ impl Namespace {
         self.pods.get(read).await
     }
 
-    /// Without the kinds that cannot be listed. A cluster may lack those of the Prometheus operator.
+    /// Lists the namespace's objects that affect standbys. Skips kinds that cannot be listed, such as
+    /// monitors in a cluster without the Prometheus operator.
     pub(crate) async fn neighbours(&self) -> Arc<Neighbours> {
         let list = async |kind| {
             let listed = tokio::time::timeout(
@@ -113,7 +114,7 @@ impl Namespace {
         loop {
             let page = api::send(objects.list(&parameters)).await?;
             for object in page.items {
-                // The items of a list lack these.
+                // The items of a list response lack apiVersion and kind.
                 let mut object = json!(object);
                 object["apiVersion"] =
                     if kind.0.is_empty() { kind.1.into() } else { format!("{}/{}", kind.0, kind.1).into() };
@@ -145,7 +146,8 @@ impl LabelledPod {
     }
 }
 
-/// Only for people, so the Deployment may be guessed from the name of its `ReplicaSet`.
+/// Names a pod's workload for logs and metrics only, so the Deployment may be guessed from the name of its
+/// `ReplicaSet`.
 fn workload(metadata: &Value) -> Option<String> {
     let owner = &metadata["ownerReferences"][0];
     let name = owner["name"].as_str()?;

@@ -1,4 +1,4 @@
-//! A value that many reviews need at once. One of them reads it, and the others get the same.
+//! A short-lived cache for one value. One review fetches the value, and concurrent reviews share the result.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use quorate_host::clock;
 use quorate_proto::Moment;
 use tokio::sync::Mutex;
 
-/// Covers the pods that a controller makes in one go.
+/// How long a value is reused: long enough for a batch of pods that a controller creates.
 const FRESHNESS: Duration = Duration::from_secs(1);
 
 pub(crate) struct Recent<T>(Mutex<Option<(Moment, Arc<T>)>>);
@@ -19,7 +19,7 @@ impl<T> Default for Recent<T> {
 }
 
 impl<T> Recent<T> {
-    /// Awaits `read` only if the last value is too old.
+    /// Returns the cached value, or awaits `read` if that value is missing or too old.
     pub(crate) async fn get(&self, read: impl Future<Output = T>) -> Arc<T> {
         let asked = clock::now().at;
         let mut last = self.0.lock().await;

@@ -1,6 +1,7 @@
-//! Answers one admission review: with a patch that adds the candidate, or with a refusal that has cause and remedy.
+//! Handles one admission review. The response is a patch that adds the candidate, or a refusal with cause and
+//! remedy.
 //!
-//! It changes nothing in the cluster, so a dry run is a review like any other.
+//! A review changes nothing in the cluster, so a dry run needs no special handling.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +17,8 @@ use crate::metrics::{Metrics, Outcome};
 use crate::namespace::Namespace;
 use crate::{SettingsParser, annotations, api, trust};
 
-/// Below the webhook's `timeoutSeconds` of 20, so that the user reads this refusal and not a bare timeout.
+/// The timeout of a review. Shorter than the webhook's `timeoutSeconds` of 20, so that the user gets an
+/// explanation instead of a bare timeout.
 const REVIEW_TIMEOUT: Duration = Duration::from_secs(18);
 
 pub(crate) struct Reviewer {
@@ -72,7 +74,8 @@ impl Reviewer {
         let InjectedPod { mut pod, election, warnings } =
             Box::pin(self.inject(served, &before, flags, turn)).await?;
         let warnings: Vec<String> = warnings.iter().map(|warning| annotations::translate(warning)).collect();
-        // The API server shows warnings only to the creator of the pod, which is usually a controller.
+        // Also store the warnings in the pod. The API server shows them only to the pod's creator, which is
+        // usually a controller.
         if !warnings.is_empty() {
             pod["metadata"]["annotations"][annotations::WARNINGS] = warnings.join("\n").into();
         }
@@ -118,7 +121,8 @@ impl Reviewer {
         Ok(injected)
     }
 
-    /// A warning if the release does not let the pod label itself. Its account may have the rights from elsewhere.
+    /// A warning if the release does not let the pod's service account label pods. Not an error, because
+    /// another binding may grant the rights.
     fn check_account(&self, namespace: &str, pod: &Value) -> Option<String> {
         let account =
             format!("{namespace}/{}", pod["spec"]["serviceAccountName"].as_str().unwrap_or("default"));
@@ -149,7 +153,7 @@ async fn read_owners(namespace: &Namespace, pod: &Value) -> Result<Vec<Value>, S
     Ok(owners)
 }
 
-/// Most pods get their name only after the webhook.
+/// The pod's name for logs, or its `generateName`, because most pods are named only after the webhook.
 fn pod_name(request: &AdmissionRequest<DynamicObject>) -> Option<String> {
     request.object.as_ref().map(ResourceExt::name_any)
 }

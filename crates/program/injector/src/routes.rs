@@ -1,6 +1,7 @@
-//! The HTTP endpoints: `POST /inject` for the API server, `/livez` and `/readyz` for the kubelet, and `/metrics`.
+//! The HTTP endpoints: `POST /inject` for the API server, `/livez` and `/readyz` for the kubelet, and
+//! `/metrics`.
 //!
-//! No connection gets this far before there is a certificate, so a replica that answers at all is ready.
+//! TLS handshakes fail until there is a certificate, so a replica that responds at all is ready.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,7 +20,7 @@ use tokio::time::timeout;
 use crate::load::{MAX_REQUEST_BYTES, Turns};
 use crate::review::Reviewer;
 
-/// An API server sends the body at once.
+/// The timeout for reading a request's body, which an API server sends without delay.
 const BODY_TIMEOUT: Duration = Duration::from_secs(5);
 
 struct Shared {

@@ -1,6 +1,7 @@
-//! Reports labelled pods that run without a candidate. They were made before the webhook and the policy existed.
+//! Reports labelled pods that run without a candidate, because they were created before the webhook and the
+//! policy existed.
 //!
-//! It deletes none, because their owner has to choose when the work is interrupted.
+//! The injector never deletes such pods: their owner has to choose when the work is interrupted.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,17 +12,19 @@ use tokio::sync::Mutex;
 use crate::metrics::Metrics;
 use crate::namespace::{LabelledPod, Namespace};
 
-/// No new such pod can be made, so this mostly decides how soon the alert clears.
+/// The time between listings. No new labelled pod can lack a candidate, so the interval mostly decides how
+/// soon the alert clears.
 const INTERVAL: Duration = Duration::from_mins(1);
-/// After a failure. In an installation the rights may come later than the injector.
+/// The delay after a failed listing. During an installation, the injector may start before its RBAC objects
+/// exist.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
-/// So many pods of a workload are named in the log.
+/// The maximum number of pod names per workload in a log line.
 const MAX_NAMED: usize = 5;
 
 /// The names of the pods without a candidate, by their workload.
 type Found = BTreeMap<String, Vec<String>>;
 
-/// Never returns.
+/// Periodically reports the pods without a candidate in each namespace. Never returns.
 pub(crate) async fn run(namespaces: &[Namespace], metrics: &Metrics) {
     // One namespace is listed at a time, which bounds the memory.
     let listing = Mutex::new(());
@@ -70,7 +73,7 @@ fn report(namespace: &str, pods: &[LabelledPod], known: &Found, metrics: &Metric
         }
     }
     for workload in known.keys().filter(|workload| !found.contains_key(*workload)) {
-        // It has been set before.
+        // The removal cannot fail, because the previous report has set this series.
         let _ = metrics.pods_without_candidate.remove_label_values(&[namespace, workload]);
     }
     found

@@ -3,7 +3,8 @@
 use quorate_inject::{Mode, Settings};
 use serde_json::Value;
 
-/// `pod` has its candidate already.
+/// A warning if the injected `pod` sets another `trustServers` than the release, and appears to share the
+/// release's key prefix.
 pub(crate) fn warning(of_release: &str, pod: &Value, settings: &Settings) -> Option<String> {
     let list = if settings.mode == Mode::Exec { "containers" } else { "initContainers" };
     let mut containers = pod["spec"][list].as_array()?.iter();

@@ -1,6 +1,7 @@
-//! Remembers what registries have answered, so that many pods cost one request, and pods start during an outage.
+//! Caches registry responses, so that many pods cost one request, and pods can start during an outage.
 //!
-//! An answer is kept with the logins that got it, so nobody learns of an image that their own logins cannot read.
+//! The cache key includes the credentials, so a caller learns nothing about an image that its own credentials
+//! cannot read.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -14,9 +15,10 @@ use crate::image::Resolved;
 use crate::reference::Reference;
 use crate::{Credentials, Error, Registries};
 
-/// Covers the pods that a rollout makes at once. After it a tag may have moved, or a login may have been revoked.
+/// How long a result is reused: long enough for the pods that a rollout creates at once. Later, a tag may
+/// have moved or a login may have been revoked.
 const FRESHNESS: Duration = Duration::from_secs(10);
-/// With commands of at most 32 KiB, the entries take at most 32 MiB.
+/// The capacity of the cache. With commands of at most 32 KiB, the entries take at most 32 MiB.
 const MAX_ENTRIES: usize = 1024;
 
 /// [`Registries`] with a bounded cache.
@@ -27,14 +29,14 @@ pub struct CachedRegistries {
     slots: Mutex<Slots>,
 }
 
-/// The image, and the digests of the logins for its hosts.
+/// The cache key: the image, and the digests of the credentials for its registry and mirrors.
 type Key = (Reference, String);
-/// Locked during a request.
+/// A cache entry. The lock is held during a registry request, so that concurrent callers share the result.
 type Slot = Arc<tokio::sync::Mutex<Option<Entry>>>;
 
 #[derive(Debug, Default)]
 struct Slots {
-    /// Each with the number of its latest use.
+    /// The slots, each with the value of `uses` at its last access, for least-recently-used eviction.
     by_key: HashMap<Key, (u64, Slot)>,
     uses: u64,
 }
@@ -47,23 +49,24 @@ struct Entry {
 }
 
 impl CachedRegistries {
-    /// An empty cache.
+    /// Wraps `registries` with an empty cache.
     #[must_use]
     pub fn new(registries: Registries) -> Self {
         Self { registries, freshness: FRESHNESS, slots: Mutex::default() }
     }
 
-    /// Replaces the 10 s for which an image is not asked for again.
+    /// Sets how long a result is reused without a new request. The default is 10 s.
     #[must_use]
     pub fn with_freshness(self, freshness: Duration) -> Self {
         Self { freshness, ..self }
     }
 
-    /// As [`Registries::read`]. During an outage it gives the last answer, however old, unless a refusal came since.
+    /// Like [`Registries::read`], but cached. During an outage, returns the last successful result of any
+    /// age, unless the registry has refused the image since.
     ///
     /// # Errors
     ///
-    /// As [`Registries::read`].
+    /// See [`Registries::read`].
     pub async fn read(&self, image: &str, credentials: &Credentials) -> Result<ImageConfig, Error> {
         let image: Reference = image.parse()?;
         let asked = clock::now().at;
@@ -72,7 +75,8 @@ impl CachedRegistries {
         let key = (image.clone(), logins);
         let slot = self.slots.lock().unwrap_or_else(PoisonError::into_inner).slot(key);
         let mut entry = slot.lock().await;
-        // Callers that have waited for a request share its failure, too. Else each would wait for a timeout of its own.
+        // Callers that have waited for a request also share its failure. Otherwise they would each wait for a
+        // timeout in turn.
         let is_current = |entry: &&Entry| {
             asked.is_before(entry.at)
                 || entry.answer.is_ok() && asked.leader_elapsed(entry.at) < self.freshness
@@ -101,7 +105,8 @@ impl Slots {
         Arc::clone(slot)
     }
 
-    /// Failures go first, so that wrong names do not push out what an outage needs.
+    /// Evicts the least recently used entry. Failures go first, so that wrong image names do not displace
+    /// results needed during an outage.
     fn evict(&mut self) {
         let is_useful = |slot: &Slot| {
             slot.try_lock().map_or(true, |entry| entry.as_ref().is_some_and(|entry| entry.answer.is_ok()))

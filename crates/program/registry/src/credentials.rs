@@ -1,4 +1,5 @@
-//! Logins for registries, and which of them an image gets. Pull secrets are matched by the kubelet's rules.
+//! Registry credentials, and the choice of credentials for an image. Pull secrets are matched by the
+//! kubelet's rules.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,7 +17,7 @@ use crate::repository::hex;
 /// Logins for registries. The default has none. `Debug` shows only how many there are.
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
 pub struct Credentials {
-    /// By `HOST[:PORT][/PATH]`, where the host may have `*`.
+    /// The logins, keyed by `HOST[:PORT][/PATH]`. The host may contain `*`.
     logins: BTreeMap<String, Vec<Login>>,
     has_malformed_secret: bool,
     uses_docker_files: bool,
@@ -28,7 +29,7 @@ pub(crate) enum Login {
         user: String,
         password: String,
     },
-    /// What a token service exchanges for a token.
+    /// An OAuth refresh token, which the token service exchanges for an access token.
     IdentityToken(String),
 }
 
@@ -48,8 +49,8 @@ impl Credentials {
         Self { uses_docker_files: true, ..Self::default() }
     }
 
-    /// Adds the content of a Secret's key `.dockerconfigjson` or `.dockercfg`. What is malformed is left out, and an
-    /// error says so if a registry then lacks a login.
+    /// Adds the content of a Secret's key `.dockerconfigjson` or `.dockercfg`. Malformed entries are skipped,
+    /// and a later error about a missing login mentions them.
     pub fn add_pull_secret(&mut self, bytes: &[u8]) {
         let Ok(Value::Object(mut entries)) = serde_json::from_slice(bytes) else {
             self.has_malformed_secret = true;
@@ -70,7 +71,7 @@ impl Credentials {
         }
     }
 
-    /// The logins to try, at least one. The error says why there is none.
+    /// The logins to try for an image, at least one. The error says why no login is available.
     pub(crate) async fn logins(&self, image: &Reference) -> Result<Vec<Login>, String> {
         let mut logins = self.matching(image);
         if logins.is_empty() && self.uses_docker_files {
@@ -83,7 +84,7 @@ impl Credentials {
         Ok(logins)
     }
 
-    /// The same for all credentials that would send the same logins for this image.
+    /// A hash of the logins that would be sent for this image, for use in the cache key.
     pub(crate) fn digest(&self, image: &Reference) -> String {
         let logins = self.matching(image).into_iter().map(|login| match login {
             Login::Password { user, password } => json!([user, password]),
@@ -92,7 +93,8 @@ impl Credentials {
         hex(&SHA256, json!([self.uses_docker_files, logins.collect::<Value>()]).to_string().as_bytes())
     }
 
-    /// Longer paths come first, and names before `*`.
+    /// The logins whose pattern matches the image. Longer paths come first, and literal host names precede
+    /// `*`.
     fn matching(&self, image: &Reference) -> Vec<Login> {
         let matching = self.logins.iter().rev().filter(|(pattern, _)| matches(pattern, image));
         let logins: Vec<Login> = matching.flat_map(|(_, logins)| logins.clone()).collect();
@@ -117,7 +119,7 @@ impl Entry {
                 password: self.password.unwrap_or_default(),
             });
         };
-        // `base64` breaks its lines, and Go's decoder skips the breaks.
+        // The `base64` command wraps its output, and the kubelet's decoder ignores the line breaks.
         let auth: String = auth.split_whitespace().collect();
         let text = String::from_utf8(STANDARD_NO_PAD.decode(auth.trim_end_matches('=')).ok()?).ok()?;
         let (user, password) = text.split_once(':')?;
@@ -125,7 +127,8 @@ impl Entry {
     }
 }
 
-/// An address without its scheme, and without the version of the API at the start of its path.
+/// Normalises a registry address from a pull secret: strips the scheme, and a leading `v1/` or `v2/` of the
+/// path.
 fn pattern(address: &str) -> String {
     let address =
         ["https://", "http://"].iter().find_map(|scheme| address.strip_prefix(scheme)).unwrap_or(address);
@@ -134,13 +137,15 @@ fn pattern(address: &str) -> String {
     if path.is_empty() { host.to_owned() } else { format!("{host}/{path}") }
 }
 
-/// The host matches, and the image's path begins with the pattern's.
+/// Whether the pattern's host matches the image's registry, and the pattern's path is a prefix of the
+/// repository.
 fn matches(pattern: &str, image: &Reference) -> bool {
     let (address, path) = pattern.split_once('/').unwrap_or((pattern, ""));
     matches_host(address, image.registry()) && image.repository().starts_with(path)
 }
 
-/// The ports are the same, and each part of the host's name matches.
+/// Whether the ports are equal, and each DNS label of the registry matches the corresponding glob of the
+/// pattern.
 pub(crate) fn matches_host(pattern: &str, registry: &str) -> bool {
     let [(globs, wanted_port), (host, port)] =
         [pattern, registry].map(|address| address.split_once(':').unwrap_or((address, "")));

@@ -11,16 +11,19 @@ use tokio::sync::oneshot;
 use crate::credentials::Login;
 use crate::reference::DOCKER_HUB;
 
-/// Under this name `docker login` keeps the login for Docker Hub.
+/// The server name under which `docker login` stores the login for Docker Hub.
 const DOCKER_HUB_SERVER: &str = "https://index.docker.io/v1/";
-/// Half the time that the filter has for an image, so that a public one is still read.
+/// The timeout for a credential helper: half of the time that `quorate inject` allows per image, so that a
+/// public image can still be read.
 const HELPER_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The error says why a login that may exist cannot be had.
+/// Looks up the user's login for a registry. An error means that a login may exist, but could not be
+/// retrieved.
 pub(crate) async fn login(registry: &str) -> Result<Option<Login>, String> {
     let registry = registry.to_owned();
     let (sender, receiver) = oneshot::channel();
-    // A helper may wait for a person for ever, and tokio would wait for its own threads at the end.
+    // Use a detached thread: a helper may wait for user input for ever, and tokio joins its blocking threads
+    // at shutdown.
     thread::Builder::new()
         .spawn(move || drop(sender.send(look_up(&registry))))
         .map_err(|error| format!("Docker's logins cannot be read: {error}"))?;
@@ -45,7 +48,8 @@ fn look_up(registry: &str) -> Result<Option<Login>, String> {
     }
 }
 
-/// Where Docker's file is not valid JSON. The library reports that like a file that is missing.
+/// Describes a syntax error in Docker's `config.json`. The `docker_credential` crate does not distinguish
+/// invalid JSON from a missing file.
 fn syntax_error() -> Option<String> {
     let in_home = || Some(Path::new(&env::var_os("HOME")?).join(".docker"));
     let file = env::var_os("DOCKER_CONFIG").map(PathBuf::from).or_else(in_home)?.join("config.json");
@@ -53,7 +57,7 @@ fn syntax_error() -> Option<String> {
     Some(format!("{} is not valid JSON in line {}", file.display(), error.line()))
 }
 
-/// What a helper has printed may be a secret, and is not repeated.
+/// Converts the result of a credential lookup. Errors omit a helper's output, which may contain a secret.
 fn understood(found: Result<DockerCredential, CredentialRetrievalError>) -> Result<Option<Login>, String> {
     use CredentialRetrievalError as Failure;
     match found {

@@ -1,4 +1,5 @@
-//! From the manifest of an image to what it runs. An index counts only if all its Linux platforms run the same.
+//! Resolves an image's manifest to its command and stop signal. All Linux platforms of an index must agree on
+//! both.
 
 use futures_util::future::try_join_all;
 use quorate_inject::ImageConfig;
@@ -9,26 +10,29 @@ use serde::de::DeserializeOwned;
 use crate::Error;
 use crate::repository::{MANIFEST_TYPES, Repository, hex};
 
-/// Docker's official images have up to ten platforms.
+/// The maximum number of manifests in an index. Docker's official images have up to ten platforms.
 const MAX_MANIFESTS: usize = 64;
-/// Bounds the memory for responses, and still takes only a few round trips.
+/// The number of manifests fetched at once. Bounds the memory for responses, and still needs only a few round
+/// trips.
 const MAX_PARALLEL_MANIFESTS: usize = 4;
-/// Bounds an entry of the cache. The command is also kept in an annotation, and a pod's have 256 KiB together.
+/// The maximum size of a command, which bounds a cache entry. The command is also stored in an annotation,
+/// and a pod's annotations are limited to 256 KiB in total.
 const MAX_COMMAND_BYTES: usize = 32 << 10;
-/// Of a platform's name in a message.
+/// The maximum length of an architecture or variant name that is quoted in a message.
 const MAX_NAME_BYTES: usize = 16;
-/// Some tools give an image the type of its configuration as `artifactType`.
+/// The media types of an image configuration. Some tools also set them as the `artifactType` of an ordinary
+/// image.
 const CONFIGURATION_TYPES: [&str; 2] =
     ["application/vnd.oci.image.config.v1+json", "application/vnd.docker.container.image.v1+json"];
 
-/// What an image ran when its manifest had this hash.
+/// An image's configuration, with the SHA-256 of the manifest from which it was resolved.
 #[derive(Clone, Debug)]
 pub(crate) struct Resolved {
     pub(crate) hash: String,
     pub(crate) config: ImageConfig,
 }
 
-/// An index has `manifests`, and an image `config`.
+/// An index, which has `manifests`, or an image manifest, which has `config`.
 #[derive(Deserialize)]
 struct Manifest {
     manifests: Option<Vec<Descriptor>>,
@@ -78,7 +82,7 @@ struct Execution {
     stop_signal: Option<String>,
 }
 
-/// What a manifest leads to.
+/// The result of reading one manifest.
 enum Content {
     Index(Vec<String>),
     Image {
@@ -90,7 +94,8 @@ enum Content {
     Unavailable(Error),
 }
 
-/// Asks nothing more if `manifest` is the one of `known`: Docker Hub counts each platform as a pull.
+/// Resolves a manifest to the image's configuration. Sends no request if the manifest has the hash of
+/// `known`, because Docker Hub counts each platform as a pull.
 pub(crate) async fn resolve(
     repository: &Repository<'_>,
     manifest: &[u8],
@@ -176,7 +181,7 @@ fn is_linux(os: Option<&str>) -> bool {
     os.is_none_or(|os| os.is_empty() || os.eq_ignore_ascii_case("linux"))
 }
 
-/// The error of the parser would quote the body.
+/// Parses a JSON response. Discards the parser's error, which would quote the body.
 fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Error> {
     serde_json::from_slice(body).or(Err(Error::Response("sends something else than the JSON of an image")))
 }

@@ -1,7 +1,7 @@
 //! Reads the command and the stop signal of an image from its registry, by the OCI distribution API.
 //!
-//! Neither the name of an image nor its registry is trusted. Each read has limits of time and size. A login goes only to
-//! its own registry and to the token service that this names. No error repeats a response's body.
+//! Neither the name of an image nor its registry is trusted. Each read has limits of time and size. A login
+//! is sent only to its own registry and to that registry's token service. No error quotes a response's body.
 
 mod cache;
 mod credentials;
@@ -33,20 +33,21 @@ use transport::Transport;
 /// How registries are reached.
 #[derive(Clone, Debug)]
 pub struct RegistrySettings {
-    /// Those that are asked by plain HTTP, as `HOST:PORT`, or as `HOST` for all its ports. A registry on this host
-    /// needs no entry.
+    /// The registries to contact by plain HTTP, as `HOST:PORT`, or as `HOST` for all ports. A registry on
+    /// loopback needs no entry.
     pub insecure: Vec<String>,
-    /// They are asked in this order, before the registry that an image names.
+    /// The mirrors to try, in this order, before the image's own registry.
     pub mirrors: Vec<Mirror>,
-    /// The only registries that may be asked, as `HOST[:PORT]` with `*` for any part of a name. Empty: all.
+    /// The allowlist of registries, as `HOST[:PORT]` with `*` for any part of a name. An empty list allows
+    /// all registries.
     pub allowed: Vec<String>,
-    /// Certificate authorities in PEM, in addition to those of the system.
+    /// A PEM file of certificate authorities to trust in addition to the system's authorities.
     pub ca_file: Option<PathBuf>,
-    /// For all requests about one image together.
+    /// The total timeout of all requests for one image.
     pub timeout: Duration,
 }
 
-/// A client of all registries.
+/// A client that reads image configurations from any registry.
 #[derive(Debug)]
 pub struct Registries {
     transport: Transport,
@@ -55,7 +56,7 @@ pub struct Registries {
 }
 
 impl Registries {
-    /// Reads the certificate authorities, and connects to nothing.
+    /// Builds the client and loads the certificate authorities, without opening a connection.
     ///
     /// # Errors
     ///
@@ -69,16 +70,18 @@ impl Registries {
         })
     }
 
-    /// What all Linux platforms of `image` run. The image is named as in a container.
+    /// Reads the command and stop signal that all Linux platforms of `image` share. `image` is written as in
+    /// a container's spec.
     ///
     /// # Errors
     ///
-    /// The registry cannot be asked or refuses, or the platforms differ.
+    /// The registry is unreachable or refuses the request, or the platforms differ.
     pub async fn read(&self, image: &str, credentials: &Credentials) -> Result<ImageConfig, Error> {
         Ok(self.resolve(&image.parse()?, credentials, None).await?.config)
     }
 
-    /// As containerd, it goes on to the next host after any failure, and reports the first one other than "not found".
+    /// Tries the mirrors and then the registry. Like containerd, continues after any failure, and reports the
+    /// first error other than "not found".
     async fn resolve(
         &self,
         image: &Reference,
@@ -89,12 +92,13 @@ impl Registries {
         let begun = clock::now().at;
         let mut failure = Error::NotFound;
         for (index, source) in sources.iter().enumerate() {
-            // One that hangs leaves time for the others.
+            // Divide the remaining time, so that a hanging host leaves time for the later hosts.
             let left = u32::try_from(sources.len() - index).unwrap_or(u32::MAX);
             let timeout = self.timeout.saturating_sub(clock::now().at.observer_elapsed(begun)) / left;
             match self.resolve_at(source, credentials, known, timeout).await {
                 Ok(resolved) => return Ok(resolved),
-                // What is known stays valid if any host has said nothing.
+                // With a cached result, an outage of any host takes precedence, so that the cache keeps that
+                // result.
                 Err(error) if failure == Error::NotFound || known.is_some() && error.is_outage() => {
                     failure = error;
                 }

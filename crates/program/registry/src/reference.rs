@@ -6,25 +6,25 @@ use std::str::FromStr;
 
 use crate::Error;
 
-/// The registry of an image that names none.
+/// The default registry, for image names without a host.
 pub(crate) const DOCKER_HUB: &str = "docker.io";
 
 const MAX_REPOSITORY_BYTES: usize = 255;
 const MAX_TAG_BYTES: usize = 128;
 
-/// A valid name, with the defaults filled in.
+/// A valid image name, with the default registry and tag filled in.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Reference {
     registry: String,
     repository: String,
     tag: String,
     digest: Option<String>,
-    /// The registry that the image names, if this is its name at a mirror.
+    /// The image's original registry, if this reference points to a mirror.
     mirrored: Option<String>,
 }
 
 impl Reference {
-    /// `HOST` or `HOST:PORT`.
+    /// The registry's address, as `HOST` or `HOST:PORT`.
     pub(crate) fn registry(&self) -> &str {
         &self.registry
     }
@@ -41,7 +41,7 @@ impl Reference {
         self.mirrored.as_deref()
     }
 
-    /// Its name at a mirror, whose repositories begin with `path`.
+    /// The reference to this image at a mirror whose repository names begin with `path`.
     pub(crate) fn at_mirror(&self, host: &str, path: &str) -> Self {
         Self {
             registry: host.to_owned(),
@@ -51,7 +51,7 @@ impl Reference {
         }
     }
 
-    /// What the registry knows the manifest by. Next to a digest, a tag means nothing.
+    /// The identifier by which the manifest is requested. A digest takes precedence over a tag.
     pub(crate) fn digest_or_tag(&self) -> &str {
         self.digest().unwrap_or(&self.tag)
     }
@@ -107,7 +107,8 @@ fn is_address(address: &str) -> bool {
     host.split('.').all(is_label) && port.is_none_or(|port| consists_of(port, |one| one.is_ascii_digit()))
 }
 
-/// Lowercase words with a dot, one or two underscores, or dashes between them.
+/// Whether a path component consists of lowercase alphanumeric words, separated by a dot, one or two
+/// underscores, or dashes.
 fn is_path_component(component: &str) -> bool {
     let is_in_word = |one: char| one.is_ascii_lowercase() || one.is_ascii_digit();
     let is_separator =

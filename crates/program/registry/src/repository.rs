@@ -23,14 +23,14 @@ pub(crate) const MANIFEST_TYPES: [&str; 4] = [
 
 pub(crate) struct Repository<'a> {
     transport: &'a Transport,
-    /// Ends in `/v2/NAME/`.
+    /// The repository's base URL, which ends in `/v2/NAME/`.
     url: Url,
-    /// The registry for which this one is a mirror.
+    /// The image's original registry, if this repository is at a mirror.
     mirrored: Option<String>,
-    /// What a token has to allow.
+    /// The scope to request tokens for: `repository:NAME:pull`.
     scope: String,
     authorization: Authorization,
-    /// The anonymous token for the first host that wanted one after a redirect.
+    /// The origin and anonymous token of the first redirect target that required a token.
     redirected: OnceLock<(Origin, String)>,
 }
 
@@ -40,13 +40,13 @@ enum Authorization {
     Bearer(String),
 }
 
-/// How a registry wants its clients to log in.
+/// The authentication scheme that a registry requires in `WWW-Authenticate`.
 enum Challenge {
     Basic,
     Bearer(TokenService),
 }
 
-/// Where a token comes from, and what it is for.
+/// The URL of a token service, and the service and scope to request a token for.
 struct TokenService {
     realm: Url,
     service: Option<String>,
@@ -60,7 +60,8 @@ struct TokenResponse {
 }
 
 impl<'a> Repository<'a> {
-    /// Also returns the response to `method` for the image's manifest: only that shows whether a login is accepted.
+    /// Opens the repository, and logs in if required. Also returns the response to `method` for the image's
+    /// manifest, because only that request shows whether a login is accepted.
     async fn open(
         transport: &'a Transport,
         image: &Reference,
@@ -83,7 +84,7 @@ impl<'a> Repository<'a> {
         };
         let path = manifest_path(image);
         let mut response = match repository.request(method, &path).await {
-            // As Docker and containerd do.
+            // Like Docker and containerd, fall back to plain HTTP for a registry on loopback.
             Err(Error::NoTls(_)) if transport::is_loopback(&plain) => {
                 repository.url = plain;
                 repository.request(method, &path).await?
@@ -109,8 +110,8 @@ impl<'a> Repository<'a> {
         Ok((repository, content(response, image.digest()).await?))
     }
 
-    /// Whether the image's manifest still has this SHA-256. Docker Hub counts each `GET` of a manifest against a quota that
-    /// the nodes share, and no `HEAD`.
+    /// Checks by a `HEAD` request whether the image's manifest still has this SHA-256. Docker Hub counts only
+    /// `GET` requests against the pull quota that the nodes share.
     pub(crate) async fn is_unchanged(
         transport: &'a Transport,
         image: &Reference,
@@ -122,7 +123,7 @@ impl<'a> Repository<'a> {
         Ok(response.status().is_success() && digest.is_some_and(|digest| *digest == format!("sha256:{hash}")))
     }
 
-    /// `kind` is `manifests` or `blobs`.
+    /// Fetches content by digest, and verifies the digest. `kind` is `manifests` or `blobs`.
     pub(crate) async fn fetch(&self, kind: &str, digest: &str) -> Result<Vec<u8>, Error> {
         if !digest.chars().all(|one| one.is_ascii_alphanumeric() || one == ':') {
             return Err(Error::Response("names an invalid digest"));
@@ -132,7 +133,7 @@ impl<'a> Repository<'a> {
 
     async fn request(&self, method: &Method, path: &str) -> Result<Response, Error> {
         let mut url = self.url.join(path).or(Err(Error::Name))?;
-        // By this containerd lets one mirror serve several registries.
+        // As in containerd, the parameter `ns` lets one mirror serve several registries.
         if let Some(registry) = &self.mirrored {
             url.query_pairs_mut().append_pair("ns", registry);
         }
@@ -196,7 +197,8 @@ impl<'a> Repository<'a> {
         Ok(Some(Challenge::Bearer(TokenService { realm, service: parameter("service"), scope })))
     }
 
-    /// Tries each login, as the kubelet does, and at last none: an expired login must not hide a public image.
+    /// Tries each login, as the kubelet does, and finally anonymous access: an expired login must not hide a
+    /// public image.
     async fn log_in(
         &mut self,
         challenge: &Challenge,
@@ -230,7 +232,7 @@ impl<'a> Repository<'a> {
         Err(refusal)
     }
 
-    /// `None` if the token service refuses the login.
+    /// Requests a bearer token. Returns `None` if the token service refuses the login.
     async fn token(
         &self,
         TokenService { realm, service, scope }: &TokenService,

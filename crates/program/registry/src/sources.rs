@@ -1,4 +1,5 @@
-//! Which hosts are asked for an image: as in containerd, its registry's mirrors in their order, and then the registry.
+//! Chooses the hosts to try for an image. As in containerd, the mirrors come first, in their order, and then
+//! the registry.
 
 use std::str::FromStr;
 
@@ -6,15 +7,15 @@ use crate::Error;
 use crate::credentials::matches_host;
 use crate::reference::{DOCKER_HUB, Reference};
 
-/// Stands for each registry that has no mirror of its own.
+/// The wildcard that matches every registry without a mirror of its own.
 const ANY_REGISTRY: &str = "*";
 
-/// A host that has the images of a registry, as `REGISTRY=HOST[:PORT][/PATH]`.
+/// A host that mirrors a registry. Parsed from `REGISTRY=HOST[:PORT][/PATH]`.
 #[derive(Clone, Debug)]
 pub struct Mirror {
     registry: String,
     host: String,
-    /// What the names of its repositories begin with. Empty, or with a slash at its end.
+    /// The prefix of repository names at the mirror. Either empty, or ends with a slash.
     path: String,
 }
 
@@ -38,7 +39,7 @@ impl FromStr for Mirror {
         };
         let (host, path) =
             place.split_once('/').map_or((place, String::new()), |(host, path)| (host, format!("{path}/")));
-        // containerd's `override_path` has the version of the API in the path.
+        // Paths copied from containerd's `override_path` configuration begin with the API version.
         let path = path.strip_prefix("v2/").unwrap_or(&path).to_owned();
         let is_at = |host: &str, path: &str| {
             let image = format!("{host}/{path}a/b").parse::<Reference>();
@@ -54,12 +55,12 @@ impl FromStr for Mirror {
 #[derive(Debug)]
 pub(crate) struct Sources {
     pub(crate) mirrors: Vec<Mirror>,
-    /// Empty: all registries may be asked.
+    /// The allowlist of registries. An empty list allows all registries.
     pub(crate) allowed: Vec<String>,
 }
 
 impl Sources {
-    /// The names under which the image is asked for, at least one.
+    /// The references to try for an image, in order. Fails if the registry is not allowed and has no mirror.
     pub(crate) fn of(&self, image: &Reference) -> Result<Vec<Reference>, Error> {
         let registry = image.registry().to_lowercase();
         let has_own = self.mirrors.iter().any(|mirror| mirror.registry == registry);

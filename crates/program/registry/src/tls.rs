@@ -1,4 +1,5 @@
-//! Which servers are trusted. With the provider and the roots named here, nothing depends on a default of the process.
+//! The TLS configuration for registries. The crypto provider and the roots are explicit, so no process-wide
+//! default applies.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -10,7 +11,7 @@ use rustls::{ClientConfig, RootCertStore};
 
 use crate::Error;
 
-/// Trusts the authorities of the system, which Quorate's image has, too, and those of the file.
+/// Trusts the authorities in `ca_file` and in the system's store. Quorate's image includes such a store.
 pub(crate) fn config(ca_file: Option<&Path>) -> Result<ClientConfig, Error> {
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);

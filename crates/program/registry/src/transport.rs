@@ -15,16 +15,17 @@ use url::{Host, Position, Url};
 
 use crate::{Error, tls};
 
-/// The size of a manifest that the distribution specification asks clients to accept. Configurations and tokens are smaller.
+/// The maximum size of a response body: the manifest size that the distribution specification asks clients to
+/// accept. Configurations and tokens are smaller.
 const MAX_BODY_BYTES: usize = 4 << 20;
-/// As in Go's client, with which registries are tried.
+/// The redirect limit of Go's HTTP client, against which registries are tested.
 const MAX_REDIRECTS: usize = 10;
 
 #[derive(Debug)]
 pub(crate) struct Transport {
-    /// Follows `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`.
+    /// The client for remote hosts, which honours `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`.
     remote: Client,
-    /// A proxy could not reach this host's loopback.
+    /// The client for loopback addresses, which a proxy could not reach.
     local: Client,
     insecure: Vec<String>,
 }
@@ -58,7 +59,8 @@ impl Transport {
         if is_loopback(url) { &self.local } else { &self.remote }
     }
 
-    /// Follows redirects. `authorize` is applied only to requests for the scheme, host and port of `url`.
+    /// Sends a request and follows redirects. `authorize` is applied only to requests for the scheme, host
+    /// and port of `url`.
     pub(crate) async fn request(
         &self,
         method: &Method,
@@ -81,7 +83,8 @@ impl Transport {
         Err(Error::Response("redirects too often"))
     }
 
-    /// The address that `from` has named, if a request may go there.
+    /// Resolves a redirect target or token realm that `from` has named. Fails if requests to that address are
+    /// forbidden.
     pub(crate) fn follow(&self, from: &Url, named: &str) -> Result<Url, Error> {
         let to = from.join(named).ok().filter(|to| ["http", "https"].contains(&to.scheme()));
         let to = to.ok_or(Error::Response("names an invalid address"))?;
@@ -101,7 +104,7 @@ pub(crate) async fn send(request: RequestBuilder, url: &Url) -> Result<Response,
     request.send().await.map_err(|error| failure(url, &error))
 }
 
-/// The body of a successful response.
+/// Reads a response's body. Fails on an error status, or if the body exceeds [`MAX_BODY_BYTES`].
 pub(crate) async fn body(mut response: Response) -> Result<Vec<u8>, Error> {
     let url = response.url().clone();
     if !response.status().is_success() {
@@ -117,7 +120,8 @@ pub(crate) async fn body(mut response: Response) -> Result<Vec<u8>, Error> {
     Ok(body)
 }
 
-/// Words only the innermost cause: the outer ones have the URL, whose query may be a signature.
+/// Converts a request error. Reports only the innermost cause, because outer errors include the URL, whose
+/// query may contain a signature.
 fn failure(url: &Url, error: &reqwest::Error) -> Error {
     let host = host(url);
     let mut cause: &(dyn StdError + 'static) = error;
@@ -137,7 +141,8 @@ fn failure(url: &Url, error: &reqwest::Error) -> Error {
     }
 }
 
-/// The `source` of an I/O error skips the error that it wraps.
+/// The next error in the chain of causes. Unwraps an I/O error explicitly, because its `source` skips the
+/// wrapped error.
 fn inner<'a>(error: &'a (dyn StdError + 'static)) -> Option<&'a (dyn StdError + 'static)> {
     match error.downcast_ref::<io::Error>().and_then(io::Error::get_ref) {
         Some(wrapped) => Some(wrapped),

@@ -39,7 +39,8 @@ pub(super) fn add(
         let mount = json!({"name": VOLUME, "mountPath": DIRECTORY, "readOnly": true});
         fields::append(client, "volumeMounts", vec![mount])?;
     }
-    // As late as its clients allow: an earlier sidecar may be the proxy that leads to the voters.
+    // The agent starts as late as its clients allow, because it may reach the voters through an earlier
+    // sidecar proxy.
     fields::append(spec, "initContainers", vec![parts.sidecar(options(Vec::new(), settings))])?;
     if let Some(Value::Array(all)) = spec.get_mut("initContainers")
         && let Some(first) = all.iter().position(is_client)
@@ -55,7 +56,8 @@ pub(super) fn add(
     Ok(())
 }
 
-/// Takes the socket from every container that has it, also if that was renamed or added since.
+/// Removes the socket's variable and mount from all containers, including containers renamed or added after
+/// the injection.
 pub(crate) fn remove_from_clients(spec: &mut Object) {
     let has_socket =
         |container: &&mut Value| names(items(&container["volumeMounts"])).contains(&VOLUME.into());

@@ -12,17 +12,17 @@ use crate::fields::{self, Object, items};
 use crate::record::Record;
 
 const KILL: &str = "KILL";
-/// Programs by which a user other than root becomes another.
+/// Setuid programs with which a non-root process changes its user.
 const SETUID_PROGRAMS: [&str; 3] = ["sudo", "su", "doas"];
 
-/// What the manifest says of the rights of a container.
+/// The pod spec and the container's `securityContext`, which together determine the container's privileges.
 struct Rights<'a> {
     pod: &'a Value,
     context: &'a Value,
 }
 
 impl Rights<'_> {
-    /// `None` if the image decides.
+    /// Whether the container runs as root, or `None` if that depends on the image.
     fn is_root(&self) -> Option<bool> {
         let contexts = [self.context, &self.pod["securityContext"]];
         let user = contexts.iter().find_map(|context| context["runAsUser"].as_u64());
@@ -36,7 +36,7 @@ impl Rights<'_> {
         listed.any(|listed| listed.eq_ignore_ascii_case(name))
     }
 
-    /// The same in any spelling. Only some runtimes accept the prefix.
+    /// Like [`Self::lists`], but also matches the prefix `CAP_`, which only some runtimes accept.
     fn may_list(&self, list: &str, name: &str) -> bool {
         self.lists(list, name) || self.lists(list, &format!("CAP_{name}"))
     }
@@ -45,7 +45,8 @@ impl Rights<'_> {
         self.may_list("add", "SETUID") || self.lists("add", "ALL")
     }
 
-    /// Runtimes grant `SETUID` and `KILL` by default. A name in `drop` wins over `add`, and that over `ALL` in `drop`.
+    /// Whether the container may have `SETUID`, which runtimes grant by default, like `KILL`. A name in
+    /// `drop` overrides `add`, and `add` overrides `ALL` in `drop`.
     fn may_have_setuid(&self) -> bool {
         self.context["privileged"] == true
             || !self.lists("drop", "SETUID") && (self.adds_setuid() || !self.lists("drop", "ALL"))
@@ -57,7 +58,8 @@ impl Rights<'_> {
     }
 }
 
-/// Adds `KILL` if the candidate needs it. If that is ruled out or would not help, a warning has the remedy.
+/// Adds the capability `KILL` if the candidate needs it. Warns with a remedy if `KILL` cannot be added or
+/// would not help.
 pub(super) fn allow_signals(
     parts: &Parts,
     command: &[Value],
@@ -81,7 +83,7 @@ pub(super) fn allow_signals(
     };
     if rights.is_root() != Some(false) && !rights.has_kill() {
         if rights.may_list("drop", KILL) {
-            // A policy of the cluster may demand that.
+            // `KILL` stays dropped, because a cluster policy may require the drop.
             report.warn(warning("", "move KILL from securityContext.capabilities.drop to add"));
         } else if let Some(added) = added(container).filter(|_| settings.is_current()) {
             added.push(KILL.into());
@@ -93,7 +95,8 @@ pub(super) fn allow_signals(
             report.warn(warning("", "add KILL to securityContext.capabilities.add"));
         }
     }
-    // Kubernetes gives capabilities only to root. Most other containers could run a setuid program, and few do.
+    // Added capabilities take effect only for root. Most non-root containers could run a setuid program but
+    // few do, so the warning needs evidence.
     let runs_setuid_program = command.iter().chain(items(&work["args"])).any(names_setuid_program);
     let is_likely = match rights.is_root() {
         Some(true) => false,
@@ -121,7 +124,7 @@ fn added(container: &mut Object) -> Option<&mut Vec<Value>> {
     container.get_mut("securityContext")?.pointer_mut("/capabilities/add")?.as_array_mut()
 }
 
-/// The word may be a script.
+/// Whether a command-line argument, which may be a whole shell script, names one of [`SETUID_PROGRAMS`].
 fn names_setuid_program(word: &Value) -> bool {
     let mut words =
         word.as_str().unwrap_or_default().split(|one: char| one.is_whitespace() || ";&|(".contains(one));

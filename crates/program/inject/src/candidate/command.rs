@@ -1,4 +1,4 @@
-//! The command of the work: that of its container, of `--command`, or of its image.
+//! Determines the work's command from the container, from `--command`, or from the image, in this order.
 
 use serde_json::Value;
 
@@ -8,18 +8,18 @@ use crate::image::ReadImage;
 use crate::record::Record;
 use crate::{Mode, Report, Settings};
 
-/// s6-overlay and systemd, which end at once unless they are process 1.
+/// The paths of s6-overlay and systemd, which exit at once unless they are process 1.
 const INITS: [&str; 5] =
     ["/init", "/sbin/init", "/usr/sbin/init", "/lib/systemd/systemd", "/usr/lib/systemd/systemd"];
 
-/// The image of the container, if nothing else says what it runs.
+/// The container's image, if the command has to be read from the registry.
 pub(super) fn needed_image<'a>(work: &'a Value, settings: &Settings) -> Option<&'a str> {
     let is_needed =
         settings.mode == Mode::Exec && items(&work["command"]).is_empty() && settings.command.is_empty();
     work["image"].as_str().filter(|image| is_needed && !image.trim().is_empty())
 }
 
-/// The words that the container's `args` follow.
+/// The work's command, without the container's `args`.
 pub(super) fn of_work(parts: &Parts, record: &mut Record, report: &mut Report) -> Result<Vec<Value>, String> {
     let Parts { work, settings, .. } = parts;
     let name = fields::name(work);

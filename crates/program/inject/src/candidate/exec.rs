@@ -1,4 +1,5 @@
-//! Wraps the command of the work in `quorate exec`, with the options that keep what the kubelet did for the work.
+//! Wraps the work's command in `quorate exec`, with options that take over the probes, hooks and stop signal
+//! from the kubelet.
 
 use serde_json::Value;
 
@@ -13,7 +14,8 @@ use crate::{Report, health, other_containers, termination};
 /// The default of `--min-ready`.
 const MIN_READY_SECONDS: u64 = 5;
 
-/// Changes the container of the work, and returns the init container that brings the program.
+/// Wraps the command of the work's container, and returns the init container that copies the `quorate` binary
+/// into the pod.
 pub(super) fn wrap(
     parts: &Parts,
     container: &mut Object,
@@ -44,7 +46,7 @@ pub(super) fn wrap(
     container.insert("command".into(), [wrapper.concat(), command].concat().into());
     fields::append(container, "ports", vec![parts.port()])?;
     fields::append(container, "volumeMounts", parts.mounts())?;
-    // Those of the work would fail on a standby, where its command does not run.
+    // The work's own probes would fail on a standby, where the command does not run.
     for (key, probe) in parts.probes() {
         record::replace(container, key, probe, &mut record.former_container);
     }
@@ -67,7 +69,8 @@ pub(super) fn wrap(
     Ok(parts.installer())
 }
 
-/// The options that version 0.1.0 lacks, in the order of the chart's `quorate.execOptions`.
+/// The options of `quorate exec` that version 0.1.0 lacks, in the same order as in the chart's
+/// `deployment.yaml`.
 fn supervision(
     parts: &Parts,
     container: &mut Object,
@@ -87,7 +90,8 @@ fn supervision(
     }
     let signal = termination::stop_signal(work, settings, container, record, report);
     derived.extend(signal.map(|signal| ("--stop-signal", signal)));
-    // A Job gets --on-exit. A restart in place is for work that ends with 0, and must not hide a crash.
+    // A Job gets --on-exit instead. `--on-exit restart` is for work that exits with 0, and must not hide a
+    // crash.
     if !workload.is_job() && settings.option_values("--on-exit").all(|value| value == "restart") {
         derived.push(("--on-failure", "exit".into()));
     }
@@ -114,7 +118,8 @@ fn supervision(
     Ok(derived)
 }
 
-/// The probes as they are, unless a flag asks for a health check as in version 0.1.0.
+/// The options that pass the work's probes to the candidate. With `--promote` or a `--health-*` flag, the
+/// probes become a single health check as in version 0.1.0.
 fn probes(parts: &Parts, report: &mut Report) -> Result<Options, String> {
     let Parts { work, settings, .. } = parts;
     let cause = match settings.health_option() {
@@ -135,7 +140,8 @@ fn probes(parts: &Parts, report: &mut Report) -> Result<Options, String> {
     Ok(derived)
 }
 
-/// Whether the cluster has no name, and another one could use the same voters. A release has the name in its values.
+/// Whether no cluster name is set, although another cluster could use the same voters. False for a chart
+/// release, whose values set the name.
 fn may_need_cluster_name(Parts { work, settings, .. }: &Parts) -> bool {
     let is_named = settings.has_option("--cluster")
         || items(&work["env"]).iter().any(|own| fields::name(own) == "QUORATE_CLUSTER");

@@ -1,4 +1,4 @@
-//! What a pod needs so that its candidate labels it while it leads: the switch, and a token for the API server.
+//! Lets a candidate label its pod while it leads: adds the enabling variable and a token for the API server.
 
 use serde_json::{Value, json};
 
@@ -11,15 +11,17 @@ pub(super) const SWITCH_VARIABLE: &str = "QUORATE_GATES_POD_LABEL_ENABLED";
 const KEY_VARIABLE: &str = "QUORATE_GATES_POD_LABEL_KEY";
 /// The default of `gates.podLabel.key`.
 pub(crate) const DEFAULT_KEY: &str = "quorate.dev/role";
-/// The value of the label.
+/// The value of the label on the leader's pod.
 pub(crate) const LEADER: &str = "leader";
 
 const TOKEN_DIRECTORY: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
-/// The lifetime that Kubernetes gives its own tokens. It prolongs only these for clients that never read the file again.
+/// The lifetime of Kubernetes' default tokens. Only tokens with exactly this lifetime are extended for
+/// clients that never reload the file.
 const TOKEN_SECONDS: u32 = 3607;
 
-/// The volume with the token and its directory, unless the candidate's container gets one anyway. The manifest does not
-/// show whether its `ServiceAccount` turns tokens off. Kubernetes mounts none where a container has one.
+/// The token volume and its mount path, unless the candidate's container is certain to get a token. The
+/// manifest does not show whether the `ServiceAccount` disables tokens. Kubernetes skips its own mount if the
+/// path is taken.
 pub(super) fn token(parts: &Parts) -> Option<(Value, String)> {
     let has_token = parts.settings.mode == Mode::Exec
         && (parts.pod["automountServiceAccountToken"] == true || own_token_volume(parts).is_some());
@@ -33,13 +35,13 @@ pub(super) fn token(parts: &Parts) -> Option<(Value, String)> {
         {"serviceAccountToken": {"path": "token", "expirationSeconds": TOKEN_SECONDS}},
         {"configMap": {"name": "kube-root-ca.crt", "items": file("ca.crt")}},
         {"downwardAPI": {"items": [namespace]}},
-        // OpenShift has this in the directory, too, and the work may need it.
+        // OpenShift also puts its service CA into this directory, and the work may need that file.
         {"configMap": {"name": "openshift-service-ca.crt", "items": file("service-ca.crt"), "optional": true}},
     ]);
     Some((json!({"name": "quorate-token", "projected": {"sources": sources}}), TOKEN_DIRECTORY.to_owned()))
 }
 
-/// The volume that the work has where the token belongs.
+/// The volume that the work's container already mounts at the token's path.
 fn own_token_volume<'a>(parts: &Parts<'a>) -> Option<&'a Value> {
     let is_there = |mount: &&Value| {
         mount["mountPath"].as_str().map(|path| path.trim_end_matches('/')) == Some(TOKEN_DIRECTORY)
@@ -48,7 +50,8 @@ fn own_token_volume<'a>(parts: &Parts<'a>) -> Option<&'a Value> {
     items(&parts.pod["volumes"]).iter().find(|volume| volume["name"] == mount["name"])
 }
 
-/// Notes the label's key in the record. Refuses pods in which the label would not mean the leader.
+/// Stores the key of the leader label in the record. Fails if the label could not be set, or would not
+/// identify the leader.
 pub(super) fn note(
     parts: &Parts,
     labels: &Value,

@@ -28,7 +28,8 @@ pub(super) fn options(parts: &Parts, report: &mut Report) -> Result<Options, Str
         ("--identity", identity),
         ("--pid-namespace", "auto".into()),
     ];
-    // Nobody mails the log of a pod, and it has to say why the command did not run.
+    // `--once` is quiet by default because cron mails all output. A pod's log has to say why the command did
+    // not run.
     if !items(&parts.work["env"]).iter().any(|own| fields::name(own) == "QUORATE_LOG_LEVEL") {
         options.push(("--log-level", "info".into()));
     }
@@ -52,7 +53,8 @@ fn validate(parts: &Parts, identity: &str) -> Result<(), String> {
     Err(refusal.into())
 }
 
-/// A Job fails if its deadline passes during the hold. So half of that time is left for the pod's start and for retries.
+/// The value for `--hold-at-least`. A Job fails if its deadline passes during the hold, so half of the
+/// deadline is reserved for the pod's start and for retries.
 fn hold(parts: &Parts) -> Result<Duration, String> {
     let given = |flag| parts.settings.option_values(flag).find_map(duration::parse);
     let deadlines = [parts.job_spec(), parts.pod].map(|spec| spec["activeDeadlineSeconds"].as_u64());

@@ -14,7 +14,7 @@ const POD_IP_FIELD: &str = "status.podIP";
 const SECRETS: &str = "/etc/quorate-secrets";
 pub(super) const PROGRAM_VOLUME: &str = "quorate-program";
 const PROGRAM_DIRECTORY: &str = "/opt/quorate";
-/// For what the candidate remembers when its container restarts.
+/// The volume for candidate state that has to survive a restart of the container.
 pub(crate) const STATE_VOLUME: &str = "quorate-state";
 pub(crate) const STATE_DIRECTORY: &str = "/run/quorate-state";
 pub(crate) const CONFIGURATION_VOLUME: &str = "quorate-configuration";
@@ -58,7 +58,8 @@ impl<'a> Parts<'a> {
         Self { workload, settings, spec: &object["spec"], pod, work, port, election }
     }
 
-    /// The name of the variable for a field of the pod. It is another if the work has this name for something else.
+    /// The name of the variable that exposes a pod field. The name gets a suffix if the work uses `name` for
+    /// something else.
     fn field_variable(&self, name: &str, path: &str) -> String {
         let is_taken =
             |own: &Value| fields::name(own) == name && own["valueFrom"]["fieldRef"]["fieldPath"] != path;
@@ -69,7 +70,7 @@ impl<'a> Parts<'a> {
         }
     }
 
-    /// What the kubelet replaces by the pod's address.
+    /// A `$(VARIABLE)` reference that the kubelet expands to the pod's IP address.
     pub(super) fn pod_ip(&self) -> String {
         format!("$({})", self.field_variable("POD_IP", POD_IP_FIELD))
     }
@@ -81,7 +82,7 @@ impl<'a> Parts<'a> {
         Some(field(&self.field_variable("POD_REVISION", &path), &path))
     }
 
-    /// What the kubelet replaces by the pod's revision, if the workload has trials.
+    /// A `$(VARIABLE)` reference that the kubelet expands to the pod's revision, if the workload has trials.
     pub(super) fn revision(&self) -> Option<String> {
         self.revision_variable().map(|variable| format!("$({})", fields::name(&variable)))
     }
@@ -101,9 +102,10 @@ impl<'a> Parts<'a> {
         self.workload.own_election()
     }
 
-    /// `quorate status` in the container sees the candidate's variables, but not its flags.
+    /// The variables that mirror configuration flags in `--options`, because `quorate status` in the
+    /// container cannot see the candidate's flags.
     pub(super) fn option_variables(&self) -> impl Iterator<Item = &(String, String)> {
-        // A flag that refers to its own variable needs that variable as it is.
+        // If a flag's value refers to the flag's own variable, that variable must not be overwritten.
         let all =
             self.settings.variables.iter().filter(|(name, value)| !value.contains(&format!("$({name})")));
         all.filter(|_| self.settings.is_current())
@@ -113,9 +115,9 @@ impl<'a> Parts<'a> {
         let mut env = self.derived_env();
         env.extend(self.revision_variable());
         env.extend(self.settings.is_once().then(|| self.job_variable()));
-        // Last, because a flag may refer to any variable as $(NAME).
+        // The mirrored flags go last, because their values may refer to any earlier variable as $(NAME).
         for (name, value) in self.option_variables() {
-            // The variables for a password's file and for its variable exclude each other.
+            // `…_PASSWORD_FILE` and `…_PASSWORD_ENV` are mutually exclusive.
             let rival = name.replace("_PASSWORD_ENV", "_PASSWORD_FILE");
             env.retain(|derived| ![name.as_str(), &rival].contains(&fields::name(derived)));
             env.push(variable(name, value));
@@ -140,7 +142,8 @@ impl<'a> Parts<'a> {
         });
         env.push(variable("QUORATE_HTTP_LISTEN", &format!("[::]:{}", self.port)));
         if is_agent || self.election.contains('{') {
-            // The metrics of all agents and all ranges would have one name.
+            // Without a set name, the metrics of all agents and all election ranges would carry the same
+            // name.
             env.push(variable("QUORATE_METRICS_SET_NAME", &self.workload.own_election()));
         }
         if self.settings.is_election_shared
@@ -172,7 +175,7 @@ impl<'a> Parts<'a> {
         env
     }
 
-    /// Where a worker asks its sidecar.
+    /// The variable that gives the worker the address of its sidecar.
     pub(super) fn address(&self) -> Value {
         variable("QUORATE_ADDRESS", &format!("127.0.0.1:{}", self.port))
     }
@@ -181,7 +184,7 @@ impl<'a> Parts<'a> {
         json!({"name": NAME, "containerPort": self.port, "protocol": "TCP"})
     }
 
-    /// Each volume, and where the candidate has it.
+    /// The added volumes, each with its mount path in the candidate's container.
     fn mounted(&self) -> Vec<(Value, String)> {
         let mut all = Vec::new();
         if self.settings.mode == Mode::Exec {
@@ -201,7 +204,7 @@ impl<'a> Parts<'a> {
         }
         if let Some(full) = self.settings.voters.fullname() {
             if !self.settings.secrets.contains_key("auth") {
-                // Only a release with bundled voters has it.
+                // The Secret is optional, because only a release with bundled voters creates it.
                 secret("auth", json!({"secretName": format!("{full}-voters"), "optional": true}));
             }
             let volume =
@@ -227,7 +230,8 @@ impl<'a> Parts<'a> {
         self.mounted().into_iter().map(mount).collect()
     }
 
-    /// `/livez` never fails because a voter is down: a restart would not help.
+    /// The kubelet's probes of the candidate. `/livez` does not fail when a voter is down, because a restart
+    /// would not help.
     pub(super) fn probes(&self) -> [(&'static str, Value); 3] {
         let probe = |path, period: u32, failures: u32| {
             json!({
@@ -243,7 +247,8 @@ impl<'a> Parts<'a> {
         ]
     }
 
-    /// It ends before the work starts, so the work's resources cost nothing, and keep the pod's class of service.
+    /// The init container that copies the `quorate` binary. It exits before the work starts, so copying the
+    /// work's resources costs nothing, and preserves the pod's quality-of-service class.
     pub(super) fn installer(&self) -> Value {
         let of_work = |key: &str| {
             let amounts = &self.work["resources"][key];
@@ -261,7 +266,8 @@ impl<'a> Parts<'a> {
         }))
     }
 
-    /// A native sidecar: it starts before the work and ends after it, and lets a Job complete.
+    /// The candidate or agent as a native sidecar, which starts before the work, stops after it, and lets a
+    /// Job complete.
     pub(super) fn sidecar(&self, options: Vec<Value>) -> Value {
         let command = if self.settings.mode == Mode::Agent { "agent" } else { "run" };
         let args = [vec![command.into()], options].concat();
@@ -282,14 +288,15 @@ impl<'a> Parts<'a> {
         fields::without_nulls(&all.into())
     }
 
-    /// It shares what the pod has as a whole. Kubernetes refuses containers that ask for more than that, alone or together.
+    /// The sidecar's requests and limits. Resources that are set at pod level are omitted, because Kubernetes
+    /// refuses containers that exceed the pod's amount, alone or together.
     fn sidecar_resources(&self) -> Value {
         let own = |resource: &str, amount: &'static str| {
             let is_shared =
                 ["requests", "limits"].iter().any(|key| !self.pod["resources"][key][resource].is_null());
             (!is_shared).then_some(amount)
         };
-        // A quota may demand a limit of every container. The candidate never comes near this one.
+        // A quota may require a CPU limit on every container. The candidate uses far less than one core.
         let cpu_limit = own("cpu", "1").filter(|_| !self.work["resources"]["limits"]["cpu"].is_null());
         json!({
             "requests": {"cpu": own("cpu", "20m"), "memory": own("memory", "24Mi")},
@@ -297,7 +304,8 @@ impl<'a> Parts<'a> {
         })
     }
 
-    /// The restricted Pod Security Standard. It names a user only where the pod's is root: some platforms assign one.
+    /// A security context that meets the restricted Pod Security Standard. Sets a user only if the pod runs
+    /// as root, because some platforms assign the user.
     fn security(&self) -> Value {
         json!({
             "allowPrivilegeEscalation": false,

@@ -1,4 +1,5 @@
-//! What the pod as a whole needs because of the candidate: Secrets to pull its image, and leave to be evicted.
+//! Pod-level changes for the candidate: pull secrets for Quorate's image, and the annotation that allows
+//! eviction.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,5 @@
-//! How soon a `CronJob` runs again. It never reports less than the true time, so no valid hold is refused.
+//! Computes the interval of a `CronJob`'s schedule. The result is never too short, so no valid
+//! `--hold-at-least` is refused.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -31,7 +32,7 @@ pub(super) fn min_interval(schedule: &str) -> Option<Duration> {
     runs.iter().zip(runs.iter().skip(1)).map(|(run, next)| Duration::from_mins(next - run)).min()
 }
 
-/// The numbers from 0 to `max` that a field selects.
+/// The numbers from 0 to `max` that one field of a cron schedule selects.
 fn values(field: &str, max: u64) -> Option<BTreeSet<u64>> {
     let number = |text: &str| {
         let weekday = WEEKDAYS.into_iter().zip(0..).find_map(|(name, day)| (name == text).then_some(day));

@@ -1,18 +1,18 @@
-//! Names each setting in which an injection differs from the one before.
+//! Reports each setting in which an injection differs from the previous injection.
 
 use std::collections::BTreeMap;
 
 use crate::settings::option_groups;
 use crate::{Advice, Mode, Readiness, Report, Settings, Traffic, Voters, Wrapping};
 
-/// What the images that `inject` takes by default begin with.
+/// The name of the default image, up to its tag.
 const DEFAULT_IMAGE: &str = "quorate:";
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// A setting that is not the default.
 struct Given {
     value: String,
-    /// With its flag, and without what may be a secret.
+    /// The flag and value for the report. A value that may be secret is omitted.
     shown: String,
 }
 
@@ -21,7 +21,7 @@ pub(crate) fn report(earlier: &Settings, now: &Settings, is_reused: bool, report
     let mut after = listed(now);
     let mut dropped = Vec::new();
     for (flag, old) in before {
-        // An upgrade, or a move to other voters, is meant to end these.
+        // An upgrade or a move to other voters drops these flags on purpose.
         let is_meant =
             is_reused || ["--wrapping", "--release", "--voter", "--former-voter"].contains(&flag.as_str());
         let loses_own_image = flag == "--image"
@@ -57,7 +57,7 @@ pub(crate) fn report(earlier: &Settings, now: &Settings, is_reused: bool, report
     }
 }
 
-/// By the flag.
+/// The settings that differ from their defaults, and the image, keyed by flag.
 fn listed(settings: &Settings) -> BTreeMap<String, Given> {
     let list =
         |flag: &str, values: &[String]| (!values.is_empty()).then(|| values.join(&format!(" {flag} ")));

@@ -21,23 +21,24 @@ const PROBE_FIELDS: &[&str] = &[
     "terminationGracePeriodSeconds",
 ];
 const HOOK_FIELDS: &[&str] = &["exec", "httpGet", "tcpSocket", "sleep"];
-/// Action, field and values, the default first.
+/// The enum fields of handlers, as action, field and allowed values. The first value is the default.
 const CHOICES: [(&str, &str, [&str; 2]); 3] = [
     ("httpGet", "scheme", ["HTTP", "HTTPS"]),
     ("httpGet", "protocol", ["HTTP1", "HTTP2"]),
     ("grpc", "mode", ["Plaintext", "TLS"]),
 ];
-/// Those that version 0.2.0 refuses.
+/// The fields of [`CHOICES`] that version 0.2.0 refuses.
 const NEWER_CHOICES: [&str; 2] = ["protocol", "mode"];
 
 pub(crate) struct Known {
     pub(crate) handler: Value,
-    /// One for each change that may matter. Each continues "the livenessProbe …".
+    /// A warning for each change that may matter, worded to follow "the livenessProbe …".
     pub(crate) warnings: Vec<String>,
 }
 
 impl Known {
-    /// The error continues "it …". With an unknown value, a request in the wrong protocol would end healthy work.
+    /// Removes unknown fields from a handler. An unknown enum value is an error, because a probe in the wrong
+    /// protocol would stop healthy work. The error is worded to follow "because it …".
     pub(crate) fn of(handler: &Value, is_probe: bool) -> Result<Self, String> {
         let mut handler = fields::without_nulls(handler);
         let mut unknown = remove_unknown(&mut handler, if is_probe { PROBE_FIELDS } else { HOOK_FIELDS });
@@ -95,7 +96,8 @@ fn fields_within(field: &str) -> &'static [&'static str] {
     }
 }
 
-/// Returns their paths, such as `httpGet.method`. `known` are the fields at the top.
+/// Removes unknown fields recursively, and returns their paths, such as `httpGet.method`. `known` lists the
+/// allowed top-level fields.
 fn remove_unknown(value: &mut Value, known: &[&str]) -> Vec<String> {
     let mut paths = Vec::new();
     match value {

@@ -1,6 +1,6 @@
-//! Changes the lines of a YAML document in which its value has changed, and no others.
+//! Edits a YAML document in place, touching only the lines whose values have changed.
 //!
-//! It knows the usual layouts only. The caller reads the result again, and does not use it if its value is wrong.
+//! Only common layouts are supported. The caller parses the result, and discards it if the value is wrong.
 
 use std::ops::Range;
 
@@ -17,7 +17,7 @@ struct Editor<'a> {
 pub(super) fn in_place(text: &str, node: &Node, old: &Value, new: &Value) -> Option<String> {
     let mut editor = Editor { text, edits: Vec::new() };
     editor.within(node, old, new)?;
-    // Insertions at one place keep their order, in which the inner ones are first.
+    // The sort is stable, so insertions at one position keep their order: inner nodes first.
     editor.edits.sort_by_key(|(range, _)| (range.start, range.end));
     let mut edited = String::new();
     let mut copied = 0;
@@ -29,7 +29,8 @@ pub(super) fn in_place(text: &str, node: &Node, old: &Value, new: &Value) -> Opt
 }
 
 impl Editor<'_> {
-    /// `None`, and no edits, if the node has to be replaced as a whole.
+    /// Records the edits that turn `old` into `new` inside the node. Returns `None` and records nothing if
+    /// the whole node has to be replaced.
     fn within(&mut self, node: &Node, old: &Value, new: &Value) -> Option<()> {
         let before = self.edits.len();
         let done = match (old, new) {
@@ -55,7 +56,7 @@ impl Editor<'_> {
             let key = &entry.key;
             let range = entry.range.clone();
             match (old.get(key), new.get(key)) {
-                // The key that merges other mappings into this one.
+                // Only the merge key `<<` appears in the text but not in the value.
                 (None, _) => {}
                 (Some(_), None) if index == 0 && !self.begins_line(range.start) => {
                     let next = entries.get(1).filter(|next| new.contains_key(&next.key))?;
@@ -124,7 +125,7 @@ impl Editor<'_> {
         Some(())
     }
 
-    /// Where the `-` of an item stands.
+    /// The byte offset of the `-` that introduces a list item.
     fn dash(&self, item: &Node) -> Option<usize> {
         Some(self.text.get(..item.range.start)?.trim_end().strip_suffix('-')?.len())
     }

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use serde_json::{Number, Value};
 
-/// The meaning of a scalar without quotes.
+/// Parses an unquoted scalar as null, a boolean, a number or a string.
 pub(super) fn read(plain: &str) -> Value {
     match plain {
         "" | "~" | "null" | "Null" | "NULL" => Value::Null,
@@ -30,7 +30,8 @@ fn number(plain: &str) -> Option<Number> {
     whole.or_else(|| Number::from_f64(plain.parse().ok()?))
 }
 
-/// A text in a form that every version of YAML reads as this text, in a block and in brackets.
+/// Quotes a string as needed, so that every version of YAML reads it back unchanged, in block style and in
+/// flow style.
 pub(super) fn write(text: &str) -> String {
     let word = text.strip_prefix("--").unwrap_or(text);
     let is_plain = word.starts_with(|first: char| first.is_ascii_alphabetic() || first == '/')
@@ -40,7 +41,7 @@ pub(super) fn write(text: &str) -> String {
     if is_plain {
         return text.to_owned();
     }
-    // YAML 1.1 takes the last two for line ends.
+    // YAML 1.1 treats U+2028 and U+2029 as line breaks.
     let is_special = |one: char| one.is_control() || "\u{feff}\u{fffe}\u{ffff}\u{2028}\u{2029}".contains(one);
     if text.contains('"') && !text.contains(is_special) {
         return format!("'{}'", text.replace('\'', "''"));

@@ -1,6 +1,6 @@
-//! Reads one YAML document: its value as Kubernetes sees it, and where each part of it stands in the text.
+//! Parses one YAML document into the value that Kubernetes sees, and the position of each node in the text.
 //!
-//! Messages repeat nothing of the text, because the document may be a Secret.
+//! Error messages never quote the text, because the document may be a Secret.
 
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -12,16 +12,18 @@ use serde_yaml::granit_parser::{Event, Parser, ScalarStyle, Span, StrInput, Stru
 use super::scalar;
 use crate::Error;
 
-/// The limit of the reader of JSON. The schemas in large `CustomResourceDefinitions` are about 40 levels deep.
+/// The maximum nesting depth, as in the JSON parser. The schemas in large `CustomResourceDefinitions` are
+/// about 40 levels deep.
 const DEPTH_LIMIT: usize = 128;
-/// How many bytes the anchors and aliases of a document may stand for. An object of Kubernetes has at most 3 MiB.
+/// The maximum size to which a document's anchors and aliases may expand. A Kubernetes object has at most 3
+/// MiB.
 const COPIES_LIMIT_BYTES: usize = 32 << 20;
 
-/// A part of the text.
+/// The position and the children of a YAML node in the source text.
 pub(super) struct Node {
-    /// From its first to its last character.
+    /// The node's byte range in the source text.
     pub(super) range: Range<usize>,
-    /// Whether it stands in brackets.
+    /// Whether the node is in flow style: `[…]` or `{…}`.
     pub(super) is_flow: bool,
     pub(super) parts: Parts,
 }
@@ -35,7 +37,7 @@ pub(super) enum Parts {
 
 pub(super) struct Entry {
     pub(super) key: String,
-    /// From the key to the end of the value.
+    /// The byte range from the start of the key to the end of the value.
     pub(super) range: Range<usize>,
     pub(super) node: Node,
 }
@@ -48,7 +50,7 @@ struct Reader<'a> {
     copied_bytes: usize,
 }
 
-/// `None` if the text has only comments.
+/// Parses a document into its root node and its value. Returns `None` if the text has only comments.
 pub(super) fn read(text: &str, first_line: usize) -> Result<Option<(Node, Value)>, Error> {
     let strict = without_lone_dashes(text);
     let events = Parser::new_from_str(&strict);
@@ -79,7 +81,7 @@ fn without_lone_dashes(text: &str) -> Cow<'_, str> {
     if suspects.is_empty() {
         return text.into();
     }
-    // Only the parser can tell a scalar of its own from a dash within a longer text.
+    // Only the parser can distinguish the scalar `-` from a dash within a longer string.
     let trial = replaced(&suspects);
     let mut lone = Vec::new();
     for event in Parser::new_from_str(&trial) {
@@ -88,7 +90,8 @@ fn without_lone_dashes(text: &str) -> Cow<'_, str> {
                 lone.extend(span.start.byte_offset().filter(|at| suspects.binary_search(at).is_ok()));
             }
             Ok(_) => {}
-            // The reader will report this error, and not one about a dash.
+            // Leave all dashes replaced, so that the reader reports this syntax error instead of an error
+            // about a dash.
             Err(_) => return trial.clone().into(),
         }
     }
@@ -97,7 +100,8 @@ fn without_lone_dashes(text: &str) -> Cow<'_, str> {
 
 impl<'a> Reader<'a> {
     fn error(&self, span: &Span, problem: &str) -> Error {
-        // What cannot be seen in an editor. The parser may fail only in a later line.
+        // Name characters that are invisible in an editor. They may be in an earlier line than the parser's
+        // error.
         let has = |unseen: char| self.text.lines().take(span.start.line()).any(|line| line.contains(unseen));
         let causes = [
             ('\u{a0}', "; the text has no-break spaces: replace them by ordinary ones"),
@@ -197,7 +201,7 @@ impl<'a> Reader<'a> {
         Ok(values.into())
     }
 
-    /// Of two equal keys the later one counts, as for kubectl.
+    /// Parses the entries of a mapping. As in kubectl, the last of several equal keys wins.
     fn entries(&mut self, mapping: &mut Node, depth: usize) -> Result<Value, Error> {
         let mut entries = Vec::new();
         let mut values = Map::new();

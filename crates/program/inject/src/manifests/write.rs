@@ -13,7 +13,8 @@ use super::tree::{self, Node};
 #[derive(Clone, Copy)]
 struct Ordered<'a>(&'a Value, Option<&'a Node>);
 
-/// Known keys first, then `name`, then the alphabet.
+/// Sorts a mapping's entries: the keys of `old` in their original order, then `name`, then the other keys
+/// alphabetically.
 fn entries<'a>(map: &'a Map<String, Value>, old: Option<&'a Node>) -> Vec<(&'a str, Ordered<'a>)> {
     let known = old.map_or(&[][..], Node::entries).iter().enumerate();
     let known: HashMap<_, _> =
@@ -32,7 +33,7 @@ fn items<'a>(list: &'a [Value], old: Option<&'a Node>) -> impl Iterator<Item = O
         .map(move |(index, item)| Ordered(item, old.and_then(|old| old.items().get(index))))
 }
 
-/// YAML in one line.
+/// Writes a value as YAML in flow style, on one line.
 pub(super) fn flow(value: &Value, old: Option<&Node>) -> String {
     match value {
         Value::Object(map) => {
@@ -48,7 +49,8 @@ pub(super) fn flow(value: &Value, old: Option<&Node>) -> String {
     }
 }
 
-/// YAML whose first line goes on at `column`, and whose last line has no end.
+/// Writes a value as YAML in block style, indented to `column`. The first line has no indentation, and the
+/// last has no line break.
 pub(super) fn block(value: &Value, old: Option<&Node>, column: usize) -> String {
     let lines: Vec<String> = match value {
         Value::Object(map) if !map.is_empty() => {
@@ -63,7 +65,7 @@ pub(super) fn block(value: &Value, old: Option<&Node>, column: usize) -> String 
     lines.join(&new_line(column))
 }
 
-/// `key: value` of a block, as [`block`] writes.
+/// Writes one `key: value` entry, with the layout of [`block`].
 pub(super) fn entry(key: &str, value: &Value, old: Option<&Node>, column: usize) -> String {
     let key = scalar::write(key);
     let inner = match value {
@@ -78,7 +80,7 @@ pub(super) fn new_line(column: usize) -> String {
     format!("\n{}", " ".repeat(column))
 }
 
-/// JSON that is indented as `source` is.
+/// Writes a value as JSON, with the indentation and key order of `source`.
 pub(super) fn json(value: &Value, source: &str) -> String {
     let old = tree::read(source, 1).ok().flatten();
     let ordered = Ordered(value, old.as_ref().map(|(node, _)| node));

@@ -1,13 +1,15 @@
 //! Finds the workload of a pod by its owner references.
 //!
-//! It never guesses from a name or a label: if two pods of one workload got different answers, both would lead.
+//! Names and labels are never used to guess: if two pods of one workload got different elections, both would
+//! lead.
 
 use serde_json::Value;
 
 use crate::fields::items;
 use crate::workload::{Kind, Workload};
 
-/// The owners that are read, as API group, version and kind. A Deployment or `CronJob` is only named.
+/// The owner kinds that are fetched from the API server, as group, version and kind. For a Deployment or
+/// `CronJob`, the name in the reference is enough.
 const READ_KINDS: [(&str, &str, &str); 5] = [
     ("apps", "v1", "ReplicaSet"),
     ("apps", "v1", "StatefulSet"),
@@ -16,23 +18,23 @@ const READ_KINDS: [(&str, &str, &str); 5] = [
     ("argoproj.io", "v1alpha1", "Rollout"),
 ];
 
-/// A reference to the object that controls another.
+/// An owner reference to the controller of an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Owner<'a> {
-    /// Its API group.
+    /// The owner's API group, such as `apps`.
     pub group: &'a str,
-    /// The version of that group.
+    /// The owner's API version without the group, such as `v1`.
     pub version: &'a str,
-    /// Its kind, such as `ReplicaSet`.
+    /// The owner's kind, such as `ReplicaSet`.
     pub kind: &'a str,
-    /// Its name, in the same namespace.
+    /// The owner's name, in the namespace of the owned object.
     pub name: &'a str,
-    /// What tells it from an earlier or later object of that name.
+    /// The UID that distinguishes the owner from an earlier or later object of the same name.
     pub uid: &'a str,
 }
 
 impl<'a> Owner<'a> {
-    /// The next object that has to be read for a pod, after those in `owners`.
+    /// The next owner of the pod to fetch, given the `owners` fetched so far. `None` if no more are needed.
     #[must_use]
     pub fn next(pod: &'a Value, owners: &'a [Value]) -> Option<Self> {
         let owner = match owners {
@@ -53,7 +55,7 @@ impl<'a> Owner<'a> {
     }
 }
 
-/// The workload that the filter would have been given. The error says why there is none.
+/// The pod's workload, as `quorate inject` would identify it. The error says why the workload is unknown.
 pub(super) fn workload(pod: &Value, owners: &[Value]) -> Result<Workload, String> {
     let own = Owner::of(pod).ok_or("it has no owner")?;
     let controller =
@@ -75,19 +77,22 @@ pub(super) fn workload(pod: &Value, owners: &[Value]) -> Result<Workload, String
     Ok(Workload { kind, name: name.into(), namespace: namespace(pod) })
 }
 
-/// How many pods the workload of a `ReplicaSet` is to have. During a rollout the set itself has fewer.
+/// The desired replicas of the workload that owns a `ReplicaSet`. During a rollout the `ReplicaSet` itself
+/// has fewer.
 pub(super) fn desired_replicas(controller: &Value) -> Option<u64> {
     let keys = ["deployment.kubernetes.io/desired-replicas", "rollout.argoproj.io/desired-replicas"];
     keys.iter().find_map(|key| controller["metadata"]["annotations"][key].as_str()?.parse().ok())
 }
 
-/// A restore from a backup drops owner references, and a `CronJob` adopts no Jobs.
+/// Whether a Job's annotations show that a `CronJob` created it. A restore from a backup drops owner
+/// references, and a `CronJob` adopts no Jobs.
 fn is_of_cron_job(job: &Value) -> bool {
     let marks = ["batch.kubernetes.io/cronjob-scheduled-timestamp", "cronjob.kubernetes.io/instantiate"];
     marks.iter().any(|mark| job["metadata"]["annotations"][mark].is_string())
 }
 
-/// A Rollout may take its template from a Deployment, whose own pods run on until it is scaled down. All are one election.
+/// The kind and name that determine a Rollout's election. A Rollout that takes its template from a Deployment
+/// shares the Deployment's election, because the Deployment's pods run until it is scaled down.
 fn of_rollout<'a>(name: &'a str, rollout: &'a Value) -> Result<(Kind, &'a str), String> {
     let source = &rollout["spec"]["workloadRef"];
     match (source["kind"].as_str(), source["name"].as_str()) {
@@ -97,14 +102,16 @@ fn of_rollout<'a>(name: &'a str, rollout: &'a Value) -> Result<(Kind, &'a str), 
     }
 }
 
-/// Stands for the workload of a pod whose election is given. It has no revisions, and so no trials.
+/// A stand-in workload for a pod with an unknown owner and an explicit election. The stand-in has no
+/// revisions, and so no trials.
 pub(super) fn by_itself(pod: &Value) -> Workload {
     let ends = matches!(pod["spec"]["restartPolicy"].as_str(), Some("Never" | "OnFailure"));
     let kind = if ends { Kind::Job } else { Kind::Pod };
     Workload { kind, name: written_name(pod).into(), namespace: namespace(pod) }
 }
 
-/// The name in the object's manifest, which had only `generateName` if the API server has made one up.
+/// The name as written in the object's manifest: the `generateName` prefix if there is one, and otherwise
+/// `name`.
 fn written_name(object: &Value) -> &str {
     let text = |key: &str| object["metadata"][key].as_str().filter(|text| !text.is_empty());
     text("generateName").map(|prefix| prefix.trim_end_matches('-')).or(text("name")).unwrap_or_default()

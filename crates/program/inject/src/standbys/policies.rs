@@ -1,7 +1,8 @@
-//! Network policies that keep a candidate from its voters, or Prometheus from the candidate, and the rules to add.
+//! Warns of network policies that block a candidate from its voters, or Prometheus from the candidate, and
+//! suggests rules.
 //!
-//! Policies add up, so one fitting rule in any of them is enough. Only the labels of bundled voters are known. For other
-//! peers, a rule that names the port is taken to be meant for them.
+//! Policies are additive, so one matching rule in any policy is enough. Only the labels of bundled voters are
+//! known. For other peers, a rule that names the peer's port is assumed to allow the peer.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +16,8 @@ use crate::{Report, Settings, Voters, manifests};
 
 const REDIS_PORT: u64 = 6379;
 const SENTINEL_PORT: u64 = 26379;
-/// A policy sees the port behind a Service. For DNS that is 5353 on `OpenShift`, and for many API servers 6443.
+/// The ports of DNS pods. A policy applies to the port behind a Service: 5353 for DNS on `OpenShift`, and
+/// 6443 for many API servers.
 const DNS_PORTS: [u64; 2] = [53, 5353];
 const API_SERVER_PORTS: [u64; 2] = [443, 6443];
 const NAMESPACE_LABEL: &str = "kubernetes.io/metadata.name";
@@ -23,7 +25,7 @@ const NAMESPACE_LABEL: &str = "kubernetes.io/metadata.name";
 /// A connection that a candidate makes or accepts.
 struct Connection<'a> {
     peer: Peer<'a>,
-    /// One of them has to be open.
+    /// Alternative ports, of which at least one has to be open.
     ports: Vec<u64>,
 }
 
@@ -47,7 +49,8 @@ pub(super) fn warn(standbys: &Standbys, settings: &Settings, report: &mut Report
         for rule in limiting.iter().flat_map(|policy| items(&policy["spec"][direction])) {
             blocked.retain(|connection| !connection.is_allowed(items(&rule["ports"]), items(&rule[peers])));
         }
-        // A policy for the whole namespace is the last choice for a rule that only these pods need.
+        // Prefer a policy that selects specific pods, because the rest of the namespace does not need the
+        // rule.
         let narrowest =
             limiting.iter().min_by_key(|policy| matches(&policy["spec"]["podSelector"], &Value::Null));
         let (Some(policy), Some(first)) = (narrowest, blocked.first()) else { continue };
@@ -63,7 +66,8 @@ pub(super) fn warn(standbys: &Standbys, settings: &Settings, report: &mut Report
     }
 }
 
-/// Without `policyTypes`, a policy limits ingress, and egress only if it has such rules.
+/// Whether a policy restricts this direction. Without `policyTypes`, it always restricts ingress, and
+/// restricts egress only if it has egress rules.
 fn limits(spec: &Value, direction: &str) -> bool {
     match items(&spec["policyTypes"]) {
         [] => direction == "ingress" || !items(&spec[direction]).is_empty(),
@@ -71,7 +75,7 @@ fn limits(spec: &Value, direction: &str) -> bool {
     }
 }
 
-/// The connections whose loss is worst come first.
+/// The connections that a candidate opens, the most important first.
 fn outgoing<'a>(standbys: &'a Standbys, settings: &'a Settings) -> Vec<Connection<'a>> {
     let mut all = Vec::new();
     let mut needs_dns = true;
@@ -173,7 +177,7 @@ impl Peer<'_> {
         }
     }
 
-    /// Whether an entry of a rule's `from` or `to` may stand for this peer.
+    /// Whether an entry of a rule's `from` or `to` may match this peer.
     fn may_be(self, entry: &Value, names_port: bool) -> bool {
         let is_block = entry["ipBlock"].is_object();
         let namespaces = &entry["namespaceSelector"];
@@ -190,7 +194,8 @@ impl Peer<'_> {
                 let fits_namespace = if namespaces.is_null() {
                     is_in_same_namespace
                 } else {
-                    // A namespace's other labels are unknown, and the release may be elsewhere than the filter assumes.
+                    // The namespace's other labels are unknown, and the release may be in another namespace
+                    // than `quorate inject` assumes.
                     matches(namespaces, &json!({NAMESPACE_LABEL: namespace}))
                         || names_port
                         || !matches(pods, &Value::Null)
@@ -201,7 +206,8 @@ impl Peer<'_> {
     }
 }
 
-/// The labels of the chart's helper `quorate.voter` that no value changes.
+/// The labels of bundled voters that do not depend on chart values. The chart's helper `quorate.voter` sets
+/// them.
 fn voter_labels(release: &str) -> Value {
     json!({"app.kubernetes.io/component": "voter", "app.kubernetes.io/instance": release})
 }

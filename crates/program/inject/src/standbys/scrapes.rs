@@ -1,4 +1,5 @@
-//! Scrapes of the work, which fail on a standby for good, and the rule by which Prometheus leaves standbys out.
+//! Finds Prometheus scrapes of the work, which always fail on a standby, and builds the relabeling rule that
+//! skips standbys.
 
 use serde_json::{Value, json};
 
@@ -8,10 +9,11 @@ use crate::fields::{self, items};
 use crate::neighbours::{self, matches};
 
 const RULE_IN_MANUAL: &str = "the rule in docs/inject.md#scrapes-of-the-work";
-/// What Prometheus calls the annotation that has the record.
+/// The Prometheus meta label for the annotation `quorate.dev/injected`.
 const RECORD_LABEL: &str = "__meta_kubernetes_pod_annotation_quorate_dev_injected";
 
-/// The relabeling that drops each pod whose leader would have the label `key`, and that lacks it.
+/// The relabeling rule that drops standbys: pods that were injected with the leader label `key`, but do not
+/// carry it now.
 pub(crate) fn rule(key: &str) -> Value {
     let label =
         format!("__meta_kubernetes_pod_label_{}", key.replace(|one: char| !one.is_ascii_alphanumeric(), "_"));
@@ -34,7 +36,7 @@ pub(crate) fn scrapes_work(standbys: &Standbys, monitor: &Value, endpoint: &Valu
         return false;
     }
     if monitor["kind"] == "PodMonitor" {
-        // A name that no container declares is for the pods of other workloads.
+        // A port name that no container declares refers to the pods of other workloads.
         let port = ["port", "portNumber", "targetPort"]
             .into_iter()
             .map(|key| &endpoint[key])
@@ -64,7 +66,8 @@ fn looks_at(monitor: &Value, namespace: Option<&str>) -> bool {
     }
 }
 
-/// The candidate and the other containers respond in every pod.
+/// Whether a port belongs to the work. Ports of the candidate and of other containers respond on standbys,
+/// too.
 fn is_of_work(standbys: &Standbys, port: &Value) -> bool {
     !standbys.is_candidates_port(port)
         && standbys

@@ -1,4 +1,5 @@
-//! Volumes that do not follow the work to the next leader, or that change under the old revision.
+//! Warns of volumes whose data the next leader cannot reach, or whose content a rollout changes in the old
+//! pods.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +10,7 @@ use crate::fields::{self, items};
 use crate::{Report, rollout};
 
 const REMEDY: &str = "use one ReadWriteMany volume, or keep the state in a database";
-/// The platform writes these, and no release changes them.
+/// The config maps that the platform writes, and that no release of the application changes.
 const PLATFORM_CONFIG_MAPS: [&str; 3] =
     ["kube-root-ca.crt", "openshift-service-ca.crt", "istio-ca-root-cert"];
 
@@ -26,7 +27,8 @@ pub(super) fn warn(standbys: &Standbys, report: &mut Report) {
              has stored: {REMEDY}"
         ));
     }
-    // Any container of a pod keeps it from starting. The injector also sees the claims that were made from templates.
+    // A claim can block the pod's start whichever container mounts it. Skip claims made from templates, which
+    // the injector also sees.
     let volumes = items(&standbys.template()["spec"]["volumes"]).iter();
     for volume in volumes.filter(|volume| !of_each_pod.contains(&fields::name(volume))) {
         if let Some(name) = volume["persistentVolumeClaim"]["claimName"].as_str()
@@ -38,8 +40,8 @@ pub(super) fn warn(standbys: &Standbys, report: &mut Report) {
     }
 }
 
-/// After a failed trial the old work starts again in its container. The kubelet has updated its files by then, except
-/// those that are mounted by `subPath`.
+/// Warns of mutable config maps. After a failed trial the old work restarts in its container, where the
+/// kubelet has already updated the mounted files, except for `subPath` mounts.
 fn warn_of_config_maps(standbys: &Standbys, mounts: &[Value], report: &mut Report) {
     let is_whole = |mount: &Value| {
         ["subPath", "subPathExpr"].iter().all(|key| mount[key].as_str().is_none_or(str::is_empty))
@@ -67,7 +69,8 @@ fn warn_of_config_maps(standbys: &Standbys, mounts: &[Value], report: &mut Repor
     }
 }
 
-/// Recognises eight or more hexadecimal digits, and the ten characters that Kustomize appends.
+/// Whether a name ends in a content hash: eight or more hexadecimal digits, or the ten characters that
+/// Kustomize appends.
 fn ends_in_hash(name: &str) -> bool {
     let end = name.rsplit(['-', '.']).next().unwrap_or_default();
     end.len() >= 8 && end.chars().all(|one| one.is_ascii_hexdigit())

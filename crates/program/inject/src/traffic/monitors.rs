@@ -1,6 +1,6 @@
-//! Lets a `PodMonitor` or `ServiceMonitor` leave the standbys out, and undoes that.
+//! Makes a `PodMonitor` or `ServiceMonitor` skip standbys, and undoes that change.
 //!
-//! It adds a relabeling and does not narrow the selector, so the monitor goes on scraping the pods of other workloads,
+//! The monitor gets a relabeling rule instead of a narrower selector, so it still scrapes other workloads,
 //! the candidates, and the other containers.
 
 use serde_json::Value;
@@ -21,8 +21,9 @@ pub(super) fn is_marked(object: &Value) -> bool {
     is_monitor(object) && object["metadata"]["annotations"][ANNOTATION].is_string()
 }
 
-/// A workload outside of the input may need the rule, so only one that gives up its label takes it away. `services`
-/// has those of each backend.
+/// Adds or removes the rule that skips standbys. A workload outside the input may need the rule, so it is
+/// removed only for a workload that drops its leader label, or with `removes_all`. `services` lists the
+/// Services of each backend.
 pub(super) fn update(
     object: &mut Value,
     backends: &[Backend],

@@ -11,10 +11,10 @@ use crate::{Report, live};
 const GROUP: &str = "rbac.authorization.k8s.io";
 const KINDS: [&str; 2] = ["Role", "RoleBinding"];
 
-/// Kind, namespace and name.
+/// The kind, namespace and name of an RBAC object.
 pub(super) type Identity = (String, Option<String>, String);
 
-/// `None` unless an injection has added the object.
+/// Identifies a Role or `RoleBinding` that an injection has added. `None` for any other object.
 pub(super) fn identity(object: &Value) -> Option<Identity> {
     let kind = object["kind"].as_str().filter(|kind| KINDS.contains(kind))?;
     let name = fields::name(&object["metadata"]);
@@ -32,7 +32,8 @@ fn account(backend: &Backend) -> &str {
     names.find(|name| !name.is_empty()).unwrap_or("default")
 }
 
-/// The rules are those of deploy/rbac/label.yaml. A subject without a namespace is in that of its binding.
+/// The Role and `RoleBinding` that the workload needs, with the rules of deploy/rbac/label.yaml. The
+/// subject's namespace defaults to the binding's namespace.
 fn wanted(backend: &Backend) -> Vec<Value> {
     if backend.label().is_none() {
         return Vec::new();
@@ -56,13 +57,14 @@ fn wanted(backend: &Backend) -> Vec<Value> {
     [role, binding].iter().map(fields::without_nulls).collect()
 }
 
-/// The objects that are to follow the workload, because the input lacks them.
+/// The RBAC objects to insert after the workload, because the input lacks them.
 pub(super) fn missing(backend: &Backend, present: &[Identity]) -> Vec<Value> {
     let is_missing = |object: &Value| identity(object).is_some_and(|identity| !present.contains(&identity));
     wanted(backend).into_iter().filter(|object| backend.report.is_some() && is_missing(object)).collect()
 }
 
-/// Renews an object that an earlier injection has added, or sets it to null if it is no longer needed.
+/// Updates an RBAC object that an earlier injection has added, or sets the object to null if it is no longer
+/// needed.
 pub(super) fn update(object: &mut Value, backends: &[Backend], removes_all: bool, reports: &mut Vec<Report>) {
     let Some((kind, namespace, own_name)) = identity(object) else { return };
     let owner =

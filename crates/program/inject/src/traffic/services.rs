@@ -1,6 +1,7 @@
-//! Adds the leader's label to the selector of a Service, and takes it out again.
+//! Adds the leader label to the selector of a Service, and removes it again.
 //!
-//! A Service stays as it is if the label would cut off pods that others need. The report then says what to do.
+//! A Service stays unchanged if the label would exclude pods that must stay reachable. The report then gives
+//! a remedy.
 
 use serde_json::{Value, json};
 
@@ -115,7 +116,8 @@ fn restore(service: &mut Value) {
     }
 }
 
-/// What the user has to do about Services that are not in the input, and about pods from before.
+/// Reports what the user has to do about Services that are not in the input, and about running pods without
+/// the label.
 pub(super) fn report(backend: &Backend, report: &mut Report) {
     let namespace = backend.workload.namespace_flag();
     let patch = |key: &str, value: Value| {
@@ -133,7 +135,8 @@ pub(super) fn report(backend: &Backend, report: &mut Report) {
         )),
         _ => {}
     }
-    // The leader takes the label only from pods that a candidate has labelled, so these keep it until they end.
+    // The leader removes only labels that a candidate has set, so pods labelled by hand keep the label until
+    // they terminate.
     if let Some(key) = backend.label().filter(|_| backend.label() != backend.former_label())
         && !backend.workload.is_job()
         && !backend.was_scaled_down

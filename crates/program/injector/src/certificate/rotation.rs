@@ -1,36 +1,37 @@
-//! When the injector makes a new certificate, and when it begins to show it.
+//! Decides when the injector generates a new certificate, and when it starts to serve that certificate.
 //!
-//! Each certificate signs itself. Its successor is made after half of its lifetime, and shown after three quarters. So API
-//! servers have trusted the successor for a quarter of a lifetime when they first see it, and no review fails.
+//! Certificates are self-signed. A successor is generated after half of the lifetime, and served after three
+//! quarters. So API servers have trusted the successor for a quarter of a lifetime when they first see it,
+//! and no review fails.
 
 use std::time::Duration;
 
 use rcgen::{CertificateParams, DnType, ExtendedKeyUsagePurpose, KeyPair};
 use serde::{Deserialize, Serialize};
 
-/// An API server's clock may be so far behind.
+/// How far a certificate is backdated, in case an API server's clock is behind.
 const MAX_CLOCK_SKEW: Duration = Duration::from_hours(24);
 
-/// The longest time between two refreshes with which each replica sees each step of a rotation.
+/// The longest refresh interval at which every replica still observes every step of a rotation.
 pub(super) fn max_interval(lifetime: Duration) -> Duration {
     lifetime / 20
 }
 
-/// Not `Debug`, because it has the key.
+/// A self-signed certificate. Does not implement `Debug`, because it contains the private key.
 #[derive(Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Certificate {
     host: String,
-    /// In seconds since 1970.
+    /// The expiry time, in seconds since the Unix epoch.
     not_after: u64,
-    /// In PEM.
+    /// The certificate, in PEM.
     pub(super) chain: String,
-    /// In PEM.
+    /// The private key, in PEM.
     pub(super) key: String,
 }
 
 impl Certificate {
-    /// `now` counts from 1970.
+    /// Generates a key and a self-signed certificate for `host`. `now` is the time since the Unix epoch.
     fn generate(host: &str, lifetime: Duration, now: Duration) -> Result<Self, rcgen::Error> {
         let not_after = (now + lifetime).as_secs();
         let epoch = rcgen::date_time_ymd(1970, 1, 1);
@@ -49,17 +50,18 @@ impl Certificate {
     }
 }
 
-/// The oldest first.
+/// The certificates in the Secret, oldest first.
 #[derive(Default, Deserialize, Serialize)]
 pub(super) struct Certificates(Vec<Certificate>);
 
 impl Certificates {
-    /// What cannot be read counts as empty, and is replaced.
+    /// Parses the stored certificates. Invalid JSON gives an empty list, which the next renewal replaces.
     pub(super) fn parse(json: &[u8]) -> Self {
         serde_json::from_slice(json).unwrap_or_default()
     }
 
-    /// Adds a successor if one is due, and then drops those that have ended. Returns whether it did.
+    /// If a successor is due, generates it and drops expired certificates. Returns whether a certificate was
+    /// added.
     pub(super) fn renew(
         &mut self,
         host: &str,
@@ -80,7 +82,7 @@ impl Certificates {
         self.0.iter().map(|certificate| certificate.chain.as_str()).collect()
     }
 
-    /// The one to show. After [`Self::renew`] there is one.
+    /// The certificate to serve. Never `None` right after [`Self::renew`].
     pub(super) fn current(&self, lifetime: Duration, now: Duration) -> Option<&Certificate> {
         self.0.iter().find(|certificate| certificate.time_left(now) > lifetime / 4)
     }
