@@ -205,20 +205,19 @@ fn choose_container<'a>(template: &'a Value, settings: &Settings) -> Result<&'a 
     let is_named =
         |container: &&Value| settings.containers.iter().any(|name| name == fields::name(container));
     let named: Vec<&Value> = all.iter().filter(is_named).collect();
-    match (all, named.as_slice()) {
+    match (all, named.as_slice(), default) {
         _ if all.is_empty() || all.iter().any(|container| fields::name(container).is_empty()) => {
             Err("its pod template needs a list of containers, each with a name".into())
         }
-        ([only], _) | (_, &[only]) => Ok(only),
+        ([only], ..) | (_, &[only], _) => Ok(only),
         // An agent serves several containers. The first container only decides whether the agent gets a CPU
         // limit.
-        ([first, ..], _) if settings.mode == Mode::Agent => Ok(first),
-        _ => default.filter(|_| named.is_empty()).ok_or_else(|| {
-            format!(
-                "its pods have several containers ({}): name the one that does the work with --container NAME",
-                names(all).join(", ")
-            )
-        }),
+        ([first, ..], ..) if settings.mode == Mode::Agent => Ok(first),
+        (_, [], Some(default)) => Ok(default),
+        _ => Err(format!(
+            "its pods have several containers ({}): name the one that does the work with --container NAME",
+            names(all).join(", ")
+        )),
     }
 }
 
@@ -270,7 +269,9 @@ fn without_own(mut env: Vec<Value>, work: &Value) -> Result<Vec<Value>, String> 
             "QUORATE_HTTP_LISTEN" | "QUORATE_ADDRESS" => Some("--port"),
             _ => None,
         };
-        if let Some(flag) = flag.filter(|_| env.iter().any(|added| fields::name(added) == own)) {
+        if let Some(flag) = flag
+            && env.iter().any(|added| fields::name(added) == own)
+        {
             return Err(format!(
                 "the container {} sets {own}: remove that, and give {flag}",
                 fields::name(work)

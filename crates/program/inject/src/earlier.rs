@@ -187,7 +187,7 @@ impl Injected<'_> {
             is_election_shared: self.variable(SHARED_VARIABLE).is_some(),
             replicas: None,
             containers: self.containers(),
-            command: command.filter(|_| is_command_given).collect(),
+            command: if is_command_given { command.collect() } else { Vec::new() },
             images: BTreeMap::new(),
             port: self
                 .variable("QUORATE_HTTP_LISTEN")
@@ -247,9 +247,9 @@ fn default_policy(image: &str) -> &'static str {
 fn split_voters(list: &str) -> Vec<String> {
     let mut voters: Vec<String> = Vec::new();
     for piece in list.split(',') {
-        match voters.last_mut().filter(|_| !piece.contains("://")) {
-            Some(voter) => voter.extend([",", piece]),
-            None => voters.push(piece.to_owned()),
+        match voters.last_mut() {
+            Some(voter) if !piece.contains("://") => voter.extend([",", piece]),
+            _ => voters.push(piece.to_owned()),
         }
     }
     voters

@@ -117,7 +117,9 @@ impl<'a> Injection<'a> {
     }
 
     fn count(&mut self, settings: &Settings, former: Option<&Record>, containers: &[String]) {
-        if let Some(name) = settings.election.as_ref().filter(|_| !settings.is_election_shared) {
+        if let Some(name) = &settings.election
+            && !settings.is_election_shared
+        {
             let (workloads, has_newcomer) = self.elections.entry(name.clone()).or_default();
             *workloads += 1;
             *has_newcomer |= former.is_none_or(|former| former.election != *name);

@@ -229,7 +229,6 @@ fn why_left_alone(workload: &Workload, object: &Value, only: &[String]) -> Resul
         let is_meant = only.iter().any(|name| name.contains('/') && workload.is_called(name));
         return if is_meant { Err(why) } else { Ok(Some(why)) };
     }
-    let why =
-        workload.runs_quorate(object).or_else(|| workload.is_exempt(object).filter(|_| only.is_empty()));
-    Ok(why.map(str::to_owned))
+    let exemption = if only.is_empty() { workload.is_exempt(object) } else { None };
+    Ok(workload.runs_quorate(object).or(exemption).map(str::to_owned))
 }

@@ -113,7 +113,8 @@ impl Record {
     fn restore_work(&self, container: &mut Object) {
         let mut former = self.former_container.clone();
         if let Some(Value::Array(command)) = container.get_mut("command") {
-            let end = command.iter().position(|word| word == "--").filter(|_| command[0] == PROGRAM);
+            let is_wrapped = command.first().is_some_and(|program| program == PROGRAM);
+            let end = if is_wrapped { command.iter().position(|word| word == "--") } else { None };
             command.drain(..end.map_or(0, |end| end + 1));
             // Keep a command that the user has set since the injection, instead of falling back to the
             // image's command.

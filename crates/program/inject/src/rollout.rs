@@ -191,7 +191,7 @@ pub(crate) fn check_old_pods(
     let spec = &before["spec"];
     let named = workload.for_kubectl();
     let replicas = spec["replicas"].as_u64().unwrap_or(1);
-    let wanted = settings.replicas.filter(|_| workload.has_replicas()).map(u64::from);
+    let wanted = if workload.has_replicas() { settings.replicas.map(u64::from) } else { None };
     // A Deployment scales its old pods first, whatever its strategy.
     let adds_old_pods = wanted.is_some_and(|wanted| wanted > replicas);
     let remedy = match workload.kind {

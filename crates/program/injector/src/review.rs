@@ -54,7 +54,7 @@ impl Reviewer {
         turn: &mut Turn<'a>,
     ) -> Result<AdmissionResponse, String> {
         let is_new_pod = request.kind.kind == "Pod" && request.operation == Operation::Create;
-        let object = request.object.as_ref().filter(|_| is_new_pod);
+        let object = if is_new_pod { request.object.as_ref() } else { None };
         let object = object.ok_or("the webhook must be called only for pods, and only at CREATE")?;
         let namespace = request.namespace.as_deref().unwrap_or_default();
         let Some(served) = self.namespaces.iter().find(|served| served.name == namespace) else {
@@ -101,9 +101,10 @@ impl Reviewer {
         turn: &mut Turn<'a>,
     ) -> Result<InjectedPod, String> {
         let settings = (self.parse_settings)(flags)?;
-        let mut warnings = Vec::from_iter(
-            self.check_account(&namespace.name, object).filter(|_| settings.traffic == Traffic::Leader),
-        );
+        let mut warnings = Vec::new();
+        if settings.traffic == Traffic::Leader {
+            warnings.extend(self.check_account(&namespace.name, object));
+        }
         let (owners, neighbours) = tokio::join!(read_owners(namespace, object), namespace.neighbours());
         let pod = Pod::new(object, &owners?, settings.clone())?;
         let image = async {

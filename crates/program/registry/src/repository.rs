@@ -192,8 +192,10 @@ impl<'a> Repository<'a> {
             parameter("realm").ok_or(Error::Response("wants a token, and does not say from where"))?;
         let realm = self.transport.follow(response.url(), &realm)?;
         // After a redirect the repository may have another name.
-        let scope =
-            parameter("scope").filter(|_| !self.has_sent(response)).unwrap_or_else(|| self.scope.clone());
+        let scope = match parameter("scope") {
+            Some(scope) if !self.has_sent(response) => scope,
+            _ => self.scope.clone(),
+        };
         Ok(Some(Challenge::Bearer(TokenService { realm, service: parameter("service"), scope })))
     }
 

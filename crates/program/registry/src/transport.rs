@@ -75,9 +75,9 @@ impl Transport {
             let request = if at.origin() == url.origin() { authorize(request) } else { request };
             let response = send(request, &at).await?;
             let location = response.headers().get(LOCATION).and_then(|location| location.to_str().ok());
-            match location.filter(|_| response.status().is_redirection()) {
-                Some(location) => at = self.follow(&at, location)?,
-                None => return Ok(response),
+            match location {
+                Some(location) if response.status().is_redirection() => at = self.follow(&at, location)?,
+                _ => return Ok(response),
             }
         }
         Err(Error::Response("redirects too often"))

@@ -85,7 +85,9 @@ pub(super) fn allow_signals(
         if rights.may_list("drop", KILL) {
             // `KILL` stays dropped, because a cluster policy may require the drop.
             report.warn(warning("", "move KILL from securityContext.capabilities.drop to add"));
-        } else if let Some(added) = added(container).filter(|_| settings.is_current()) {
+        } else if settings.is_current()
+            && let Some(added) = added(container)
+        {
             added.push(KILL.into());
             record.has_added_kill = true;
             report.change(format!(

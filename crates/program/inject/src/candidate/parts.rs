@@ -77,7 +77,10 @@ impl<'a> Parts<'a> {
 
     /// The variable for the pod's revision, if the workload has trials.
     fn revision_variable(&self) -> Option<Value> {
-        let label = self.workload.revision_label().filter(|_| self.settings.has_trials())?;
+        if !self.settings.has_trials() {
+            return None;
+        }
+        let label = self.workload.revision_label()?;
         let path = format!("metadata.labels['{label}']");
         Some(field(&self.field_variable("POD_REVISION", &path), &path))
     }
@@ -105,10 +108,9 @@ impl<'a> Parts<'a> {
     /// The variables that mirror configuration flags in `--options`, because `quorate status` in the
     /// container cannot see the candidate's flags.
     pub(super) fn option_variables(&self) -> impl Iterator<Item = &(String, String)> {
+        let all = if self.settings.is_current() { self.settings.variables.as_slice() } else { &[] };
         // If a flag's value refers to the flag's own variable, that variable must not be overwritten.
-        let all =
-            self.settings.variables.iter().filter(|(name, value)| !value.contains(&format!("$({name})")));
-        all.filter(|_| self.settings.is_current())
+        all.iter().filter(|(name, value)| !value.contains(&format!("$({name})")))
     }
 
     pub(super) fn env(&self) -> Vec<Value> {
@@ -297,7 +299,8 @@ impl<'a> Parts<'a> {
             (!is_shared).then_some(amount)
         };
         // A quota may require a CPU limit on every container. The candidate uses far less than one core.
-        let cpu_limit = own("cpu", "1").filter(|_| !self.work["resources"]["limits"]["cpu"].is_null());
+        let cpu_limit =
+            if self.work["resources"]["limits"]["cpu"].is_null() { None } else { own("cpu", "1") };
         json!({
             "requests": {"cpu": own("cpu", "20m"), "memory": own("memory", "24Mi")},
             "limits": {"cpu": cpu_limit, "memory": own("memory", "64Mi")},

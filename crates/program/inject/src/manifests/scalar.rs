@@ -24,7 +24,7 @@ fn number(plain: &str) -> Option<Number> {
     let (digits, radix) =
         prefixes.into_iter().find_map(|(prefix, radix)| Some((unsigned.strip_prefix(prefix)?, radix)))?;
     let digits = if unsigned == "0" { "0" } else { digits };
-    let whole = u64::from_str_radix(digits, radix).ok().filter(|_| !digits.starts_with('+'));
+    let whole = if digits.starts_with('+') { None } else { u64::from_str_radix(digits, radix).ok() };
     let sign = if plain.starts_with('-') { -1 } else { 1 };
     let whole = whole.and_then(|whole| Number::from_i128(sign * i128::from(whole)));
     whole.or_else(|| Number::from_f64(plain.parse().ok()?))

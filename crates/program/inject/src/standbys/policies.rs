@@ -137,7 +137,7 @@ impl Connection<'_> {
     fn rule(&self) -> Value {
         let tcp = self.ports.iter().map(|port| json!({"port": port}));
         let udp = self.ports.iter().map(|port| json!({"port": port, "protocol": "UDP"}));
-        let ports: Value = udp.filter(|_| self.peer == Peer::Dns).chain(tcp).collect();
+        let ports: Value = if self.peer == Peer::Dns { udp.chain(tcp).collect() } else { tcp.collect() };
         match self.peer {
             Peer::BundledVoter { release, .. } => {
                 let voters =

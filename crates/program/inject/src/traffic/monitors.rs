@@ -51,7 +51,9 @@ pub(super) fn update(
             if backend.label().or(backend.former_label()).is_some() {
                 concerned = concerned.or(backend.report);
             }
-            if let Some(label) = backend.label().filter(|_| standbys.are_idle()) {
+            if let Some(label) = backend.label()
+                && standbys.are_idle()
+            {
                 add_rule(&mut monitor, index, label);
             }
         }

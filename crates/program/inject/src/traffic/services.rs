@@ -137,7 +137,8 @@ pub(super) fn report(backend: &Backend, report: &mut Report) {
     }
     // The leader removes only labels that a candidate has set, so pods labelled by hand keep the label until
     // they terminate.
-    if let Some(key) = backend.label().filter(|_| backend.label() != backend.former_label())
+    if let Some(key) = backend.label()
+        && backend.former_label() != Some(key)
         && !backend.workload.is_job()
         && !backend.was_scaled_down
     {
