@@ -32,7 +32,8 @@ impl InjectArguments {
         let mut voters = self.voter.iter().chain(&self.former_voter);
         let refusal = if is_sidecar && settings.has_option("--health-cmd") {
             "a sidecar has no shell, and cannot run --health-cmd: give --health-http"
-        } else if settings.is_once() && (settings.mode != Mode::Exec || settings.wrapping == Wrapping::Former)
+        } else if settings.is_once()
+            && (settings.mode != Mode::Exec || settings.wrapping == Wrapping::Version01)
         {
             "--once needs --mode exec, and the image and manifests of Quorate 0.3.0 or later"
         } else if settings.is_once()

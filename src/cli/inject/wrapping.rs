@@ -68,7 +68,7 @@ impl WrappingFlags {
     pub(super) fn reuse(&mut self, earlier: &Settings) {
         if self.image.is_none() && self.wrapping.is_none() {
             self.wrapping = match earlier.wrapping {
-                Wrapping::Former => Some("0.1".into()),
+                Wrapping::Version01 => Some("0.1".into()),
                 Wrapping::Version02 => Some("0.2".into()),
                 Wrapping::Version03 => Some("0.3".into()),
                 Wrapping::Current => None,
@@ -83,8 +83,8 @@ impl WrappingFlags {
     }
 
     pub(super) fn wrapping(&self) -> Wrapping {
-        if self.former_cause().is_some() {
-            Wrapping::Former
+        if self.cause_of_0_1().is_some() {
+            Wrapping::Version01
         } else if self.has_tag("0.2.0") || self.wrapping.as_deref() == Some("0.2") {
             Wrapping::Version02
         } else if self.has_tag("0.3.0") || self.wrapping.as_deref() == Some("0.3") {
@@ -100,14 +100,14 @@ impl WrappingFlags {
             "warning: because of {}, these are the manifests of Quorate 0.1.0. A broken release can replace all good \
              pods, a crash does not restart the container, and probes and hooks do not keep their meaning \
              (docs/upgrading.md)",
-            self.former_cause()?
+            self.cause_of_0_1()?
         ))
     }
 
     /// Rejects options that the selected earlier version lacks, and that would therefore fail in every pod.
     pub(super) fn refuse_newer(&self, settings: &Settings) -> Result<(), String> {
         if settings.traffic == Traffic::Leader
-            && let Some(cause) = self.former_cause()
+            && let Some(cause) = self.cause_of_0_1()
         {
             return Err(format!(
                 "--traffic leader needs Quorate 0.2.0, and does not go with {cause}: give --readiness leader instead"
@@ -152,7 +152,7 @@ impl WrappingFlags {
         wrapping.or(option).or(restarts.then_some("--on-exit restart")).map(str::to_owned).or(field)
     }
 
-    fn former_cause(&self) -> Option<&'static str> {
+    fn cause_of_0_1(&self) -> Option<&'static str> {
         if self.has_tag("0.1.0") {
             Some("the image's tag 0.1.0")
         } else {

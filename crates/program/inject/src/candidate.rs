@@ -179,7 +179,8 @@ fn sidecar(parts: &Parts, report: &mut Report) -> Value {
     ));
     // The kubelet probes the pod's IP address. An IPv6 address needs brackets, and `quorate run` also accepts
     // them for IPv4.
-    let host = if parts.settings.is_current() { format!("[{}]", parts.pod_ip()) } else { "localhost".into() };
+    let host =
+        if parts.settings.is_at_least_0_2() { format!("[{}]", parts.pod_ip()) } else { "localhost".into() };
     let mut derived = health::options(parts.work, parts.settings, &host, report);
     if crate::handlers::is_any_given(&derived, parts.settings) {
         derived.push(("--probe-host", parts.pod_ip()));

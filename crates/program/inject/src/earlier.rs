@@ -160,7 +160,7 @@ impl Injected<'_> {
         let Self { record, .. } = self;
         let mode = self.mode();
         let image = self.added()["image"].as_str()?;
-        let is_former =
+        let is_version_0_1 =
             mode == Mode::Exec && !record.volumes.iter().any(|name| name == candidate::STATE_VOLUME);
         let is_command_given = record.former_container.contains_key("command") && record.image.is_none();
         let command = self.words("command").skip_while(|word| word != "--").skip(1);
@@ -175,7 +175,7 @@ impl Injected<'_> {
                 .filter(|policy| *policy != default_policy(image))
                 .map(Into::into),
             pull_secrets: record.pull_secrets.clone(),
-            wrapping: if is_former { Wrapping::Former } else { Wrapping::Current },
+            wrapping: if is_version_0_1 { Wrapping::Version01 } else { Wrapping::Current },
             mode,
             readiness: if self.variable("QUORATE_READINESS") == Some("leader") {
                 Readiness::Leader

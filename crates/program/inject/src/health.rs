@@ -70,7 +70,7 @@ pub(crate) fn options(work: &Value, settings: &Settings, host: &str, report: &mu
                 obstacles.join(" and ")
             ));
         }
-        if settings.mode == Mode::Sidecar && settings.is_current() {
+        if settings.mode == Mode::Sidecar && settings.is_at_least_0_2() {
             warn_of_readiness(work, key, report);
         }
         let mut options = vec![
@@ -133,7 +133,7 @@ fn check(
             (settings.validate_handler)(PROBE_FLAG, &json).or(Err("has an invalid request"))?;
             Ok((PROBE_FLAG, json))
         }
-        Wrapping::Version02 | Wrapping::Former => Err(obstacle),
+        Wrapping::Version02 | Wrapping::Version01 => Err(obstacle),
     };
     if http.is_object() {
         url(probe, work, host).map(|url| ("--health-http", url)).or_else(as_request)

@@ -152,7 +152,7 @@ fn keep_usable_advice(workload: &Workload, mut original: Value, settings: &Setti
         report.advice = [Advice::ReuseValues].into();
     } else if report.advice.contains(&Advice::TrafficToLeader) {
         let advised = Settings { traffic: Traffic::Leader, ..settings.clone() };
-        if !settings.is_current()
+        if !settings.is_at_least_0_2()
             || candidate::add(workload, &mut original, &advised, &mut Report::default()).is_err()
         {
             report.advice.remove(&Advice::TrafficToLeader);

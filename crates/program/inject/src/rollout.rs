@@ -128,7 +128,7 @@ fn deployment_strategy(spec: &Value, settings: &Settings, report: &mut Report) -
 
 fn all_at_once(former: &Value, surge: &Value, settings: &Settings, report: &mut Report) -> Value {
     report.change("a rollout replaces all pods at once (maxUnavailable: 100%)");
-    if settings.is_current() && former["rollingUpdate"]["maxUnavailable"] != "100%" {
+    if settings.is_at_least_0_2() && former["rollingUpdate"]["maxUnavailable"] != "100%" {
         report.warn(
             "a rollout now deletes the last good pod before a new one is Ready: after a broken release nothing works \
              until you roll back",

@@ -84,7 +84,7 @@ pub enum Wrapping {
     /// The manifests of version 0.3.0, as far as the program of version 0.2.0 can run them.
     Version02,
     /// Those of version 0.1.0, byte for byte.
-    Former,
+    Version01,
 }
 
 /// Where the candidates find their voters.
@@ -177,13 +177,13 @@ impl Settings {
     }
 
     /// Whether the manifests are newer than those of version 0.1.0.
-    pub(crate) fn is_current(&self) -> bool {
-        self.wrapping != Wrapping::Former
+    pub(crate) fn is_at_least_0_2(&self) -> bool {
+        self.wrapping != Wrapping::Version01
     }
 
     /// Whether the candidate starts the work, with the options that version 0.1.0 lacks.
     pub(crate) fn is_supervised(&self) -> bool {
-        self.mode == Mode::Exec && self.is_current()
+        self.mode == Mode::Exec && self.is_at_least_0_2()
     }
 
     pub(crate) fn promotes(&self) -> bool {

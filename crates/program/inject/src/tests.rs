@@ -55,7 +55,7 @@ fn sidecar() -> Settings {
 }
 
 fn former() -> Settings {
-    Settings { wrapping: Wrapping::Former, ..settings() }
+    Settings { wrapping: Wrapping::Version01, ..settings() }
 }
 
 fn for_leader() -> Settings {

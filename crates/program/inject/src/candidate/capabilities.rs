@@ -85,7 +85,7 @@ pub(super) fn allow_signals(
         if rights.may_list("drop", KILL) {
             // `KILL` stays dropped, because a cluster policy may require the drop.
             report.warn(warning("", "move KILL from securityContext.capabilities.drop to add"));
-        } else if settings.is_current()
+        } else if settings.is_at_least_0_2()
             && let Some(added) = added(container)
         {
             added.push(KILL.into());

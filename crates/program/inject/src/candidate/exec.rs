@@ -28,7 +28,7 @@ pub(super) fn wrap(
         "container {} runs its command only while it leads (quorate exec)",
         fields::name(work)
     ));
-    let mut derived = if settings.is_current() {
+    let mut derived = if settings.is_at_least_0_2() {
         supervision(parts, container, record, report)?
     } else {
         let mut derived = health::options(work, settings, "localhost", report);

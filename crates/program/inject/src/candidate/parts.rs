@@ -108,7 +108,7 @@ impl<'a> Parts<'a> {
     /// The variables that mirror configuration flags in `--options`, because `quorate status` in the
     /// container cannot see the candidate's flags.
     pub(super) fn option_variables(&self) -> impl Iterator<Item = &(String, String)> {
-        let all = if self.settings.is_current() { self.settings.variables.as_slice() } else { &[] };
+        let all = if self.settings.is_at_least_0_2() { self.settings.variables.as_slice() } else { &[] };
         // If a flag's value refers to the flag's own variable, that variable must not be overwritten.
         all.iter().filter(|(name, value)| !value.contains(&format!("$({name})")))
     }

@@ -77,7 +77,7 @@ fn listed(settings: &Settings) -> BTreeMap<String, Given> {
         ("--image", Some(settings.image.clone())),
         ("--image-pull-policy", settings.pull_policy.clone()),
         ("--image-pull-secret", list("--image-pull-secret", &settings.pull_secrets)),
-        ("--wrapping", word(settings.wrapping == Wrapping::Former, "0.1")),
+        ("--wrapping", word(settings.wrapping == Wrapping::Version01, "0.1")),
         (
             "--mode",
             word(settings.mode == Mode::Sidecar, "sidecar").or(word(settings.mode == Mode::Agent, "agent")),
