@@ -85,3 +85,12 @@ fn the_notes_name_the_wrapping_for_a_digest_of_0_2_0_and_warn_of_its_injector() 
         WorkRelease::new(&json!({"image": image, "replicas": 0, "injector": {"enabled": true}})).notes();
     assert!(notes.contains("--wrapping 0.2") && notes.contains("from Kubernetes 1.38 on"), "{notes}");
 }
+
+/// Version 0.3.0 accepted this, and the pods run if the image is new enough.
+#[test]
+fn the_wrapping_0_1_passes_a_newer_option_on_with_a_warning() {
+    let work = json!({"wrapping": "0.1", "options": ["--on-exit=restart"]});
+    let release = WorkRelease::new(&json!({"image": {"tag": "own"}, "work": work}));
+    assert_eq!(release.options(), ["--on-exit=restart"]);
+    assert!(release.notes().contains("needs a newer image than 0.1.0"));
+}

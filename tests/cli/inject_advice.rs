@@ -124,3 +124,12 @@ fn leader_readiness_brings_the_annotation_for_argo_cd_except_for_older_images() 
         assert_eq!(removed(&injected), original);
     }
 }
+
+/// Version 0.3.0 accepted this, and the pods run if the image is new enough.
+#[test]
+fn the_wrapping_0_1_passes_a_newer_option_on_with_a_warning() {
+    let output =
+        run(&deployment("a", 2), &["--wrapping=0.1", "--image=quorate:own", "--options=--on-exit=restart"]);
+    assert!(String::from_utf8_lossy(&output.stdout).contains("--on-exit=restart"));
+    assert!(reported(&output).contains("needs a newer image than 0.1.0"), "{}", reported(&output));
+}

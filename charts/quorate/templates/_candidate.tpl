@@ -100,7 +100,7 @@ an hour at most. */}}
 
 {{/* Not empty if there is work, and it gets these options. */}}
 {{- define "quorate.isSupervised" -}}
-{{- if and (eq .Values.mode "exec") (not (include "quorate.formerWrapping" .)) }}true{{ end -}}
+{{- if and (eq .Values.mode "exec") (not (include "quorate.olderThan" (list . "0.2.0"))) }}true{{ end -}}
 {{- end -}}
 
 {{/* Not empty if `work.options` has a flag. Takes the root and the flag. */}}
@@ -254,7 +254,7 @@ so the Pod keeps its Pod Security level. crates/program/inject/src/candidate/cap
 {{- if or (has "KILL" $drop) (has "CAP_KILL" $drop) -}}
 {{- $warnings = append $warnings "Move KILL from work.securityContext.capabilities.drop to add." -}}
 {{- else if and (has "ALL" $drop) (not (has "KILL" $add)) -}}
-{{- if include "quorate.formerWrapping" . -}}
+{{- if include "quorate.olderThan" (list . "0.2.0") -}}
 {{- $warnings = append $warnings "Add KILL to work.securityContext.capabilities.add." -}}
 {{- else -}}
 {{- $_ := set $context.capabilities "add" (append $context.capabilities.add "KILL") -}}

@@ -79,27 +79,29 @@ app.kubernetes.io/component: voter
 {{- end -}}
 {{- end -}}
 
-{{/* The setting that asks for the wrapping of Quorate 0.1.0, whose program knows none of these options. Empty if there is none. */}}
-{{- define "quorate.formerWrapping" -}}
-{{- if eq (toString .Values.work.wrapping) "0.1" -}}
-work.wrapping=0.1
-{{- else if eq (toString .Values.image.tag) "0.1.0" -}}
-image.tag=0.1.0
+{{/* The setting, such as `image.tag=0.2.0`, that asks for the manifests of a Quorate older than the given version. Empty if there is
+none. Only released tags count, because users number their own images as they like. Takes the root and the version. */}}
+{{- define "quorate.olderThan" -}}
+{{- $tag := toString (first .).Values.image.tag -}}
+{{- $wrapping := (first .).Values.work.wrapping -}}
+{{- $older := print "<" (last .) -}}
+{{- if and (has $tag (list "0.1.0" "0.2.0")) (semverCompare $older $tag) -}}
+image.tag={{ $tag }}
+{{- else if and $wrapping (semverCompare $older (toString $wrapping)) -}}
+work.wrapping={{ $wrapping }}
 {{- end -}}
 {{- end -}}
 
-{{/* Not empty if the manifests are for the program of Quorate 0.2.0. */}}
-{{- define "quorate.isFor02" -}}
-{{- if or (eq (toString .Values.work.wrapping) "0.2") (eq (toString .Values.image.tag) "0.2.0") }}true{{ end -}}
-{{- end -}}
-
-{{/* The setting by which the program is older than Quorate 0.3.0. Empty if there is none. */}}
+{{/* The setting that shows the program to be older than Quorate 0.3.0; empty if there is none. `work.wrapping=0.1` does not show
+that, because it also serves to keep the old Pods with a new image. */}}
 {{- define "quorate.olderProgram" -}}
-{{- if has (toString .Values.image.tag) (list "0.1.0" "0.2.0") -}}
-image.tag={{ .Values.image.tag }}
-{{- else if include "quorate.isFor02" . -}}
-work.wrapping=0.2
+{{- $setting := include "quorate.olderThan" (list . "0.3.0") -}}
+{{- if ne $setting "work.wrapping=0.1" }}{{ $setting }}{{ end -}}
 {{- end -}}
+
+{{/* Not empty if the injector has only the features of Quorate 0.2.0, the first version with an injector. */}}
+{{- define "quorate.isFor02" -}}
+{{- if include "quorate.olderProgram" . }}true{{ end -}}
 {{- end -}}
 
 {{/* Refuses something if the program is older. Takes the root and its name; an empty name refuses nothing. */}}

@@ -67,15 +67,15 @@ needs a message with a remedy. */ -}}
     "lifecycle.postStart" $hooks.postStart "lifecycle.preStop" $hooks.preStop -}}
 {{- $others := dict "lifecycle.stopSignal" $hooks.stopSignal "trialTimeout" $work.trialTimeout "unreadyTimeout" $work.unreadyTimeout -}}
 {{- range $key, $value := merge $others $handlers -}}
-  {{- if and $value (include "quorate.formerWrapping" $) -}}
-    {{- fail (printf "quorate: work.%s needs Quorate 0.2.0, and %s asks for the wrapping of 0.1.0: remove one of the two" $key (include "quorate.formerWrapping" $)) -}}
+  {{- if and $value (include "quorate.olderThan" (list $ "0.2.0")) -}}
+    {{- fail (printf "quorate: work.%s needs Quorate 0.2.0, and %s asks for the wrapping of 0.1.0: remove one of the two" $key (include "quorate.olderThan" (list $ "0.2.0"))) -}}
   {{- else if and $value (hasKey $handlers $key) (include "quorate.hasOption" (list $ "--promote")) -}}
     {{- fail (printf "quorate: work.%s is for work that runs only while its Pod leads, and with --promote it runs in every Pod: use %s" $key (hasSuffix "Probe" $key | ternary "--health-http or --health-cmd in work.options" "lifecycle, or --demote in work.options")) -}}
   {{- end -}}
 {{- end -}}
 {{- if include "quorate.trialCount" . -}}
   {{- include "quorate.needs03" (list . "a number in work.trials") -}}
-  {{- with include "quorate.formerWrapping" . }}{{ fail (printf "quorate: work.trials has a number, and with %s there are no trials: remove one of the two" .) }}{{ end -}}
+  {{- with include "quorate.olderThan" (list . "0.2.0") }}{{ fail (printf "quorate: work.trials has a number, and with %s there are no trials: remove one of the two" .) }}{{ end -}}
 {{- end -}}
 {{- if include "quorate.restartsInPlace" . }}{{ include "quorate.needs03" (list . "--on-exit restart") }}{{ end -}}
 {{- range $work.options -}}

@@ -27,6 +27,10 @@ const OTHER_OPTIONS_SINCE_0_2: [&str; 8] = [
 const OPTIONS_SINCE_0_3: [&str; 5] =
     ["--once", "--trials", "--termination-log", "--children-timeout", "--health-probe"];
 
+/// The earlier versions, as `--wrapping` names them. Each was released with the image tag `VERSION.0`.
+const VERSIONS: [(Wrapping, &str); 3] =
+    [(Wrapping::Version01, "0.1"), (Wrapping::Version02, "0.2"), (Wrapping::Version03, "0.3")];
+
 const DEFAULT_IMAGE: &str = concat!("quorate:", env!("CARGO_PKG_VERSION"));
 
 #[derive(Clone, Debug, Args)]
@@ -67,12 +71,7 @@ impl WrappingFlags {
     /// earlier image.
     pub(super) fn reuse(&mut self, earlier: &Settings) {
         if self.image.is_none() && self.wrapping.is_none() {
-            self.wrapping = match earlier.wrapping {
-                Wrapping::Version01 => Some("0.1".into()),
-                Wrapping::Version02 => Some("0.2".into()),
-                Wrapping::Version03 => Some("0.3".into()),
-                Wrapping::Current => None,
-            };
+            self.wrapping = version(earlier.wrapping).map(Into::into);
         }
         self.image.get_or_insert_with(|| earlier.image.clone());
         self.image_pull_policy = self.image_pull_policy.take().or_else(|| earlier.pull_policy.clone());
@@ -83,64 +82,60 @@ impl WrappingFlags {
     }
 
     pub(super) fn wrapping(&self) -> Wrapping {
-        if self.cause_of_0_1().is_some() {
-            Wrapping::Version01
-        } else if self.has_tag("0.2.0") || self.wrapping.as_deref() == Some("0.2") {
-            Wrapping::Version02
-        } else if self.has_tag("0.3.0") || self.wrapping.as_deref() == Some("0.3") {
-            Wrapping::Version03
-        } else {
-            Wrapping::Current
-        }
+        self.of_tag().min(self.of_flag())
     }
 
     /// The warning about missing protections, if the manifests of version 0.1.0 are written.
     pub(super) fn warning(&self) -> Option<String> {
         Some(format!(
             "warning: because of {}, these are the manifests of Quorate 0.1.0. A broken release can replace all good \
-             pods, a crash does not restart the container, and probes and hooks do not keep their meaning \
-             (docs/upgrading.md)",
+             pods, a crash does not restart the container, and probes and hooks do not keep their meaning. A newer \
+             flag in --options needs a newer image than 0.1.0, or no pod starts (docs/upgrading.md)",
             self.cause_of_0_1()?
         ))
     }
 
     /// Rejects options that the selected earlier version lacks, and that would therefore fail in every pod.
     pub(super) fn refuse_newer(&self, settings: &Settings) -> Result<(), String> {
-        if settings.traffic == Traffic::Leader
-            && let Some(cause) = self.cause_of_0_1()
+        if let Some(cause) = self.cause_of_0_1()
+            && settings.traffic == Traffic::Leader
         {
             return Err(format!(
                 "--traffic leader needs Quorate 0.2.0, and does not go with {cause}: give --readiness leader instead"
             ));
         }
-        if let Some(flag) = self.flag_since_0_3(settings) {
-            if let Some(tag) = ["0.1.0", "0.2.0"].into_iter().find(|tag| self.has_tag(tag)) {
-                return Err(format!(
-                    "{flag} needs Quorate 0.3.0, and the image has the tag {tag}: give a newer --image"
-                ));
-            }
-            if settings.wrapping == Wrapping::Version02 {
-                return Err(format!(
-                    "{flag} needs Quorate 0.3.0, and does not go with --wrapping 0.2: remove one of the two"
-                ));
-            }
+        let (flag, needed) = match (self.flag_since_0_3(settings), self.flag_since_0_2(settings)) {
+            (Some(flag), _) => (flag, Wrapping::Version03),
+            (None, Some(flag)) => (flag.to_owned(), Wrapping::Version02),
+            (None, None) => return Ok(()),
+        };
+        let [since, tag, wrapping] =
+            [needed, self.of_tag(), self.of_flag()].map(|one| version(one).unwrap_or_default());
+        if self.of_tag() < needed {
+            return Err(format!(
+                "{flag} needs Quorate {since}.0, and the image has the tag {tag}.0: give a newer --image"
+            ));
         }
-        let option = HANDLER_OPTIONS
-            .into_iter()
-            .chain(OTHER_OPTIONS_SINCE_0_2)
-            .find(|option| settings.has_option(option));
-        let wrapping = (self.wrapping.as_deref() == Some("0.2")).then_some("--wrapping 0.2");
-        match wrapping.or(option) {
-            Some(flag) if self.has_tag("0.1.0") => Err(format!(
-                "{flag} needs Quorate 0.2.0, and the image has the tag 0.1.0: give a newer --image"
-            )),
-            _ => Ok(()),
+        // `--wrapping 0.1` also serves to keep the old manifests with a new image, so it gets only a warning.
+        if (Wrapping::Version02..needed).contains(&self.of_flag()) {
+            return Err(format!(
+                "{flag} needs Quorate {since}.0, and does not go with --wrapping {wrapping}: remove one of the two"
+            ));
         }
+        Ok(())
+    }
+
+    /// The first of the given flags that version 0.2.0 has added.
+    fn flag_since_0_2(&self, settings: &Settings) -> Option<&'static str> {
+        if self.of_flag() == Wrapping::Version02 {
+            return Some("--wrapping 0.2");
+        }
+        HANDLER_OPTIONS.into_iter().chain(OTHER_OPTIONS_SINCE_0_2).find(|option| settings.has_option(option))
     }
 
     /// The first of the given flags that version 0.2.0 lacks.
     fn flag_since_0_3(&self, settings: &Settings) -> Option<String> {
-        let wrapping = (self.wrapping.as_deref() == Some("0.3")).then_some("--wrapping 0.3");
+        let wrapping = (self.of_flag() == Wrapping::Version03).then_some("--wrapping 0.3");
         let option = OPTIONS_SINCE_0_3.into_iter().find(|option| settings.has_option(option));
         let has_host = settings.mode == Mode::Sidecar && settings.has_option("--probe-host");
         let option = option.or(has_host.then_some("--probe-host"));
@@ -153,14 +148,31 @@ impl WrappingFlags {
     }
 
     fn cause_of_0_1(&self) -> Option<&'static str> {
-        if self.has_tag("0.1.0") {
+        if self.of_tag() == Wrapping::Version01 {
             Some("the image's tag 0.1.0")
         } else {
-            (self.wrapping.as_deref() == Some("0.1")).then_some("--wrapping 0.1")
+            (self.of_flag() == Wrapping::Version01).then_some("--wrapping 0.1")
         }
     }
 
-    fn has_tag(&self, tag: &str) -> bool {
-        self.image().split('@').next().is_some_and(|name| name.ends_with(&format!(":{tag}")))
+    fn of_flag(&self) -> Wrapping {
+        parse(self.wrapping.as_deref())
     }
+
+    fn of_tag(&self) -> Wrapping {
+        let tagged = self.image().split('@').next().unwrap_or_default();
+        parse(tagged.rsplit_once(':').and_then(|(_, tag)| tag.strip_suffix(".0")))
+    }
+}
+
+/// The wrapping for one of [`VERSIONS`]. Any other version counts as current.
+fn parse(version: Option<&str>) -> Wrapping {
+    VERSIONS
+        .into_iter()
+        .find(|(_, known)| version == Some(*known))
+        .map_or(Wrapping::Current, |(wrapping, _)| wrapping)
+}
+
+fn version(wrapping: Wrapping) -> Option<&'static str> {
+    VERSIONS.into_iter().find_map(|(known, version)| (known == wrapping).then_some(version))
 }

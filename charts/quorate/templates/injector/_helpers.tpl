@@ -78,9 +78,9 @@ matchExpressions:
 {{- $flags = concat $flags (list "--image-pull-policy" .Values.image.pullPolicy) -}}
 {{- end -}}
 {{- /* The command recognizes the tags 0.1.0 and 0.2.0 by itself, but a digest hides the tag. */ -}}
-{{- if and (include "quorate.formerWrapping" .) (or .Values.work.wrapping .Values.image.digest) -}}
+{{- if and (include "quorate.olderThan" (list . "0.2.0")) (or .Values.work.wrapping .Values.image.digest) -}}
 {{- $flags = concat $flags (list "--wrapping" "0.1") -}}
-{{- else if and (include "quorate.isFor02" .) (or .Values.work.wrapping .Values.image.digest) -}}
+{{- else if and (include "quorate.olderThan" (list . "0.3.0")) (or .Values.work.wrapping .Values.image.digest) -}}
 {{- $flags = concat $flags (list "--wrapping" "0.2") -}}
 {{- end -}}
 {{- toJson $flags -}}

@@ -169,7 +169,7 @@ pub(crate) fn argument(
     settings: &Settings,
 ) -> Result<(String, Vec<String>), String> {
     let mut known = Known::of(handler, key.ends_with("Probe"))?;
-    if settings.wrapping == Wrapping::Version02 {
+    if settings.wrapping < Wrapping::Version03 {
         known.fit_version_0_2();
     }
     let Known { mut handler, warnings } = known;

@@ -127,13 +127,13 @@ fn check(
 ) -> Result<(&'static str, String), &'static str> {
     let http = &probe["httpGet"];
     let command = items(&probe["exec"]["command"]);
-    let as_request = |obstacle| match settings.wrapping {
-        Wrapping::Current | Wrapping::Version03 => {
-            let json = request(probe, work)?;
-            (settings.validate_handler)(PROBE_FLAG, &json).or(Err("has an invalid request"))?;
-            Ok((PROBE_FLAG, json))
+    let as_request = |obstacle| {
+        if settings.wrapping < Wrapping::Version03 {
+            return Err(obstacle);
         }
-        Wrapping::Version02 | Wrapping::Version01 => Err(obstacle),
+        let json = request(probe, work)?;
+        (settings.validate_handler)(PROBE_FLAG, &json).or(Err("has an invalid request"))?;
+        Ok((PROBE_FLAG, json))
     };
     if http.is_object() {
         url(probe, work, host).map(|url| ("--health-http", url)).or_else(as_request)

@@ -68,7 +68,7 @@ pub(crate) fn allow_unready_pods(
     for (key, value) in changes {
         record::replace(spec, key, value, &mut record.former_spec);
     }
-    if settings.wrapping == Wrapping::Current && object["metadata"]["annotations"][IGNORE_HEALTH].is_null() {
+    if settings.wrapping > Wrapping::Version03 && object["metadata"]["annotations"][IGNORE_HEALTH].is_null() {
         let annotations = fields::mapping(object, &["metadata", "annotations"])?;
         annotations.insert(IGNORE_HEALTH.into(), "true".into());
         annotations.insert(ADDED_ANNOTATION.into(), IGNORE_HEALTH.into());

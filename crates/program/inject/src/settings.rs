@@ -74,17 +74,17 @@ pub trait SettingsSource {
     }
 }
 
-/// Which version's manifests are written.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// The Quorate version for which manifests are written. Older versions compare as less.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Wrapping {
-    /// Those of this version, which need its program.
-    Current,
-    /// The manifests of version 0.3.0, which lack the annotation for Argo CD.
-    Version03,
+    /// The manifests of version 0.1.0, byte for byte.
+    Version01,
     /// The manifests of version 0.3.0, as far as the program of version 0.2.0 can run them.
     Version02,
-    /// Those of version 0.1.0, byte for byte.
-    Version01,
+    /// The manifests of version 0.3.0, which lack the annotation for Argo CD.
+    Version03,
+    /// The manifests of this version.
+    Current,
 }
 
 /// Where the candidates find their voters.
@@ -178,7 +178,7 @@ impl Settings {
 
     /// Whether the manifests are newer than those of version 0.1.0.
     pub(crate) fn is_at_least_0_2(&self) -> bool {
-        self.wrapping != Wrapping::Version01
+        self.wrapping >= Wrapping::Version02
     }
 
     /// Whether the candidate starts the work, with the options that version 0.1.0 lacks.

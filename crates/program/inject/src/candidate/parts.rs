@@ -148,9 +148,7 @@ impl<'a> Parts<'a> {
             // name.
             env.push(variable("QUORATE_METRICS_SET_NAME", &self.workload.own_election()));
         }
-        if self.settings.is_election_shared
-            && matches!(self.settings.wrapping, Wrapping::Current | Wrapping::Version03)
-        {
+        if self.settings.is_election_shared && self.settings.wrapping >= Wrapping::Version03 {
             env.push(variable(SHARED_VARIABLE, "true"));
         }
         if self.settings.traffic == Traffic::Leader {
