@@ -61,6 +61,7 @@ const WITH_BUNDLED_VOTERS: &[(&[&str], &[&str])] = &[
 /// The same for voters of one's own.
 const WITH_OWN_VOTERS: &[(&[&str], &[&str])] = &[
     (&[], &["no voters", "bundledVoters.enabled=true"]),
+    (&["voters[10].name=a"], &["voters", "maxItems: got 11, want 9"]),
     (&["voters[0].name=a", "voters[0].url=redis://a"], &["one server", "allowSingleVoter=true"]),
     (
         &["voters[0].name=a", "voters[0].url=redis://a", "voters[1].name=b", "voters[1].url=redis://b"],

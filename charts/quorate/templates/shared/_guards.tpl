@@ -55,8 +55,6 @@ to its values. */}}
 {{- fail "quorate: voters has one server, whose every restart loses the memory of the election: name 3, 5, 7 or 9, or set allowSingleVoter=true knowingly" -}}
 {{- else if eq (mod $count 2) 0 -}}
 {{- fail (printf "quorate: voters has %d servers, an even number, which tolerates no more failures than %d: name 3, 5, 7 or 9" $count (sub $count 1)) -}}
-{{- else if gt $count 9 -}}
-{{- fail (printf "quorate: voters has %d servers: name 3, 5, 7 or 9" $count) -}}
 {{- end -}}
 {{- include "quorate.guardServers" $voters -}}
 {{- with include "quorate.formerVoters" . | fromYamlArray -}}
@@ -69,7 +67,7 @@ to its values. */}}
 {{/* Takes the root, the voters and the former voters. */}}
 {{- define "quorate.guardFormer" -}}
 {{- $former := index . 2 -}}
-{{- if or (eq (mod (len $former) 2) 0) (gt (len $former) 9) -}}
+{{- if eq (mod (len $former) 2) 0 -}}
 {{- fail (printf "quorate: formerVoters has %d servers: name the whole list that candidates have had, dead servers too" (len $former)) -}}
 {{- end -}}
 {{- $kept := 0 -}}
