@@ -1,27 +1,28 @@
-{{/* Names and labels. */}}
+{{/* Names, labels, versions, and the parts that several Pods share. After `helm upgrade --reuse-values`, values that are newer than
+the installed chart are missing, so all templates have defaults for them. */}}
 
 {{- define "quorate.name" -}}
-{{- default .Chart.Name .Values.nameOverride | trunc 63 | trimSuffix "-" -}}
+  {{- default .Chart.Name .Values.nameOverride | trunc 63 | trimSuffix "-" -}}
 {{- end -}}
 
-{{/* At most 49 characters, so that every suffix of ours fits into 63. */}}
+{{/* The name prefix of the release's objects. At most 49 characters, so that every suffix fits into 63. */}}
 {{- define "quorate.fullname" -}}
-{{- if .Values.fullnameOverride -}}
-{{- .Values.fullnameOverride | trunc 49 | trimSuffix "-" -}}
-{{- else -}}
-{{- $name := include "quorate.name" . | include "quorate.kebab" -}}
-{{- ternary .Release.Name (printf "%s-%s" .Release.Name $name) (contains $name .Release.Name) | trunc 49 | trimSuffix "-" -}}
-{{- end -}}
+  {{- if .Values.fullnameOverride -}}
+    {{- .Values.fullnameOverride | trunc 49 | trimSuffix "-" -}}
+  {{- else -}}
+    {{- $name := include "quorate.name" . | include "quorate.kebab" -}}
+    {{- ternary .Release.Name (printf "%s-%s" .Release.Name $name) (contains $name .Release.Name) | trunc 49 | trimSuffix "-" -}}
+  {{- end -}}
 {{- end -}}
 
 {{/* The StatefulSet of the voters. With more than 52 characters it would get no Pods: their revision label has the name and a hash. */}}
 {{- define "quorate.voterName" -}}
-{{- $full := include "quorate.fullname" . -}}
-{{- gt (len $full) 46 | ternary (printf "%s-%s" (trunc 37 $full | trimSuffix "-") (sha256sum $full | trunc 8)) $full -}}-voter
+  {{- $full := include "quorate.fullname" . -}}
+  {{- gt (len $full) 46 | ternary (printf "%s-%s" (trunc 37 $full | trimSuffix "-") (sha256sum $full | trunc 8)) $full -}}-voter
 {{- end -}}
 
 {{- define "quorate.election" -}}
-{{- default (printf "%s-%s" .Release.Namespace .Release.Name) .Values.election -}}
+  {{- default (printf "%s-%s" .Release.Namespace .Release.Name) .Values.election -}}
 {{- end -}}
 
 {{- define "quorate.selector" -}}
@@ -41,16 +42,16 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end }}
 {{- end -}}
 
-{{/* With more of them, which win. Takes the root and those. */}}
+{{/* The common labels, overridden by extra labels. Takes the root and the extra labels. */}}
 {{- define "quorate.labelsWith" -}}
-{{- mergeOverwrite (include "quorate.labels" (index . 0) | fromYaml) (default dict (index . 1)) | toYaml -}}
+  {{- mergeOverwrite (include "quorate.labels" (index . 0) | fromYaml) (default dict (index . 1)) | toYaml -}}
 {{- end -}}
 
-{{/* More labels of a Pod. Takes the root and those of this kind of Pod, which win. */}}
+{{/* `commonLabels`, overridden by the labels for one kind of Pod. Takes the root and these labels. */}}
 {{- define "quorate.podLabels" -}}
-{{- with merge dict (default dict (index . 1)) (default dict (index . 0).Values.commonLabels) -}}
-{{- toYaml . -}}
-{{- end -}}
+  {{- with merge dict (default dict (index . 1)) (default dict (index . 0).Values.commonLabels) -}}
+    {{- toYaml . -}}
+  {{- end -}}
 {{- end -}}
 
 {{- define "quorate.candidate" -}}
@@ -64,82 +65,81 @@ app.kubernetes.io/component: voter
 {{- end -}}
 
 {{- define "quorate.serviceAccount" -}}
-{{- default (ternary (include "quorate.fullname" .) "default" .Values.serviceAccount.create) .Values.serviceAccount.name -}}
+  {{- default (ternary (include "quorate.fullname" .) "default" .Values.serviceAccount.create) .Values.serviceAccount.name -}}
 {{- end -}}
 
 {{/* The number of candidates, or the autoscaler's lowest. `replicas: 0` always stops all of them, as a change of voters needs it. */}}
 {{- define "quorate.replicas" -}}
-{{- $count := has .Values.replicaCount (list nil "") | ternary .Values.replicas .Values.replicaCount -}}
-{{- if or (eq (toString .Values.replicas) "0") (eq (toString $count) "0") -}}
-0
-{{- else if (.Values.autoscaling).enabled -}}
-{{- .Values.autoscaling.minReplicas | default 2 -}}
-{{- else -}}
-{{- $count | default 1 -}}
-{{- end -}}
+  {{- $count := has .Values.replicaCount (list nil "") | ternary .Values.replicas .Values.replicaCount -}}
+  {{- if or (eq (toString .Values.replicas) "0") (eq (toString $count) "0") -}}
+    0
+  {{- else if (.Values.autoscaling).enabled -}}
+    {{- .Values.autoscaling.minReplicas | default 2 -}}
+  {{- else -}}
+    {{- $count | default 1 -}}
+  {{- end -}}
 {{- end -}}
 
 {{/* The setting, such as `image.tag=0.2.0`, that asks for the manifests of a Quorate older than the given version. Empty if there is
 none. Only released tags count, because users number their own images as they like. Takes the root and the version. */}}
 {{- define "quorate.olderThan" -}}
-{{- $tag := toString (first .).Values.image.tag -}}
-{{- $wrapping := (first .).Values.work.wrapping -}}
-{{- $older := print "<" (last .) -}}
-{{- if and (has $tag (list "0.1.0" "0.2.0")) (semverCompare $older $tag) -}}
-image.tag={{ $tag }}
-{{- else if and $wrapping (semverCompare $older (toString $wrapping)) -}}
-work.wrapping={{ $wrapping }}
-{{- end -}}
+  {{- $tag := toString (first .).Values.image.tag -}}
+  {{- $wrapping := (first .).Values.work.wrapping -}}
+  {{- $older := print "<" (last .) -}}
+  {{- if and (has $tag (list "0.1.0" "0.2.0")) (semverCompare $older $tag) -}}
+    image.tag={{ $tag }}
+  {{- else if and $wrapping (semverCompare $older (toString $wrapping)) -}}
+    work.wrapping={{ $wrapping }}
+  {{- end -}}
 {{- end -}}
 
 {{/* The setting that shows the program to be older than Quorate 0.3.0; empty if there is none. `work.wrapping=0.1` does not show
 that, because it also serves to keep the old Pods with a new image. */}}
 {{- define "quorate.olderProgram" -}}
-{{- $setting := include "quorate.olderThan" (list . "0.3.0") -}}
-{{- if ne $setting "work.wrapping=0.1" }}{{ $setting }}{{ end -}}
+  {{- $setting := include "quorate.olderThan" (list . "0.3.0") -}}
+  {{- if ne $setting "work.wrapping=0.1" }}{{ $setting }}{{ end -}}
 {{- end -}}
 
 {{/* Not empty if the injector has only the features of Quorate 0.2.0, the first version with an injector. */}}
 {{- define "quorate.isFor02" -}}
-{{- if include "quorate.olderProgram" . }}true{{ end -}}
+  {{- if include "quorate.olderProgram" . }}true{{ end -}}
 {{- end -}}
 
-{{/* Refuses something if the program is older. Takes the root and its name; an empty name refuses nothing. */}}
+{{/* Refuses a feature if the program is older than Quorate 0.3.0. Takes the root and the feature's name; an empty name refuses
+nothing. */}}
 {{- define "quorate.needs03" -}}
-{{- if and (last .) (include "quorate.olderProgram" (first .)) -}}
-{{- fail (printf "quorate: %s needs Quorate 0.3.0, and does not go with %s: remove one of the two" (last .) (include "quorate.olderProgram" (first .))) -}}
+  {{- if and (last .) (include "quorate.olderProgram" (first .)) -}}
+    {{- fail (printf "quorate: %s needs Quorate 0.3.0, and does not go with %s: remove one of the two" (last .) (include "quorate.olderProgram" (first .))) -}}
+  {{- end -}}
 {{- end -}}
-{{- end -}}
-
-{{/* Parts that several Pods have. */}}
 
 {{/* `resources`. If the work gets them, then without the default limit of memory, which is enough for Quorate alone. */}}
 {{- define "quorate.resources" -}}
-{{- $resources := default dict .Values.resources | deepCopy -}}
-{{- if and (eq .Values.mode "exec") (not .Values.work.resources) (eq (toString ($resources.limits).memory) "64Mi") -}}
-{{- $_ := unset $resources.limits "memory" -}}
-{{- end -}}
-{{- toYaml $resources -}}
+  {{- $resources := default dict .Values.resources | deepCopy -}}
+  {{- if and (eq .Values.mode "exec") (not .Values.work.resources) (eq (toString ($resources.limits).memory) "64Mi") -}}
+    {{- $_ := unset $resources.limits "memory" -}}
+  {{- end -}}
+  {{- toYaml $resources -}}
 {{- end -}}
 
 {{/* Names of Secrets for the registry, as text or as objects, those of the parent chart included, as far as they are names. Empty if
 there are none. */}}
 {{- define "quorate.pullSecrets" -}}
-{{- $secrets := list -}}
-{{- $shared := (default dict .Values.global).imagePullSecrets -}}
-{{- range concat (default list .Values.imagePullSecrets) (kindIs "slice" $shared | ternary $shared list) -}}
-{{- $name := . -}}
-{{- if kindIs "map" . }}{{ $name = .name }}{{ end -}}
-{{- if and $name (kindIs "string" $name) -}}
-{{- $secrets = append $secrets (dict "name" $name) -}}
-{{- end -}}
-{{- end -}}
-{{- with $secrets -}}
-imagePullSecrets: {{- uniq . | toYaml | nindent 2 }}
-{{- end -}}
+  {{- $secrets := list -}}
+  {{- $shared := (default dict .Values.global).imagePullSecrets -}}
+  {{- range concat (default list .Values.imagePullSecrets) (kindIs "slice" $shared | ternary $shared list) -}}
+    {{- $name := . -}}
+    {{- if kindIs "map" . }}{{ $name = .name }}{{ end -}}
+    {{- if and $name (kindIs "string" $name) -}}
+      {{- $secrets = append $secrets (dict "name" $name) -}}
+    {{- end -}}
+  {{- end -}}
+  {{- with $secrets -}}
+    imagePullSecrets: {{- uniq . | toYaml | nindent 2 }}
+  {{- end -}}
 {{- end -}}
 
-{{/* What all Pods of the chart have in common. */}}
+{{/* The fields that the specs of all Pods share. */}}
 {{- define "quorate.everyPod" -}}
 {{- include "quorate.pullSecrets" . }}
 {{- with .Values.runtimeClassName }}
@@ -150,16 +150,16 @@ schedulerName: {{ . }}
 {{- end }}
 {{- end -}}
 
-{{/* An object of the values in which one key has a list of such objects as `quorate.texts` takes. Takes it and the key. */}}
+{{/* Applies `quorate.texts` to one list of an object, such as a container's `env`. Takes the object and the list's key. */}}
 {{- define "quorate.withTexts" -}}
-{{- $object := index . 0 | deepCopy -}}
-{{- with get $object (index . 1) -}}
-{{- $_ := set $object (index $ 1) (include "quorate.texts" . | fromYamlArray) -}}
-{{- end -}}
-{{- toYaml $object -}}
+  {{- $object := index . 0 | deepCopy -}}
+  {{- with get $object (index . 1) -}}
+    {{- $_ := set $object (index $ 1) (include "quorate.texts" . | fromYamlArray) -}}
+  {{- end -}}
+  {{- toYaml $object -}}
 {{- end -}}
 
-{{/* How Pods that run Quorate look up names. */}}
+{{/* The DNS settings of Pods that run Quorate. */}}
 {{- define "quorate.resolving" -}}
 {{- with .Values.dnsPolicy }}
 dnsPolicy: {{ . }}
@@ -176,30 +176,31 @@ hostAliases: {{- toYaml . | nindent 2 }}
 scheduler weighs those only on nodes that have the labels of all of them, and many clusters have no zones. Takes the affinity,
 the selector, and labels that the Pods must share besides. */}}
 {{- define "quorate.apart" -}}
-{{- $affinity := default dict (index . 0) | deepCopy -}}
-{{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (index . 1 | fromYaml)) -}}
-{{- with index . 2 }}{{ $_ := set $term "matchLabelKeys" . }}{{ end -}}
-{{- $apart := default dict $affinity.podAntiAffinity -}}
-{{- $preferred := default list $apart.preferredDuringSchedulingIgnoredDuringExecution -}}
-{{- $_ := set $apart "preferredDuringSchedulingIgnoredDuringExecution" (append $preferred (dict "weight" 100 "podAffinityTerm" $term)) -}}
-{{- $_ := set $affinity "podAntiAffinity" $apart -}}
-{{- $affinity | toYaml -}}
+  {{- $affinity := default dict (index . 0) | deepCopy -}}
+  {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (index . 1 | fromYaml)) -}}
+  {{- with index . 2 }}{{ $_ := set $term "matchLabelKeys" . }}{{ end -}}
+  {{- $apart := default dict $affinity.podAntiAffinity -}}
+  {{- $preferred := default list $apart.preferredDuringSchedulingIgnoredDuringExecution -}}
+  {{- $_ := set $apart "preferredDuringSchedulingIgnoredDuringExecution" (append $preferred (dict "weight" 100 "podAffinityTerm" $term)) -}}
+  {{- $_ := set $affinity "podAntiAffinity" $apart -}}
+  {{- $affinity | toYaml -}}
 {{- end -}}
 
-{{/* Kubernetes refuses two spread constraints with the same key and action. Takes those of the values, a key and an action. */}}
+{{/* Not empty if a spread constraint has this key and action, because Kubernetes refuses duplicates. Takes the constraints, the
+key and the action. */}}
 {{- define "quorate.hasConstraint" -}}
-{{- range index . 0 -}}
-{{- if and (eq .topologyKey (index $ 1)) (eq .whenUnsatisfiable (index $ 2)) }}true{{ end -}}
-{{- end -}}
+  {{- range index . 0 -}}
+    {{- if and (eq .topologyKey (index $ 1)) (eq .whenUnsatisfiable (index $ 2)) }}true{{ end -}}
+  {{- end -}}
 {{- end -}}
 
-{{/* A spread constraint of the values, which counts the selected Pods unless it says which. Takes it and the selector. */}}
+{{/* A spread constraint from the values, with a default `labelSelector`. Takes the constraint and the selector. */}}
 {{- define "quorate.constraint" -}}
-{{- $constraint := index . 0 -}}
-{{- if not (hasKey $constraint "labelSelector") -}}
-{{- $constraint = set (deepCopy $constraint) "labelSelector" (dict "matchLabels" (index . 1 | fromYaml)) -}}
-{{- end -}}
-{{- toYaml $constraint -}}
+  {{- $constraint := index . 0 -}}
+  {{- if not (hasKey $constraint "labelSelector") -}}
+    {{- $constraint = set (deepCopy $constraint) "labelSelector" (dict "matchLabels" (index . 1 | fromYaml)) -}}
+  {{- end -}}
+  {{- toYaml $constraint -}}
 {{- end -}}
 
 {{/* A rule for what any Pod may need. A policy sees the port of the Pod that answers DNS, which is 5353 on OpenShift. A proxy that
@@ -213,9 +214,7 @@ Istio has added gets Ready only through port 15012 of its control plane, which m
     - {port: 15012, protocol: TCP}
 {{- end -}}
 
-{{/* What Pods and their containers may do: as little as their programs need. */}}
-
-{{/* What every container of ours may do: nothing. */}}
+{{/* The default security context of all containers. */}}
 {{- define "quorate.restricted" -}}
 allowPrivilegeEscalation: false
 readOnlyRootFilesystem: true
@@ -231,47 +230,48 @@ fsGroup: 65532
 seccompProfile: {type: RuntimeDefault}
 {{- end -}}
 
-{{/* A security context with values over it. They may have the `enabled` of other charts, whose `false` leaves out all that is below
-them. Takes the context and a list of values, the stronger ones last. */}}
+{{/* Merges values into a security context. As in other charts, `enabled: false` drops all earlier layers. Takes the context and a
+list of values, the strongest last. */}}
 {{- define "quorate.securityWith" -}}
-{{- $context := index . 0 | fromYaml -}}
-{{- range index . 1 -}}
-{{- $own := default dict . | deepCopy -}}
-{{- if eq (toString $own.enabled) "false" -}}
-{{- $context = dict -}}
-{{- else -}}
-{{- if eq (toString $own.runAsUser) "0" -}}
-{{- if $own.runAsNonRoot -}}
-{{- fail "quorate: a security context has runAsUser=0 and runAsNonRoot=true, with which no container starts: remove one of them" -}}
-{{- end -}}
-{{/* The number alone asks for root. */}}
-{{- $_ := set $own "runAsNonRoot" false -}}
-{{- end -}}
-{{- $context = omit $own "enabled" | mergeOverwrite $context -}}
-{{- end -}}
-{{- end -}}
-{{- toYaml $context -}}
+  {{- $context := index . 0 | fromYaml -}}
+  {{- range index . 1 -}}
+    {{- $own := default dict . | deepCopy -}}
+    {{- if eq (toString $own.enabled) "false" -}}
+      {{- $context = dict -}}
+    {{- else -}}
+      {{- if eq (toString $own.runAsUser) "0" -}}
+        {{- if $own.runAsNonRoot -}}
+          {{- fail "quorate: a security context has runAsUser=0 and runAsNonRoot=true, with which no container starts: remove one of them" -}}
+        {{- end -}}
+        {{/* The number alone asks for root. */}}
+        {{- $_ := set $own "runAsNonRoot" false -}}
+      {{- end -}}
+      {{- $context = omit $own "enabled" | mergeOverwrite $context -}}
+    {{- end -}}
+  {{- end -}}
+  {{- toYaml $context -}}
 {{- end -}}
 
-{{/* That of containers that run Quorate. Takes the root and values that are stronger than `securityContext`. */}}
+{{/* The security context of containers that run Quorate. Takes the root and values that override `securityContext`. */}}
 {{- define "quorate.candidateSecurity" -}}
-{{- include "quorate.securityWith" (list (include "quorate.restricted" .) (list (index . 0).Values.securityContext (index . 0).Values.containerSecurityContext (index . 1))) -}}
+  {{- include "quorate.securityWith" (list (include "quorate.restricted" .) (list (index . 0).Values.securityContext (index . 0).Values.containerSecurityContext (index . 1))) -}}
 {{- end -}}
 
-{{/* That of Pods that run Quorate. Some container runtimes leave ports below 1024 to root, unless the Pod says otherwise. */}}
+{{/* The security context of Pods that run Quorate. Some container runtimes reserve ports below 1024 for root, unless a sysctl
+allows them. */}}
 {{- define "quorate.candidatePodSecurity" -}}
-{{- $context := include "quorate.securityWith" (list (include "quorate.podSecurity" .) (list .Values.podSecurityContext)) | fromYaml -}}
-{{- $lowest := .Values.service.port -}}
-{{- range .Values.work.ports }}{{ $lowest = min $lowest .containerPort }}{{ end -}}
-{{- $start := dict "name" "net.ipv4.ip_unprivileged_port_start" "value" (toString $lowest) -}}
-{{- $sysctls := default list $context.sysctls -}}
-{{- if and $context (lt (int $lowest) 1024) (not (contains $start.name (toJson $sysctls))) -}}
-{{- $_ := set $context "sysctls" (append $sysctls $start) -}}
-{{- end -}}
-{{- toYaml $context -}}
+  {{- $context := include "quorate.securityWith" (list (include "quorate.podSecurity" .) (list .Values.podSecurityContext)) | fromYaml -}}
+  {{- $lowest := .Values.service.port -}}
+  {{- range .Values.work.ports }}{{ $lowest = min $lowest .containerPort }}{{ end -}}
+  {{- $start := dict "name" "net.ipv4.ip_unprivileged_port_start" "value" (toString $lowest) -}}
+  {{- $sysctls := default list $context.sysctls -}}
+  {{- if and $context (lt (int $lowest) 1024) (not (contains $start.name (toJson $sysctls))) -}}
+    {{- $_ := set $context "sysctls" (append $sysctls $start) -}}
+  {{- end -}}
+  {{- toYaml $context -}}
 {{- end -}}
 
-{{/* Secrets are for the group that the Pod's security context sets, and for all users of the container if it is left out. */}}
+{{/* The file mode of mounted Secrets: readable by the Pod's `fsGroup`, or by all users if the Pod has no security context. */}}
 {{- define "quorate.secretMode" -}}
-{{- ternary "0444" "0440" (eq (toString (default dict .Values.podSecurityContext).enabled) "false") -}}
+  {{- ternary "0444" "0440" (eq (toString (default dict .Values.podSecurityContext).enabled) "false") -}}
 {{- end -}}

@@ -1,97 +1,98 @@
-{{/* What only this chart knows of a change of voters: its bundled voters, its hooks and its Pods. */}}
+{{/* The parts of an upgrade that only this chart has: the hook that changes voters, injected Pods, and objects that candidates wrote.
+The checks take the results of `lookup` as arguments, so that they can be tested without a cluster. */}}
 
-{{/* How the installed voters become the former ones. Takes the root and their set. */}}
+{{/* The advice for a message on how to keep the installed voters as former voters. Takes the root and the installed set. */}}
 {{- define "quorate.asFormer" -}}
-{{- $count := splitList " " (last .) | len -}}
-{{- if eq (last .) (include "quorate.bundledList" (list (first .) $count) | include "quorate.setOf") -}}
-set bundledVoters.formerReplicas={{ $count }}
-{{- else -}}
-keep the installed ones in formerVoters
-{{- end -}}
+  {{- $count := splitList " " (last .) | len -}}
+  {{- if eq (last .) (include "quorate.bundledList" (list (first .) $count) | include "quorate.setOf") -}}
+    set bundledVoters.formerReplicas={{ $count }}
+  {{- else -}}
+    keep the installed ones in formerVoters
+  {{- end -}}
 {{- end -}}
 
 {{/* The names of the voters that are only former, between blanks. */}}
 {{- define "quorate.retired" -}}
-{{- $names := list -}}
-{{- range slice (include "quorate.allVoters" . | fromYamlArray) (include "quorate.voters" . | fromYamlArray | len) -}}
-{{- $names = append $names .name -}}
-{{- end -}}
-{{- join " " $names -}}
+  {{- $names := list -}}
+  {{- range slice (include "quorate.allVoters" . | fromYamlArray) (include "quorate.voters" . | fromYamlArray | len) -}}
+    {{- $names = append $names .name -}}
+  {{- end -}}
+  {{- join " " $names -}}
 {{- end -}}
 
 {{/* Not empty if a hook runs `quorate change-voters`. */}}
 {{- define "quorate.hasChangeHook" -}}
-{{- if and (include "quorate.formerSet" .) (ne (toString (.Values.voterChange).hook) "false") }}true{{ end -}}
+  {{- if and (include "quorate.formerSet" .) (ne (toString (.Values.voterChange).hook) "false") }}true{{ end -}}
 {{- end -}}
 
-{{/* For the upgrade that removes the former voters. */}}
+{{/* Refuses to remove the former voters before the change of voters has finished. */}}
 {{- define "quorate.guardFinished" -}}
-{{- $job := lookup "batch/v1" "Job" .Release.Namespace (printf "%s-change-voters" (include "quorate.fullname" .)) -}}
-{{- range include "quorate.namespaces" . | fromJsonArray -}}
-{{- include "quorate.guardSeen" (list $ (set (include "quorate.seenIn" (list $ .) | fromJson) "job" $job)) -}}
-{{- end -}}
+  {{- $job := lookup "batch/v1" "Job" .Release.Namespace (printf "%s-change-voters" (include "quorate.fullname" .)) -}}
+  {{- range include "quorate.namespaces" . | fromJsonArray -}}
+    {{- include "quorate.guardSeen" (list $ (set (include "quorate.seenIn" (list $ .) | fromJson) "job" $job)) -}}
+  {{- end -}}
 {{- end -}}
 
 {{/* Takes the root and what was found: the hook's `job`, and a namespace's `pods` and `map` with the configuration of injected Pods.
 What is older than that configuration belongs to the time before the change. All times are the API server's, in UTC, so they compare as text. */}}
 {{- define "quorate.guardSeen" -}}
-{{- $root := first . -}}
-{{- $seen := last . -}}
-{{- $since := "" -}}
-{{- range dig "metadata" "managedFields" list $seen.map -}}
-{{- if and (hasKey (default dict .fieldsV1) "f:data") (gt (toString .time) $since) }}{{ $since = toString .time }}{{ end -}}
-{{- end -}}
-{{- $hasSucceeded := and (dig "status" "succeeded" 0 $seen.job) (ge (dig "metadata" "creationTimestamp" "" $seen.job) $since) -}}
-{{- if not (or $hasSucceeded (eq (include "quorate.toldStage" $root) "finished")) -}}
-{{- fail (printf "quorate: the former voters would be removed, and the Job %s-change-voters has not finished the change: read its log, and repeat the upgrade with both lists. If the command ran elsewhere and `quorate status` shows the stage finished, add voterChange.stage=finished" (include "quorate.fullname" $root)) -}}
-{{- end -}}
-{{- $candidate := include "quorate.candidate" $root | fromYaml -}}
-{{- $older := list -}}
-{{- range $seen.pods -}}
-{{- $labels := default dict .metadata.labels -}}
-{{- $isOurs := or (eq (get $labels "quorate.dev/release") $root.Release.Name) (deepEqual $candidate (pick $labels "app.kubernetes.io/name" "app.kubernetes.io/instance" "app.kubernetes.io/component")) -}}
-{{- if and $isOurs (include "quorate.isRunning" .) (lt .metadata.creationTimestamp $since) -}}
-{{- $space := default $root.Release.Namespace .metadata.namespace -}}
-{{- $older = append $older (eq $space $root.Release.Namespace | ternary .metadata.name (printf "%s/%s" $space .metadata.name)) -}}
-{{- end -}}
-{{- end -}}
-{{- with $older -}}
-{{- fail (printf "quorate: these Pods are older than the release's configuration, and may know only the former voters: %s. If those voters restart empty, such a Pod can lead next to the real leader: restart the Pods first" (join ", " .)) -}}
-{{- end -}}
+  {{- $root := first . -}}
+  {{- $seen := last . -}}
+  {{- $since := "" -}}
+  {{- range dig "metadata" "managedFields" list $seen.map -}}
+    {{- if and (hasKey (default dict .fieldsV1) "f:data") (gt (toString .time) $since) }}{{ $since = toString .time }}{{ end -}}
+  {{- end -}}
+  {{- $hasSucceeded := and (dig "status" "succeeded" 0 $seen.job) (ge (dig "metadata" "creationTimestamp" "" $seen.job) $since) -}}
+  {{- if not (or $hasSucceeded (eq (include "quorate.toldStage" $root) "finished")) -}}
+    {{- fail (printf "quorate: the former voters would be removed, and the Job %s-change-voters has not finished the change: read its log, and repeat the upgrade with both lists. If the command ran elsewhere and `quorate status` shows the stage finished, add voterChange.stage=finished" (include "quorate.fullname" $root)) -}}
+  {{- end -}}
+  {{- $candidate := include "quorate.candidate" $root | fromYaml -}}
+  {{- $older := list -}}
+  {{- range $seen.pods -}}
+    {{- $labels := default dict .metadata.labels -}}
+    {{- $isOurs := or (eq (get $labels "quorate.dev/release") $root.Release.Name) (deepEqual $candidate (pick $labels "app.kubernetes.io/name" "app.kubernetes.io/instance" "app.kubernetes.io/component")) -}}
+    {{- if and $isOurs (include "quorate.isRunning" .) (lt .metadata.creationTimestamp $since) -}}
+      {{- $space := default $root.Release.Namespace .metadata.namespace -}}
+      {{- $older = append $older (eq $space $root.Release.Namespace | ternary .metadata.name (printf "%s/%s" $space .metadata.name)) -}}
+    {{- end -}}
+  {{- end -}}
+  {{- with $older -}}
+    {{- fail (printf "quorate: these Pods are older than the release's configuration, and may know only the former voters: %s. If those voters restart empty, such a Pod can lead next to the real leader: restart the Pods first" (join ", " .)) -}}
+  {{- end -}}
 {{- end -}}
 
 {{/* What a namespace has: the `map` with the configuration of injected Pods, and all `pods`, without their specs. Takes the root and the
 namespace. Returns JSON. */}}
 {{- define "quorate.seenIn" -}}
-{{- $pods := list -}}
-{{- range (lookup "v1" "Pod" (last .) "").items -}}
-{{- $metadata := pick .metadata "name" "namespace" "labels" "creationTimestamp" "deletionTimestamp" -}}
-{{- $pods = append $pods (dict "metadata" $metadata "status" (pick (default dict .status) "phase")) -}}
-{{- end -}}
-{{- dict "map" (lookup "v1" "ConfigMap" (last .) (printf "%s-injected" (include "quorate.fullname" (first .)))) "pods" $pods | toJson -}}
+  {{- $pods := list -}}
+  {{- range (lookup "v1" "Pod" (last .) "").items -}}
+    {{- $metadata := pick .metadata "name" "namespace" "labels" "creationTimestamp" "deletionTimestamp" -}}
+    {{- $pods = append $pods (dict "metadata" $metadata "status" (pick (default dict .status) "phase")) -}}
+  {{- end -}}
+  {{- dict "map" (lookup "v1" "ConfigMap" (last .) (printf "%s-injected" (include "quorate.fullname" (first .)))) "pods" $pods | toJson -}}
 {{- end -}}
 
 {{/* Not empty if this Pod has not ended, and is not being deleted. */}}
 {{- define "quorate.isRunning" -}}
-{{- if not (or .metadata.deletionTimestamp (has (.status).phase (list "Succeeded" "Failed"))) }}true{{ end -}}
+  {{- if not (or .metadata.deletionTimestamp (has (.status).phase (list "Succeeded" "Failed"))) }}true{{ end -}}
 {{- end -}}
 
-{{/* For a namespace that is taken off the list. Its Pods would lose the voters, or keep a list of them that no later upgrade changes.
-Takes the root, the namespace, and what was seen there. */}}
+{{/* Refuses to drop a namespace whose Pods use the release. They would lose the voters, or keep a list that no later upgrade
+changes. Takes the root, the namespace, and the result of `quorate.seenIn`. */}}
 {{- define "quorate.guardLeft" -}}
-{{- $root := first . -}}
-{{- $space := index . 1 -}}
-{{- $seen := last . -}}
-{{- $names := list -}}
-{{- range $seen.pods -}}
-{{- if and (eq (dig "metadata" "labels" "quorate.dev/release" "" .) $root.Release.Name) (include "quorate.isRunning" .) -}}
-{{- $names = append $names .metadata.name -}}
-{{- end -}}
-{{- end -}}
-{{- /* A release of the same name may serve the namespace by now. */ -}}
-{{- if and $names (eq (dig "metadata" "annotations" "meta.helm.sh/release-namespace" "" $seen.map) $root.Release.Namespace) -}}
-{{- fail (printf "quorate: namespaces no longer has %s, where these Pods use the release: %s. Their work would stop. Keep the namespace in the list, or first stop these Pods or remove their candidates. To cut them off all the same, delete the ConfigMap %s there" $space (join ", " $names) $seen.map.metadata.name) -}}
-{{- end -}}
+  {{- $root := first . -}}
+  {{- $space := index . 1 -}}
+  {{- $seen := last . -}}
+  {{- $names := list -}}
+  {{- range $seen.pods -}}
+    {{- if and (eq (dig "metadata" "labels" "quorate.dev/release" "" .) $root.Release.Name) (include "quorate.isRunning" .) -}}
+      {{- $names = append $names .metadata.name -}}
+    {{- end -}}
+  {{- end -}}
+  {{- /* A release of the same name may serve the namespace by now. */ -}}
+  {{- if and $names (eq (dig "metadata" "annotations" "meta.helm.sh/release-namespace" "" $seen.map) $root.Release.Namespace) -}}
+    {{- fail (printf "quorate: namespaces no longer has %s, where these Pods use the release: %s. Their work would stop. Keep the namespace in the list, or first stop these Pods or remove their candidates. To cut them off all the same, delete the ConfigMap %s there" $space (join ", " $names) $seen.map.metadata.name) -}}
+  {{- end -}}
 {{- end -}}
 
 {{/* Removes what would route to a former leader, or keep this election from showing its own.

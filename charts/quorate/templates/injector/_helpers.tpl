@@ -1,16 +1,16 @@
-{{/* The injector. With `--reuse-values`, a release of an earlier version has none of its values, so each has its default here, too. */}}
+{{/* The names and settings of the injector, and the flags of `quorate inject`. */}}
 
 {{- define "quorate.hasInjector" -}}
-{{- if (.Values.injector).enabled }}true{{ end -}}
+  {{- if (.Values.injector).enabled }}true{{ end -}}
 {{- end -}}
 
 {{- define "quorate.injectorName" -}}
-{{ include "quorate.fullname" . }}-injector
+  {{ include "quorate.fullname" . }}-injector
 {{- end -}}
 
-{{/* The name of its objects that have no namespace. */}}
+{{/* The name of the injector's cluster-scoped objects. */}}
 {{- define "quorate.injectorClusterName" -}}
-{{ include "quorate.fullname" . }}.{{ .Release.Namespace }}.quorate.dev
+  {{ include "quorate.fullname" . }}.{{ .Release.Namespace }}.quorate.dev
 {{- end -}}
 
 {{- define "quorate.injector" -}}
@@ -23,10 +23,10 @@ app.kubernetes.io/component: injector
 app.kubernetes.io/component: injector
 {{- end -}}
 
-{{/* The API server calls webhooks in the order of these names. Others are to see the Pod as after the filter: a mesh has to rewrite
-the candidate's probes, or they fail under strict mTLS. */}}
+{{/* The name of the webhook configuration. The API server calls webhooks in the order of these names, and this webhook must be
+first: a mesh has to rewrite the candidate's probes, or they fail under strict mTLS. */}}
 {{- define "quorate.webhookName" -}}
-0-{{ include "quorate.injectorClusterName" . }}
+  0-{{ include "quorate.injectorClusterName" . }}
 {{- end -}}
 
 {{- define "quorate.injectorNamespaceSelector" -}}
@@ -35,53 +35,53 @@ matchExpressions:
 {{- end -}}
 
 {{- define "quorate.injectorPort" -}}
-{{- .Values.injector.port | default 10250 | int -}}
+  {{- .Values.injector.port | default 10250 | int -}}
 {{- end -}}
 
-{{/* The Secret with its certificate. */}}
+{{/* The name of the Secret with the injector's certificate. */}}
 {{- define "quorate.injectorSecret" -}}
-{{ include "quorate.injectorName" . }}{{ if (.Values.injector.certManager).enabled }}-tls{{ end }}
+  {{ include "quorate.injectorName" . }}{{ if (.Values.injector.certManager).enabled }}-tls{{ end }}
 {{- end -}}
 
-{{/* The pull secrets that it may read. Returns a JSON list. */}}
+{{/* The pull secrets that the injector may read. Returns a JSON list. */}}
 {{- define "quorate.injectorPullSecrets" -}}
-{{- $registry := default dict .Values.injector.registry -}}
-{{- eq (toString $registry.enabled) "false" | ternary list $registry.pullSecrets | include "quorate.listed" -}}
+  {{- $registry := default dict .Values.injector.registry -}}
+  {{- eq (toString $registry.enabled) "false" | ternary list $registry.pullSecrets | include "quorate.listed" -}}
 {{- end -}}
 
 {{/* Not empty if the release has admission policies. Kubernetes has their API from version 1.30. */}}
 {{- define "quorate.hasPolicies" -}}
-{{- if and (include "quorate.hasInjector" .) (ne (toString (.Values.injector.policy).enabled) "false") (semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version) }}true{{ end -}}
+  {{- if and (include "quorate.hasInjector" .) (ne (toString (.Values.injector.policy).enabled) "false") (semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version) }}true{{ end -}}
 {{- end -}}
 
 {{/* The flags with which `quorate inject` and the injector use this release. Returns a JSON list. */}}
 {{- define "quorate.injectFlags" -}}
-{{- $full := include "quorate.fullname" . -}}
-{{- $flags := list "--release" .Release.Name -}}
-{{- if or .Values.fullnameOverride (ne (include "quorate.name" .) "quorate") -}}
-{{- $flags = concat $flags (list "--fullname" $full) -}}
-{{- end -}}
-{{- range $use, $secret := include "quorate.secrets" . | fromYaml -}}
-{{- if ne $secret (printf "%s-voters" $full) | or (ne $use "auth") -}}
-{{- $flags = concat $flags (list "--secret" (printf "%s=%s" $use $secret)) -}}
-{{- end -}}
-{{- end -}}
-{{- $image := include "quorate.image" (list . .Values.image .Chart.AppVersion) -}}
-{{- if ne $image (print "quorate:" .Chart.AppVersion) -}}
-{{- $flags = concat $flags (list "--image" $image) -}}
-{{- end -}}
-{{- range (include "quorate.pullSecrets" . | fromYaml).imagePullSecrets -}}
-{{- $flags = concat $flags (list "--image-pull-secret" .name) -}}
-{{- end -}}
-{{- /* Without the flag Kubernetes chooses the policy by the tag. */ -}}
-{{- if and .Values.image.pullPolicy (ne .Values.image.pullPolicy (hasSuffix ":latest" $image | ternary "Always" "IfNotPresent")) -}}
-{{- $flags = concat $flags (list "--image-pull-policy" .Values.image.pullPolicy) -}}
-{{- end -}}
-{{- /* The command recognizes the tags 0.1.0 and 0.2.0 by itself, but a digest hides the tag. */ -}}
-{{- if and (include "quorate.olderThan" (list . "0.2.0")) (or .Values.work.wrapping .Values.image.digest) -}}
-{{- $flags = concat $flags (list "--wrapping" "0.1") -}}
-{{- else if and (include "quorate.olderThan" (list . "0.3.0")) (or .Values.work.wrapping .Values.image.digest) -}}
-{{- $flags = concat $flags (list "--wrapping" "0.2") -}}
-{{- end -}}
-{{- toJson $flags -}}
+  {{- $full := include "quorate.fullname" . -}}
+  {{- $flags := list "--release" .Release.Name -}}
+  {{- if or .Values.fullnameOverride (ne (include "quorate.name" .) "quorate") -}}
+    {{- $flags = concat $flags (list "--fullname" $full) -}}
+  {{- end -}}
+  {{- range $use, $secret := include "quorate.secrets" . | fromYaml -}}
+    {{- if ne $secret (printf "%s-voters" $full) | or (ne $use "auth") -}}
+      {{- $flags = concat $flags (list "--secret" (printf "%s=%s" $use $secret)) -}}
+    {{- end -}}
+  {{- end -}}
+  {{- $image := include "quorate.image" (list . .Values.image .Chart.AppVersion) -}}
+  {{- if ne $image (print "quorate:" .Chart.AppVersion) -}}
+    {{- $flags = concat $flags (list "--image" $image) -}}
+  {{- end -}}
+  {{- range (include "quorate.pullSecrets" . | fromYaml).imagePullSecrets -}}
+    {{- $flags = concat $flags (list "--image-pull-secret" .name) -}}
+  {{- end -}}
+  {{- /* Without the flag Kubernetes chooses the policy by the tag. */ -}}
+  {{- if and .Values.image.pullPolicy (ne .Values.image.pullPolicy (hasSuffix ":latest" $image | ternary "Always" "IfNotPresent")) -}}
+    {{- $flags = concat $flags (list "--image-pull-policy" .Values.image.pullPolicy) -}}
+  {{- end -}}
+  {{- /* The command recognizes the tags 0.1.0 and 0.2.0 by itself, but a digest hides the tag. */ -}}
+  {{- if and (include "quorate.olderThan" (list . "0.2.0")) (or .Values.work.wrapping .Values.image.digest) -}}
+    {{- $flags = concat $flags (list "--wrapping" "0.1") -}}
+  {{- else if and (include "quorate.olderThan" (list . "0.3.0")) (or .Values.work.wrapping .Values.image.digest) -}}
+    {{- $flags = concat $flags (list "--wrapping" "0.2") -}}
+  {{- end -}}
+  {{- toJson $flags -}}
 {{- end -}}

@@ -1,25 +1,25 @@
-{{/* What differs between clusters: registries, and who assigns users; and what Kubernetes asks of names and texts. */}}
+{{/* The image, user, rollout strategy, probes and variables of a candidate. */}}
 
 {{/* An image by digest or tag, at `global.imageRegistry` unless it names a registry. Other charts may have another use for that value:
 anything but text is left to them. Takes the root, the values of the image and the default tag. */}}
 {{- define "quorate.image" -}}
-{{- $image := index . 1 -}}
-{{- $registry := $image.registry -}}
-{{- $shared := ((first .).Values.global).imageRegistry -}}
-{{- if and (not $registry) (kindIs "string" $shared) (not (regexMatch `^([^/]*[.:][^/]*|localhost)/` $image.repository)) -}}
-{{- $registry = $shared -}}
-{{- end -}}
-{{- with $registry }}{{ trimSuffix "/" . }}/{{ end }}{{ $image.repository }}
-{{- with $image.digest }}@{{ . }}{{ else }}:{{ $image.tag | default (last .) }}{{ end -}}
+  {{- $image := index . 1 -}}
+  {{- $registry := $image.registry -}}
+  {{- $shared := ((first .).Values.global).imageRegistry -}}
+  {{- if and (not $registry) (kindIs "string" $shared) (not (regexMatch `^([^/]*[.:][^/]*|localhost)/` $image.repository)) -}}
+    {{- $registry = $shared -}}
+  {{- end -}}
+  {{- with $registry }}{{ trimSuffix "/" . }}/{{ end }}{{ $image.repository }}
+  {{- with $image.digest }}@{{ . }}{{ else }}:{{ $image.tag | default (last .) }}{{ end -}}
 {{- end -}}
 
 {{/* Not empty where OpenShift assigns users and groups, and refuses those that a Pod asks for. */}}
 {{- define "quorate.isOpenShift" -}}
-{{- $told := toString .Values.openshift -}}
-{{- if or (eq $told "true") (and (ne $told "false") (.Capabilities.APIVersions.Has "security.openshift.io/v1")) -}}true{{- end -}}
+  {{- $told := toString .Values.openshift -}}
+  {{- if or (eq $told "true") (and (ne $told "false") (.Capabilities.APIVersions.Has "security.openshift.io/v1")) -}}true{{- end -}}
 {{- end -}}
 
-{{/* The user and group of containers of ours. No file of ours is written, so that one number serves every image. */}}
+{{/* The user and group of Quorate's containers. They write no files of their image, so one number serves every image. */}}
 {{- define "quorate.user" -}}
 {{- if not (include "quorate.isOpenShift" .) }}
 runAsUser: 65532
@@ -27,23 +27,23 @@ runAsGroup: 65532
 {{- end }}
 {{- end -}}
 
-{{/* An alias as a part of names: it may have capitals and underscores, and they may not. */}}
+{{/* Converts a chart's alias, which may have capitals and underscores, to a part of an object's name. */}}
 {{- define "quorate.kebab" -}}
-{{- regexReplaceAll "([a-z0-9])([A-Z])" . "${1}-${2}" | replace "_" "-" | lower -}}
+  {{- regexReplaceAll "([a-z0-9])([A-Z])" . "${1}-${2}" | replace "_" "-" | lower -}}
 {{- end -}}
 
-{{/* Objects with a `value` that Kubernetes takes as text only, such as environment variables. YAML reads `5` and `true` as something
-else. */}}
+{{/* Converts the `value` of each object in a list to a string, as Kubernetes requires for variables. YAML reads `5` and `true` as
+other types. */}}
 {{- define "quorate.texts" -}}
-{{- $all := list -}}
-{{- range . -}}
-{{- $one := deepCopy . -}}
-{{- if not (or (typeIs "string" .value) (kindIs "invalid" .value)) -}}
-{{- $_ := set $one "value" (toJson .value) -}}
-{{- end -}}
-{{- $all = append $all $one -}}
-{{- end -}}
-{{- toYaml $all -}}
+  {{- $all := list -}}
+  {{- range . -}}
+    {{- $one := deepCopy . -}}
+    {{- if not (or (typeIs "string" .value) (kindIs "invalid" .value)) -}}
+      {{- $_ := set $one "value" (toJson .value) -}}
+    {{- end -}}
+    {{- $all = append $all $one -}}
+  {{- end -}}
+  {{- toYaml $all -}}
 {{- end -}}
 
 {{/* Under the `spec` of a Deployment: how its Pods are replaced. With `readiness: leader` only one of them is ever Ready, so a rollout
@@ -73,17 +73,17 @@ progressDeadlineSeconds: {{ int64 . }}
 - 99 % rounds down to all Pods but one, for up to 100. Only a trial makes a new Pod Ready while the old leader stays.
 - A single replica stays until its successor is Ready, unless there is no room for a second Pod. */}}
 {{- define "quorate.maxUnavailable" -}}
-{{- $root := first . -}}
-{{- $replicas := include "quorate.replicas" $root | int -}}
-{{- $scaling := default dict $root.Values.autoscaling -}}
-{{- $highest := empty $scaling.enabled | ternary $replicas (int $scaling.maxReplicas) -}}
-{{- if eq (toString $root.Values.readiness) "leader" -}}
-maxUnavailable: {{ and (le $highest 100) (include "quorate.hasTrials" $root) | empty | ternary "100%" "99%" }}
-{{- else if and (eq $replicas 1) (include "quorate.isSupervised" $root) (not (has (toString (last .)) (list "0" "0%"))) -}}
-maxUnavailable: 0
-{{- else -}}
-maxUnavailable: 1
-{{- end -}}
+  {{- $root := first . -}}
+  {{- $replicas := include "quorate.replicas" $root | int -}}
+  {{- $scaling := default dict $root.Values.autoscaling -}}
+  {{- $highest := empty $scaling.enabled | ternary $replicas (int $scaling.maxReplicas) -}}
+  {{- if eq (toString $root.Values.readiness) "leader" -}}
+    maxUnavailable: {{ and (le $highest 100) (include "quorate.hasTrials" $root) | empty | ternary "100%" "99%" }}
+  {{- else if and (eq $replicas 1) (include "quorate.isSupervised" $root) (not (has (toString (last .)) (list "0" "0%"))) -}}
+    maxUnavailable: 0
+  {{- else -}}
+    maxUnavailable: 1
+  {{- end -}}
 {{- end -}}
 
 {{/* The probes of a candidate's container, with the timings that `quorate inject` gives them. /livez never fails because a voter is
@@ -108,7 +108,7 @@ down: restarting a candidate would not help. Takes the root, the port, and the t
 {{/* The `env` of a candidate, with a variable for each flag of the configuration among its options. `quorate status` in its container
 sees the variables and the file, but not the candidate's flags. Takes the variables and the options. */}}
 {{- define "quorate.withFlagVariables" -}}
-{{- $names := dict "--config" "CONFIG" "--election" "ELECTION" "--election-file" "ELECTION_FILE" "--priority" "PRIORITY"
+  {{- $names := dict "--config" "CONFIG" "--election" "ELECTION" "--election-file" "ELECTION_FILE" "--priority" "PRIORITY"
       "--voter" "VOTERS" "--former-voter" "FORMER_VOTERS" "--allow-single-voter" "ALLOW_SINGLE_VOTER" "--trust-servers" "TRUST_SERVERS"
       "--key-prefix" "KEY_PREFIX" "--identity" "IDENTITY" "--cluster" "CLUSTER" "--advertise" "ADVERTISE"
       "--username" "AUTH_USERNAME" "--password-file" "AUTH_PASSWORD_FILE" "--password-env" "AUTH_PASSWORD_ENV"
@@ -117,26 +117,26 @@ sees the variables and the file, but not the candidate's flags. Takes the variab
       "--key-file" "TLS_KEY_FILE" "--preset" "TIMING_PRESET" "--ttl" "TIMING_TTL" "--readiness" "READINESS" "--watchdog" "WATCHDOG"
       "--hard-fence" "HARD_FENCE" "--status-file" "STATUS_FILE" "--listen" "HTTP_LISTEN" "--socket" "SOCKET"
       "--socket-mode" "SOCKET_MODE" "--log-format" "LOG_FORMAT" "--log-level" "LOG_LEVEL" -}}
-{{- $options := default list (last .) -}}
-{{- $values := dict -}}
-{{- range $index, $option := $options -}}
-{{- $parts := splitn "=" 2 $option -}}
-{{- with get $names $parts._0 -}}
-{{- $name := print "QUORATE_" . -}}
-{{- $value := contains "=" $option | ternary $parts._1 (index (append $options "") (add1 $index)) -}}
-{{- if and (eq $option "--allow-single-voter") (ne $value "false") }}{{ $value = "true" }}{{ end -}}
-{{- /* A repeated flag is a list. Names of elections may have commas, so the program separates them by U+001E. */ -}}
-{{- if hasKey $values $name }}{{ $value = print (get $values $name) (eq . "ELECTION" | ternary "\x1e" ",") $value }}{{ end -}}
-{{- /* A flag that refers to its own variable needs that variable as it is. */ -}}
-{{- if not (contains (printf "$(%s)" $name) $value) }}{{ $_ := set $values $name $value }}{{ end -}}
-{{- end -}}
-{{- end -}}
-{{- /* A flag is stronger than a variable, and server-side apply refuses two variables of one name. */ -}}
-{{- $all := list -}}
-{{- range first . -}}
-{{- if not (hasKey $values (toString .name)) }}{{ $all = append $all . }}{{ end -}}
-{{- end -}}
-{{- /* Last, because a flag may refer to any variable as $(NAME). */ -}}
-{{- range $name, $value := $values }}{{ $all = append $all (dict "name" $name "value" $value) }}{{ end -}}
-{{- with $all }}{{ include "quorate.texts" . }}{{ end -}}
+  {{- $options := default list (last .) -}}
+  {{- $values := dict -}}
+  {{- range $index, $option := $options -}}
+    {{- $parts := splitn "=" 2 $option -}}
+    {{- with get $names $parts._0 -}}
+      {{- $name := print "QUORATE_" . -}}
+      {{- $value := contains "=" $option | ternary $parts._1 (index (append $options "") (add1 $index)) -}}
+      {{- if and (eq $option "--allow-single-voter") (ne $value "false") }}{{ $value = "true" }}{{ end -}}
+      {{- /* A repeated flag is a list. Names of elections may have commas, so the program separates them by U+001E. */ -}}
+      {{- if hasKey $values $name }}{{ $value = print (get $values $name) (eq . "ELECTION" | ternary "\x1e" ",") $value }}{{ end -}}
+      {{- /* A flag that refers to its own variable needs that variable as it is. */ -}}
+      {{- if not (contains (printf "$(%s)" $name) $value) }}{{ $_ := set $values $name $value }}{{ end -}}
+    {{- end -}}
+  {{- end -}}
+  {{- /* A flag is stronger than a variable, and server-side apply refuses two variables of one name. */ -}}
+  {{- $all := list -}}
+  {{- range first . -}}
+    {{- if not (hasKey $values (toString .name)) }}{{ $all = append $all . }}{{ end -}}
+  {{- end -}}
+  {{- /* Last, because a flag may refer to any variable as $(NAME). */ -}}
+  {{- range $name, $value := $values }}{{ $all = append $all (dict "name" $name "value" $value) }}{{ end -}}
+  {{- with $all }}{{ include "quorate.texts" . }}{{ end -}}
 {{- end -}}

@@ -1,108 +1,112 @@
-{{/* Compared with the installed release, which only a cluster knows: nothing is refused under `helm template`. */}}
+{{/* Refuses upgrades and rollbacks that could make two leaders. */}}
+
+{{/* Refuses an upgrade that could make two leaders. Under `helm template` the installed release is unknown, and is not
+compared. */}}
 {{- define "quorate.guardUpgrade" -}}
-{{- $compared := dict "--election" "election" "--election-file" "elections" "--voter" "voters" "--former-voter" "formerVoters" "--key-prefix" "keyPrefix" "--trust-servers" "trustServers" "--ttl" "timing.ttl" "--preset" "timing.preset" -}}
-{{- range .Values.extraArgs -}}
-{{- $flag := splitList "=" . | first -}}
-{{- with get $compared $flag -}}
-{{- fail (printf "quorate: extraArgs has %s, where the chart cannot see a change that makes two leaders: set %s" $flag .) -}}
-{{- end -}}
-{{- end -}}
-{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "quorate.fullname" .) -}}
-{{- include "quorate.guardChange" (list . (dig "metadata" "annotations" dict $installed)) -}}
+  {{- $compared := dict "--election" "election" "--election-file" "elections" "--voter" "voters" "--former-voter" "formerVoters" "--key-prefix" "keyPrefix" "--trust-servers" "trustServers" "--ttl" "timing.ttl" "--preset" "timing.preset" -}}
+  {{- range .Values.extraArgs -}}
+    {{- $flag := splitList "=" . | first -}}
+    {{- with get $compared $flag -}}
+      {{- fail (printf "quorate: extraArgs has %s, where the chart cannot see a change that makes two leaders: set %s" $flag .) -}}
+    {{- end -}}
+  {{- end -}}
+  {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "quorate.fullname" .) -}}
+  {{- include "quorate.guardChange" (list . (dig "metadata" "annotations" dict $installed)) -}}
 {{- end -}}
 
+{{/* Compares the values with the installed release. Takes the root and the annotations of the installed ConfigMap. */}}
 {{- define "quorate.guardChange" -}}
-{{- $root := index . 0 -}}
-{{- $installed := index . 1 -}}
-{{- $set := include "quorate.bothSets" $root -}}
-{{- $name := include "quorate.led" $root -}}
-{{/* Helm refuses it as well, but only after this guard, which would speak of voters. */}}
-{{- $owner := get $installed "meta.helm.sh/release-name" | default $root.Release.Name -}}
-{{- $isEqual := and (eq $set (get $installed "quorate.dev/voters")) (eq $name (get $installed "quorate.dev/election")) -}}
-{{- if not (or (eq $owner $root.Release.Name) $isEqual (eq $root.Values.votersChanged "iStoppedEverything")) -}}
-{{- fail (printf "quorate: the objects %s belong to the release %s: set fullnameOverride, so that %s has its own" (include "quorate.fullname" $root) $owner $root.Release.Name) -}}
-{{- end -}}
-{{- with get $installed "quorate.dev/voters" -}}
-{{- if and (ne . $set) (ne $root.Values.votersChanged "iStoppedEverything") -}}
-{{- include "quorate.guardOtherVoters" (list $root .) -}}
-{{- end -}}
-{{- end -}}
-{{- if get $installed "quorate.dev/voters" -}}
-{{- $before := get $installed "quorate.dev/trust-servers" | default "none" -}}
-{{- $trust := include "quorate.trust" $root | default "none" -}}
-{{- if and (ne $before $trust) (ne $root.Values.votersChanged "iStoppedEverything") -}}
-{{- fail (printf "quorate: trustServers is %s and would become %s, and candidates that differ from what the voters store take no part: stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything" $before $trust) -}}
-{{- end -}}
-{{- end -}}
-{{- with get $installed "quorate.dev/election" -}}
-{{- if and (ne . $name) (ne $root.Values.votersChanged "iStoppedEverything") -}}
-{{- fail (printf "quorate: the election is %s and would become %s. Candidates of both names would lead side by side: stop all candidates (replicas=0), injected ones too, then upgrade with votersChanged=iStoppedEverything" . $name) -}}
-{{- end -}}
-{{- end -}}
-{{- $ttl := include "quorate.ttl" $root | int64 -}}
-{{- with get $installed "quorate.dev/ttl-ms" -}}
-{{- $before := int64 . -}}
-{{- $isFar := or (gt $ttl (mul 2 $before)) (gt $before (mul 2 $ttl)) -}}
-{{/* No candidate has ever run with a ttl that they refuse. */}}
-{{- $hasRun := and (ge $before 1000) (le $before 600000) -}}
-{{- if and $isFar $hasRun (ne $root.Values.votersChanged "iStoppedEverything") -}}
-{{- fail (printf "quorate: the ttl is %d ms and would become %d ms, and candidates that differ by more than a factor of two take no part: go in steps of at most two, or stop all candidates (replicas=0), injected ones too, then upgrade with votersChanged=iStoppedEverything" $before $ttl) -}}
-{{- end -}}
-{{- end -}}
+  {{- $root := index . 0 -}}
+  {{- $installed := index . 1 -}}
+  {{- $set := include "quorate.bothSets" $root -}}
+  {{- $name := include "quorate.led" $root -}}
+  {{/* Helm refuses it as well, but only after this guard, which would speak of voters. */}}
+  {{- $owner := get $installed "meta.helm.sh/release-name" | default $root.Release.Name -}}
+  {{- $isEqual := and (eq $set (get $installed "quorate.dev/voters")) (eq $name (get $installed "quorate.dev/election")) -}}
+  {{- if not (or (eq $owner $root.Release.Name) $isEqual (eq $root.Values.votersChanged "iStoppedEverything")) -}}
+    {{- fail (printf "quorate: the objects %s belong to the release %s: set fullnameOverride, so that %s has its own" (include "quorate.fullname" $root) $owner $root.Release.Name) -}}
+  {{- end -}}
+  {{- with get $installed "quorate.dev/voters" -}}
+    {{- if and (ne . $set) (ne $root.Values.votersChanged "iStoppedEverything") -}}
+      {{- include "quorate.guardOtherVoters" (list $root .) -}}
+    {{- end -}}
+  {{- end -}}
+  {{- if get $installed "quorate.dev/voters" -}}
+    {{- $before := get $installed "quorate.dev/trust-servers" | default "none" -}}
+    {{- $trust := include "quorate.trust" $root | default "none" -}}
+    {{- if and (ne $before $trust) (ne $root.Values.votersChanged "iStoppedEverything") -}}
+      {{- fail (printf "quorate: trustServers is %s and would become %s, and candidates that differ from what the voters store take no part: stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything" $before $trust) -}}
+    {{- end -}}
+  {{- end -}}
+  {{- with get $installed "quorate.dev/election" -}}
+    {{- if and (ne . $name) (ne $root.Values.votersChanged "iStoppedEverything") -}}
+      {{- fail (printf "quorate: the election is %s and would become %s. Candidates of both names would lead side by side: stop all candidates (replicas=0), injected ones too, then upgrade with votersChanged=iStoppedEverything" . $name) -}}
+    {{- end -}}
+  {{- end -}}
+  {{- $ttl := include "quorate.ttl" $root | int64 -}}
+  {{- with get $installed "quorate.dev/ttl-ms" -}}
+    {{- $before := int64 . -}}
+    {{- $isFar := or (gt $ttl (mul 2 $before)) (gt $before (mul 2 $ttl)) -}}
+    {{/* No candidate has ever run with a ttl that they refuse. */}}
+    {{- $hasRun := and (ge $before 1000) (le $before 600000) -}}
+    {{- if and $isFar $hasRun (ne $root.Values.votersChanged "iStoppedEverything") -}}
+      {{- fail (printf "quorate: the ttl is %d ms and would become %d ms, and candidates that differ by more than a factor of two take no part: go in steps of at most two, or stop all candidates (replicas=0), injected ones too, then upgrade with votersChanged=iStoppedEverything" $before $ttl) -}}
+    {{- end -}}
+  {{- end -}}
 {{- end -}}
 
 {{/* What candidates lead, which may change only while none runs. The names of a set may change: candidates give up those that are gone. */}}
 {{- define "quorate.led" -}}
-{{- if include "quorate.isAgent" . -}}
-{{- printf "%s/ (any name)" .Values.keyPrefix -}}
-{{- else -}}
-{{- printf "%s/%s%s" .Values.keyPrefix (include "quorate.election" .) (empty .Values.elections | ternary "" " (several)") -}}
-{{- end -}}
+  {{- if include "quorate.isAgent" . -}}
+    {{- printf "%s/ (any name)" .Values.keyPrefix -}}
+  {{- else -}}
+    {{- printf "%s/%s%s" .Values.keyPrefix (include "quorate.election" .) (empty .Values.elections | ternary "" " (several)") -}}
+  {{- end -}}
 {{- end -}}
 
 {{/* The steps by which the voters may change while candidates run: from OLD to `OLD > NEW`, and when `quorate change-voters` has
 finished, to NEW. Takes the root and the installed lists, which differ from those of the values. */}}
 {{- define "quorate.guardOtherVoters" -}}
-{{- $root := first . -}}
-{{- $installed := splitList " > " (last .) -}}
-{{- $set := include "quorate.voterSet" $root -}}
-{{- $former := include "quorate.formerSet" $root -}}
-{{- $stage := include "quorate.toldStage" $root -}}
-{{- $asFormer := include "quorate.asFormer" (list $root (last $installed)) -}}
-{{- if gt (len $installed) 1 -}}
-{{- if and (not $former) (eq $set (last $installed)) -}}
-{{- include "quorate.guardFinished" $root -}}
-{{- else if ne ($former | default $set) (first $installed) -}}
-{{- fail (printf "quorate: the voters are being changed from %s to %s. Finish that change, and upgrade once without former voters, before you begin another" (first $installed) (last $installed)) -}}
-{{- else if ne $stage "prepared" -}}
-{{- fail (printf "quorate: the voters are being changed from %s to %s, and a change that has begun cannot be undone or altered: upgrade with both of these lists to finish it. If `quorate status` shows the stage prepared and no `quorate change-voters` runs, it has not begun: then add voterChange.stage=prepared" (first $installed) (last $installed)) -}}
-{{- end -}}
-{{- else if $former -}}
-{{- if ne $former (last $installed) -}}
-{{- fail (printf "quorate: the former voters would be %s, and the installed voters are %s. Candidates of both lists could elect a leader: %s" $former (last $installed) $asFormer) -}}
-{{- else if $stage -}}
-{{- fail (printf "quorate: voterChange.stage=%s is left from an earlier change of voters: clear it" $stage) -}}
-{{- end -}}
-{{- else if not (include "quorate.isCorrected" (list (last $installed) $set)) -}}
-{{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader. To change them while candidates run, %s. Or stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything. If one voter only moves to an empty server, candidates may go on: stop its old server for good, then upgrade with that value. So they may if a URL gains or loses one Sentinel or node" (last $installed) $set $asFormer) -}}
-{{- end -}}
+  {{- $root := first . -}}
+  {{- $installed := splitList " > " (last .) -}}
+  {{- $set := include "quorate.voterSet" $root -}}
+  {{- $former := include "quorate.formerSet" $root -}}
+  {{- $stage := include "quorate.toldStage" $root -}}
+  {{- $asFormer := include "quorate.asFormer" (list $root (last $installed)) -}}
+  {{- if gt (len $installed) 1 -}}
+    {{- if and (not $former) (eq $set (last $installed)) -}}
+      {{- include "quorate.guardFinished" $root -}}
+    {{- else if ne ($former | default $set) (first $installed) -}}
+      {{- fail (printf "quorate: the voters are being changed from %s to %s. Finish that change, and upgrade once without former voters, before you begin another" (first $installed) (last $installed)) -}}
+    {{- else if ne $stage "prepared" -}}
+      {{- fail (printf "quorate: the voters are being changed from %s to %s, and a change that has begun cannot be undone or altered: upgrade with both of these lists to finish it. If `quorate status` shows the stage prepared and no `quorate change-voters` runs, it has not begun: then add voterChange.stage=prepared" (first $installed) (last $installed)) -}}
+    {{- end -}}
+  {{- else if $former -}}
+    {{- if ne $former (last $installed) -}}
+      {{- fail (printf "quorate: the former voters would be %s, and the installed voters are %s. Candidates of both lists could elect a leader: %s" $former (last $installed) $asFormer) -}}
+    {{- else if $stage -}}
+      {{- fail (printf "quorate: voterChange.stage=%s is left from an earlier change of voters: clear it" $stage) -}}
+    {{- end -}}
+  {{- else if not (include "quorate.isCorrected" (list (last $installed) $set)) -}}
+    {{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader. To change them while candidates run, %s. Or stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything. If one voter only moves to an empty server, candidates may go on: stop its old server for good, then upgrade with that value. So they may if a URL gains or loses one Sentinel or node" (last $installed) $set $asFormer) -}}
+  {{- end -}}
 {{- end -}}
 
 {{/* Not empty if the second set only corrects URLs of the first that candidates refuse: none has ever run with those. Older pods may
 still use the others. */}}
 {{- define "quorate.isCorrected" -}}
-{{- $allowed := list -}}
-{{- range regexReplaceAll ` ([^ =/]+=)` (first .) "\n${1}" | splitList "\n" -}}
-{{- $voter := splitn "=" 2 . -}}
-{{- $url := $voter._1 | default "" -}}
-{{- $allowed = append $allowed (include "quorate.isUrl" $url | empty | ternary (printf `%s=\S+` (regexQuoteMeta $voter._0)) (regexQuoteMeta .)) -}}
-{{- end -}}
-{{- if regexMatch (printf "^%s$" (join " " $allowed)) (last .) }}true{{ end -}}
+  {{- $allowed := list -}}
+  {{- range regexReplaceAll ` ([^ =/]+=)` (first .) "\n${1}" | splitList "\n" -}}
+    {{- $voter := splitn "=" 2 . -}}
+    {{- $url := $voter._1 | default "" -}}
+    {{- $allowed = append $allowed (include "quorate.isUrl" $url | empty | ternary (printf `%s=\S+` (regexQuoteMeta $voter._0)) (regexQuoteMeta .)) -}}
+  {{- end -}}
+  {{- if regexMatch (printf "^%s$" (join " " $allowed)) (last .) }}true{{ end -}}
 {{- end -}}
 
 {{/* The stage of a change, as the user has seen it in `quorate status`; usually empty. */}}
 {{- define "quorate.toldStage" -}}
-{{- (.Values.voterChange).stage | default "" -}}
+  {{- (.Values.voterChange).stage | default "" -}}
 {{- end -}}
 
 {{/* What may change only while no candidate runs, as an object of its own; nothing unless `renderedOnly`. Without a cluster to ask,
@@ -153,26 +157,26 @@ part, so the check works during any outage and never delays a rollback. */}}
 
 {{/* Not empty if Helm itself installs the release. `helm template` knows no kinds of resources. */}}
 {{- define "quorate.guardsRollback" -}}
-{{- if and (.Capabilities.APIVersions.Has "v1/ConfigMap") (not .Values.renderedOnly) }}true{{ end -}}
+  {{- if and (.Capabilities.APIVersions.Has "v1/ConfigMap") (not .Values.renderedOnly) }}true{{ end -}}
 {{- end -}}
 
 {{/* A hash of the voters, or `FORMER-VOTERS` during a change. */}}
 {{- define "quorate.listsId" -}}
-{{- with include "quorate.formerSet" . }}{{ sha256sum . | trunc 10 }}-{{ end }}{{ include "quorate.voterSet" . | sha256sum | trunc 10 -}}
+  {{- with include "quorate.formerSet" . }}{{ sha256sum . | trunc 10 }}-{{ end }}{{ include "quorate.voterSet" . | sha256sum | trunc 10 -}}
 {{- end -}}
 
 {{/* The ids of all lists that the release has had, between blanks. */}}
 {{- define "quorate.listHistory" -}}
-{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "quorate.fullname" .) -}}
-{{- $earlier := dig "metadata" "annotations" "quorate.dev/voter-history" "" $installed | splitList " " -}}
-{{- /* A rollback to a revision of version 0.1.0 drops the annotation, but not the later revisions. */ -}}
-{{- with include "quorate.formerSet" . }}{{ $earlier = append $earlier (sha256sum . | trunc 10) }}{{ end -}}
-{{- append $earlier (include "quorate.listsId" .) | compact | uniq | join " " -}}
+  {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "quorate.fullname" .) -}}
+  {{- $earlier := dig "metadata" "annotations" "quorate.dev/voter-history" "" $installed | splitList " " -}}
+  {{- /* A rollback to a revision of version 0.1.0 drops the annotation, but not the later revisions. */ -}}
+  {{- with include "quorate.formerSet" . }}{{ $earlier = append $earlier (sha256sum . | trunc 10) }}{{ end -}}
+  {{- append $earlier (include "quorate.listsId" .) | compact | uniq | join " " -}}
 {{- end -}}
 
 {{/* Helm's error shows nothing of a hook but its name, so the name has cause and remedy. Takes the root and an id. */}}
 {{- define "quorate.rollbackName" -}}
-{{- include "quorate.fullname" (first .) }}.voters-have-changed-since-this-revision.roll-back-to-the-last-upgrade.{{ last . -}}
+  {{- include "quorate.fullname" (first .) }}.voters-have-changed-since-this-revision.roll-back-to-the-last-upgrade.{{ last . -}}
 {{- end -}}
 
 {{/* The hook of this revision, and what refuses the hooks of earlier ones. */}}

@@ -1,19 +1,21 @@
+{{/* The list of voters, and the voters that the chart runs itself. */}}
+
 {{/* The voters, your own or the bundled ones, as one list. Returns YAML. */}}
 {{- define "quorate.voters" -}}
-{{- if include "quorate.isBundled" . -}}
-{{- include "quorate.bundledList" (list . .Values.bundledVoters.replicas) -}}
-{{- else -}}
-{{- .Values.voters | toYaml -}}
-{{- end -}}
+  {{- if include "quorate.isBundled" . -}}
+    {{- include "quorate.bundledList" (list . .Values.bundledVoters.replicas) -}}
+  {{- else -}}
+    {{- .Values.voters | toYaml -}}
+  {{- end -}}
 {{- end -}}
 
-{{/* The same for the list that a change of voters leaves. */}}
+{{/* The former voters during a change of voters, as one list. Returns YAML. */}}
 {{- define "quorate.formerVoters" -}}
-{{- with .Values.bundledVoters.formerReplicas -}}
-{{- include "quorate.bundledList" (list $ .) -}}
-{{- else -}}
-{{- default list .Values.formerVoters | toYaml -}}
-{{- end -}}
+  {{- with .Values.bundledVoters.formerReplicas -}}
+    {{- include "quorate.bundledList" (list $ .) -}}
+  {{- else -}}
+    {{- default list .Values.formerVoters | toYaml -}}
+  {{- end -}}
 {{- end -}}
 
 {{/* Takes the root and a number of bundled voters. Upgrades compare `url`. Pods use `localUrl`, which holds in whatever namespace the
@@ -36,28 +38,28 @@ manifests are applied, if they have the cluster's search domains. */}}
 
 {{/* Not empty if a list has servers of your own. `auth` is then theirs. */}}
 {{- define "quorate.hasOwnVoters" -}}
-{{- if or (not (include "quorate.isBundled" .)) .Values.formerVoters }}true{{ end -}}
+  {{- if or (not (include "quorate.isBundled" .)) .Values.formerVoters }}true{{ end -}}
 {{- end -}}
 
 {{/* How many bundled voters run, for both lists; empty if none does. */}}
 {{- define "quorate.bundledPods" -}}
-{{- $bundled := .Values.bundledVoters -}}
-{{- with max (empty $bundled.only | ternary 0 1) (include "quorate.isBundled" . | empty | ternary 0 $bundled.replicas) (default 0 $bundled.formerReplicas) }}{{ . }}{{ end -}}
+  {{- $bundled := .Values.bundledVoters -}}
+  {{- with max (empty $bundled.only | ternary 0 1) (include "quorate.isBundled" . | empty | ternary 0 $bundled.replicas) (default 0 $bundled.formerReplicas) }}{{ . }}{{ end -}}
 {{- end -}}
 
-{{/* Not empty if the chart makes their passwords. */}}
+{{/* Not empty if the chart generates the passwords of bundled voters. */}}
 {{- define "quorate.makesPasswords" -}}
-{{- if and (include "quorate.bundledPods" .) (not (or .Values.bundledVoters.existingSecret .Values.bundledVoters.only)) }}true{{ end -}}
+  {{- if and (include "quorate.bundledPods" .) (not (or .Values.bundledVoters.existingSecret .Values.bundledVoters.only)) }}true{{ end -}}
 {{- end -}}
 
 {{/* The number of the bundled voters' password, given the number that is wanted and the Secret that is there. The number never
 falls: an upgrade whose values lack it changes nothing. */}}
 {{- define "quorate.laterRotation" -}}
-{{- max (int64 (default 0 (index . 0))) (include "quorate.presentRotation" (index . 1) | int64) -}}
+  {{- max (int64 (default 0 (index . 0))) (include "quorate.presentRotation" (index . 1) | int64) -}}
 {{- end -}}
 
 {{- define "quorate.presentRotation" -}}
-{{- dig "metadata" "annotations" "quorate.dev/password-rotation" "0" . | int64 -}}
+  {{- dig "metadata" "annotations" "quorate.dev/password-rotation" "0" . | int64 -}}
 {{- end -}}
 
 {{/* The two passwords, given the number that is wanted and the Secret that is there. Returns YAML. */}}
@@ -79,13 +81,13 @@ passwordKey: password
 previousPasswordKey: previousPassword
 {{- end -}}
 
-{{/* Those of all voters that have none of their own. Returns YAML. */}}
+{{/* The credentials for voters without their own `auth`. Returns YAML. */}}
 {{- define "quorate.commonAuth" -}}
-{{- if include "quorate.hasOwnVoters" . -}}
-{{- .Values.auth | toYaml -}}
-{{- else -}}
-{{- include "quorate.bundledAuth" . -}}
-{{- end -}}
+  {{- if include "quorate.hasOwnVoters" . -}}
+    {{- .Values.auth | toYaml -}}
+  {{- else -}}
+    {{- include "quorate.bundledAuth" . -}}
+  {{- end -}}
 {{- end -}}
 
 {{/* The scripts of the bundled voters, by their names in the container. Returns YAML. */}}
@@ -99,162 +101,161 @@ previousPasswordKey: previousPassword
 {{/* A voter's URL for other namespaces. A host without a dot is a Service of the release's namespace: elsewhere that name would lead
 nowhere, or to another server. Takes the root and the voter. */}}
 {{- define "quorate.urlElsewhere" -}}
-{{- $root := first . -}}
-{{- $voter := last . -}}
-{{- if $voter.qualifiedUrl -}}
-{{- $voter.qualifiedUrl -}}
-{{- else if hasPrefix "unix://" $voter.url -}}
-{{- $voter.url -}}
-{{- else -}}
-{{- $start := regexFind `^[a-z+]+://[^/?]*` $voter.url -}}
-{{- $parts := splitList "://" $start -}}
-{{- $hosts := list -}}
-{{- range last $parts | splitList "," -}}
-{{- $qualified := regexReplaceAll `^([A-Za-z0-9_-]+)(:[0-9]*)?$` . (printf "${1}.%s.svc${2}" $root.Release.Namespace) -}}
-{{- $hosts = append $hosts (regexMatch `^(?i)localhost(:|$)` . | ternary . $qualified) -}}
-{{- end -}}
-{{- first $parts }}://{{ join "," $hosts }}{{ trimPrefix $start $voter.url -}}
-{{- end -}}
+  {{- $root := first . -}}
+  {{- $voter := last . -}}
+  {{- if $voter.qualifiedUrl -}}
+    {{- $voter.qualifiedUrl -}}
+  {{- else if hasPrefix "unix://" $voter.url -}}
+    {{- $voter.url -}}
+  {{- else -}}
+    {{- $start := regexFind `^[a-z+]+://[^/?]*` $voter.url -}}
+    {{- $parts := splitList "://" $start -}}
+    {{- $hosts := list -}}
+    {{- range last $parts | splitList "," -}}
+      {{- $qualified := regexReplaceAll `^([A-Za-z0-9_-]+)(:[0-9]*)?$` . (printf "${1}.%s.svc${2}" $root.Release.Namespace) -}}
+      {{- $hosts = append $hosts (regexMatch `^(?i)localhost(:|$)` . | ternary . $qualified) -}}
+    {{- end -}}
+    {{- first $parts }}://{{ join "," $hosts }}{{ trimPrefix $start $voter.url -}}
+  {{- end -}}
 {{- end -}}
 
-{{/* Whether the voters are bundled. `auto` must never start a second set of voters because somebody has forgotten their values. */}}
-
-{{/* Not empty if all of them are. */}}
+{{/* Not empty if all voters are bundled. `auto` must never start a second set of voters because an upgrade lacks the release's
+values. */}}
 {{- define "quorate.isBundled" -}}
-{{- $enabled := toString .Values.bundledVoters.enabled -}}
-{{- if .Values.bundledVoters.only -}}
-{{- else if or (eq $enabled "true") (and (eq $enabled "auto") (not .Values.voters) (not (include "quorate.whyNotBundled" .))) }}true{{ end -}}
+  {{- $enabled := toString .Values.bundledVoters.enabled -}}
+  {{- if .Values.bundledVoters.only -}}
+  {{- else if or (eq $enabled "true") (and (eq $enabled "auto") (not .Values.voters) (not (include "quorate.whyNotBundled" .))) }}true{{ end -}}
 {{- end -}}
 
 {{/* Why `auto` does not bring bundled voters to a release that names no voters; empty if it does. The cluster is asked once. */}}
 {{- define "quorate.whyNotBundled" -}}
-{{- if not (hasKey . "quorate.dev/why-not-bundled") -}}
-{{- $_ := set . "quorate.dev/why-not-bundled" (include "quorate.obstacleToBundled" .) -}}
-{{- end -}}
-{{- get . "quorate.dev/why-not-bundled" -}}
+  {{- if not (hasKey . "quorate.dev/why-not-bundled") -}}
+    {{- $_ := set . "quorate.dev/why-not-bundled" (include "quorate.obstacleToBundled" .) -}}
+  {{- end -}}
+  {{- get . "quorate.dev/why-not-bundled" -}}
 {{- end -}}
 
+{{/* Computes the reason that `quorate.whyNotBundled` caches. */}}
 {{- define "quorate.obstacleToBundled" -}}
-{{- $namespace := .Release.Namespace -}}
-{{- $full := include "quorate.fullname" . -}}
-{{- $served := include "quorate.namespaces" . | fromJsonArray -}}
-{{- $installed := lookup "v1" "ConfigMap" $namespace $full | dig "metadata" "annotations" dict -}}
-{{- /* Only `helm lint` renders a release that is neither installed nor upgraded. */ -}}
-{{- if and (eq .Release.Name "test-release") (not .Release.IsInstall) (not .Release.IsUpgrade) -}}
-{{- /* Without a cluster `lookup` gives nothing, and with one at least an empty list. */ -}}
-{{- else if or .Values.renderedOnly (not (or $installed (lookup "v1" "ConfigMap" $namespace ""))) -}}
-the chart cannot see the cluster. Under Argo CD or helm template, also set renderedOnly=true, and name a Secret with the keys password and previousPassword in bundledVoters.existingSecret (docs/platforms.md)
-{{- else if $installed -}}
-{{- /* During a change of voters the new list is the last. */ -}}
-{{- $present := get $installed "quorate.dev/voters" | splitList " > " | last -}}
-{{- if not (contains (printf "//%s-0.%s-voters.%s.svc:" (include "quorate.voterName" .) $full $namespace) $present) -}}
-the release has voters of your own
-{{- else if and (not (include "quorate.hasInjector" .)) (lookup "v1" "Service" $namespace (include "quorate.injectorName" .)) -}}
-this upgrade would remove the injector. If you have forgotten the values of the release, give --reuse-values instead
-{{- else -}}
-{{- $former := append (get $installed "quorate.dev/namespaces" | splitList " ") $namespace -}}
-{{- range $former }}{{ $served = without $served . }}{{ end -}}
-{{- include "quorate.podOfEarlierRelease" (list . $served) -}}
-{{- end -}}
-{{- else if or .Values.formerVoters .Values.cluster .Values.auth.existingSecret .Values.tls.existingSecret -}}
-other values are for voters of your own
-{{- else if not .Release.IsInstall -}}
-this is an upgrade, and the release has no bundled voters
-{{- else -}}
-{{- with include "quorate.podOfEarlierRelease" (list . $served) -}}
-{{ . }}. If those voters were bundled, first wait until they are gone, or the new ones start minutes late: {{ include "quorate.awaitVoters" $ }}
-{{- end -}}
-{{- end -}}
+  {{- $namespace := .Release.Namespace -}}
+  {{- $full := include "quorate.fullname" . -}}
+  {{- $served := include "quorate.namespaces" . | fromJsonArray -}}
+  {{- $installed := lookup "v1" "ConfigMap" $namespace $full | dig "metadata" "annotations" dict -}}
+  {{- /* Only `helm lint` renders a release that is neither installed nor upgraded. */ -}}
+  {{- if and (eq .Release.Name "test-release") (not .Release.IsInstall) (not .Release.IsUpgrade) -}}
+    {{- /* Without a cluster `lookup` gives nothing, and with one at least an empty list. */ -}}
+  {{- else if or .Values.renderedOnly (not (or $installed (lookup "v1" "ConfigMap" $namespace ""))) -}}
+    the chart cannot see the cluster. Under Argo CD or helm template, also set renderedOnly=true, and name a Secret with the keys password and previousPassword in bundledVoters.existingSecret (docs/platforms.md)
+  {{- else if $installed -}}
+    {{- /* During a change of voters the new list is the last. */ -}}
+    {{- $present := get $installed "quorate.dev/voters" | splitList " > " | last -}}
+    {{- if not (contains (printf "//%s-0.%s-voters.%s.svc:" (include "quorate.voterName" .) $full $namespace) $present) -}}
+      the release has voters of your own
+    {{- else if and (not (include "quorate.hasInjector" .)) (lookup "v1" "Service" $namespace (include "quorate.injectorName" .)) -}}
+      this upgrade would remove the injector. If you have forgotten the values of the release, give --reuse-values instead
+    {{- else -}}
+      {{- $former := append (get $installed "quorate.dev/namespaces" | splitList " ") $namespace -}}
+      {{- range $former }}{{ $served = without $served . }}{{ end -}}
+      {{- include "quorate.podOfEarlierRelease" (list . $served) -}}
+    {{- end -}}
+  {{- else if or .Values.formerVoters .Values.cluster .Values.auth.existingSecret .Values.tls.existingSecret -}}
+    other values are for voters of your own
+  {{- else if not .Release.IsInstall -}}
+    this is an upgrade, and the release has no bundled voters
+  {{- else -}}
+    {{- with include "quorate.podOfEarlierRelease" (list . $served) -}}
+      {{ . }}. If those voters were bundled, first wait until they are gone, or the new ones start minutes late: {{ include "quorate.awaitVoters" $ }}
+    {{- end -}}
+  {{- end -}}
 {{- end -}}
 
 {{/* The command that waits for the voters of an uninstalled release. A new StatefulSet backs off while their Pods have its names. */}}
 {{- define "quorate.awaitVoters" -}}
-kubectl --namespace {{ .Release.Namespace }} wait pods --for=delete --timeout=30m --selector app.kubernetes.io/instance={{ .Release.Name }},app.kubernetes.io/component=voter
+  kubectl --namespace {{ .Release.Namespace }} wait pods --for=delete --timeout=30m --selector app.kubernetes.io/instance={{ .Release.Name }},app.kubernetes.io/component=voter
 {{- end -}}
 
 {{/* Names an injected Pod that has outlived an uninstall, and may lead on other voters. Takes the root, and the namespaces that the
 release does not serve yet. */}}
 {{- define "quorate.podOfEarlierRelease" -}}
-{{- $root := first . -}}
-{{- $found := "" -}}
-{{- range $space := last . -}}
-{{- range (include "quorate.seenIn" (list $root $space) | fromJson).pods -}}
-{{- if and (eq (dig "labels" "quorate.dev/release" "" .metadata) $root.Release.Name) (not (has (toString .status.phase) (list "Succeeded" "Failed"))) -}}
-{{- $found = printf "the Pod %s/%s still has the voters of an earlier release of this name" $space .metadata.name -}}
-{{- end -}}
-{{- end -}}
-{{- end -}}
-{{- $found -}}
+  {{- $root := first . -}}
+  {{- $found := "" -}}
+  {{- range $space := last . -}}
+    {{- range (include "quorate.seenIn" (list $root $space) | fromJson).pods -}}
+      {{- if and (eq (dig "labels" "quorate.dev/release" "" .metadata) $root.Release.Name) (not (has (toString .status.phase) (list "Succeeded" "Failed"))) -}}
+        {{- $found = printf "the Pod %s/%s still has the voters of an earlier release of this name" $space .metadata.name -}}
+      {{- end -}}
+    {{- end -}}
+  {{- end -}}
+  {{- $found -}}
 {{- end -}}
 
-{{/* Takes a quantity of processor time. */}}
+{{/* Converts a CPU quantity to millicores. */}}
 {{- define "quorate.millicores" -}}
-{{- $cpu := toString . -}}
-{{- mulf (trimSuffix "m" $cpu | float64) (hasSuffix "m" $cpu | ternary 1 1000) | int -}}
+  {{- $cpu := toString . -}}
+  {{- mulf (trimSuffix "m" $cpu | float64) (hasSuffix "m" $cpu | ternary 1 1000) | int -}}
 {{- end -}}
 
 {{/* The resources of a voter, as YAML. A request above the user's own limit would be refused. */}}
 {{- define "quorate.voterResources" -}}
-{{- $resources := .Values.bundledVoters.resources | default dict | deepCopy -}}
-{{- if eq (toString ($resources.requests).cpu) "auto" -}}
-{{- $isShared := include "quorate.hasInjector" . -}}
-{{- $hasRoom := ge (include "quorate.millicores" (($resources.limits).cpu | default 1) | int) 200 -}}
-{{- $_ := set $resources.requests "cpu" (and (not (empty $isShared)) $hasRoom | ternary "200m" "50m") -}}
-{{- end -}}
-{{- toYaml $resources -}}
+  {{- $resources := .Values.bundledVoters.resources | default dict | deepCopy -}}
+  {{- if eq (toString ($resources.requests).cpu) "auto" -}}
+    {{- $isShared := include "quorate.hasInjector" . -}}
+    {{- $hasRoom := ge (include "quorate.millicores" (($resources.limits).cpu | default 1) | int) 200 -}}
+    {{- $_ := set $resources.requests "cpu" (and (not (empty $isShared)) $hasRoom | ternary "200m" "50m") -}}
+  {{- end -}}
+  {{- toYaml $resources -}}
 {{- end -}}
 
 {{/* How many pods with a ttl of 10 s the voters carry (docs/cluster.md); 0 if they request no processor time, or are not bundled. */}}
 {{- define "quorate.bundledCapacity" -}}
-{{- $resources := include "quorate.voterResources" . | fromYaml -}}
-{{- $millicores := include "quorate.millicores" ((($resources).requests).cpu | default (($resources).limits).cpu | default 0) -}}
-{{- /* One thread runs all scripts. */ -}}
-{{- $pods := min (int $millicores) 1000 -}}
-{{- $memory := (($resources).limits).memory | toString -}}
-{{- $megabytes := get (dict "M" 1 "Mi" 1 "G" 1000 "Gi" 1024) (regexFind "[A-Za-z]+$" $memory) -}}
-{{- if $megabytes -}}
-{{- /* A pod takes less than a third of this share, which leaves room for rollouts and for twice the ttl. */ -}}
-{{- $pods = min $pods (mulf (regexFind "^[0-9.]+" $memory | float64) $megabytes 4 | int) -}}
-{{- end -}}
-{{- if include "quorate.isBundled" . }}{{ $pods }}{{ else }}0{{ end -}}
+  {{- $resources := include "quorate.voterResources" . | fromYaml -}}
+  {{- $millicores := include "quorate.millicores" ((($resources).requests).cpu | default (($resources).limits).cpu | default 0) -}}
+  {{- /* One thread runs all scripts. */ -}}
+  {{- $pods := min (int $millicores) 1000 -}}
+  {{- $memory := (($resources).limits).memory | toString -}}
+  {{- $megabytes := get (dict "M" 1 "Mi" 1 "G" 1000 "Gi" 1024) (regexFind "[A-Za-z]+$" $memory) -}}
+  {{- if $megabytes -}}
+    {{- /* A pod takes less than a third of this share, which leaves room for rollouts and for twice the ttl. */ -}}
+    {{- $pods = min $pods (mulf (regexFind "^[0-9.]+" $memory | float64) $megabytes 4 | int) -}}
+  {{- end -}}
+  {{- if include "quorate.isBundled" . }}{{ $pods }}{{ else }}0{{ end -}}
 {{- end -}}
 
-{{/* With `bundledVoters.only` the release runs one voter of `voters`, and the others run elsewhere. Candidates treat all of them as
-servers of your own. With `--reuse-values`, a release of an earlier version has none of these values. */}}
-
-{{/* The entry of that voter, with the `auth` that applies to it, its `address` and its `port`. Returns YAML; empty without one. */}}
+{{/* With `bundledVoters.only` the release runs one entry of `voters`, and the others run elsewhere. Returns that entry as YAML,
+with its effective `auth`, its `address` and its `port`; empty without `only`. */}}
 {{- define "quorate.onlyVoter" -}}
-{{- $voter := dict -}}
-{{- /* A voter of both lists has its settings in `voters`, so that entry comes last. */ -}}
-{{- range concat (default list .Values.formerVoters) (default list .Values.voters) -}}
-{{- if eq .name (default "" $.Values.bundledVoters.only) -}}
-{{- $address := include "quorate.hosts" .url -}}
-{{- $auth := merge (deepCopy (default $.Values.auth .auth)) (pick $.Values.auth "username") -}}
-{{- $voter = dict "name" .name "url" .url "auth" $auth "address" $address "port" (splitList ":" $address | last) -}}
-{{- end -}}
-{{- end -}}
-{{- with $voter }}{{ toYaml . }}{{ end -}}
+  {{- $voter := dict -}}
+  {{- /* A voter of both lists has its settings in `voters`, so that entry comes last. */ -}}
+  {{- range concat (default list .Values.formerVoters) (default list .Values.voters) -}}
+    {{- if eq .name (default "" $.Values.bundledVoters.only) -}}
+      {{- $address := include "quorate.hosts" .url -}}
+      {{- $auth := merge (deepCopy (default $.Values.auth .auth)) (pick $.Values.auth "username") -}}
+      {{- $voter = dict "name" .name "url" .url "auth" $auth "address" $address "port" (splitList ":" $address | last) -}}
+    {{- end -}}
+  {{- end -}}
+  {{- with $voter }}{{ toYaml . }}{{ end -}}
 {{- end -}}
 
 {{/* Not empty if a URL names database 0 of a single server. The voter's scripts read nothing else. */}}
 {{- define "quorate.isSimpleUrl" -}}
-{{- if regexMatch `^(redis|valkey)s?://[^/?]+(/0?|/?\?db=0)?$` . }}true{{ end -}}
+  {{- if regexMatch `^(redis|valkey)s?://[^/?]+(/0?|/?\?db=0)?$` . }}true{{ end -}}
 {{- end -}}
 
 {{- define "quorate.isTlsUrl" -}}
-{{- if regexMatch `^(redis|valkey)s://` . }}true{{ end -}}
+  {{- if regexMatch `^(redis|valkey)s://` . }}true{{ end -}}
 {{- end -}}
 
-{{/* The addresses of the voters that its scripts ask, between blanks. They have one login and one authority, so it is empty if the
-voters differ in those. The client checks no host name, so with public authorities it could give the password to a stranger.
-During a change of voters it is the former list: another one would restart the voter in the middle of the change. */}}
+{{/* With `bundledVoters.only`, the addresses that the voter's scripts contact, separated by blanks. The scripts have one login
+and one CA, so the list is empty if the voters differ in these. The client checks no host name, so with public CAs it could send
+the password to a stranger. During a change of voters this is the former list: a new list would restart the voter in the middle of
+the change. */}}
 {{- define "quorate.askedVoters" -}}
-{{- $hasTls := include "quorate.isTlsUrl" (include "quorate.onlyVoter" . | fromYaml).url -}}
-{{- $canAsk := or (not $hasTls) .Values.tls.existingSecret -}}
-{{- $addresses := list -}}
-{{- range .Values.formerVoters | default .Values.voters -}}
-{{- if or .auth .tls (not (include "quorate.isSimpleUrl" .url)) (ne (include "quorate.isTlsUrl" .url) $hasTls) }}{{ $canAsk = false }}{{ end -}}
-{{- $addresses = append $addresses (include "quorate.hosts" .url | replace "[" "" | replace "]" "") -}}
-{{- end -}}
-{{- if and $canAsk (gt (len $addresses) 1) }}{{ sortAlpha $addresses | join " " }}{{ end -}}
+  {{- $hasTls := include "quorate.isTlsUrl" (include "quorate.onlyVoter" . | fromYaml).url -}}
+  {{- $canAsk := or (not $hasTls) .Values.tls.existingSecret -}}
+  {{- $addresses := list -}}
+  {{- range .Values.formerVoters | default .Values.voters -}}
+    {{- if or .auth .tls (not (include "quorate.isSimpleUrl" .url)) (ne (include "quorate.isTlsUrl" .url) $hasTls) }}{{ $canAsk = false }}{{ end -}}
+    {{- $addresses = append $addresses (include "quorate.hosts" .url | replace "[" "" | replace "]" "") -}}
+  {{- end -}}
+  {{- if and $canAsk (gt (len $addresses) 1) }}{{ sortAlpha $addresses | join " " }}{{ end -}}
 {{- end -}}
