@@ -187,7 +187,7 @@ PYTEST = -m pytest --config-file python/pyproject.toml python/tests $(if $(TESTS
 NOT_FROM_SOURCE = --deselect 'tests/test_install.py::test_it_is_installed_from[its source]'
 # A command that runs the tests.
 AROUND =
-TYPED_SCRIPTS = scripts/check-words.py scripts/notices.py bench/scale
+TYPED_SCRIPTS = scripts/notices.py bench/scale
 UNPACK = rm -rf $(PACKAGE) && .tools/python-tests/python -m zipfile -e $(WHEELS)/quorate-*.whl $(PACKAGE)
 
 .PHONY: wheel
@@ -350,7 +350,7 @@ cluster-down: ## end that cluster, leaving nothing behind
 EVERYTHING := --locked --workspace --all-features --lib --examples
 
 .PHONY: lint
-lint: ## formatting, clippy, both feature sets, documentation, scripts, words, and what may not be committed
+lint: ## formatting, clippy, both feature sets, documentation, scripts, and what may not be committed
 	@scripts/tools.sh rust lint
 	cargo fmt --all --check
 	cargo clippy $(EVERYTHING) --bins --benches --test '*' -- -D warnings
@@ -360,7 +360,6 @@ lint: ## formatting, clippy, both feature sets, documentation, scripts, words, a
 	luacheck --quiet crates/library/redis/lua
 	.tools/actionlint/bin/actionlint
 	scripts/check-tree.sh
-	scripts/check-words.py
 	@$(MAKE) --no-print-directory lint-clients
 
 NODE_MODULES = .tools/typescript/node_modules

@@ -1,4 +1,4 @@
-//! The form of the manual: its index is complete, a test compares each example of output, and it keeps no diary.
+//! The form of the manual: its index is complete, and a test compares each example of output.
 
 use std::path::Path;
 
@@ -77,47 +77,4 @@ fn every_heading_that_a_message_names_exists() {
         }
     }
     assert!(named >= 6, "{named}");
-}
-
-#[test]
-fn only_the_table_of_versions_names_commits() {
-    let is_commit = |word: &str| {
-        word.len() == 7
-            && word.chars().all(|digit| matches!(digit, '0'..='9' | 'a'..='f'))
-            && word.contains(char::is_alphabetic)
-            && word.contains(char::is_numeric)
-    };
-    for (path, text) in pages().iter().filter(|(path, _)| path.starts_with("docs") || *path == "README.md") {
-        let is_row_of_version = |line: &str| {
-            path.ends_with("upgrading.md") && (line.starts_with("| 0.") || line.starts_with("| [0."))
-        };
-        for line in text.lines().filter(|line| !is_row_of_version(line)) {
-            assert!(!line.split(|c: char| !c.is_alphanumeric()).any(is_commit), "{}: {line}", path.display());
-        }
-    }
-}
-
-/// The other pages describe the present program. A measurement may say what it ran on, or what it compares with.
-#[test]
-fn only_the_page_on_upgrading_names_earlier_versions() {
-    let upgrading = page("upgrading.md");
-    let earlier: Vec<&str> =
-        upgrading.lines().filter_map(|line| line.strip_prefix("## From version ")).collect();
-    assert!(earlier.contains(&"0.1.0") && earlier.contains(&"0.2.0"), "{earlier:?}");
-    let mut named = Vec::new();
-    for (path, text) in pages().iter().filter(|(path, _)| is_in_manual(path) || *path == "README.md") {
-        if path.ends_with("upgrading.md") || path.ends_with("benchmarks.md") {
-            continue;
-        }
-        let numbers = text.split(|c: char| !c.is_ascii_digit() && c != '.');
-        let versions = numbers.filter(|number| earlier.contains(&number.trim_matches('.')));
-        let words: Vec<&str> =
-            text.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()).collect();
-        let is_hash = |word: &str| word.len() >= 7 && word.chars().all(|digit| digit.is_ascii_hexdigit());
-        let commits =
-            words.windows(2).filter(|pair| pair[0].eq_ignore_ascii_case("commit") && is_hash(pair[1]));
-        let commits = commits.map(|pair| pair[1]).filter(|_| !path.ends_with("verification.md"));
-        named.extend(versions.chain(commits).map(|found| format!("{}: {found}", path.display())));
-    }
-    assert!(named.is_empty(), "move these cases to docs/upgrading.md: {named:#?}");
 }

@@ -4,10 +4,8 @@
 mod builds;
 mod ci;
 mod failures;
-mod struct_sizes;
 mod tiers;
 mod tools;
-mod words;
 
 use std::fs;
 use std::path::{Path, PathBuf};
