@@ -456,6 +456,11 @@ deny: ## licences, duplicates and sources of everything that is built in
 	@scripts/tools.sh rust deny
 	.tools/deny/bin/cargo-deny --locked check bans licenses sources
 
+.PHONY: advisories
+advisories: ## known vulnerabilities of the Rust dependencies; fetches the RustSec database
+	@scripts/tools.sh rust deny
+	.tools/deny/bin/cargo-deny --locked --workspace check advisories
+
 .PHONY: sbom
 sbom: ## the bill of materials of the program, as CycloneDX: target/quorate.cdx.json
 	@scripts/tools.sh rust sbom

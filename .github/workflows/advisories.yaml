@@ -1,0 +1,16 @@
+# Checks Cargo.lock against the RustSec database each day. A new advisory needs no change of the code, so it fails no pull request.
+name: advisories
+on:
+  schedule:
+    - cron: "43 5 * * *"
+  workflow_dispatch:
+permissions:
+  contents: read
+
+jobs:
+  advisories:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v4
+      - run: make advisories
