@@ -1,87 +1,6 @@
 {{/* Written from templates of charts/quorate by scripts/share-templates.sh: change those, not this. */}}
 
-{{/* What differs between clusters: registries, and who assigns users; and what Kubernetes asks of names and texts. */}}
-
-{{/* An image by digest or tag, at `global.imageRegistry` unless it names a registry. Other charts may have another use for that value:
-anything but text is left to them. Takes the root, the values of the image and the default tag. */}}
-{{- define "quorate-sidecar.image" -}}
-{{- $image := index . 1 -}}
-{{- $registry := $image.registry -}}
-{{- $shared := ((first .).Values.global).imageRegistry -}}
-{{- if and (not $registry) (kindIs "string" $shared) (not (regexMatch `^([^/]*[.:][^/]*|localhost)/` $image.repository)) -}}
-{{- $registry = $shared -}}
-{{- end -}}
-{{- with $registry }}{{ trimSuffix "/" . }}/{{ end }}{{ $image.repository }}
-{{- with $image.digest }}@{{ . }}{{ else }}:{{ $image.tag | default (last .) }}{{ end -}}
-{{- end -}}
-
-{{/* Not empty where OpenShift assigns users and groups, and refuses those that a Pod asks for. */}}
-{{- define "quorate-sidecar.isOpenShift" -}}
-{{- $told := toString .Values.openshift -}}
-{{- if or (eq $told "true") (and (ne $told "false") (.Capabilities.APIVersions.Has "security.openshift.io/v1")) -}}true{{- end -}}
-{{- end -}}
-
-{{/* The user and group of containers of ours. No file of ours is written, so that one number serves every image. */}}
-{{- define "quorate-sidecar.user" -}}
-{{- if not (include "quorate-sidecar.isOpenShift" .) }}
-runAsUser: 65532
-runAsGroup: 65532
-{{- end }}
-{{- end -}}
-
-{{/* An alias as a part of names: it may have capitals and underscores, and they may not. */}}
-{{- define "quorate-sidecar.kebab" -}}
-{{- regexReplaceAll "([a-z0-9])([A-Z])" . "${1}-${2}" | replace "_" "-" | lower -}}
-{{- end -}}
-
-{{/* Objects with a `value` that Kubernetes takes as text only, such as environment variables. YAML reads `5` and `true` as something
-else. */}}
-{{- define "quorate-sidecar.texts" -}}
-{{- $all := list -}}
-{{- range . -}}
-{{- $one := deepCopy . -}}
-{{- if not (or (typeIs "string" .value) (kindIs "invalid" .value)) -}}
-{{- $_ := set $one "value" (toJson .value) -}}
-{{- end -}}
-{{- $all = append $all $one -}}
-{{- end -}}
-{{- toYaml $all -}}
-{{- end -}}
-
-{{/* Durations, as the candidates derive them (docs/configuration.md), for what Kubernetes has to know of them. */}}
-
-{{/* A Go-like duration in whole milliseconds. */}}
-{{- define "quorate-sidecar.milliseconds" -}}
-{{- include "quorate-sidecar.exactMilliseconds" . | float64 | ceil | int64 -}}
-{{- end -}}
-
-{{- define "quorate-sidecar.exactMilliseconds" -}}
-{{- $sum := 0.0 -}}
-{{- range regexFindAll "[0-9.]+(ms|s|m|h)" . -1 -}}
-{{- $unit := regexFind "(ms|s|m|h)$" . -}}
-{{- $one := get (dict "ms" 1.0 "s" 1000.0 "m" 60000.0 "h" 3600000.0) $unit -}}
-{{- $sum = addf $sum (mulf (trimSuffix $unit . | float64) $one) -}}
-{{- end -}}
-{{- $sum -}}
-{{- end -}}
-
-{{/* In milliseconds. Bundled voters wait for two ttls before they stop, so a ttl out of range would hold up its own correction. */}}
-{{- define "quorate-sidecar.ttl" -}}
-{{- $preset := get (dict "fast" "5s" "lan" "10s" "regions" "30s") .Values.timing.preset -}}
-{{- $ttl := include "quorate-sidecar.exactMilliseconds" (default $preset .Values.timing.ttl) | float64 -}}
-{{- if or (lt $ttl 1000.0) (gt $ttl 600000.0) (ne $ttl (floor $ttl)) -}}
-{{- fail (printf "quorate: timing.ttl=%s must be from 1s to 10m, in whole milliseconds" .Values.timing.ttl) -}}
-{{- end -}}
-{{- int64 $ttl -}}
-{{- end -}}
-
-{{/* Seconds from SIGTERM to the end of a candidate, at the longest: drain, stop, release, and two to spare. */}}
-{{- define "quorate-sidecar.leastGrace" -}}
-{{- $ttl := include "quorate-sidecar.ttl" . | float64 -}}
-{{- $stop := default (mulf $ttl 0.3 | int64) (and .Values.timing.stopGrace (include "quorate-sidecar.milliseconds" .Values.timing.stopGrace)) -}}
-{{- $drain := include "quorate-sidecar.milliseconds" (default "30s" .Values.timing.drainTimeout) -}}
-{{- addf 2 (divf (addf $stop $drain) 1000) | ceil | int64 -}}
-{{- end -}}
+{{/* The candidates' configuration file, and the voters' URLs and Secrets in it. */}}
 
 {{/* The configuration file of the candidates. */}}
 {{- define "quorate-sidecar.configuration" -}}
@@ -186,215 +105,118 @@ log: {{- .Values.log | toYaml | nindent 2 }}
 
 {{/* Not empty if the container runs `quorate agent`, which only the library chart offers. */}}
 {{- define "quorate-sidecar.isAgent" -}}
-{{- if eq (toString .Values.mode) "agent" }}true{{ end -}}
+  {{- if eq (toString .Values.mode) "agent" }}true{{ end -}}
 {{- end -}}
 
-{{/* What is trusted of the voters; empty for the default. */}}
+{{/* The value of `trustServers`; empty for the default. */}}
 {{- define "quorate-sidecar.trust" -}}
-{{- with .Values.trustServers }}{{ if ne . "none" }}{{ . }}{{ end }}{{ end -}}
+  {{- with .Values.trustServers }}{{ if ne . "none" }}{{ . }}{{ end }}{{ end -}}
 {{- end -}}
 
-{{/* What ends work that has not stopped in time, by its present or its former name. */}}
+{{/* The value of `watchdog`, or of its former name `hardFence`. */}}
 {{- define "quorate-sidecar.watchdog" -}}
-{{- $watchdog := .Values.watchdog -}}
-{{- $former := .Values.hardFence -}}
-{{- if and $watchdog $former (ne $watchdog $former) -}}
-{{- fail (printf "quorate: watchdog=%s contradicts hardFence=%s, its former name: keep one of the two" $watchdog $former) -}}
-{{- end -}}
-{{- $watchdog | default $former | default "" -}}
+  {{- $watchdog := .Values.watchdog -}}
+  {{- $former := .Values.hardFence -}}
+  {{- if and $watchdog $former (ne $watchdog $former) -}}
+    {{- fail (printf "quorate: watchdog=%s contradicts hardFence=%s, its former name: keep one of the two" $watchdog $former) -}}
+  {{- end -}}
+  {{- $watchdog | default $former | default "" -}}
 {{- end -}}
 
 {{/* The names of several elections, next to the configuration: a file that candidates read again when it changes. */}}
 {{- define "quorate-sidecar.electionFile" -}}
-{{- with .Values.elections -}}
-elections: {{ kindIs "string" . | ternary (list .) . | join "\n" | quote }}
-{{- end -}}
-{{- end -}}
-
-{{/* Under the `spec` of a Deployment: how its Pods are replaced. With `readiness: leader` only one of them is ever Ready, so a rollout
-must not wait for another, and must have no deadline. */}}
-{{- define "quorate-sidecar.rollout" -}}
-{{- $isGated := eq (toString .Values.readiness) "leader" -}}
-{{- $own := .Values.strategy | default .Values.updateStrategy | default dict -}}
-{{- $rolling := mergeOverwrite (dict "maxSurge" 1) (default dict $own.rollingUpdate) -}}
-{{- $unavailable := include "quorate-sidecar.maxUnavailable" (list . $rolling.maxSurge) | fromYaml -}}
-{{- $rolling = mergeOverwrite (deepCopy $unavailable) $rolling -}}
-{{- if eq (toString $own.type) "Recreate" -}}
-strategy: {type: Recreate}
-{{- else if and $isGated (not (has $rolling.maxUnavailable (list "100%" $unavailable.maxUnavailable))) -}}
-{{- fail (printf "quorate: maxUnavailable=%v with readiness=leader: only the leader is ever Ready, so a rollout would never end: remove it from strategy, or set 100%%" $rolling.maxUnavailable) -}}
-{{- else -}}
-strategy:
-  type: RollingUpdate
-  rollingUpdate: {{- toYaml $rolling | nindent 4 }}
-{{- end }}
-{{- with ternary 2147483647 .Values.progressDeadlineSeconds $isGated }}
-progressDeadlineSeconds: {{ int64 . }}
-{{- end }}
+  {{- with .Values.elections -}}
+    elections: {{ kindIs "string" . | ternary (list .) . | join "\n" | quote }}
+  {{- end -}}
 {{- end -}}
 
-{{/* The default. Takes the root and `maxSurge`. If it is as large as `replicas`, Kubernetes deletes the last good Pod at once, and
-`--wait` of Helm 3, which waits for `replicas - maxUnavailable` new Pods, waits for none.
-- 99 % rounds down to all Pods but one, for up to 100. Only a trial makes a new Pod Ready while the old leader stays.
-- A single replica stays until its successor is Ready, unless there is no room for a second Pod. */}}
-{{- define "quorate-sidecar.maxUnavailable" -}}
-{{- $root := first . -}}
-{{- $replicas := include "quorate-sidecar.replicas" $root | int -}}
-{{- $scaling := default dict $root.Values.autoscaling -}}
-{{- $highest := empty $scaling.enabled | ternary $replicas (int $scaling.maxReplicas) -}}
-{{- if eq (toString $root.Values.readiness) "leader" -}}
-maxUnavailable: {{ and (le $highest 100) (include "quorate-sidecar.hasTrials" $root) | empty | ternary "100%" "99%" }}
-{{- else if and (eq $replicas 1) (include "quorate-sidecar.isSupervised" $root) (not (has (toString (last .)) (list "0" "0%"))) -}}
-maxUnavailable: 0
-{{- else -}}
-maxUnavailable: 1
-{{- end -}}
-{{- end -}}
-
-{{/* The probes of a candidate's container, with the timings that `quorate inject` gives them. /livez never fails because a voter is
-down: restarting a candidate would not help. Takes the root, the port, and the timings of the startup probe, if there is to be one. */}}
-{{- define "quorate-sidecar.probes" -}}
-{{- $values := (first .).Values -}}
-{{- $port := index . 1 -}}
-{{- $period := eq (toString $values.readiness) "leader" | ternary 1 5 -}}
-{{- $probes := dict
-      "startupProbe" (last .)
-      "livenessProbe" (mergeOverwrite (dict "periodSeconds" 10 "failureThreshold" 3) (default dict $values.livenessProbe))
-      "readinessProbe" (mergeOverwrite (dict "periodSeconds" $period "failureThreshold" 1) (default dict $values.readinessProbe)) -}}
-{{- range $key := list "startupProbe" "livenessProbe" "readinessProbe" }}
-{{- with get $probes $key }}
-{{ $key }}:
-  httpGet: {path: {{ eq $key "readinessProbe" | ternary "/readyz" "/livez" }}, port: {{ $port }}}
-  {{- mergeOverwrite (dict "timeoutSeconds" 5) . | toYaml | nindent 2 }}
-{{- end }}
-{{- end }}
-{{- end -}}
-
-{{/* The `env` of a candidate, with a variable for each flag of the configuration among its options. `quorate status` in its container
-sees the variables and the file, but not the candidate's flags. Takes the variables and the options. */}}
-{{- define "quorate-sidecar.withFlagVariables" -}}
-{{- $names := dict "--config" "CONFIG" "--election" "ELECTION" "--election-file" "ELECTION_FILE" "--priority" "PRIORITY"
-      "--voter" "VOTERS" "--former-voter" "FORMER_VOTERS" "--allow-single-voter" "ALLOW_SINGLE_VOTER" "--trust-servers" "TRUST_SERVERS"
-      "--key-prefix" "KEY_PREFIX" "--identity" "IDENTITY" "--cluster" "CLUSTER" "--advertise" "ADVERTISE"
-      "--username" "AUTH_USERNAME" "--password-file" "AUTH_PASSWORD_FILE" "--password-env" "AUTH_PASSWORD_ENV"
-      "--sentinel-username" "AUTH_SENTINEL_USERNAME" "--sentinel-password-file" "AUTH_SENTINEL_PASSWORD_FILE"
-      "--sentinel-password-env" "AUTH_SENTINEL_PASSWORD_ENV" "--ca-file" "TLS_CA_FILE" "--cert-file" "TLS_CERT_FILE"
-      "--key-file" "TLS_KEY_FILE" "--preset" "TIMING_PRESET" "--ttl" "TIMING_TTL" "--readiness" "READINESS" "--watchdog" "WATCHDOG"
-      "--hard-fence" "HARD_FENCE" "--status-file" "STATUS_FILE" "--listen" "HTTP_LISTEN" "--socket" "SOCKET"
-      "--socket-mode" "SOCKET_MODE" "--log-format" "LOG_FORMAT" "--log-level" "LOG_LEVEL" -}}
-{{- $options := default list (last .) -}}
-{{- $values := dict -}}
-{{- range $index, $option := $options -}}
-{{- $parts := splitn "=" 2 $option -}}
-{{- with get $names $parts._0 -}}
-{{- $name := print "QUORATE_" . -}}
-{{- $value := contains "=" $option | ternary $parts._1 (index (append $options "") (add1 $index)) -}}
-{{- if and (eq $option "--allow-single-voter") (ne $value "false") }}{{ $value = "true" }}{{ end -}}
-{{- /* A repeated flag is a list. Names of elections may have commas, so the program separates them by U+001E. */ -}}
-{{- if hasKey $values $name }}{{ $value = print (get $values $name) (eq . "ELECTION" | ternary "\x1e" ",") $value }}{{ end -}}
-{{- /* A flag that refers to its own variable needs that variable as it is. */ -}}
-{{- if not (contains (printf "$(%s)" $name) $value) }}{{ $_ := set $values $name $value }}{{ end -}}
-{{- end -}}
-{{- end -}}
-{{- /* A flag is stronger than a variable, and server-side apply refuses two variables of one name. */ -}}
-{{- $all := list -}}
-{{- range first . -}}
-{{- if not (hasKey $values (toString .name)) }}{{ $all = append $all . }}{{ end -}}
-{{- end -}}
-{{- /* Last, because a flag may refer to any variable as $(NAME). */ -}}
-{{- range $name, $value := $values }}{{ $all = append $all (dict "name" $name "value" $value) }}{{ end -}}
-{{- with $all }}{{ include "quorate-sidecar.texts" . }}{{ end -}}
-{{- end -}}
-
-{{/* What is made of the list of voters. */}}
-
-{{/* What of the voters may not change under a running election: names and addresses, without credentials. */}}
+{{/* The names and URLs of the voters, which must not change while an election runs. */}}
 {{- define "quorate-sidecar.voterSet" -}}
-{{- include "quorate-sidecar.voters" . | include "quorate-sidecar.setOf" -}}
+  {{- include "quorate-sidecar.voters" . | include "quorate-sidecar.setOf" -}}
 {{- end -}}
 
-{{/* The same of the former voters; empty unless the voters are being changed. */}}
+{{/* The names and URLs of the former voters; empty unless the voters are being changed. */}}
 {{- define "quorate-sidecar.formerSet" -}}
-{{- include "quorate-sidecar.formerVoters" . | include "quorate-sidecar.setOf" -}}
+  {{- include "quorate-sidecar.formerVoters" . | include "quorate-sidecar.setOf" -}}
 {{- end -}}
 
 {{/* What the next upgrade is compared with: `VOTERS`, or `FORMER > VOTERS`. One annotation for both, because Helm 3 never removes one
 that only a failed upgrade has set. */}}
 {{- define "quorate-sidecar.bothSets" -}}
-{{- with include "quorate-sidecar.formerSet" . }}{{ . }} > {{ end }}{{ include "quorate-sidecar.voterSet" . -}}
+  {{- with include "quorate-sidecar.formerSet" . }}{{ . }} > {{ end }}{{ include "quorate-sidecar.voterSet" . -}}
 {{- end -}}
 
 {{- define "quorate-sidecar.setOf" -}}
-{{- $set := list -}}
-{{- range fromYamlArray . -}}
-{{- $set = append $set (printf "%s=%s" .name .url) -}}
-{{- end -}}
-{{- $set | sortAlpha | join " " -}}
+  {{- $set := list -}}
+  {{- range fromYamlArray . -}}
+    {{- $set = append $set (printf "%s=%s" .name .url) -}}
+  {{- end -}}
+  {{- $set | sortAlpha | join " " -}}
 {{- end -}}
 
 {{/* The voters, then those that are only former. A voter's place in this list numbers its Secrets. Returns YAML. */}}
 {{- define "quorate-sidecar.allVoters" -}}
-{{- $all := include "quorate-sidecar.voters" . | fromYamlArray -}}
-{{- $names := dict -}}
-{{- range $all }}{{ $_ := set $names .name true }}{{ end -}}
-{{- range include "quorate-sidecar.formerVoters" . | fromYamlArray -}}
-{{- if not (hasKey $names .name) }}{{ $all = append $all . }}{{ end -}}
-{{- end -}}
-{{- toYaml $all -}}
+  {{- $all := include "quorate-sidecar.voters" . | fromYamlArray -}}
+  {{- $names := dict -}}
+  {{- range $all }}{{ $_ := set $names .name true }}{{ end -}}
+  {{- range include "quorate-sidecar.formerVoters" . | fromYamlArray -}}
+    {{- if not (hasKey $names .name) }}{{ $all = append $all . }}{{ end -}}
+  {{- end -}}
+  {{- toYaml $all -}}
 {{- end -}}
 
 {{/* `sentinel`, `cluster`, or empty for a single server. */}}
 {{- define "quorate-sidecar.kindOfUrl" -}}
-{{- regexFind `^[a-z]+\+[a-z]+` . | splitList "+" | last -}}
+  {{- regexFind `^[a-z]+\+[a-z]+` . | splitList "+" | last -}}
 {{- end -}}
 
 {{/* Each host of a URL with its port, between blanks. Empty for a socket. */}}
 {{- define "quorate-sidecar.hosts" -}}
-{{- if not (hasPrefix "unix://" .) -}}
-{{- $port := eq (include "quorate-sidecar.kindOfUrl" .) "sentinel" | ternary 26379 6379 -}}
-{{- $hosts := list -}}
-{{- range regexReplaceAll "^[a-z+]+://" . "" | splitList "?" | first | splitList "/" | first | lower | splitList "," -}}
-{{- $host := regexReplaceAll `^(localhost|\[::1\])(:|$)` . "127.0.0.1${2}" -}}
-{{- $host = regexReplaceAll `\.(:|$)` $host "${1}" -}}
-{{- $host = regexReplaceAll `:0+([0-9]+)$` $host ":${1}" -}}
-{{- $hosts = append $hosts (regexMatch ":[0-9]+$" $host | ternary $host (printf "%s:%d" (trimSuffix ":" $host) $port)) -}}
-{{- end -}}
-{{- join " " $hosts -}}
-{{- end -}}
+  {{- if not (hasPrefix "unix://" .) -}}
+    {{- $port := eq (include "quorate-sidecar.kindOfUrl" .) "sentinel" | ternary 26379 6379 -}}
+    {{- $hosts := list -}}
+    {{- range regexReplaceAll "^[a-z+]+://" . "" | splitList "?" | first | splitList "/" | first | lower | splitList "," -}}
+      {{- $host := regexReplaceAll `^(localhost|\[::1\])(:|$)` . "127.0.0.1${2}" -}}
+      {{- $host = regexReplaceAll `\.(:|$)` $host "${1}" -}}
+      {{- $host = regexReplaceAll `:0+([0-9]+)$` $host ":${1}" -}}
+      {{- $hosts = append $hosts (regexMatch ":[0-9]+$" $host | ternary $host (printf "%s:%d" (trimSuffix ":" $host) $port)) -}}
+    {{- end -}}
+    {{- join " " $hosts -}}
+  {{- end -}}
 {{- end -}}
 
 {{/* Two voters are the same server if they share one of these, which stand between blanks. Sentinels may watch several primaries. */}}
 {{- define "quorate-sidecar.addresses" -}}
-{{- if hasPrefix "unix://" . -}}
-{{- trimPrefix "unix://" . | splitList "?" | first -}}
-{{- else if eq (include "quorate-sidecar.kindOfUrl" .) "sentinel" -}}
-{{- $name := printf "/%s" (index (splitList "?" . | first | splitList "/") 3) -}}
-{{- include "quorate-sidecar.hosts" . | replace " " (print $name " ") }}{{ $name -}}
-{{- else -}}
-{{- include "quorate-sidecar.hosts" . -}}
-{{- end -}}
+  {{- if hasPrefix "unix://" . -}}
+    {{- trimPrefix "unix://" . | splitList "?" | first -}}
+  {{- else if eq (include "quorate-sidecar.kindOfUrl" .) "sentinel" -}}
+    {{- $name := printf "/%s" (index (splitList "?" . | first | splitList "/") 3) -}}
+    {{- include "quorate-sidecar.hosts" . | replace " " (print $name " ") }}{{ $name -}}
+  {{- else -}}
+    {{- include "quorate-sidecar.hosts" . -}}
+  {{- end -}}
 {{- end -}}
 
 {{/* Not empty if candidates take this URL, and it has no login and no options but db and sentinel_tls (crates/library/redis/src/url.rs). */}}
 {{- define "quorate-sidecar.isUrl" -}}
-{{- $host := `([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]*)?` -}}
-{{- $hosts := printf `%s(,%s){0,14}` $host $host -}}
-{{- $tls := `sentinel_tls=(true|false)` -}}
-{{- $forms := list
-    (printf `://%s(/[0-9]*|/?\?db=[0-9]+)?` $host)
-    (printf `\+cluster://%s(/0?)?` $hosts)
-    (printf `\+sentinel://%s/([A-Za-z0-9._:-]|%%[0-9A-Fa-f]{2})+((/[0-9]*)?(\?%s)?|/?\?db=[0-9]+(&%s)?|/?\?%s&db=[0-9]+)` $hosts $tls $tls $tls) -}}
-{{- if regexMatch `^unix:///[^?#\s]+(\?db=[0-9]+)?$` . -}}
-true
-{{- else if regexMatch (printf `^(redis|valkey)s?(%s)$` (join "|" $forms)) . -}}
-{{- $all := include "quorate-sidecar.hosts" . | splitList " " -}}
-{{- $isRight := eq (len $all) (len (uniq $all)) -}}
-{{- range $all -}}
-{{- $port := splitList ":" . | last | int64 -}}
-{{- $isRight = and $isRight (ge $port 1) (le $port 65535) -}}
-{{- end -}}
-{{- if $isRight }}true{{ end -}}
-{{- end -}}
+  {{- $host := `([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]*)?` -}}
+  {{- $hosts := printf `%s(,%s){0,14}` $host $host -}}
+  {{- $tls := `sentinel_tls=(true|false)` -}}
+  {{- $forms := list
+      (printf `://%s(/[0-9]*|/?\?db=[0-9]+)?` $host)
+      (printf `\+cluster://%s(/0?)?` $hosts)
+      (printf `\+sentinel://%s/([A-Za-z0-9._:-]|%%[0-9A-Fa-f]{2})+((/[0-9]*)?(\?%s)?|/?\?db=[0-9]+(&%s)?|/?\?%s&db=[0-9]+)` $hosts $tls $tls $tls) -}}
+  {{- if regexMatch `^unix:///[^?#\s]+(\?db=[0-9]+)?$` . -}}
+    true
+  {{- else if regexMatch (printf `^(redis|valkey)s?(%s)$` (join "|" $forms)) . -}}
+    {{- $all := include "quorate-sidecar.hosts" . | splitList " " -}}
+    {{- $isRight := eq (len $all) (len (uniq $all)) -}}
+    {{- range $all -}}
+      {{- $port := splitList ":" . | last | int64 -}}
+      {{- $isRight = and $isRight (ge $port 1) (le $port 65535) -}}
+    {{- end -}}
+    {{- if $isRight }}true{{ end -}}
+  {{- end -}}
 {{- end -}}
 
 {{/* `auth` of the configuration. Takes values of auth and the directory where the Secret is mounted. */}}
@@ -430,241 +252,472 @@ serverName: {{ . | quote }}
 
 {{/* Every Secret that candidates mount, by the directory below /etc/quorate-secrets. Returns YAML. */}}
 {{- define "quorate-sidecar.secrets" -}}
-{{- $common := include "quorate-sidecar.commonAuth" . | fromYaml -}}
-{{- $secrets := dict -}}
-{{- with $common.existingSecret }}{{ $_ := set $secrets "auth" . }}{{ end -}}
-{{- with .Values.tls.existingSecret }}{{ $_ := set $secrets "tls" . }}{{ end -}}
-{{- range $index, $voter := include "quorate-sidecar.allVoters" . | fromYamlArray -}}
-{{- with ($voter.auth | default dict).existingSecret }}{{ $_ := set $secrets (printf "auth-%d" $index) . }}{{ end -}}
-{{- with ($voter.sentinelAuth | default dict).existingSecret }}{{ $_ := set $secrets (printf "sentinel-%d" $index) . }}{{ end -}}
-{{- with ($voter.tls | default dict).existingSecret }}{{ $_ := set $secrets (printf "tls-%d" $index) . }}{{ end -}}
+  {{- $common := include "quorate-sidecar.commonAuth" . | fromYaml -}}
+  {{- $secrets := dict -}}
+  {{- with $common.existingSecret }}{{ $_ := set $secrets "auth" . }}{{ end -}}
+  {{- with .Values.tls.existingSecret }}{{ $_ := set $secrets "tls" . }}{{ end -}}
+  {{- range $index, $voter := include "quorate-sidecar.allVoters" . | fromYamlArray -}}
+    {{- with ($voter.auth | default dict).existingSecret }}{{ $_ := set $secrets (printf "auth-%d" $index) . }}{{ end -}}
+    {{- with ($voter.sentinelAuth | default dict).existingSecret }}{{ $_ := set $secrets (printf "sentinel-%d" $index) . }}{{ end -}}
+    {{- with ($voter.tls | default dict).existingSecret }}{{ $_ := set $secrets (printf "tls-%d" $index) . }}{{ end -}}
+  {{- end -}}
+  {{- $secrets | toYaml -}}
 {{- end -}}
-{{- $secrets | toYaml -}}
+
+{{/* The release's own namespace and the listed ones, unique and sorted. Returns a JSON list. */}}
+{{- define "quorate-sidecar.namespaces" -}}
+  {{- append (include "quorate-sidecar.listed" .Values.namespaces | fromJsonArray) .Release.Namespace | uniq | sortAlpha | toJson -}}
 {{- end -}}
+
+{{/* The served namespaces other than the release's own. Returns a JSON list. */}}
+{{- define "quorate-sidecar.otherNamespaces" -}}
+  {{- without (include "quorate-sidecar.namespaces" . | fromJsonArray) .Release.Namespace | toJson -}}
+{{- end -}}
+
+{{/* The entries of a list of names, which may also be one text with commas or blanks. `--set 'KEY={}'` gives one empty entry, and the
+values of an earlier version have no list. Returns a JSON list. */}}
+{{- define "quorate-sidecar.listed" -}}
+  {{- regexSplit `[\s,]+` (default list . | join ",") -1 | compact | uniq | toJson -}}
+{{- end -}}
+
+{{/* The checks of values that both charts need. */}}
 
 {{/* Refuses the names that candidates refuse: an upgrade would take the correction for another election. Takes the root and the path
 to its values. */}}
 {{- define "quorate-sidecar.guardElections" -}}
-{{- $root := first . -}}
-{{- $set := default list $root.Values.elections -}}
-{{- range $index, $name := prepend (kindIs "string" $set | ternary (list $set) $set) (include "quorate-sidecar.election" $root) -}}
-{{- $key := print (last $) (eq $index 0 | ternary "election" "elections") -}}
-{{- if gt (len $name) 200 -}}
-{{- fail (printf "quorate: the election would be called %s, which is longer than 200 bytes: set %s" $name $key) -}}
-{{- else if regexMatch `^ | $` $name -}}
-{{- fail (printf "quorate: %s is %q and must not begin or end with a space: remove the space" $key $name) -}}
-{{- else if regexMatch `[\p{C}\p{Zl}\p{Zp}\x{A0}\x{1680}\x{2000}-\x{200A}\x{202F}\x{205F}\x{3000}]` $name -}}
-{{- fail (printf "quorate: %s is %+q and must be one line of printable text, with ordinary spaces: remove what is shown as \\u or \\n" $key $name) -}}
-{{- else if regexMatch `[\x{34F}\x{115F}\x{1160}\x{17B4}\x{17B5}\x{180B}-\x{180F}\x{3164}\x{FE00}-\x{FE0F}\x{FFA0}\x{E0000}-\x{E0FFF}]` $name -}}
-{{- fail (printf "quorate: %s is %+q and has an invisible character: remove it, because two names that look the same would be two elections" $key $name) -}}
-{{- end -}}
-{{- end -}}
+  {{- $root := first . -}}
+  {{- $set := default list $root.Values.elections -}}
+  {{- range $index, $name := prepend (kindIs "string" $set | ternary (list $set) $set) (include "quorate-sidecar.election" $root) -}}
+    {{- $key := print (last $) (eq $index 0 | ternary "election" "elections") -}}
+    {{- if gt (len $name) 200 -}}
+      {{- fail (printf "quorate: the election would be called %s, which is longer than 200 bytes: set %s" $name $key) -}}
+    {{- else if regexMatch `^ | $` $name -}}
+      {{- fail (printf "quorate: %s is %q and must not begin or end with a space: remove the space" $key $name) -}}
+    {{- else if regexMatch `[\p{C}\p{Zl}\p{Zp}\x{A0}\x{1680}\x{2000}-\x{200A}\x{202F}\x{205F}\x{3000}]` $name -}}
+      {{- fail (printf "quorate: %s is %+q and must be one line of printable text, with ordinary spaces: remove what is shown as \\u or \\n" $key $name) -}}
+    {{- else if regexMatch `[\x{34F}\x{115F}\x{1160}\x{17B4}\x{17B5}\x{180B}-\x{180F}\x{3164}\x{FE00}-\x{FE0F}\x{FFA0}\x{E0000}-\x{E0FFF}]` $name -}}
+      {{- fail (printf "quorate: %s is %+q and has an invisible character: remove it, because two names that look the same would be two elections" $key $name) -}}
+    {{- end -}}
+  {{- end -}}
 {{- end -}}
 
 {{/* Refuses the timings that candidates refuse (docs/configuration.md): a rollout may replace all Pods by ones that cannot start. */}}
 {{- define "quorate-sidecar.guardTiming" -}}
-{{- $ttl := include "quorate-sidecar.ttl" . | float64 -}}
-{{/* In milliseconds: the shortest, the longest, and what candidates take without it. */}}
-{{- $limits := dict
-    "renewInterval" (list 10.0 (divf $ttl 2) (divf $ttl 5))
-    "observeInterval" (list 10.0 (divf $ttl 4) (divf $ttl 20))
-    "voterTimeout" (list 10.0 (divf $ttl 4) (divf $ttl 20))
-    "stopGrace" (list 0.0 (divf $ttl 2) (mulf $ttl 0.3))
-    "fenceMargin" (list 10.0 (divf $ttl 4) (divf $ttl 20))
-    "drainTimeout" (list 0.0 3600000.0 0.0) -}}
-{{- $taken := dict -}}
-{{- range $key, $limit := $limits -}}
-{{- $given := get $.Values.timing $key -}}
-{{- $value := empty $given | ternary (last $limit) (include "quorate-sidecar.exactMilliseconds" (toString $given) | float64) -}}
-{{- if or (lt $value (first $limit)) (gt $value (index $limit 1)) -}}
-{{- fail (printf "quorate: timing.%s=%s must be from %vms to %vs with a ttl of %vs: change it, or leave it empty" $key $given (first $limit) (divf (index $limit 1) 1000) (divf $ttl 1000)) -}}
-{{- end -}}
-{{- $_ := set $taken $key $value -}}
-{{- end -}}
-{{- $needed := addf (mulf 2 $taken.renewInterval) $taken.voterTimeout $taken.stopGrace $taken.fenceMargin (mulf $ttl 0.01) 2 -}}
-{{- if ge $needed $ttl -}}
-{{- fail (printf "quorate: timing leaves no room for one missed renewal: 2 × renewInterval + voterTimeout + stopGrace + fenceMargin + the clocks' margin make %vms, which must be less than the ttl of %vms. Raise timing.ttl, or lower the others" $needed $ttl) -}}
-{{- end -}}
-{{- $wait := include "quorate-sidecar.exactMilliseconds" (toString .Values.failback) | float64 -}}
-{{- if and (hasPrefix "after " (toString .Values.failback)) (or (lt $wait 1000.0) (gt $wait 604800000.0)) -}}
-{{- fail (printf "quorate: failback=%s must wait for 1s to 168h: write `after 10m`, for example" .Values.failback) -}}
-{{- end -}}
+  {{- $ttl := include "quorate-sidecar.ttl" . | float64 -}}
+  {{/* In milliseconds: the shortest, the longest, and what candidates take without it. */}}
+  {{- $limits := dict
+      "renewInterval" (list 10.0 (divf $ttl 2) (divf $ttl 5))
+      "observeInterval" (list 10.0 (divf $ttl 4) (divf $ttl 20))
+      "voterTimeout" (list 10.0 (divf $ttl 4) (divf $ttl 20))
+      "stopGrace" (list 0.0 (divf $ttl 2) (mulf $ttl 0.3))
+      "fenceMargin" (list 10.0 (divf $ttl 4) (divf $ttl 20))
+      "drainTimeout" (list 0.0 3600000.0 0.0) -}}
+  {{- $taken := dict -}}
+  {{- range $key, $limit := $limits -}}
+    {{- $given := get $.Values.timing $key -}}
+    {{- $value := empty $given | ternary (last $limit) (include "quorate-sidecar.exactMilliseconds" (toString $given) | float64) -}}
+    {{- if or (lt $value (first $limit)) (gt $value (index $limit 1)) -}}
+      {{- fail (printf "quorate: timing.%s=%s must be from %vms to %vs with a ttl of %vs: change it, or leave it empty" $key $given (first $limit) (divf (index $limit 1) 1000) (divf $ttl 1000)) -}}
+    {{- end -}}
+    {{- $_ := set $taken $key $value -}}
+  {{- end -}}
+  {{- $needed := addf (mulf 2 $taken.renewInterval) $taken.voterTimeout $taken.stopGrace $taken.fenceMargin (mulf $ttl 0.01) 2 -}}
+  {{- if ge $needed $ttl -}}
+    {{- fail (printf "quorate: timing leaves no room for one missed renewal: 2 × renewInterval + voterTimeout + stopGrace + fenceMargin + the clocks' margin make %vms, which must be less than the ttl of %vms. Raise timing.ttl, or lower the others" $needed $ttl) -}}
+  {{- end -}}
+  {{- $wait := include "quorate-sidecar.exactMilliseconds" (toString .Values.failback) | float64 -}}
+  {{- if and (hasPrefix "after " (toString .Values.failback)) (or (lt $wait 1000.0) (gt $wait 604800000.0)) -}}
+    {{- fail (printf "quorate: failback=%s must wait for 1s to 168h: write `after 10m`, for example" .Values.failback) -}}
+  {{- end -}}
 {{- end -}}
 
 {{/* Refuses the lists of voters that candidates refuse: an upgrade would take the correction for other voters. */}}
 {{- define "quorate-sidecar.guardVoters" -}}
-{{- $voters := include "quorate-sidecar.voters" . | fromYamlArray -}}
-{{- $count := len $voters -}}
-{{- if and (eq $count 1) (not .Values.allowSingleVoter) -}}
-{{- fail "quorate: voters has one server, whose every restart loses the memory of the election: name 3, 5, 7 or 9, or set allowSingleVoter=true knowingly" -}}
-{{- else if eq (mod $count 2) 0 -}}
-{{- fail (printf "quorate: voters has %d servers, an even number, which tolerates no more failures than %d: name 3, 5, 7 or 9" $count (sub $count 1)) -}}
-{{- else if gt $count 9 -}}
-{{- fail (printf "quorate: voters has %d servers: name 3, 5, 7 or 9" $count) -}}
-{{- end -}}
-{{- include "quorate-sidecar.guardServers" $voters -}}
-{{- with include "quorate-sidecar.formerVoters" . | fromYamlArray -}}
-{{- include "quorate-sidecar.guardServers" . -}}
-{{- include "quorate-sidecar.guardFormer" (list $ $voters .) -}}
-{{- include "quorate-sidecar.guardServers" (include "quorate-sidecar.allVoters" $ | fromYamlArray) -}}
-{{- end -}}
+  {{- $voters := include "quorate-sidecar.voters" . | fromYamlArray -}}
+  {{- $count := len $voters -}}
+  {{- if and (eq $count 1) (not .Values.allowSingleVoter) -}}
+    {{- fail "quorate: voters has one server, whose every restart loses the memory of the election: name 3, 5, 7 or 9, or set allowSingleVoter=true knowingly" -}}
+  {{- else if eq (mod $count 2) 0 -}}
+    {{- fail (printf "quorate: voters has %d servers, an even number, which tolerates no more failures than %d: name 3, 5, 7 or 9" $count (sub $count 1)) -}}
+  {{- end -}}
+  {{- include "quorate-sidecar.guardServers" $voters -}}
+  {{- with include "quorate-sidecar.formerVoters" . | fromYamlArray -}}
+    {{- include "quorate-sidecar.guardServers" . -}}
+    {{- include "quorate-sidecar.guardFormer" (list $ $voters .) -}}
+    {{- include "quorate-sidecar.guardServers" (include "quorate-sidecar.allVoters" $ | fromYamlArray) -}}
+  {{- end -}}
 {{- end -}}
 
-{{/* Takes the root, the voters and the former voters. */}}
+{{/* Refuses former voters from which no change is possible. Takes the root, the voters and the former voters. */}}
 {{- define "quorate-sidecar.guardFormer" -}}
-{{- $former := index . 2 -}}
-{{- if or (eq (mod (len $former) 2) 0) (gt (len $former) 9) -}}
-{{- fail (printf "quorate: formerVoters has %d servers: name the whole list that candidates have had, dead servers too" (len $former)) -}}
-{{- end -}}
-{{- $kept := 0 -}}
-{{- range $voter := index . 1 -}}
-{{- range $former -}}
-{{- if and (eq .name $voter.name) (ne .url $voter.url) -}}
-{{- fail (printf "quorate: %s is a voter and a former voter, with two URLs. A name in both lists is one server: give the new server a new name" .name) -}}
-{{- end -}}
-{{- if eq .name $voter.name }}{{ $kept = add1 $kept }}{{ end -}}
-{{- end -}}
-{{- end -}}
-{{- if and (eq (int $kept) (len $former)) (eq (int $kept) (len (index . 1))) -}}
-{{- fail "quorate: the former voters are the same as the voters, so there is nothing to change: set the new voters, or remove the former ones" -}}
-{{- else if eq (include "quorate-sidecar.toldStage" (first .)) "finished" -}}
-{{- fail "quorate: voterChange.stage=finished is for the upgrade that removes the former voters, and this one has them: clear it" -}}
-{{- end -}}
+  {{- $former := index . 2 -}}
+  {{- if eq (mod (len $former) 2) 0 -}}
+    {{- fail (printf "quorate: formerVoters has %d servers: name the whole list that candidates have had, dead servers too" (len $former)) -}}
+  {{- end -}}
+  {{- $kept := 0 -}}
+  {{- range $voter := index . 1 -}}
+    {{- range $former -}}
+      {{- if and (eq .name $voter.name) (ne .url $voter.url) -}}
+        {{- fail (printf "quorate: %s is a voter and a former voter, with two URLs. A name in both lists is one server: give the new server a new name" .name) -}}
+      {{- end -}}
+      {{- if eq .name $voter.name }}{{ $kept = add1 $kept }}{{ end -}}
+    {{- end -}}
+  {{- end -}}
+  {{- if and (eq (int $kept) (len $former)) (eq (int $kept) (len (index . 1))) -}}
+    {{- fail "quorate: the former voters are the same as the voters, so there is nothing to change: set the new voters, or remove the former ones" -}}
+  {{- else if eq (include "quorate-sidecar.toldStage" (first .)) "finished" -}}
+    {{- fail "quorate: voterChange.stage=finished is for the upgrade that removes the former voters, and this one has them: clear it" -}}
+  {{- end -}}
 {{- end -}}
 
-{{/* Takes a list of voters. */}}
+{{/* Refuses invalid URLs, duplicate names and duplicate servers in a list of voters. */}}
 {{- define "quorate-sidecar.guardServers" -}}
-{{- $names := dict -}}
-{{- $addresses := dict -}}
-{{- range $voter := . -}}
-{{- if regexMatch "^[a-z+]+://[^/@]*@|[?&](sentinel_)?(user(name)?|pass(word)?)=" .url -}}
-{{- fail (printf "quorate: the URL of voter %s has a user or a password in it, and values are not a place for secrets: put the password into a Secret and name it in auth.existingSecret, or for Sentinels in sentinelAuth.existingSecret of the voter" .name) -}}
-{{- end -}}
-{{/* A password with a slash in it may have come this far: the URL is not shown. */}}
-{{- if not (include "quorate-sidecar.isUrl" .url) -}}
-{{- fail (printf "quorate: the chart does not take the URL of voter %s: write redis://HOST:PORT, with a port from 1 to 65535, the same with rediss://, valkey:// or valkeys://, unix:///PATH, redis+sentinel://HOST:PORT,HOST:PORT,HOST:PORT/NAME or redis+cluster://HOST:PORT,HOST:PORT,HOST:PORT. Name no host twice, and at most 15. Leave out all options but db and sentinel_tls: certificates go into tls, and timeouts into timing" .name) -}}
-{{- end -}}
-{{- if and .sentinelAuth (ne (include "quorate-sidecar.kindOfUrl" .url) "sentinel") -}}
-{{- fail (printf "quorate: voter %s has sentinelAuth and no Sentinels: begin its URL with redis+sentinel://, or remove sentinelAuth" .name) -}}
-{{- end -}}
-{{- if hasKey $names .name -}}
-{{- fail (printf "quorate: two voters have the name %s: give each its own, and keep it for good" .name) -}}
-{{- end -}}
-{{- range $address := include "quorate-sidecar.addresses" .url | splitList " " -}}
-{{- with get $addresses $address -}}
-{{- fail (printf "quorate: the voters %s and %s are the same server, %s, which would vote twice: name independent servers" . $voter.name $address) -}}
-{{- end -}}
-{{- $_ := set $addresses $address $voter.name -}}
-{{- end -}}
-{{- $_ := set $names .name true -}}
-{{- end -}}
+  {{- $names := dict -}}
+  {{- $addresses := dict -}}
+  {{- range $voter := . -}}
+    {{- if regexMatch "^[a-z+]+://[^/@]*@|[?&](sentinel_)?(user(name)?|pass(word)?)=" .url -}}
+      {{- fail (printf "quorate: the URL of voter %s has a user or a password in it, and values are not a place for secrets: put the password into a Secret and name it in auth.existingSecret, or for Sentinels in sentinelAuth.existingSecret of the voter" .name) -}}
+    {{- end -}}
+    {{/* A password with a slash in it may have come this far: the URL is not shown. */}}
+    {{- if not (include "quorate-sidecar.isUrl" .url) -}}
+      {{- fail (printf "quorate: the chart does not take the URL of voter %s: write redis://HOST:PORT, with a port from 1 to 65535, the same with rediss://, valkey:// or valkeys://, unix:///PATH, redis+sentinel://HOST:PORT,HOST:PORT,HOST:PORT/NAME or redis+cluster://HOST:PORT,HOST:PORT,HOST:PORT. Name no host twice, and at most 15. Leave out all options but db and sentinel_tls: certificates go into tls, and timeouts into timing" .name) -}}
+    {{- end -}}
+    {{- if and .sentinelAuth (ne (include "quorate-sidecar.kindOfUrl" .url) "sentinel") -}}
+      {{- fail (printf "quorate: voter %s has sentinelAuth and no Sentinels: begin its URL with redis+sentinel://, or remove sentinelAuth" .name) -}}
+    {{- end -}}
+    {{- if hasKey $names .name -}}
+      {{- fail (printf "quorate: two voters have the name %s: give each its own, and keep it for good" .name) -}}
+    {{- end -}}
+    {{- range $address := include "quorate-sidecar.addresses" .url | splitList " " -}}
+      {{- with get $addresses $address -}}
+        {{- fail (printf "quorate: the voters %s and %s are the same server, %s, which would vote twice: name independent servers" . $voter.name $address) -}}
+      {{- end -}}
+      {{- $_ := set $addresses $address $voter.name -}}
+    {{- end -}}
+    {{- $_ := set $names .name true -}}
+  {{- end -}}
 {{- end -}}
 
-{{/* Compared with the installed release, which only a cluster knows: nothing is refused under `helm template`. */}}
+{{/* Charts of one release, such as the dependencies of a parent chart, do not see one another. `.Release` is the one thing that they
+share: each notes there what it makes and what it elects, and refuses what another one noted. Those with the same name would make
+the same objects. Those without a name for the election would be candidates of one, though they are to run two programs. */}}
+{{- define "quorate-sidecar.guardSiblings" -}}
+  {{/* One chart may be rendered twice, for instance for a checksum of its objects. */}}
+  {{- if not (hasKey . "quorate.dev/noted") -}}
+    {{- $_ := set . "quorate.dev/noted" true -}}
+    {{- $own := dict "chart" .Chart.Name "objects" (include "quorate-sidecar.fullname" .) "content" (list .Chart.Name .Values | toJson) -}}
+    {{/* Services and budgets select Pods by `nameOverride`, which the library chart has none of. */}}
+    {{- $remedy := printf "%s.%s" .Chart.Name (ternary "nameOverride" "fullnameOverride" (hasKey .Values "nameOverride")) -}}
+    {{- $key := printf "quorate.dev %s" $own.objects -}}
+    {{- $isInstall := .Release.IsInstall -}}
+    {{- with get .Release $key -}}
+      {{/* Alias and values decide what is made. What was installed with two equal objects stays as it is; Helm 3 installs none. */}}
+      {{- if or $isInstall (ne .content $own.content) -}}
+        {{- fail (printf "quorate: the dependencies %s and %s of this release would both make the objects %s: set %s for one of them" .chart $own.chart .objects $remedy) -}}
+      {{- end -}}
+    {{- end -}}
+    {{- $_ := set .Release $key $own -}}
+    {{- $election := (include "quorate-sidecar.configuration" . | fromYaml).election -}}
+    {{- if and $election (not .Values.election) (ne (include "quorate-sidecar.replicas" .) "0") -}}
+      {{- $key := printf "quorate.dev %s/%s %s" .Values.keyPrefix $election (include "quorate-sidecar.voterSet" .) -}}
+      {{- with get .Release $key -}}
+        {{- $names := list (printf "%s.election" .chart) (printf "%s.election" $own.chart) -}}
+        {{- if eq .objects $own.objects }}{{ $names = append $names $remedy }}{{ end -}}
+        {{- fail (printf "quorate: %s and %s both elect %s at the same voters, so only one of them would ever run: give each a name of its own in %s" .chart $own.chart $election (uniq $names | join " and ")) -}}
+      {{- end -}}
+      {{- $_ := set .Release $key $own -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+
+{{/* The image, user, rollout strategy, probes and variables of a candidate. */}}
+
+{{/* An image by digest or tag, at `global.imageRegistry` unless it names a registry. Other charts may have another use for that value:
+anything but text is left to them. Takes the root, the values of the image and the default tag. */}}
+{{- define "quorate-sidecar.image" -}}
+  {{- $image := index . 1 -}}
+  {{- $registry := $image.registry -}}
+  {{- $shared := ((first .).Values.global).imageRegistry -}}
+  {{- if and (not $registry) (kindIs "string" $shared) (not (regexMatch `^([^/]*[.:][^/]*|localhost)/` $image.repository)) -}}
+    {{- $registry = $shared -}}
+  {{- end -}}
+  {{- with $registry }}{{ trimSuffix "/" . }}/{{ end }}{{ $image.repository }}
+  {{- with $image.digest }}@{{ . }}{{ else }}:{{ $image.tag | default (last .) }}{{ end -}}
+{{- end -}}
+
+{{/* Not empty where OpenShift assigns users and groups, and refuses those that a Pod asks for. */}}
+{{- define "quorate-sidecar.isOpenShift" -}}
+  {{- $told := toString .Values.openshift -}}
+  {{- if or (eq $told "true") (and (ne $told "false") (.Capabilities.APIVersions.Has "security.openshift.io/v1")) -}}true{{- end -}}
+{{- end -}}
+
+{{/* The user and group of Quorate's containers. They write no files of their image, so one number serves every image. */}}
+{{- define "quorate-sidecar.user" -}}
+{{- if not (include "quorate-sidecar.isOpenShift" .) }}
+runAsUser: 65532
+runAsGroup: 65532
+{{- end }}
+{{- end -}}
+
+{{/* Converts a chart's alias, which may have capitals and underscores, to a part of an object's name. */}}
+{{- define "quorate-sidecar.kebab" -}}
+  {{- regexReplaceAll "([a-z0-9])([A-Z])" . "${1}-${2}" | replace "_" "-" | lower -}}
+{{- end -}}
+
+{{/* Converts the `value` of each object in a list to a string, as Kubernetes requires for variables. YAML reads `5` and `true` as
+other types. */}}
+{{- define "quorate-sidecar.texts" -}}
+  {{- $all := list -}}
+  {{- range . -}}
+    {{- $one := deepCopy . -}}
+    {{- if not (or (typeIs "string" .value) (kindIs "invalid" .value)) -}}
+      {{- $_ := set $one "value" (toJson .value) -}}
+    {{- end -}}
+    {{- $all = append $all $one -}}
+  {{- end -}}
+  {{- toYaml $all -}}
+{{- end -}}
+
+{{/* Under the `spec` of a Deployment: how its Pods are replaced. With `readiness: leader` only one of them is ever Ready, so a rollout
+must not wait for another, and must have no deadline. */}}
+{{- define "quorate-sidecar.rollout" -}}
+{{- $isGated := eq (toString .Values.readiness) "leader" -}}
+{{- $own := .Values.strategy | default .Values.updateStrategy | default dict -}}
+{{- $rolling := mergeOverwrite (dict "maxSurge" 1) (default dict $own.rollingUpdate) -}}
+{{- $unavailable := include "quorate-sidecar.maxUnavailable" (list . $rolling.maxSurge) | fromYaml -}}
+{{- $rolling = mergeOverwrite (deepCopy $unavailable) $rolling -}}
+{{- if eq (toString $own.type) "Recreate" -}}
+strategy: {type: Recreate}
+{{- else if and $isGated (not (has $rolling.maxUnavailable (list "100%" $unavailable.maxUnavailable))) -}}
+{{- fail (printf "quorate: maxUnavailable=%v with readiness=leader: only the leader is ever Ready, so a rollout would never end: remove it from strategy, or set 100%%" $rolling.maxUnavailable) -}}
+{{- else -}}
+strategy:
+  type: RollingUpdate
+  rollingUpdate: {{- toYaml $rolling | nindent 4 }}
+{{- end }}
+{{- with ternary 2147483647 .Values.progressDeadlineSeconds $isGated }}
+progressDeadlineSeconds: {{ int64 . }}
+{{- end }}
+{{- end -}}
+
+{{/* The default. Takes the root and `maxSurge`. If it is as large as `replicas`, Kubernetes deletes the last good Pod at once, and
+`--wait` of Helm 3, which waits for `replicas - maxUnavailable` new Pods, waits for none.
+- 99 % rounds down to all Pods but one, for up to 100. Only a trial makes a new Pod Ready while the old leader stays.
+- A single replica stays until its successor is Ready, unless there is no room for a second Pod. */}}
+{{- define "quorate-sidecar.maxUnavailable" -}}
+  {{- $root := first . -}}
+  {{- $replicas := include "quorate-sidecar.replicas" $root | int -}}
+  {{- $scaling := default dict $root.Values.autoscaling -}}
+  {{- $highest := empty $scaling.enabled | ternary $replicas (int $scaling.maxReplicas) -}}
+  {{- if eq (toString $root.Values.readiness) "leader" -}}
+    maxUnavailable: {{ and (le $highest 100) (include "quorate-sidecar.hasTrials" $root) | empty | ternary "100%" "99%" }}
+  {{- else if and (eq $replicas 1) (include "quorate-sidecar.isSupervised" $root) (not (has (toString (last .)) (list "0" "0%"))) -}}
+    maxUnavailable: 0
+  {{- else -}}
+    maxUnavailable: 1
+  {{- end -}}
+{{- end -}}
+
+{{/* The probes of a candidate's container, with the timings that `quorate inject` gives them. /livez never fails because a voter is
+down: restarting a candidate would not help. Takes the root, the port, and the timings of the startup probe, if there is to be one. */}}
+{{- define "quorate-sidecar.probes" -}}
+{{- $values := (first .).Values -}}
+{{- $port := index . 1 -}}
+{{- $period := eq (toString $values.readiness) "leader" | ternary 1 5 -}}
+{{- $probes := dict
+      "startupProbe" (last .)
+      "livenessProbe" (mergeOverwrite (dict "periodSeconds" 10 "failureThreshold" 3) (default dict $values.livenessProbe))
+      "readinessProbe" (mergeOverwrite (dict "periodSeconds" $period "failureThreshold" 1) (default dict $values.readinessProbe)) -}}
+{{- range $key := list "startupProbe" "livenessProbe" "readinessProbe" }}
+{{- with get $probes $key }}
+{{ $key }}:
+  httpGet: {path: {{ eq $key "readinessProbe" | ternary "/readyz" "/livez" }}, port: {{ $port }}}
+  {{- mergeOverwrite (dict "timeoutSeconds" 5) . | toYaml | nindent 2 }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{/* The `env` of a candidate, with a variable for each flag of the configuration among its options. `quorate status` in its container
+sees the variables and the file, but not the candidate's flags. Takes the variables and the options. */}}
+{{- define "quorate-sidecar.withFlagVariables" -}}
+  {{- $names := dict "--config" "CONFIG" "--election" "ELECTION" "--election-file" "ELECTION_FILE" "--priority" "PRIORITY"
+      "--voter" "VOTERS" "--former-voter" "FORMER_VOTERS" "--allow-single-voter" "ALLOW_SINGLE_VOTER" "--trust-servers" "TRUST_SERVERS"
+      "--key-prefix" "KEY_PREFIX" "--identity" "IDENTITY" "--cluster" "CLUSTER" "--advertise" "ADVERTISE"
+      "--username" "AUTH_USERNAME" "--password-file" "AUTH_PASSWORD_FILE" "--password-env" "AUTH_PASSWORD_ENV"
+      "--sentinel-username" "AUTH_SENTINEL_USERNAME" "--sentinel-password-file" "AUTH_SENTINEL_PASSWORD_FILE"
+      "--sentinel-password-env" "AUTH_SENTINEL_PASSWORD_ENV" "--ca-file" "TLS_CA_FILE" "--cert-file" "TLS_CERT_FILE"
+      "--key-file" "TLS_KEY_FILE" "--preset" "TIMING_PRESET" "--ttl" "TIMING_TTL" "--readiness" "READINESS" "--watchdog" "WATCHDOG"
+      "--hard-fence" "HARD_FENCE" "--status-file" "STATUS_FILE" "--listen" "HTTP_LISTEN" "--socket" "SOCKET"
+      "--socket-mode" "SOCKET_MODE" "--log-format" "LOG_FORMAT" "--log-level" "LOG_LEVEL" -}}
+  {{- $options := default list (last .) -}}
+  {{- $values := dict -}}
+  {{- range $index, $option := $options -}}
+    {{- $parts := splitn "=" 2 $option -}}
+    {{- with get $names $parts._0 -}}
+      {{- $name := print "QUORATE_" . -}}
+      {{- $value := contains "=" $option | ternary $parts._1 (index (append $options "") (add1 $index)) -}}
+      {{- if and (eq $option "--allow-single-voter") (ne $value "false") }}{{ $value = "true" }}{{ end -}}
+      {{- /* A repeated flag is a list. Names of elections may have commas, so the program separates them by U+001E. */ -}}
+      {{- if hasKey $values $name }}{{ $value = print (get $values $name) (eq . "ELECTION" | ternary "\x1e" ",") $value }}{{ end -}}
+      {{- /* A flag that refers to its own variable needs that variable as it is. */ -}}
+      {{- if not (contains (printf "$(%s)" $name) $value) }}{{ $_ := set $values $name $value }}{{ end -}}
+    {{- end -}}
+  {{- end -}}
+  {{- /* A flag is stronger than a variable, and server-side apply refuses two variables of one name. */ -}}
+  {{- $all := list -}}
+  {{- range first . -}}
+    {{- if not (hasKey $values (toString .name)) }}{{ $all = append $all . }}{{ end -}}
+  {{- end -}}
+  {{- /* Last, because a flag may refer to any variable as $(NAME). */ -}}
+  {{- range $name, $value := $values }}{{ $all = append $all (dict "name" $name "value" $value) }}{{ end -}}
+  {{- with $all }}{{ include "quorate-sidecar.texts" . }}{{ end -}}
+{{- end -}}
+
+{{/* Durations that Kubernetes has to know, derived as the candidates derive them (docs/configuration.md). */}}
+
+{{/* A Go-like duration in whole milliseconds. */}}
+{{- define "quorate-sidecar.milliseconds" -}}
+  {{- include "quorate-sidecar.exactMilliseconds" . | float64 | ceil | int64 -}}
+{{- end -}}
+
+{{- define "quorate-sidecar.exactMilliseconds" -}}
+  {{- $sum := 0.0 -}}
+  {{- range regexFindAll "[0-9.]+(ms|s|m|h)" . -1 -}}
+    {{- $unit := regexFind "(ms|s|m|h)$" . -}}
+    {{- $one := get (dict "ms" 1.0 "s" 1000.0 "m" 60000.0 "h" 3600000.0) $unit -}}
+    {{- $sum = addf $sum (mulf (trimSuffix $unit . | float64) $one) -}}
+  {{- end -}}
+  {{- $sum -}}
+{{- end -}}
+
+{{/* The TTL in milliseconds. Bundled voters wait for two TTLs before they stop, so a TTL out of range would hold up its own
+correction. */}}
+{{- define "quorate-sidecar.ttl" -}}
+  {{- $preset := get (dict "fast" "5s" "lan" "10s" "regions" "30s") .Values.timing.preset -}}
+  {{- $ttl := include "quorate-sidecar.exactMilliseconds" (default $preset .Values.timing.ttl) | float64 -}}
+  {{- if or (lt $ttl 1000.0) (gt $ttl 600000.0) (ne $ttl (floor $ttl)) -}}
+    {{- fail (printf "quorate: timing.ttl=%s must be from 1s to 10m, in whole milliseconds" .Values.timing.ttl) -}}
+  {{- end -}}
+  {{- int64 $ttl -}}
+{{- end -}}
+
+{{/* Seconds from SIGTERM to the end of a candidate, at the longest: drain, stop, release, and two to spare. */}}
+{{- define "quorate-sidecar.leastGrace" -}}
+  {{- $ttl := include "quorate-sidecar.ttl" . | float64 -}}
+  {{- $stop := default (mulf $ttl 0.3 | int64) (and .Values.timing.stopGrace (include "quorate-sidecar.milliseconds" .Values.timing.stopGrace)) -}}
+  {{- $drain := include "quorate-sidecar.milliseconds" (default "30s" .Values.timing.drainTimeout) -}}
+  {{- addf 2 (divf (addf $stop $drain) 1000) | ceil | int64 -}}
+{{- end -}}
+
+{{/* Refuses upgrades and rollbacks that could make two leaders. */}}
+
+{{/* Refuses an upgrade that could make two leaders. Under `helm template` the installed release is unknown, and is not
+compared. */}}
 {{- define "quorate-sidecar.guardUpgrade" -}}
-{{- $compared := dict "--election" "election" "--election-file" "elections" "--voter" "voters" "--former-voter" "formerVoters" "--key-prefix" "keyPrefix" "--trust-servers" "trustServers" "--ttl" "timing.ttl" "--preset" "timing.preset" -}}
-{{- range .Values.extraArgs -}}
-{{- $flag := splitList "=" . | first -}}
-{{- with get $compared $flag -}}
-{{- fail (printf "quorate: extraArgs has %s, where the chart cannot see a change that makes two leaders: set %s" $flag .) -}}
-{{- end -}}
-{{- end -}}
-{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "quorate-sidecar.fullname" .) -}}
-{{- include "quorate-sidecar.guardChange" (list . (dig "metadata" "annotations" dict $installed)) -}}
+  {{- $compared := dict "--election" "election" "--election-file" "elections" "--voter" "voters" "--former-voter" "formerVoters" "--key-prefix" "keyPrefix" "--trust-servers" "trustServers" "--ttl" "timing.ttl" "--preset" "timing.preset" -}}
+  {{- range .Values.extraArgs -}}
+    {{- $flag := splitList "=" . | first -}}
+    {{- with get $compared $flag -}}
+      {{- fail (printf "quorate: extraArgs has %s, where the chart cannot see a change that makes two leaders: set %s" $flag .) -}}
+    {{- end -}}
+  {{- end -}}
+  {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "quorate-sidecar.fullname" .) -}}
+  {{- include "quorate-sidecar.guardChange" (list . (dig "metadata" "annotations" dict $installed)) -}}
 {{- end -}}
 
+{{/* Compares the values with the installed release. Takes the root and the annotations of the installed ConfigMap. */}}
 {{- define "quorate-sidecar.guardChange" -}}
-{{- $root := index . 0 -}}
-{{- $installed := index . 1 -}}
-{{- $set := include "quorate-sidecar.bothSets" $root -}}
-{{- $name := include "quorate-sidecar.led" $root -}}
-{{/* Helm refuses it as well, but only after this guard, which would speak of voters. */}}
-{{- $owner := get $installed "meta.helm.sh/release-name" | default $root.Release.Name -}}
-{{- $isEqual := and (eq $set (get $installed "quorate.dev/voters")) (eq $name (get $installed "quorate.dev/election")) -}}
-{{- if not (or (eq $owner $root.Release.Name) $isEqual (eq $root.Values.votersChanged "iStoppedEverything")) -}}
-{{- fail (printf "quorate: the objects %s belong to the release %s: set fullnameOverride, so that %s has its own" (include "quorate-sidecar.fullname" $root) $owner $root.Release.Name) -}}
-{{- end -}}
-{{- with get $installed "quorate.dev/voters" -}}
-{{- if and (ne . $set) (ne $root.Values.votersChanged "iStoppedEverything") -}}
-{{- include "quorate-sidecar.guardOtherVoters" (list $root .) -}}
-{{- end -}}
-{{- end -}}
-{{- if get $installed "quorate.dev/voters" -}}
-{{- $before := get $installed "quorate.dev/trust-servers" | default "none" -}}
-{{- $trust := include "quorate-sidecar.trust" $root | default "none" -}}
-{{- if and (ne $before $trust) (ne $root.Values.votersChanged "iStoppedEverything") -}}
-{{- fail (printf "quorate: trustServers is %s and would become %s, and candidates that differ from what the voters store take no part: stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything" $before $trust) -}}
-{{- end -}}
-{{- end -}}
-{{- with get $installed "quorate.dev/election" -}}
-{{- if and (ne . $name) (ne $root.Values.votersChanged "iStoppedEverything") -}}
-{{- fail (printf "quorate: the election is %s and would become %s. Candidates of both names would lead side by side: stop all candidates (replicas=0), injected ones too, then upgrade with votersChanged=iStoppedEverything" . $name) -}}
-{{- end -}}
-{{- end -}}
-{{- $ttl := include "quorate-sidecar.ttl" $root | int64 -}}
-{{- with get $installed "quorate.dev/ttl-ms" -}}
-{{- $before := int64 . -}}
-{{- $isFar := or (gt $ttl (mul 2 $before)) (gt $before (mul 2 $ttl)) -}}
-{{/* No candidate has ever run with a ttl that they refuse. */}}
-{{- $hasRun := and (ge $before 1000) (le $before 600000) -}}
-{{- if and $isFar $hasRun (ne $root.Values.votersChanged "iStoppedEverything") -}}
-{{- fail (printf "quorate: the ttl is %d ms and would become %d ms, and candidates that differ by more than a factor of two take no part: go in steps of at most two, or stop all candidates (replicas=0), injected ones too, then upgrade with votersChanged=iStoppedEverything" $before $ttl) -}}
-{{- end -}}
-{{- end -}}
+  {{- $root := index . 0 -}}
+  {{- $installed := index . 1 -}}
+  {{- $set := include "quorate-sidecar.bothSets" $root -}}
+  {{- $name := include "quorate-sidecar.led" $root -}}
+  {{/* Helm refuses it as well, but only after this guard, which would speak of voters. */}}
+  {{- $owner := get $installed "meta.helm.sh/release-name" | default $root.Release.Name -}}
+  {{- $isEqual := and (eq $set (get $installed "quorate.dev/voters")) (eq $name (get $installed "quorate.dev/election")) -}}
+  {{- if not (or (eq $owner $root.Release.Name) $isEqual (eq $root.Values.votersChanged "iStoppedEverything")) -}}
+    {{- fail (printf "quorate: the objects %s belong to the release %s: set fullnameOverride, so that %s has its own" (include "quorate-sidecar.fullname" $root) $owner $root.Release.Name) -}}
+  {{- end -}}
+  {{- with get $installed "quorate.dev/voters" -}}
+    {{- if and (ne . $set) (ne $root.Values.votersChanged "iStoppedEverything") -}}
+      {{- include "quorate-sidecar.guardOtherVoters" (list $root .) -}}
+    {{- end -}}
+  {{- end -}}
+  {{- if get $installed "quorate.dev/voters" -}}
+    {{- $before := get $installed "quorate.dev/trust-servers" | default "none" -}}
+    {{- $trust := include "quorate-sidecar.trust" $root | default "none" -}}
+    {{- if and (ne $before $trust) (ne $root.Values.votersChanged "iStoppedEverything") -}}
+      {{- fail (printf "quorate: trustServers is %s and would become %s, and candidates that differ from what the voters store take no part: stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything" $before $trust) -}}
+    {{- end -}}
+  {{- end -}}
+  {{- with get $installed "quorate.dev/election" -}}
+    {{- if and (ne . $name) (ne $root.Values.votersChanged "iStoppedEverything") -}}
+      {{- fail (printf "quorate: the election is %s and would become %s. Candidates of both names would lead side by side: stop all candidates (replicas=0), injected ones too, then upgrade with votersChanged=iStoppedEverything" . $name) -}}
+    {{- end -}}
+  {{- end -}}
+  {{- $ttl := include "quorate-sidecar.ttl" $root | int64 -}}
+  {{- with get $installed "quorate.dev/ttl-ms" -}}
+    {{- $before := int64 . -}}
+    {{- $isFar := or (gt $ttl (mul 2 $before)) (gt $before (mul 2 $ttl)) -}}
+    {{/* No candidate has ever run with a ttl that they refuse. */}}
+    {{- $hasRun := and (ge $before 1000) (le $before 600000) -}}
+    {{- if and $isFar $hasRun (ne $root.Values.votersChanged "iStoppedEverything") -}}
+      {{- fail (printf "quorate: the ttl is %d ms and would become %d ms, and candidates that differ by more than a factor of two take no part: go in steps of at most two, or stop all candidates (replicas=0), injected ones too, then upgrade with votersChanged=iStoppedEverything" $before $ttl) -}}
+    {{- end -}}
+  {{- end -}}
 {{- end -}}
 
 {{/* What candidates lead, which may change only while none runs. The names of a set may change: candidates give up those that are gone. */}}
 {{- define "quorate-sidecar.led" -}}
-{{- if include "quorate-sidecar.isAgent" . -}}
-{{- printf "%s/ (any name)" .Values.keyPrefix -}}
-{{- else -}}
-{{- printf "%s/%s%s" .Values.keyPrefix (include "quorate-sidecar.election" .) (empty .Values.elections | ternary "" " (several)") -}}
-{{- end -}}
+  {{- if include "quorate-sidecar.isAgent" . -}}
+    {{- printf "%s/ (any name)" .Values.keyPrefix -}}
+  {{- else -}}
+    {{- printf "%s/%s%s" .Values.keyPrefix (include "quorate-sidecar.election" .) (empty .Values.elections | ternary "" " (several)") -}}
+  {{- end -}}
 {{- end -}}
 
 {{/* The steps by which the voters may change while candidates run: from OLD to `OLD > NEW`, and when `quorate change-voters` has
 finished, to NEW. Takes the root and the installed lists, which differ from those of the values. */}}
 {{- define "quorate-sidecar.guardOtherVoters" -}}
-{{- $root := first . -}}
-{{- $installed := splitList " > " (last .) -}}
-{{- $set := include "quorate-sidecar.voterSet" $root -}}
-{{- $former := include "quorate-sidecar.formerSet" $root -}}
-{{- $stage := include "quorate-sidecar.toldStage" $root -}}
-{{- $asFormer := include "quorate-sidecar.asFormer" (list $root (last $installed)) -}}
-{{- if gt (len $installed) 1 -}}
-{{- if and (not $former) (eq $set (last $installed)) -}}
-{{- include "quorate-sidecar.guardFinished" $root -}}
-{{- else if ne ($former | default $set) (first $installed) -}}
-{{- fail (printf "quorate: the voters are being changed from %s to %s. Finish that change, and upgrade once without former voters, before you begin another" (first $installed) (last $installed)) -}}
-{{- else if ne $stage "prepared" -}}
-{{- fail (printf "quorate: the voters are being changed from %s to %s, and a change that has begun cannot be undone or altered: upgrade with both of these lists to finish it. If `quorate status` shows the stage prepared and no `quorate change-voters` runs, it has not begun: then add voterChange.stage=prepared" (first $installed) (last $installed)) -}}
-{{- end -}}
-{{- else if $former -}}
-{{- if ne $former (last $installed) -}}
-{{- fail (printf "quorate: the former voters would be %s, and the installed voters are %s. Candidates of both lists could elect a leader: %s" $former (last $installed) $asFormer) -}}
-{{- else if $stage -}}
-{{- fail (printf "quorate: voterChange.stage=%s is left from an earlier change of voters: clear it" $stage) -}}
-{{- end -}}
-{{- else if not (include "quorate-sidecar.isCorrected" (list (last $installed) $set)) -}}
-{{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader. To change them while candidates run, %s. Or stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything. If one voter only moves to an empty server, candidates may go on: stop its old server for good, then upgrade with that value. So they may if a URL gains or loses one Sentinel or node" (last $installed) $set $asFormer) -}}
-{{- end -}}
+  {{- $root := first . -}}
+  {{- $installed := splitList " > " (last .) -}}
+  {{- $set := include "quorate-sidecar.voterSet" $root -}}
+  {{- $former := include "quorate-sidecar.formerSet" $root -}}
+  {{- $stage := include "quorate-sidecar.toldStage" $root -}}
+  {{- $asFormer := include "quorate-sidecar.asFormer" (list $root (last $installed)) -}}
+  {{- if gt (len $installed) 1 -}}
+    {{- if and (not $former) (eq $set (last $installed)) -}}
+      {{- include "quorate-sidecar.guardFinished" $root -}}
+    {{- else if ne ($former | default $set) (first $installed) -}}
+      {{- fail (printf "quorate: the voters are being changed from %s to %s. Finish that change, and upgrade once without former voters, before you begin another" (first $installed) (last $installed)) -}}
+    {{- else if ne $stage "prepared" -}}
+      {{- fail (printf "quorate: the voters are being changed from %s to %s, and a change that has begun cannot be undone or altered: upgrade with both of these lists to finish it. If `quorate status` shows the stage prepared and no `quorate change-voters` runs, it has not begun: then add voterChange.stage=prepared" (first $installed) (last $installed)) -}}
+    {{- end -}}
+  {{- else if $former -}}
+    {{- if ne $former (last $installed) -}}
+      {{- fail (printf "quorate: the former voters would be %s, and the installed voters are %s. Candidates of both lists could elect a leader: %s" $former (last $installed) $asFormer) -}}
+    {{- else if $stage -}}
+      {{- fail (printf "quorate: voterChange.stage=%s is left from an earlier change of voters: clear it" $stage) -}}
+    {{- end -}}
+  {{- else if not (include "quorate-sidecar.isCorrected" (list (last $installed) $set)) -}}
+    {{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader. To change them while candidates run, %s. Or stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything. If one voter only moves to an empty server, candidates may go on: stop its old server for good, then upgrade with that value. So they may if a URL gains or loses one Sentinel or node" (last $installed) $set $asFormer) -}}
+  {{- end -}}
 {{- end -}}
 
 {{/* Not empty if the second set only corrects URLs of the first that candidates refuse: none has ever run with those. Older pods may
 still use the others. */}}
 {{- define "quorate-sidecar.isCorrected" -}}
-{{- $allowed := list -}}
-{{- range regexReplaceAll ` ([^ =/]+=)` (first .) "\n${1}" | splitList "\n" -}}
-{{- $voter := splitn "=" 2 . -}}
-{{- $url := $voter._1 | default "" -}}
-{{- $allowed = append $allowed (include "quorate-sidecar.isUrl" $url | empty | ternary (printf `%s=\S+` (regexQuoteMeta $voter._0)) (regexQuoteMeta .)) -}}
-{{- end -}}
-{{- if regexMatch (printf "^%s$" (join " " $allowed)) (last .) }}true{{ end -}}
+  {{- $allowed := list -}}
+  {{- range regexReplaceAll ` ([^ =/]+=)` (first .) "\n${1}" | splitList "\n" -}}
+    {{- $voter := splitn "=" 2 . -}}
+    {{- $url := $voter._1 | default "" -}}
+    {{- $allowed = append $allowed (include "quorate-sidecar.isUrl" $url | empty | ternary (printf `%s=\S+` (regexQuoteMeta $voter._0)) (regexQuoteMeta .)) -}}
+  {{- end -}}
+  {{- if regexMatch (printf "^%s$" (join " " $allowed)) (last .) }}true{{ end -}}
 {{- end -}}
 
 {{/* The stage of a change, as the user has seen it in `quorate status`; usually empty. */}}
 {{- define "quorate-sidecar.toldStage" -}}
-{{- (.Values.voterChange).stage | default "" -}}
+  {{- (.Values.voterChange).stage | default "" -}}
 {{- end -}}
 
 {{/* What may change only while no candidate runs, as an object of its own; nothing unless `renderedOnly`. Without a cluster to ask,
@@ -692,38 +745,6 @@ data:
 {{- end -}}
 {{- end -}}
 
-{{/* Charts of one release, such as the dependencies of a parent chart, do not see one another. `.Release` is the one thing that they
-share: each notes there what it makes and what it elects, and refuses what another one noted. Those with the same name would make
-the same objects. Those without a name for the election would be candidates of one, though they are to run two programs. */}}
-{{- define "quorate-sidecar.guardSiblings" -}}
-{{/* One chart may be rendered twice, for instance for a checksum of its objects. */}}
-{{- if not (hasKey . "quorate.dev/noted") -}}
-{{- $_ := set . "quorate.dev/noted" true -}}
-{{- $own := dict "chart" .Chart.Name "objects" (include "quorate-sidecar.fullname" .) "content" (list .Chart.Name .Values | toJson) -}}
-{{/* Services and budgets select Pods by `nameOverride`, which the library chart has none of. */}}
-{{- $remedy := printf "%s.%s" .Chart.Name (ternary "nameOverride" "fullnameOverride" (hasKey .Values "nameOverride")) -}}
-{{- $key := printf "quorate.dev %s" $own.objects -}}
-{{- $isInstall := .Release.IsInstall -}}
-{{- with get .Release $key -}}
-{{/* Alias and values decide what is made. What was installed with two equal objects stays as it is; Helm 3 installs none. */}}
-{{- if or $isInstall (ne .content $own.content) -}}
-{{- fail (printf "quorate: the dependencies %s and %s of this release would both make the objects %s: set %s for one of them" .chart $own.chart .objects $remedy) -}}
-{{- end -}}
-{{- end -}}
-{{- $_ := set .Release $key $own -}}
-{{- $election := (include "quorate-sidecar.configuration" . | fromYaml).election -}}
-{{- if and $election (not .Values.election) (ne (include "quorate-sidecar.replicas" .) "0") -}}
-{{- $key := printf "quorate.dev %s/%s %s" .Values.keyPrefix $election (include "quorate-sidecar.voterSet" .) -}}
-{{- with get .Release $key -}}
-{{- $names := list (printf "%s.election" .chart) (printf "%s.election" $own.chart) -}}
-{{- if eq .objects $own.objects }}{{ $names = append $names $remedy }}{{ end -}}
-{{- fail (printf "quorate: %s and %s both elect %s at the same voters, so only one of them would ever run: give each a name of its own in %s" .chart $own.chart $election (uniq $names | join " and ")) -}}
-{{- end -}}
-{{- $_ := set .Release $key $own -}}
-{{- end -}}
-{{- end -}}
-{{- end -}}
-
 {{/* Removes an object that Helm does not know, by a hook of the same name: Helm deletes an object of that name before it makes the
 hook, and the hook at once when it is there. Takes the root, the API version, the object, and the hook's events. */}}
 {{- define "quorate-sidecar.removal" -}}
@@ -747,26 +768,26 @@ part, so the check works during any outage and never delays a rollback. */}}
 
 {{/* Not empty if Helm itself installs the release. `helm template` knows no kinds of resources. */}}
 {{- define "quorate-sidecar.guardsRollback" -}}
-{{- if and (.Capabilities.APIVersions.Has "v1/ConfigMap") (not .Values.renderedOnly) }}true{{ end -}}
+  {{- if and (.Capabilities.APIVersions.Has "v1/ConfigMap") (not .Values.renderedOnly) }}true{{ end -}}
 {{- end -}}
 
 {{/* A hash of the voters, or `FORMER-VOTERS` during a change. */}}
 {{- define "quorate-sidecar.listsId" -}}
-{{- with include "quorate-sidecar.formerSet" . }}{{ sha256sum . | trunc 10 }}-{{ end }}{{ include "quorate-sidecar.voterSet" . | sha256sum | trunc 10 -}}
+  {{- with include "quorate-sidecar.formerSet" . }}{{ sha256sum . | trunc 10 }}-{{ end }}{{ include "quorate-sidecar.voterSet" . | sha256sum | trunc 10 -}}
 {{- end -}}
 
 {{/* The ids of all lists that the release has had, between blanks. */}}
 {{- define "quorate-sidecar.listHistory" -}}
-{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "quorate-sidecar.fullname" .) -}}
-{{- $earlier := dig "metadata" "annotations" "quorate.dev/voter-history" "" $installed | splitList " " -}}
-{{- /* A rollback to a revision of version 0.1.0 drops the annotation, but not the later revisions. */ -}}
-{{- with include "quorate-sidecar.formerSet" . }}{{ $earlier = append $earlier (sha256sum . | trunc 10) }}{{ end -}}
-{{- append $earlier (include "quorate-sidecar.listsId" .) | compact | uniq | join " " -}}
+  {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "quorate-sidecar.fullname" .) -}}
+  {{- $earlier := dig "metadata" "annotations" "quorate.dev/voter-history" "" $installed | splitList " " -}}
+  {{- /* A rollback to a revision of version 0.1.0 drops the annotation, but not the later revisions. */ -}}
+  {{- with include "quorate-sidecar.formerSet" . }}{{ $earlier = append $earlier (sha256sum . | trunc 10) }}{{ end -}}
+  {{- append $earlier (include "quorate-sidecar.listsId" .) | compact | uniq | join " " -}}
 {{- end -}}
 
 {{/* Helm's error shows nothing of a hook but its name, so the name has cause and remedy. Takes the root and an id. */}}
 {{- define "quorate-sidecar.rollbackName" -}}
-{{- include "quorate-sidecar.fullname" (first .) }}.voters-have-changed-since-this-revision.roll-back-to-the-last-upgrade.{{ last . -}}
+  {{- include "quorate-sidecar.fullname" (first .) }}.voters-have-changed-since-this-revision.roll-back-to-the-last-upgrade.{{ last . -}}
 {{- end -}}
 
 {{/* The hook of this revision, and what refuses the hooks of earlier ones. */}}
@@ -813,24 +834,6 @@ data:
 {{- end }}
 {{- end }}
 {{- end }}
-{{- end -}}
-
-{{/* The namespaces that a release serves. */}}
-
-{{/* The release's own namespace and the listed ones, unique and sorted. Returns a JSON list. */}}
-{{- define "quorate-sidecar.namespaces" -}}
-{{- append (include "quorate-sidecar.listed" .Values.namespaces | fromJsonArray) .Release.Namespace | uniq | sortAlpha | toJson -}}
-{{- end -}}
-
-{{/* The same without the release's own. Returns a JSON list. */}}
-{{- define "quorate-sidecar.otherNamespaces" -}}
-{{- without (include "quorate-sidecar.namespaces" . | fromJsonArray) .Release.Namespace | toJson -}}
-{{- end -}}
-
-{{/* The entries of a list of names, which may also be one text with commas or blanks. `--set 'KEY={}'` gives one empty entry, and the
-values of an earlier version have no list. Returns a JSON list. */}}
-{{- define "quorate-sidecar.listed" -}}
-{{- regexSplit `[\s,]+` (default list . | join ",") -1 | compact | uniq | toJson -}}
 {{- end -}}
 
 {{/* By how much the counter ${2} has grown in the window, as the replacement of a regular expression; ${1} is the indentation.
