@@ -1,10 +1,6 @@
 //! The share of a process in a set of elections: each member writes its weight to every voter, and reads those of the
 //! others.
 
-pub(crate) mod handover_limit;
-pub(crate) mod retries;
-pub(crate) mod unlisted_preferred;
-
 use std::time::Duration;
 
 use quorate_host::clock;
@@ -12,12 +8,11 @@ use quorate_proto::balance::{Balancer, MemberId, Members, Order, Seen};
 use quorate_proto::{Moment, whole_ms};
 use quorate_redis::{Note, VoterError};
 
-use self::retries::Retries;
-use crate::NOTE_TTL_INTERVALS;
-use crate::notes::local_candidate;
-use crate::notes::roster::Roster;
 use crate::notes::store::NoteStore;
+use crate::pacing::NOTE_TTL_INTERVALS;
+use crate::placement::retries::Retries;
 use crate::placement::{SteeringEntries, SteeringEntry};
+use crate::roster::{Roster, member_id, note_name};
 
 /// How many notes a member writes per ttl. A note lasts for [`NOTE_TTL_INTERVALS`] intervals, which is less than a ttl. So when the
 /// lease of a crashed member ends, the others know already which of them takes over.
@@ -121,7 +116,7 @@ impl Rebalancer {
 
     /// An empty text removes the note.
     fn note(&self, text: String) -> Note {
-        Note { name: local_candidate::id(self.member), text, left: self.interval() * NOTE_TTL_INTERVALS }
+        Note { name: note_name(self.member), text, left: self.interval() * NOTE_TTL_INTERVALS }
     }
 
     /// Whether this process does without a share for a while, because all its work has failed and that of others lasts.
@@ -223,5 +218,5 @@ fn seen(entry: &SteeringEntry, me: MemberId, now: Moment) -> Seen {
 
 /// The member and its weight, if the note is valid.
 fn member(note: &Note) -> Option<(MemberId, u16)> {
-    Some((local_candidate::member(&note.name)?, note.text.parse().ok()?))
+    Some((member_id(&note.name)?, note.text.parse().ok()?))
 }

@@ -4,7 +4,10 @@
 //! `prepare_read`, `begin_read`, `on_quorum` and `end_read`.
 
 mod clusters;
+pub(crate) mod local_candidate;
+mod obstacle;
 mod view;
+mod work_steering;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -12,31 +15,52 @@ use std::time::Duration;
 use futures_util::future::{BoxFuture, FutureExt, OptionFuture};
 use quorate_host::clock;
 use quorate_proto::Moment;
+use quorate_proto::balance::MemberId;
 use quorate_redis::{Audience, Note};
 use quorate_runtime::admission::Admission;
+use quorate_runtime::{CandidateControl, ElectionEvent, SteeringHandle};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use self::clusters::ClusterWatch;
+use self::local_candidate::{LocalCandidate, Preference};
 use self::view::VoterView;
+use self::work_steering::{Notes, WorkSteering};
 use crate::balance::{MembersRead, Rebalancer};
 use crate::directory::{Directory, Mode};
-use crate::notes::local_candidate::LocalCandidate;
 use crate::notes::store::{Announcement, NoteStore, NotesRead};
 use crate::operator_requests::known::{KnownRequests, Topics};
+use crate::pacing::{
+    self, DEBOUNCE, NOTE_TTL_INTERVALS, NextRead, TICK, all_have_read_after, first_read_limit, interval,
+};
 use crate::placement::change_log::ChangeLog;
 use crate::placement::propagation::MIN_PROPAGATION;
 use crate::placement::rule::Contenders;
-use crate::placement::{DecisionInputs, PendingActions, SteeringEntries};
-use crate::rollout::work_steering::{Notes, WorkSteering};
-use crate::rollout::{Move, RevisionNote, Rollout};
-use crate::scheduler::pacing::{self, DEBOUNCE, NextRead, TICK};
-use crate::{
-    Change, NOTE_TTL_INTERVALS, SteeringSettings, SwitchoverQueue, all_have_read_after, first_read_limit,
-    interval,
-};
+use crate::placement::{DecisionInputs, EntryId, PendingActions, SteeringEntries};
+use crate::revision::RevisionNote;
+use crate::rollout::{Move, Rollout};
+use crate::switchover::queue::SwitchoverQueue;
 
 /// How long a note lasts by which a process that ends passes on what it knows of its revision.
 const LAST_NOTE_TTL: Duration = Duration::from_secs(1);
+
+/// A change of the elections of a candidacy.
+pub(crate) enum Change {
+    /// The names of all, including those that have yet to join. Others are no longer steered.
+    Names(BTreeSet<String>),
+    Join(EntryId, SteeringHandle, CandidateControl),
+    Event(SteeringHandle, Box<ElectionEvent>),
+    Leave(EntryId, SteeringHandle),
+    /// All are being handed over, and this process wants no share any more.
+    Withdraw,
+}
+
+pub(crate) struct SteeringSettings {
+    /// The number of this candidacy.
+    pub(crate) member: MemberId,
+    pub(crate) preference: Preference,
+    pub(crate) directory: Directory,
+    pub(crate) admission: Admission,
+}
 
 pub(crate) struct Steering {
     /// Replaced when the names change, because the list of candidates belongs to the names.
@@ -268,9 +292,13 @@ impl Steering {
             awaits_roster: self.view.awaits_roster(),
             is_informed,
             // The core counts this from when the voters are back, which leaves time to read of a pause.
-            min_defer: if self.view.has_read() { Duration::ZERO } else { first_read_limit(&self.note_store) },
+            min_defer: if self.view.has_read() {
+                Duration::ZERO
+            } else {
+                first_read_limit(self.voter_timeout())
+            },
             has_unlisted,
-            max_propagation: all_have_read_after(ttl, &self.note_store) + slower,
+            max_propagation: all_have_read_after(ttl, self.voter_timeout()) + slower,
             holds_back: rollout.is_some_and(Rollout::holds_back),
             keeps_trial: rollout.is_some_and(|rollout| rollout.keeps_trial(now)),
         };
@@ -341,7 +369,7 @@ impl Steering {
             self.wanted_move = work.take_move().map(Box::new);
         }
         self.is_note_outdated = false;
-        self.view.begin_read(now, first_read_limit(&self.note_store));
+        self.view.begin_read(now, first_read_limit(self.voter_timeout()));
         self.local.candidate.is_overloaded = self.is_set() && self.admission.load().renewal_delay.is_some();
         let note = self.local.note(self.record_lifetime());
         self.called = std::mem::take(&mut self.pending_actions.calls).then(|| self.audience());

@@ -19,7 +19,10 @@ use quorate_runtime::{
 };
 use tokio::sync::watch;
 
-use crate::{CandidateStatus, RevisionStatus, Roster, SwitchoverQueue, WorkPolicy};
+use crate::revision::RevisionStatus;
+use crate::rollout::WorkPolicy;
+use crate::roster::{CandidateStatus, Roster};
+use crate::switchover::queue::SwitchoverQueue;
 
 /// How long a candidate stays away from an election of a set that it resigned, as a part of the ttl: long enough for
 /// another one to be elected, but less than the ttl for which the others wait before they hand an election over to it.

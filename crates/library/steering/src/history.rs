@@ -14,6 +14,8 @@ use quorate_proto::Term;
 use quorate_redis::{MAX_NOTE_TTL, Note};
 use quorate_runtime::{Tenure, printable, rfc3339};
 
+use crate::notes::shorten_to_fit;
+
 /// For a leader that wrote no end, although another one followed.
 const EXPIRED: &str = "expired";
 /// Time after which a leader has written down why it ended, in microseconds: twice the time that candidates give it.
@@ -51,7 +53,7 @@ impl StoredTenure for Tenure {
             |tenure| tenure.by = None,
             |tenure| tenure.identity = tenure.identity.chars().take(SHORTENED).chain(['…']).collect(),
         ];
-        let text = crate::shorten_to_fit(self, &shorten);
+        let text = shorten_to_fit(self, &shorten);
         Note { name: format!("{} {}", self.term, self.election), text, left: MAX_NOTE_TTL }
     }
 
@@ -112,11 +114,6 @@ pub(crate) fn gathered<'a>(notes: impl Iterator<Item = &'a Note>) -> Vec<Tenure>
         }
     }
     known.into_values().collect()
-}
-
-/// The election that a note is about, by its name alone.
-pub(crate) fn election_of(note: &Note) -> Option<&str> {
-    Some(note.name.split_once(' ')?.1)
 }
 
 /// Whether the leader has written its end into this note.

@@ -4,7 +4,6 @@
 //! set of one. One scheduler follows pauses, switchovers, priorities and balance for all candidacies. A
 //! lock has no candidacy, so it starts none of this.
 
-mod candidacy;
 mod election_set;
 mod joined;
 mod renewal_load;
@@ -18,11 +17,13 @@ use quorate_runtime::{
     ElectionError, ElectionSettings, ElectionTask, LockLog, MetricsSink, NodeResources, ScopedVoter,
 };
 
-use self::candidacy::Candidacy;
 pub use self::election_set::ElectionSet;
+use self::joined::Candidacy;
 pub use self::joined::JoinedElection;
+use crate::candidacy::local_candidate::Preference;
 use crate::directory::{Directory, ElectionEntry, Mode};
-use crate::{PauseRules, Preference, Schedulers};
+use crate::pause::PauseRules;
+use crate::scheduler::ports::Schedulers;
 
 /// Clones are the same node.
 #[derive(Clone)]

@@ -3,8 +3,12 @@
 pub(crate) mod change_log;
 mod decision;
 mod entry;
+pub(crate) mod handover_limit;
 pub(crate) mod propagation;
+pub(crate) mod retries;
 pub(crate) mod rule;
+mod seen_terms;
+mod unlisted_preferred;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,13 +21,19 @@ use self::decision::Decision;
 pub(crate) use self::decision::{DecisionInputs, PendingActions};
 pub(crate) use self::entry::SteeringEntry;
 use self::rule::Contenders;
-use crate::EntryId;
-use crate::balance::unlisted_preferred::UnlistedPreferred;
-use crate::notes::roster::Roster;
+use self::unlisted_preferred::UnlistedPreferred;
 use crate::operator_requests::known::{KnownRequests, Topics};
+use crate::roster::Roster;
 
 /// The part of the ttl within which a standby sees a renewal, even with thousands of elections.
 const POLL_LAG_OF_TTL: u32 = 5;
+
+/// An election of a candidacy. Two may have one name.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct EntryId {
+    pub(crate) election: String,
+    pub(crate) number: u64,
+}
 
 /// The elections of a candidacy, by name.
 #[derive(Default)]

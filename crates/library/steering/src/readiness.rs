@@ -4,7 +4,7 @@
 
 use quorate_runtime::{InertReason, WorkState};
 
-use crate::{RevisionStanding, RevisionStatus};
+use crate::revision::{RevisionStanding, RevisionStatus};
 
 /// What a candidate is asked to be ready for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

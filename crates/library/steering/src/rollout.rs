@@ -7,16 +7,12 @@
 //! the test `model` runs it against a model of a Deployment.
 
 mod last_pod;
-mod ledger;
 #[cfg(test)]
 mod model;
 mod own_trial;
 mod peers;
-mod reports;
-mod revision;
 mod timeouts;
 mod trials;
-pub(crate) mod work_steering;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -24,19 +20,17 @@ use std::time::Duration;
 use quorate_proto::{Moment, Term};
 use quorate_runtime::{CandidateInfo, FailureCause, Leader, WorkResults, WorkState};
 
-pub(crate) use self::ledger::Ledger;
 use self::peers::Peers;
-pub(crate) use self::reports::TrialReports;
-pub(crate) use self::revision::RevisionNote;
-pub use self::revision::{RevisionStanding, RevisionStatus};
 pub use self::timeouts::TrialTimeout;
 use self::timeouts::seconds_rounded_up;
-pub use self::trials::MAX_TRIALS;
 use self::trials::Trials;
-use crate::notes::cluster_mark::InCluster;
-use crate::notes::roster::CandidateStatus;
-use crate::notes::work::OwnWork;
 use crate::operator_requests::SwitchoverCause;
+use crate::revision::ledger::Ledger;
+use crate::revision::reports::TrialReports;
+use crate::revision::{MAX_TRIALS, RevisionNote};
+use crate::roster::CandidateStatus;
+use crate::roster::cluster_mark::InCluster;
+use crate::roster::work::OwnWork;
 
 /// The time for which work may stay unready doubles with each handover in a row, at most this often.
 const MAX_UNREADY_DOUBLINGS: u32 = 4;

@@ -5,7 +5,6 @@
 //! run as jobs, whose results come back to the loop.
 
 mod candidacies;
-pub(crate) mod pacing;
 pub(crate) mod ports;
 mod timetable;
 
@@ -23,13 +22,13 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{sleep, timeout};
 
 use self::candidacies::Candidacies;
-use self::pacing::{DEBOUNCE, TICK};
 use crate::balance::MembersRead;
-use crate::candidacy::Steering;
+use crate::candidacy::{Change, Steering};
 use crate::history::recorder::Recorder;
 use crate::notes::store::{NoteStore, NotesRead, Reading};
 use crate::operator_requests::known::Topics;
-use crate::{Change, LAST_NOTES_TIMEOUT, PauseCheck};
+use crate::pacing::{self, DEBOUNCE, LAST_NOTES_TIMEOUT, TICK};
+use crate::pause::check::PauseCheck;
 
 /// How many candidacies share a request. The server is blocked while it answers, for a few milliseconds.
 const MAX_BATCH: usize = 100;

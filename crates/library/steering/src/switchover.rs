@@ -2,7 +2,6 @@
 
 pub(crate) mod queue;
 pub(crate) mod refusal;
-pub(crate) mod seen_terms;
 pub(crate) mod work_wait;
 
 use std::time::Duration;
@@ -13,11 +12,11 @@ use quorate_runtime::{Leader, Tenure};
 
 use self::refusal::SwitchoverError;
 use self::work_wait::WorkOutcome;
-use crate::all_have_read_after;
 use crate::history::gap_text;
-use crate::notes::roster::{CandidateStatus, Roster};
 use crate::notes::store::NoteStore;
 use crate::operator_requests::{OperatorRequests, Switchover, TOMBSTONE_TTL};
+use crate::pacing::all_have_read_after;
+use crate::roster::{CandidateStatus, Roster};
 
 /// How long the request lasts: the longest `timing.drainTimeout` plus the longest ttl. It ends when another one leads.
 pub(crate) const REQUEST_TTL: Duration = Duration::from_mins(70);
@@ -179,7 +178,7 @@ pub(crate) async fn prepare(
     }
     let candidates: Vec<_> = roster.present(now).collect();
     let mut plan = plan(&candidates, leader, &order.to)?;
-    plan.to = able(response(note_store, &plan.to, all_have_read_after(ttl, note_store)).await)?;
+    plan.to = able(response(note_store, &plan.to, all_have_read_after(ttl, note_store.timeout())).await)?;
     Ok((plan, requests))
 }
 

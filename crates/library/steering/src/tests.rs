@@ -7,15 +7,18 @@ mod histories;
 mod pauses;
 mod tombstones;
 
+use std::time::Duration;
+
 use quorate_host::clock;
 use quorate_redis::{Voter, VoterLists, VoterSettings};
-use quorate_runtime::CandidateInfo;
 use quorate_runtime::admission::Admission;
+use quorate_runtime::{CandidateControl, CandidateInfo, SteeringHandle};
 use quorate_testkit::candidate::Voters as Servers;
 use quorate_testkit::{TEST_TIMEOUT, eventually, settings};
 
 use super::*;
 use crate::Node;
+use crate::placement::EntryId;
 
 /// No test waits for a part of it.
 const TTL: Duration = Duration::from_mins(2);

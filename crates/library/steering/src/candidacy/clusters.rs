@@ -4,10 +4,10 @@ use quorate_proto::Moment;
 use quorate_runtime::OtherClusters;
 
 use crate::directory::Directory;
-use crate::interval;
-use crate::notes::cluster_mark::{AMBIGUOUS_CLUSTERS, ClusterMark};
-use crate::notes::roster::{CandidateStatus, Roster};
+use crate::pacing::interval;
 use crate::placement::SteeringEntries;
+use crate::roster::cluster_mark::{AMBIGUOUS_CLUSTERS, ClusterMark};
+use crate::roster::{CandidateStatus, Roster};
 
 #[derive(Default)]
 pub(super) struct ClusterWatch {

@@ -10,11 +10,14 @@ use quorate_host::clock;
 use quorate_redis::{MAX_NOTES, MAX_SLOTS, Note, slot_name};
 use quorate_runtime::{Tenure, rfc3339};
 
-use super::recorder::{MAX_CONCURRENT_BUCKETS, READ_DELAY};
 use super::retention::in_order;
 use super::{StoredTenure, gathered, merged, reconcile_gaps};
 use crate::notes::store::{Bucket, BulkReader, NoteStore};
 
+/// The same for candidates that only read: the leaders have written by then.
+pub(crate) const READ_DELAY: Duration = Duration::from_secs(1);
+/// How many buckets are read or written at a time.
+pub(crate) const MAX_CONCURRENT_BUCKETS: usize = 8;
 /// How many buckets one request reads. A full one takes a server about half a millisecond.
 const BUCKETS_PER_REQUEST: usize = 8;
 /// Up to 3 MB, which have to arrive within one timeout. A silent voter costs a timeout for each of the four parts.

@@ -15,22 +15,18 @@ use quorate_runtime::{ElectionEvent, SteeringHandle};
 use tokio::sync::{mpsc, oneshot};
 
 use self::bucket_recorder::BucketRecorder;
-use crate::LAST_NOTES_TIMEOUT;
+use super::query::{MAX_CONCURRENT_BUCKETS, READ_DELAY};
 use crate::notes::store::{Bucket, NoteStore};
+use crate::pacing::LAST_NOTES_TIMEOUT;
 
 /// How long to wait after a change before writing: the voters are busy with an election.
 const WRITE_DELAY: Duration = Duration::from_millis(300);
-/// The same for candidates that only read: the leaders have written by then.
-pub(crate) const READ_DELAY: Duration = Duration::from_secs(1);
 /// All members of a set read after each change, so for each of so many they wait once more.
 const MEMBERS_PER_READ_DELAY: usize = 10;
 /// About how long the voters need for each of many elections.
 const TIME_PER_ELECTION: Duration = Duration::from_millis(1);
 /// How long a flush waits for the other voters after a quorum. Well below [`LAST_NOTES_TIMEOUT`], which cancels it.
 const FLUSH_GRACE: Duration = Duration::from_millis(50);
-
-/// How many buckets are read or written at a time.
-pub(crate) const MAX_CONCURRENT_BUCKETS: usize = 8;
 
 /// What the recorder learns about the elections of a scheduler.
 pub(crate) enum Recorded {

@@ -8,10 +8,9 @@ use quorate_proto::Moment;
 use quorate_runtime::ElectionSettings;
 use tokio_util::sync::CancellationToken;
 
-use super::candidacy::Candidacy;
-use super::joined::JoinedElection;
+use super::joined::{Candidacy, JoinedElection};
 use super::renewal_load;
-use crate::Change;
+use crate::candidacy::Change;
 
 /// How many elections start at once. The others follow in batches, so that the polls of thousands are spread over time.
 const START_BATCH_SIZE: usize = 2500;

@@ -1,19 +1,28 @@
 //! An election of a node that is ready to run.
 
+use std::collections::BTreeSet;
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
+use quorate_host::random;
+use quorate_proto::balance::MemberId;
 use quorate_redis::Notification;
 use quorate_runtime::{
-    Dependencies, ElectionError, ElectionTask, MetricsSink, ReleaseListener, SteeringHandle, Work,
+    Dependencies, ElectionError, ElectionSettings, ElectionTask, MetricsSink, ReleaseListener,
+    SteeringHandle, Work,
 };
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use super::Node;
-use super::candidacy::Candidacy;
+use crate::candidacy::local_candidate::Preference;
+use crate::candidacy::{Change, SteeringSettings};
 use crate::directory::{Directory, ElectionEntry};
-use crate::{Change, EntryId};
+use crate::pause::PauseRules;
+use crate::placement::EntryId;
+use crate::scheduler::ports::SteeringPort;
 
 /// An election that is ready to [`run`](Self::run). The handles of its task work before that.
 pub struct JoinedElection {
@@ -30,11 +39,88 @@ pub struct JoinedElection {
 }
 
 /// The place of an election in its candidacy and its directory. Dropping it removes the election from both.
-pub(super) struct Membership {
-    pub(super) candidacy: Candidacy,
-    pub(super) entry_id: EntryId,
-    pub(super) handle: SteeringHandle,
-    pub(super) entry: Arc<ElectionEntry>,
+struct Membership {
+    candidacy: Candidacy,
+    entry_id: EntryId,
+    handle: SteeringHandle,
+    entry: Arc<ElectionEntry>,
+}
+
+/// Clones are the same candidacy. When all are dropped, the scheduler writes its last notes.
+#[derive(Clone)]
+pub(super) struct Candidacy {
+    shared: Arc<CandidacyState>,
+}
+
+struct CandidacyState {
+    node: Node,
+    member: MemberId,
+    directory: Directory,
+    port: SteeringPort,
+    entries: AtomicU64,
+}
+
+impl Candidacy {
+    /// Adds a candidacy for the elections with these names to the scheduler.
+    pub(super) fn start(
+        node: &Node,
+        template: &ElectionSettings,
+        preference: Preference,
+        directory: Directory,
+        names: &BTreeSet<String>,
+    ) -> Result<Self, ElectionError> {
+        let member = random::u64()?;
+        let admission = node.admission().clone();
+        let settings = SteeringSettings { member, preference, directory: directory.clone(), admission };
+        let voters = || node.scoped("").collect();
+        let port = node.shared.schedulers.add(voters, template.timing.voter_timeout, settings, names);
+        let state =
+            CandidacyState { node: node.clone(), member, directory, port, entries: AtomicU64::new(0) };
+        Ok(Self { shared: Arc::new(state) })
+    }
+
+    /// Adds an election, and lists it in the directory.
+    pub(super) fn join(&self, settings: ElectionSettings) -> (JoinedElection, Arc<ElectionEntry>) {
+        let CandidacyState { node, member, directory, port, entries } = &*self.shared;
+        let takes_turns = settings.policy.takes_turns();
+        let pauses = PauseRules::checked_by(port.pause_check());
+        let task = ElectionTask::new(settings, pauses).as_member(directory.is_set().then_some(*member));
+        // Only the scheduler ends this wait, when it knows who goes first.
+        task.control.defer(Duration::MAX);
+        let handle = task.steering_handle();
+        handle.report_events_to(Box::new(port.events()));
+        let entry_id = EntryId {
+            election: task.handle.candidate_info().election.clone(),
+            number: entries.fetch_add(1, Ordering::Relaxed),
+        };
+        self.change(Change::Join(entry_id.clone(), handle.clone(), task.control.clone()));
+        let entry = directory.enter(&task, port.switchovers.clone());
+        let membership = Membership { candidacy: self.clone(), entry_id, handle, entry: Arc::clone(&entry) };
+        (JoinedElection::new(node, task, takes_turns).with(membership), entry)
+    }
+
+    pub(super) fn change(&self, change: Change) {
+        self.shared.port.change(change);
+    }
+
+    pub(super) fn directory(&self) -> &Directory {
+        &self.shared.directory
+    }
+
+    /// Returns if the scheduler has ended although it is needed.
+    async fn broken(&self) {
+        self.shared.port.ended.cancelled().await;
+    }
+
+    /// Returns when all clones are dropped, and the last notes are written or their limit has passed.
+    pub(super) fn ended(&self) -> impl Future<Output = ()> + Send + use<> {
+        self.ended_token().cancelled_owned()
+    }
+
+    /// The same as a token.
+    fn ended_token(&self) -> CancellationToken {
+        self.shared.port.ended.clone()
+    }
 }
 
 impl JoinedElection {
@@ -52,7 +138,7 @@ impl JoinedElection {
         }
     }
 
-    pub(super) fn with(self, membership: Membership) -> Self {
+    fn with(self, membership: Membership) -> Self {
         Self {
             metrics_sink: membership.candidacy.directory().metrics_sink(),
             membership: Some(Box::new(membership)),

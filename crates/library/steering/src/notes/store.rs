@@ -24,10 +24,9 @@ use tokio::sync::mpsc;
 pub(crate) use self::bucket::Bucket;
 pub use self::bulk_read::{BulkReader, ListedSet};
 pub(crate) use self::quorum_read::{Announcement, NotesRead, Reading};
-use super::local_candidate;
-use super::roster::{CandidateStatus, ranked};
-use crate::history::election_of;
+use super::election_of;
 use crate::operator_requests::{OperatorRequests, Storage};
+use crate::roster::{CandidateStatus, note_name, ranked};
 
 /// What notes are about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -119,7 +118,7 @@ impl NoteStore {
     /// The notes of the set whose member leads this election, or else these. Such a leader and its rivals are listed
     /// there.
     pub async fn for_leader(&self, leader: Option<&Leader>) -> Self {
-        let Some(id) = leader.and_then(Leader::member).map(local_candidate::id) else {
+        let Some(id) = leader.and_then(Leader::member).map(note_name) else {
             return self.clone();
         };
         let listed = self.exchange(&[NoteKind::Sets], &[]).await;

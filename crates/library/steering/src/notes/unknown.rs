@@ -30,8 +30,8 @@ mod tests {
     use serde_json::{from_value, json};
 
     use crate::notes::digest::Digest;
-    use crate::notes::roster::CandidateStatus;
     use crate::operator_requests::Switchover;
+    use crate::roster::CandidateStatus;
 
     #[test]
     fn a_candidate_with_an_unknown_state_or_standing_is_still_seen() {

@@ -8,12 +8,12 @@ use quorate_runtime::Pause;
 
 use super::change_log::ChangeLog;
 use super::entry::SteeringEntry;
+use super::handover_limit::{Handover, MAX_HANDOVERS};
 use super::propagation::Propagation;
 use super::rule::{Contenders, HandoverDelay, HandoverReason, Placement, View, place};
-use crate::balance::handover_limit::{Handover, MAX_HANDOVERS};
-use crate::notes::roster::{CandidateStatus, Roster};
 use crate::operator_requests::Switchover;
 use crate::operator_requests::known::KnownRequests;
+use crate::roster::{CandidateStatus, Roster};
 
 /// The part of the ttl for which nobody else begins the work of a new name. After that a lower priority stands in.
 const NEW_NAME_WAITS_OF_TTL: u32 = 2;

@@ -7,13 +7,13 @@ use quorate_proto::balance::Order;
 use quorate_proto::{Moment, Term};
 use quorate_runtime::{CandidateControl, SteeringHandle};
 
+use super::handover_limit::Handover;
 use super::propagation::Propagation;
+use super::retries::Retries;
 use super::rule::{Contenders, HandoverDelay, Placement};
+use super::seen_terms::SeenTerms;
 use super::{DecisionInputs, change_log};
-use crate::balance::handover_limit::Handover;
-use crate::balance::retries::Retries;
 use crate::operator_requests::{Switchover, SwitchoverCause};
-use crate::switchover::seen_terms::SeenTerms;
 
 /// For how long a new name is meant for a higher priority that has yet to read it. A mounted file takes minutes to reach all nodes.
 const NEW_NAME_RESERVED: Duration = Duration::from_mins(10);

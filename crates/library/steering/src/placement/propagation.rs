@@ -8,7 +8,7 @@ use quorate_proto::Moment;
 
 use super::DecisionInputs;
 use super::rule::HandoverReason;
-use crate::notes::roster::{CandidateStatus, Roster};
+use crate::roster::{CandidateStatus, Roster};
 
 /// The shortest propagation, and the interval of reads during one.
 pub(crate) const MIN_PROPAGATION: Duration = Duration::from_millis(200);

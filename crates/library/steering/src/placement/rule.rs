@@ -8,9 +8,8 @@ use std::time::Duration;
 use quorate_proto::balance::{MemberId, Order};
 use quorate_proto::{Term, words};
 
-use crate::notes::local_candidate;
-use crate::notes::roster::CandidateStatus;
 use crate::operator_requests::{Switchover, SwitchoverCause};
+use crate::roster::{CandidateStatus, member_id};
 
 /// The part of the ttl for which a free election is left to each higher priority: two polls, in case the release
 /// notification is lost, and an election with a slow voter.
@@ -145,7 +144,7 @@ impl<'a> Contenders<'a> {
     }
 
     pub(crate) fn is_preferred(&self, member: MemberId) -> bool {
-        self.preferred.iter().any(|one| local_candidate::member(&one.id) == Some(member))
+        self.preferred.iter().any(|one| member_id(&one.id) == Some(member))
     }
 
     /// Those with a higher priority that want the lease back.

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use quorate_proto::Moment;
 
-use super::trials::MAX_TRIALS;
+use crate::revision::MAX_TRIALS;
 
 /// For the kubelet's probe and the controllers, until an old pod is told to stop.
 const DELETION_MARGIN: Duration = Duration::from_secs(30);

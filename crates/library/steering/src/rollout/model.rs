@@ -14,7 +14,8 @@ use std::time::Duration;
 use quorate_fakes::deployment::{Behavior, Strategy};
 
 use self::world::World;
-use super::{MAX_TRIALS, TrialTimeout};
+use super::TrialTimeout;
+use crate::revision::MAX_TRIALS;
 
 /// How many runs are searched, unless `QUORATE_ROLLOUT_SEEDS` gives another number.
 const SEEDS: u64 = 60;

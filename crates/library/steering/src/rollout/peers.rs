@@ -3,12 +3,12 @@
 use quorate_runtime::{CandidateInfo, Leader};
 
 use super::Revision;
-use super::ledger::Ledger;
-use super::revision::{RevisionNote, RevisionStanding};
-use crate::notes::cluster_mark::ClusterMark;
 use crate::notes::digest::Digest;
-use crate::notes::roster::CandidateStatus;
-use crate::notes::work::WorkNote;
+use crate::revision::ledger::Ledger;
+use crate::revision::{RevisionNote, RevisionStanding};
+use crate::roster::CandidateStatus;
+use crate::roster::cluster_mark::ClusterMark;
+use crate::roster::work::WorkNote;
 
 /// Where this candidate belongs.
 #[derive(Debug)]

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use super::peers::{Peers, Relation};
-use super::reports::TrialReport;
-use super::trials::MAX_TRIALS;
 use super::{Facts, WorkPolicy};
-use crate::notes::roster::CandidateStatus;
-use crate::notes::work::WorkNote;
+use crate::revision::MAX_TRIALS;
+use crate::revision::reports::TrialReport;
+use crate::roster::CandidateStatus;
+use crate::roster::work::WorkNote;
 
 /// A start may take this many times as long as the last one.
 const START_FACTOR: u64 = 2;

@@ -7,21 +7,19 @@ use quorate_proto::{Moment, Term};
 use quorate_runtime::{CandidateInfo, FailureCause, WorkState};
 
 use super::last_pod::{Stall, deletion_time};
-use super::ledger::{Ledger, Record};
 use super::own_trial::OwnTrial;
 use super::peers::{Peers, PodOwner, Relation};
-use super::reports::{TrialReport, TrialReports};
-use super::revision::{RevisionNote, RevisionStanding};
 use super::timeouts::Timeouts;
 use super::{Facts, Move, OtherElection, Revision, WorkPolicy};
 use crate::notes::digest::Digest;
-use crate::notes::roster::CandidateStatus;
-use crate::notes::work::WorkNote;
 use crate::operator_requests::SwitchoverCause;
-use crate::{NOTE_TTL_INTERVALS, interval};
+use crate::pacing::{NOTE_TTL_INTERVALS, interval};
+use crate::revision::ledger::{Ledger, Record};
+use crate::revision::reports::{TrialReport, TrialReports};
+use crate::revision::{RevisionNote, RevisionStanding};
+use crate::roster::CandidateStatus;
+use crate::roster::work::WorkNote;
 
-/// How often a revision may interrupt ready work at most, with any `--trials` and any number of missed trials.
-pub const MAX_TRIALS: u32 = 3;
 /// The pause after the first attempt, in ttls. It doubles with each further one …
 const TTLS_BETWEEN: u32 = 3;
 /// … at most this often.

@@ -8,14 +8,13 @@ use quorate_proto::Moment;
 use quorate_redis::{MAX_NOTES, Note};
 use quorate_runtime::SteeringHandle;
 
-use super::pacing::{self, DEBOUNCE};
 use super::timetable::Timetable;
 use super::{CandidacyId, uptime};
-use crate::Change;
-use crate::candidacy::{Need, Steering};
+use crate::candidacy::{Change, Need, Steering};
 use crate::history::recorder::{Recorded, Recorder};
 use crate::notes::store::Bucket;
 use crate::operator_requests::known::{KnownRequests, Topics};
+use crate::pacing::{self, DEBOUNCE};
 use crate::placement::change_log::ChangeLog;
 
 /// Up to so many candidacies, each logs its own lines. With more, one line has the changes of all.

@@ -17,9 +17,10 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use super::{CandidacyId, Command};
-use crate::candidacy::Steering;
+use crate::candidacy::{Change, Steering, SteeringSettings};
 use crate::notes::store::NoteStore;
-use crate::{Change, PauseCheck, SteeringSettings, SwitchoverQueue};
+use crate::pause::check::PauseCheck;
+use crate::switchover::queue::SwitchoverQueue;
 
 /// The schedulers of a node.
 #[derive(Default)]

@@ -5,10 +5,10 @@ use std::time::Duration;
 use quorate_proto::Term;
 use quorate_runtime::{Leader, WorkState};
 
-use crate::notes::roster::CandidateStatus;
 use crate::notes::store::NoteStore;
-use crate::notes::work::Listing;
-use crate::rollout::RevisionStanding;
+use crate::revision::RevisionStanding;
+use crate::roster::CandidateStatus;
+use crate::roster::work::Listing;
 
 /// The time between two reads of the leader's note, which it writes at most twice a second.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);

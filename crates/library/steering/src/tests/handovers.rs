@@ -5,9 +5,9 @@ use quorate_proto::{Ballot, EndReason, Now};
 use quorate_runtime::{DriverHandle, ElectionReason, ObservedLeader, Pause};
 
 use super::*;
-use crate::balance::handover_limit::MAX_HANDOVERS;
 use crate::operator_requests::known::KnownRequests;
 use crate::placement::change_log::ChangeLog;
+use crate::placement::handover_limit::MAX_HANDOVERS;
 use crate::placement::{DecisionInputs, SteeringEntries};
 
 const ELECTIONS: usize = 3 * MAX_HANDOVERS;

@@ -1,9 +1,11 @@
 //! What the scheduler sends when candidacies end.
 
+use std::collections::BTreeSet;
 use std::pin::pin;
 use std::sync::{Arc, Mutex};
 
 use futures_util::FutureExt;
+use quorate_proto::balance::MemberId;
 use quorate_testkit::mock::{Mock, like_redis};
 use tokio::sync::mpsc;
 use tokio::task::unconstrained;
@@ -11,8 +13,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::*;
 use crate::Mode;
-use crate::candidacy::Steering;
-use crate::notes::local_candidate;
+use crate::candidacy::{Steering, SteeringSettings};
+use crate::pause::check::PauseCheck;
+use crate::roster::member_id;
 use crate::scheduler::Command;
 
 /// A voter without notes that records the calls of its scripts.
@@ -51,7 +54,7 @@ impl RecordingVoter {
     /// The candidate of each note so far, and whether that is a tombstone.
     fn notes(&self) -> Vec<(MemberId, bool)> {
         let note = |words: &[String]| {
-            let member = local_candidate::member(&words[0]).filter(|_| words[0].len() == 16)?;
+            let member = member_id(&words[0]).filter(|_| words[0].len() == 16)?;
             Some((member, words[1].is_empty()))
         };
         self.calls.lock().unwrap().iter().flat_map(|words| words.windows(2)).filter_map(note).collect()
@@ -88,11 +91,7 @@ async fn the_retry_of_a_refused_batch_does_not_list_a_candidate_that_has_ended()
     let (commands, queue) = mpsc::unbounded_channel();
     commands.send(voter.start(1)).unwrap();
     commands.send(voter.start(2)).unwrap();
-    tokio::spawn(scheduler::run(
-        voter.note_store.clone(),
-        crate::PauseCheck::new(voter.note_store.clone()),
-        queue,
-    ));
+    tokio::spawn(scheduler::run(voter.note_store.clone(), PauseCheck::new(voter.note_store.clone()), queue));
     eventually("the batch has come", || voter.calls() == 1).await;
     commands.send(Command::End(1)).unwrap();
     // After the batch and the tombstone, a call for each list and one for the operator requests.
@@ -114,7 +113,7 @@ async fn a_request_waits_behind_only_a_part_of_a_thousand_tombstones() {
     // The scheduler sends all that it can without a response or a timer, for which the runtime would have to run.
     let mut scheduler = pin!(unconstrained(scheduler::run(
         voter.note_store.clone(),
-        crate::PauseCheck::new(voter.note_store.clone()),
+        PauseCheck::new(voter.note_store.clone()),
         queue
     )));
     for _ in 0..20 {

@@ -9,10 +9,11 @@ use quorate_proto::{Moment, Term};
 use quorate_redis::{MAX_NOTES, Note};
 use quorate_runtime::{ElectionEvent, ElectionEventKind, RunResult, SteeringHandle, Tenure, rfc3339};
 
-use super::{READ_DELAY, WRITE_DELAY};
-use crate::history::query::read_elsewhere;
+use super::WRITE_DELAY;
+use crate::history::query::{READ_DELAY, read_elsewhere};
 use crate::history::retention::{removals, repairs, take_excess};
-use crate::history::{StoredTenure, concluded, election_of, gathered, has_end};
+use crate::history::{StoredTenure, concluded, gathered, has_end};
+use crate::notes::election_of;
 use crate::notes::store::{Bucket, NoteStore};
 
 /// How many times a candidate reads after a change while leaders have yet to write: one on a busy host is late, and one

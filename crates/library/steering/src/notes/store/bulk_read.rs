@@ -12,9 +12,8 @@ use quorate_runtime::{Leader, ScopedVoter, Tenure};
 
 use super::{Bucket, NoteKind, NoteStore};
 use crate::history::merged;
-use crate::notes::local_candidate;
-use crate::notes::roster::{CandidateStatus, ranked};
 use crate::operator_requests::OperatorRequests;
+use crate::roster::{CandidateStatus, note_name, ranked};
 
 /// Lists of single elections in one request. Each has a few notes, so a voter is busy for a few milliseconds.
 const SHORT_LISTS_PER_REQUEST: usize = 200;
@@ -138,7 +137,7 @@ impl ListedSet {
     /// Whether this leader is one of its candidates.
     #[must_use]
     pub fn has(&self, leader: &Leader) -> bool {
-        let id = leader.member().map(local_candidate::id);
+        let id = leader.member().map(note_name);
         self.candidates.iter().any(|candidate| Some(&candidate.id) == id.as_ref())
     }
 

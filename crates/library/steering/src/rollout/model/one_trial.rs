@@ -7,7 +7,8 @@ use quorate_runtime::FailureCause;
 
 use super::world::World;
 use super::{GOOD, all_deployments};
-use crate::rollout::{MAX_TRIALS, RevisionStanding, TrialTimeout};
+use crate::revision::{MAX_TRIALS, RevisionStanding};
+use crate::rollout::TrialTimeout;
 
 const MINUTE: Duration = Duration::from_mins(1);
 const CRASHES: Behavior = Behavior::CrashesAfter(Duration::ZERO);

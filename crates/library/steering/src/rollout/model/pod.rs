@@ -6,8 +6,10 @@ use quorate_fakes::deployment::{Behavior, back_off};
 use quorate_proto::Moment;
 use quorate_runtime::WorkState;
 
-use crate::notes::roster::CandidateStatus;
-use crate::rollout::{Ledger, Rollout, TrialReports};
+use crate::revision::ledger::Ledger;
+use crate::revision::reports::TrialReports;
+use crate::rollout::Rollout;
+use crate::roster::CandidateStatus;
 
 /// The state of the work after this time, and how long it has had that.
 pub(super) fn work_state(behavior: Behavior, age: Duration) -> (WorkState, Duration) {

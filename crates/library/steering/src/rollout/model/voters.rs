@@ -7,8 +7,8 @@ use quorate_proto::{Moment, Term};
 
 use super::pod::Process;
 use super::world::TTL;
-use crate::notes::roster::CandidateStatus;
 use crate::operator_requests::Switchover;
+use crate::roster::CandidateStatus;
 
 pub(super) struct Lease {
     pub(super) id: String,

@@ -11,15 +11,15 @@ use quorate_runtime::{CandidateInfo, FailureCause, HolderInfo, WorkResults, Work
 use super::Rng;
 use super::pod::{Pod, Process, work_state};
 use super::voters::{Lease, Voters};
-use crate::notes::roster::CandidateStatus;
-use crate::notes::work::{OwnWork, WorkNote};
 use crate::operator_requests::{Switchover, SwitchoverCause};
 use crate::placement::rule::{Contenders, Placement, View, place};
 use crate::readiness::{self, Role, Startup};
-use crate::rollout::{
-    Facts, Ledger, Move, OtherElection, Revision, RevisionStanding, RevisionStatus, Rollout, TrialReports,
-    TrialTimeout, WorkPolicy,
-};
+use crate::revision::ledger::Ledger;
+use crate::revision::reports::TrialReports;
+use crate::revision::{RevisionStanding, RevisionStatus};
+use crate::rollout::{Facts, Move, OtherElection, Revision, Rollout, TrialTimeout, WorkPolicy};
+use crate::roster::CandidateStatus;
+use crate::roster::work::{OwnWork, WorkNote};
 
 const TICK: Duration = Duration::from_millis(500);
 pub(super) const TTL: Duration = Duration::from_secs(10);

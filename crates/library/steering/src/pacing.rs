@@ -5,6 +5,18 @@ use std::time::Duration;
 
 use quorate_runtime::admission::Load;
 
+/// The notes are read once per ttl, and at least this often. Candidates are notified of operator requests, so this is
+/// for those that missed the notification.
+const MAX_INTERVAL: Duration = Duration::from_secs(10);
+/// How many intervals a note about a candidate lasts: two updates may be missed.
+pub(crate) const NOTE_TTL_INTERVALS: u32 = 3;
+/// How many voter timeouts a new candidate waits for the notes before it asks for the lease. So a pause outlasts the
+/// restart of all candidates.
+const FIRST_READ_TIMEOUTS: u32 = 4;
+/// How many voter timeouts it may take to read the notes if voters are silent: for the present read and the next.
+const SLOW_READ_TIMEOUTS: u32 = 3;
+/// How long it may take to write the last notes of a process.
+pub(crate) const LAST_NOTES_TIMEOUT: Duration = Duration::from_millis(200);
 /// An operator request is written to all voters at once. A notified candidate waits this long for the other voters.
 /// Events and new elections come in bursts, too.
 pub(crate) const DEBOUNCE: Duration = Duration::from_millis(10);
@@ -45,6 +57,21 @@ impl NextRead {
             }
         }
     }
+}
+
+/// The interval between two reads of the notes.
+pub(crate) fn interval(ttl: Duration) -> Duration {
+    ttl.min(MAX_INTERVAL)
+}
+
+/// After this time every running candidate has read the notes, even if it gets no notifications.
+pub(crate) fn all_have_read_after(ttl: Duration, voter_timeout: Duration) -> Duration {
+    interval(ttl) + voter_timeout * SLOW_READ_TIMEOUTS
+}
+
+/// How long a new candidate waits for the notes, from its first request on.
+pub(crate) fn first_read_limit(voter_timeout: Duration) -> Duration {
+    voter_timeout * FIRST_READ_TIMEOUTS
 }
 
 /// The shortest time between two checks of a candidacy with so many elections.

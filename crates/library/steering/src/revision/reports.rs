@@ -8,8 +8,8 @@ use std::cmp::Reverse;
 use quorate_runtime::FailureCause;
 use serde::{Deserialize, Serialize};
 
+use super::MAX_TRIALS;
 use super::ledger::{Ledger, Record};
-use super::trials::MAX_TRIALS;
 use crate::notes::digest::Digest;
 
 /// A broken release, and its broken fix. A note has 1,000 bytes for everything, and a report takes about 170.
@@ -18,31 +18,31 @@ const MAX_REPORTS: usize = 2;
 /// The trials of one revision. Of two reports about it, the greater one is the later.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(default)]
-pub(super) struct TrialReport {
+pub(crate) struct TrialReport {
     /// Greater than that of every report that its writer knew.
-    pub(super) serial: u32,
-    pub(super) name: String,
+    pub(crate) serial: u32,
+    pub(crate) name: String,
     /// The report ends with this [generation](Record::generation) of the revision's record.
-    pub(super) generation: [u32; 2],
+    pub(crate) generation: [u32; 2],
     /// The candidate that was tried last.
-    pub(super) pod: String,
+    pub(crate) pod: String,
     /// Its `--trials`.
-    pub(super) trials: u32,
+    pub(crate) trials: u32,
     /// Counted trials in which the candidate never led.
-    pub(super) missed: u32,
+    pub(crate) missed: u32,
     /// How often an operator has asked for another trial.
-    pub(super) retries: u32,
+    pub(crate) retries: u32,
     /// `None` during a trial, and after one that was cut short.
-    pub(super) cause: Option<FailureCause>,
+    pub(crate) cause: Option<FailureCause>,
 }
 
 impl TrialReport {
-    pub(super) fn id(&self) -> Digest {
+    pub(crate) fn id(&self) -> Digest {
         Digest::of(&self.name)
     }
 
     /// A missed trial may have stopped the old work all the same, so these are limited, too.
-    pub(super) fn has_trials_left(&self, record: Record) -> bool {
+    pub(crate) fn has_trials_left(&self, record: Record) -> bool {
         record.trials < self.trials.saturating_add(self.missed).min(MAX_TRIALS)
     }
 }
@@ -52,20 +52,20 @@ impl TrialReport {
 pub(crate) struct TrialReports(Vec<TrialReport>);
 
 impl TrialReports {
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = &TrialReport> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &TrialReport> {
         self.0.iter()
     }
 
-    pub(super) fn get(&self, revision: Digest) -> Option<&TrialReport> {
+    pub(crate) fn get(&self, revision: Digest) -> Option<&TrialReport> {
         self.iter().find(|report| report.id() == revision)
     }
 
     /// Replaces the report about this candidate's revision, unless nothing has changed.
-    pub(super) fn publish(&mut self, report: TrialReport) {
+    pub(crate) fn publish(&mut self, report: TrialReport) {
         if self.0.contains(&report) {
             return;
         }
@@ -76,7 +76,7 @@ impl TrialReports {
     }
 
     /// Adds the reports of others, and drops those about revisions that have been proven or forgotten since.
-    pub(super) fn merge<'a>(&mut self, others: impl Iterator<Item = &'a Self>, ledger: &Ledger, own: Digest) {
+    pub(crate) fn merge<'a>(&mut self, others: impl Iterator<Item = &'a Self>, ledger: &Ledger, own: Digest) {
         let is_current = |report: &TrialReport| ledger.get(report.id()).generation() == report.generation;
         self.0.retain(is_current);
         for report in others.flat_map(Self::iter).filter(|report| is_current(report)) {
@@ -90,7 +90,7 @@ impl TrialReports {
         self.truncate(MAX_REPORTS);
     }
 
-    pub(super) fn truncate(&mut self, count: usize) {
+    pub(crate) fn truncate(&mut self, count: usize) {
         self.0.truncate(count);
     }
 }

@@ -1,5 +1,8 @@
 //! The candidates of an election, as each describes itself.
 
+pub(crate) mod cluster_mark;
+pub(crate) mod work;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,14 +13,15 @@ use quorate_redis::{MAX_NOTES, Note};
 use quorate_runtime::{Leader, WorkState, printable};
 use serde::{Deserialize, Serialize};
 
-use super::cluster_mark::ClusterMark;
-use super::local_candidate::member;
-use super::obstacle::Obstacle;
-use super::work::{Listing, WorkNote};
-use crate::rollout::{RevisionNote, RevisionStatus};
+use self::cluster_mark::ClusterMark;
+use self::work::{Listing, WorkNote};
+use crate::notes::shorten_to_fit;
+use crate::revision::{RevisionNote, RevisionStatus};
 
 /// What this version writes as [`CandidateStatus::notes_version`].
 pub(crate) const NOTES_VERSION: u8 = 1;
+/// The value of [`CandidateStatus::unable`] during a handover. Version 0.2.0 compares this text, so it must stay.
+pub(crate) const HANDING_OVER: &str = "it is handing over";
 
 /// The status that a candidate shares with the others.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -95,7 +99,7 @@ impl CandidateStatus {
         leader: &Leader,
     ) -> Option<&'a Self> {
         let is_it = |one: &&Self| match leader.member() {
-            Some(number) => member(&one.id) == Some(number),
+            Some(number) => member_id(&one.id) == Some(number),
             None => leader.identity.as_ref() == Some(&one.identity),
         };
         let is_silent = |one: &&Self| {
@@ -106,9 +110,9 @@ impl CandidateStatus {
 
     /// Whether it could lead now, or once the handover that it is in has ended.
     pub(crate) fn is_able_soon(&self) -> bool {
-        self.unable.as_deref().is_none_or(|why| {
-            self.is_handing_over || self.notes_version == 0 && why == Obstacle::HandingOver.message()
-        })
+        self.unable
+            .as_deref()
+            .is_none_or(|why| self.is_handing_over || self.notes_version == 0 && why == HANDING_OVER)
     }
 
     /// The note with this status. What matters least is left out until it fits.
@@ -123,7 +127,7 @@ impl CandidateStatus {
             |status| status.work = None,
             |status| status.revision = None,
         ];
-        Note { name: self.id.clone(), text: crate::shorten_to_fit(self, &shorten), left: lasts }
+        Note { name: self.id.clone(), text: shorten_to_fit(self, &shorten), left: lasts }
     }
 
     /// Whether it has written another note since this number. Assumed for earlier versions, which do not count them.
@@ -195,7 +199,7 @@ impl Roster {
 
     /// The priority of each candidate that is present.
     pub(crate) fn priorities(&self, now: Moment) -> BTreeMap<MemberId, u16> {
-        self.present(now).filter_map(|one| Some((member(&one.id)?, one.priority))).collect()
+        self.present(now).filter_map(|one| Some((member_id(&one.id)?, one.priority))).collect()
     }
 
     /// The candidates other than this one, first the one whose note lasts longest: it is the least likely to have crashed.
@@ -215,6 +219,16 @@ impl Roster {
     pub fn present(&self, now: Moment) -> impl Iterator<Item = &CandidateStatus> {
         self.0.iter().filter(move |(_, ends)| now.is_before(*ends)).map(|(candidate, _)| candidate)
     }
+}
+
+/// The name of a member's notes.
+pub(crate) fn note_name(member: MemberId) -> String {
+    format!("{member:016x}")
+}
+
+/// The member whose notes have this name.
+pub(crate) fn member_id(id: &str) -> Option<MemberId> {
+    MemberId::from_str_radix(id, 16).ok()
 }
 
 /// The candidates in these responses of voters, the highest priority first.

@@ -15,15 +15,15 @@ const MAX_REVISIONS: usize = 8;
 /// One revision.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "[u32; 4]", into = "[u32; 4]")]
-pub(super) struct Record {
+pub(crate) struct Record {
     /// How often the revision was forgotten. A record of a later epoch replaces all others.
     epoch: u32,
     /// Grows with each proof and each withdrawal: odd while the revision is proven.
     proofs: u32,
     /// Trials that interrupted ready work.
-    pub(super) trials: u32,
+    pub(crate) trials: u32,
     /// All trials. At least 1 after any failure without a proof.
-    pub(super) attempts: u32,
+    pub(crate) attempts: u32,
 }
 
 impl From<[u32; 4]> for Record {
@@ -39,26 +39,26 @@ impl From<Record> for [u32; 4] {
 }
 
 impl Record {
-    pub(super) fn is_proven(self) -> bool {
+    pub(crate) fn is_proven(self) -> bool {
         self.proofs % 2 == 1
     }
 
     /// Changes when the revision is proven, loses its proof, or is forgotten.
-    pub(super) fn generation(self) -> [u32; 2] {
+    pub(crate) fn generation(self) -> [u32; 2] {
         [self.epoch, self.proofs]
     }
 
     /// Whether it says nothing that a new revision's record would not.
-    pub(super) fn is_blank(self) -> bool {
+    pub(crate) fn is_blank(self) -> bool {
         self == Self { epoch: self.epoch, ..Self::default() }
     }
 
-    pub(super) fn set_proven(&mut self, is_proven: bool) {
+    pub(crate) fn set_proven(&mut self, is_proven: bool) {
         self.proofs = self.proofs.saturating_add(u32::from(self.is_proven() != is_proven));
     }
 
     /// The revision counts as new from now on.
-    pub(super) fn forget(&mut self) {
+    pub(crate) fn forget(&mut self) {
         *self = Self { epoch: self.epoch.saturating_add(1), ..Self::default() };
     }
 
@@ -93,21 +93,21 @@ impl From<Ledger> for Vec<(Digest, Record)> {
 }
 
 impl Ledger {
-    pub(super) fn get(&self, revision: Digest) -> Record {
+    pub(crate) fn get(&self, revision: Digest) -> Record {
         self.0.get(&revision).copied().unwrap_or_default()
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = (Digest, Record)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (Digest, Record)> {
         self.0.iter().map(|(revision, record)| (*revision, *record))
     }
 
     /// The ledger may be too long until [`Self::trim`].
-    pub(super) fn record_mut(&mut self, revision: Digest) -> &mut Record {
+    pub(crate) fn record_mut(&mut self, revision: Digest) -> &mut Record {
         self.0.entry(revision).or_default()
     }
 
     /// The ledger may be too long until [`Self::trim`].
-    pub(super) fn merge(&mut self, other: &Self) {
+    pub(crate) fn merge(&mut self, other: &Self) {
         for (revision, record) in other.iter() {
             let known = self.record_mut(revision);
             *known = known.merged(record);
@@ -115,7 +115,7 @@ impl Ledger {
     }
 
     /// Drops the records of the lowest rank until the rest fits.
-    pub(super) fn trim<R: Ord>(&mut self, rank: impl Fn(Digest, Record) -> R) {
+    pub(crate) fn trim<R: Ord>(&mut self, rank: impl Fn(Digest, Record) -> R) {
         while self.0.len() > MAX_REVISIONS
             && let Some((lowest, _)) = self.iter().min_by_key(|(revision, record)| rank(*revision, *record))
         {
@@ -124,7 +124,7 @@ impl Ledger {
     }
 
     /// The records of these revisions alone.
-    pub(super) fn only(&self, revisions: impl Iterator<Item = Digest>) -> Self {
+    pub(crate) fn only(&self, revisions: impl Iterator<Item = Digest>) -> Self {
         Self(revisions.map(|revision| (revision, self.get(revision))).collect())
     }
 }

@@ -9,7 +9,7 @@ use std::path::Path;
 use quorate_host::files;
 use serde::{Deserialize, Serialize};
 
-use super::digest::Digest;
+use crate::notes::digest::Digest;
 
 /// The kubelet keeps these files current in running pods.
 const SERVICE_ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";

@@ -4,6 +4,7 @@ use quorate_proto::Moment;
 use quorate_runtime::{CooldownCause, InertReason, Phase};
 
 use crate::placement::SteeringEntry;
+use crate::roster::HANDING_OVER;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Obstacle {
@@ -61,8 +62,7 @@ impl Obstacle {
             Self::Preparing => "its --demote is still running",
             Self::WorkerUnhealthy => "its worker is not healthy",
             Self::Ending => "it is being stopped",
-            // Version 0.2.0 compares this text, so it must stay.
-            Self::HandingOver => "it is handing over",
+            Self::HandingOver => HANDING_OVER,
             Self::NotCampaigning => "its program does not campaign now",
             Self::CommandEnded => {
                 "its command has ended there, and is not started again yet; see `exec --on-exit restart`"

@@ -9,8 +9,8 @@ use quorate_redis::Note;
 use quorate_runtime::{CandidateInfo, SteeringHandle};
 
 use super::obstacle::Obstacle;
-use super::roster::{CandidateStatus, NOTES_VERSION};
 use crate::placement::SteeringEntries;
+use crate::roster::{CandidateStatus, NOTES_VERSION, note_name};
 
 /// A candidate whose requests take longer than half of the voter timeout would lose leases.
 const MAX_ROUND_TRIP_OF_TIMEOUT: u32 = 2;
@@ -43,16 +43,6 @@ pub(crate) struct LocalCandidate {
     holds_back: bool,
 }
 
-/// The name of a member's notes.
-pub(crate) fn id(member: MemberId) -> String {
-    format!("{member:016x}")
-}
-
-/// The member whose notes have this name.
-pub(crate) fn member(id: &str) -> Option<MemberId> {
-    MemberId::from_str_radix(id, 16).ok()
-}
-
 impl LocalCandidate {
     pub(crate) fn new(
         member: MemberId,
@@ -65,7 +55,7 @@ impl LocalCandidate {
         let address = info.address.clone();
         Self {
             candidate: CandidateStatus {
-                id: id(member),
+                id: note_name(member),
                 identity,
                 address,
                 owner: info.owner.clone(),
@@ -170,7 +160,7 @@ impl LocalCandidate {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::EntryId;
+    use crate::placement::EntryId;
     use quorate_proto::{EndReason, Now, VoterView};
     use quorate_runtime::CandidateControl;
     use quorate_runtime::DriverHandle;

@@ -1,14 +1,20 @@
 //! How a candidate's revision stands: what it publishes, and what people are shown.
 
+pub(crate) mod ledger;
+pub(crate) mod reports;
+
 use std::cmp::Reverse;
 
 use quorate_proto::words;
 use quorate_runtime::{FailureCause, printable};
 use serde::{Deserialize, Serialize};
 
-use super::ledger::Ledger;
-use super::reports::{TrialReport, TrialReports};
+use self::ledger::Ledger;
+use self::reports::{TrialReport, TrialReports};
 use crate::notes::digest::Digest;
+
+/// How often a revision may interrupt ready work at most, with any `--trials` and any number of missed trials.
+pub const MAX_TRIALS: u32 = 3;
 
 words! {
     /// Whether a revision has shown that it works.
@@ -120,31 +126,31 @@ impl RevisionStatus {
 #[serde(rename_all = "camelCase")]
 pub(crate) struct RevisionNote {
     /// Of its cluster and its workload.
-    pub(super) workload: Digest,
-    pub(super) name: String,
-    pub(super) standing: RevisionStanding,
+    pub(crate) workload: Digest,
+    pub(crate) name: String,
+    pub(crate) standing: RevisionStanding,
     /// It is about to ask for a trial, unless a candidate with a lower number is, too.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(super) wants_trial: bool,
+    pub(crate) wants_trial: bool,
     /// It has asked for a trial, which is counted already, and does not lead yet.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(super) awaits_trial: bool,
+    pub(crate) awaits_trial: bool,
     /// It has several elections, so a switchover has to name one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(super) has_set: bool,
+    pub(crate) has_set: bool,
     /// How long the work of this revision took to get ready at its last start.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) start_s: Option<u64>,
+    pub(crate) start_s: Option<u64>,
     /// How long its work must be ready to prove it.
     #[serde(default)]
-    pub(super) min_ready_s: u64,
-    pub(super) ledger: Ledger,
+    pub(crate) min_ready_s: u64,
+    pub(crate) ledger: Ledger,
     #[serde(default, skip_serializing_if = "TrialReports::is_empty")]
-    pub(super) reports: TrialReports,
+    pub(crate) reports: TrialReports,
 }
 
 impl RevisionNote {
-    pub(super) fn id(&self) -> Digest {
+    pub(crate) fn id(&self) -> Digest {
         Digest::of(&self.name)
     }
 

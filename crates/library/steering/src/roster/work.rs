@@ -7,7 +7,7 @@ use quorate_proto::Term;
 use quorate_runtime::WorkState;
 use serde::{Deserialize, Serialize};
 
-use super::digest::Digest;
+use crate::notes::digest::Digest;
 
 /// How many elections a note lists. It has 1,000 bytes for everything, and an entry takes about 40.
 const MAX_LISTED: usize = 6;

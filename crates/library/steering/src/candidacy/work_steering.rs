@@ -11,14 +11,15 @@ use quorate_runtime::{WorkResults, WorkState};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::{
-    Facts, Ledger, Move, OtherElection, RevisionStanding, RevisionStatus, Rollout, TrialReports, WorkPolicy,
-};
 use crate::directory::Directory;
-use crate::notes::roster::{CandidateStatus, Roster};
-use crate::notes::work::{OwnWork, WorkNote};
 use crate::operator_requests::{OperatorRequests, Switchover, SwitchoverCause};
 use crate::placement::{SteeringEntries, SteeringEntry};
+use crate::revision::ledger::Ledger;
+use crate::revision::reports::TrialReports;
+use crate::revision::{RevisionStanding, RevisionStatus};
+use crate::rollout::{Facts, Move, OtherElection, Rollout, WorkPolicy};
+use crate::roster::work::{OwnWork, WorkNote};
+use crate::roster::{CandidateStatus, Roster};
 use crate::switchover::REQUEST_TTL;
 
 /// A file system that hangs must not hold back pauses and switchovers for longer.
