@@ -6,12 +6,13 @@ use std::time::Duration;
 use quorate_host::clock;
 use quorate_proto::balance::{Balancer, MemberId, Members, Order, Seen};
 use quorate_proto::{Moment, whole_ms};
-use quorate_redis::{Note, VoterError};
+use quorate_redis::Note;
 
-use crate::notes::store::NoteStore;
+use crate::notes::store::Responses;
 use crate::pacing::NOTE_TTL_INTERVALS;
 use crate::placement::retries::Retries;
 use crate::placement::{SteeringEntries, SteeringEntry};
+use crate::roster::store::RosterStore;
 use crate::roster::{Roster, member_id, note_name};
 
 /// How many notes a member writes per ttl. A note lasts for [`NOTE_TTL_INTERVALS`] intervals, which is less than a ttl. So when the
@@ -25,7 +26,7 @@ const LASTING_PART_OF_TTL: u32 = 2;
 
 /// The members as each voter lists them.
 pub(crate) struct MembersRead {
-    responses: Vec<Result<Vec<Note>, VoterError>>,
+    responses: Responses,
     /// Whether this member has asked for a share.
     wants_share: bool,
 }
@@ -80,24 +81,24 @@ impl Rebalancer {
     /// Announces this member, if it wants a share, or else removes its note. Reads the members, for [`Self::learn`].
     pub(crate) fn renew(
         &self,
-        note_store: NoteStore,
+        roster_store: RosterStore,
         wants_share: bool,
     ) -> impl Future<Output = MembersRead> + use<> {
         let note = self.note(if wants_share { self.weight.to_string() } else { String::new() });
-        async move { MembersRead { responses: note_store.members(&note).await, wants_share } }
+        async move { MembersRead { responses: roster_store.members(&note).await, wants_share } }
     }
 
     /// Takes the members from the voters that responded. If none did, nothing changes.
     pub(crate) fn learn(&mut self, set: &str, MembersRead { responses, wants_share }: MembersRead) {
         self.balancer.get_or_insert_with(|| Balancer::new(self.elections));
-        let was_cut_off = std::mem::replace(&mut self.is_cut_off, responses.iter().all(Result::is_err));
+        let was_cut_off = std::mem::replace(&mut self.is_cut_off, responses.lists().is_empty());
         if self.is_cut_off {
-            if let Some(Err(error)) = responses.first().filter(|_| !was_cut_off) {
+            if !was_cut_off && let Some((_, error)) = responses.errors.first() {
                 tracing::warn!(%error, "no voter returned the list of processes; elections are not redistributed");
             }
             return;
         }
-        let listed = responses.iter().flatten().flatten().filter_map(member).collect();
+        let listed = responses.notes().filter_map(member).collect();
         let before = std::mem::replace(&mut self.members, listed);
         if wants_share {
             self.members.insert(self.member, self.weight);

@@ -27,7 +27,6 @@ use self::view::VoterView;
 use self::work_steering::{Notes, WorkSteering};
 use crate::balance::{MembersRead, Rebalancer};
 use crate::directory::{Directory, Mode};
-use crate::notes::store::{Announcement, NoteStore, NotesRead};
 use crate::operator_requests::known::{KnownRequests, Topics};
 use crate::pacing::{
     self, DEBOUNCE, NOTE_TTL_INTERVALS, NextRead, TICK, all_have_read_after, first_read_limit, interval,
@@ -38,6 +37,8 @@ use crate::placement::rule::Contenders;
 use crate::placement::{DecisionInputs, EntryId, PendingActions, SteeringEntries};
 use crate::revision::RevisionNote;
 use crate::rollout::{Move, Rollout};
+use crate::roster::reading::{Announcement, NotesRead};
+use crate::roster::store::RosterStore;
 use crate::switchover::queue::SwitchoverQueue;
 
 /// How long a note lasts by which a process that ends passes on what it knows of its revision.
@@ -64,9 +65,9 @@ pub(crate) struct SteeringSettings {
 
 pub(crate) struct Steering {
     /// Replaced when the names change, because the list of candidates belongs to the names.
-    note_store: NoteStore,
+    roster_store: RosterStore,
     /// The former one, from which this candidate has yet to remove its notes.
-    left_store: Option<Box<NoteStore>>,
+    left_store: Option<Box<RosterStore>>,
     switchovers: SwitchoverQueue,
     directory: Directory,
     admission: Admission,
@@ -106,7 +107,7 @@ impl Steering {
     pub(crate) fn new(
         settings: SteeringSettings,
         elections: usize,
-        note_store: NoteStore,
+        roster_store: RosterStore,
         switchovers: SwitchoverQueue,
         ended: DropGuard,
     ) -> Self {
@@ -117,7 +118,7 @@ impl Steering {
             Mode::One => None,
         };
         Self {
-            local: LocalCandidate::new(member, preference, info, note_store.timeout()),
+            local: LocalCandidate::new(member, preference, info, roster_store.notes.timeout()),
             rebalancer: weight.map(|weight| Box::new(Rebalancer::new(member, weight, info.ttl, elections))),
             work: directory
                 .work_policy()
@@ -132,7 +133,7 @@ impl Steering {
             is_note_outdated: false,
             called: None,
             unlisted: CancellationToken::new(),
-            note_store,
+            roster_store,
             switchovers,
             directory,
             admission,
@@ -149,7 +150,7 @@ impl Steering {
     }
 
     pub(crate) fn voter_timeout(&self) -> Duration {
-        self.note_store.timeout()
+        self.roster_store.notes.timeout()
     }
 
     /// Whether the next decision may differ although nothing was read.
@@ -197,9 +198,9 @@ impl Steering {
     }
 
     fn set_names(&mut self, names: &BTreeSet<String>) {
-        let note_store = self.note_store.clone().for_names(names);
-        self.switchovers.set_note_store(note_store.clone());
-        let former = std::mem::replace(&mut self.note_store, note_store);
+        let roster_store = RosterStore::for_names(&self.roster_store.notes, names);
+        self.switchovers.set_roster_store(roster_store.clone());
+        let former = std::mem::replace(&mut self.roster_store, roster_store);
         if self.local.candidate.heartbeat > 0 {
             self.left_store.get_or_insert_with(|| Box::new(former));
         }
@@ -224,7 +225,7 @@ impl Steering {
 
     /// Whether hints name its list of candidates, or one of its elections.
     pub(crate) fn is_called_by(&self, hinted: &Topics) -> bool {
-        hinted.names(self.note_store.topic()) || self.entries.are_concerned_by(hinted)
+        hinted.names(self.roster_store.topic()) || self.entries.are_concerned_by(hinted)
     }
 
     /// Whether another candidate may be of version 0.2.0 or earlier.
@@ -320,7 +321,7 @@ impl Steering {
                 MIN_PROPAGATION
                     .max(self.rebalancer.as_deref().map_or(MIN_PROPAGATION, Rebalancer::shortest_interval)),
             ),
-            (false, _) => waiting(self.note_store.timeout()),
+            (false, _) => waiting(self.voter_timeout()),
             (true, PendingActions { awaits_others, .. }) if awaits_others || awaits_work => {
                 waiting(TICK.min(regular))
             }
@@ -350,8 +351,7 @@ impl Steering {
         self.clusters.refresh(&mut self.local.candidate, &self.directory, &self.entries, now);
         self.refresh(requests, now);
         if let Some(left_store) = self.left_store.take() {
-            let tombstone = left_store.announcement(Some(self.local.candidate.tombstone()), None);
-            let mut unlisting = left_store.announce(tombstone.into_iter().collect());
+            let mut unlisting = left_store.announce(Some(self.local.candidate.tombstone()), None);
             let leaving = self.leave_members(*left_store);
             let removing = async move {
                 tokio::join!(unlisting.all(), leaving);
@@ -373,13 +373,9 @@ impl Steering {
         self.local.candidate.is_overloaded = self.is_set() && self.admission.load().renewal_delay.is_some();
         let note = self.local.note(self.record_lifetime());
         self.called = std::mem::take(&mut self.pending_actions.calls).then(|| self.audience());
-        let switchover = requests.all().stored_apart(self.note_store.topic(), now);
-        Some(
-            self.note_store
-                .announcement(Some(note), self.called)?
-                .restoring(switchover)
-                .until(self.unlisted.clone()),
-        )
+        let switchover = requests.all().stored_apart(self.roster_store.topic(), now);
+        let announcement = self.roster_store.announcement(Some(note), self.called)?;
+        Some(Announcement { switchover, withdrawn: Some(self.unlisted.clone()), ..announcement })
     }
 
     /// Takes in what a quorum shows, which silent voters must not delay. Returns the further requests of a set.
@@ -397,11 +393,12 @@ impl Steering {
         if !self.is_set() || self.left_store.is_some() {
             return None;
         }
-        let note_store = self.note_store.clone();
+        let roster_store = self.roster_store.clone();
         let lasts = self.record_lifetime();
-        let renew = |rebalancer: &Rebalancer| rebalancer.renew(note_store.clone(), self.local.wants_share());
+        let renew =
+            |rebalancer: &Rebalancer| rebalancer.renew(roster_store.clone(), self.local.wants_share());
         let sharing = OptionFuture::from(self.rebalancer.as_deref().map(renew));
-        Some(async move { tokio::join!(sharing, note_store.list_set(lasts)).0 }.boxed())
+        Some(async move { tokio::join!(sharing, roster_store.list_set(lasts)).0 }.boxed())
     }
 
     /// Takes in the responses of all voters. Returns the operator requests to write.
@@ -457,17 +454,17 @@ impl Steering {
             || self.local.candidate.revision.as_ref().is_some_and(RevisionNote::has_own_report);
         let note =
             if has_update { self.local.last_note(LAST_NOTE_TTL) } else { self.local.candidate.tombstone() };
-        self.note_store.announcement(Some(note), has_update.then(|| self.audience()))
+        self.roster_store.announcement(Some(note), has_update.then(|| self.audience()))
     }
 
     /// What removes it from the members of its set.
     pub(crate) fn leave_set(&self) -> impl Future<Output = Option<MembersRead>> + use<> {
-        self.leave_members(self.note_store.clone())
+        self.leave_members(self.roster_store.clone())
     }
 
-    fn leave_members(&self, note_store: NoteStore) -> impl Future<Output = Option<MembersRead>> + use<> {
+    fn leave_members(&self, roster_store: RosterStore) -> impl Future<Output = Option<MembersRead>> + use<> {
         OptionFuture::from(
-            self.rebalancer.as_ref().map(|rebalancer| rebalancer.renew(note_store, false).boxed()),
+            self.rebalancer.as_ref().map(|rebalancer| rebalancer.renew(roster_store, false).boxed()),
         )
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! For people. Times are those of the leaders' wall clocks.
 
+pub(crate) mod bucket;
 pub(crate) mod query;
 pub(crate) mod recorder;
 pub(crate) mod retention;

@@ -9,6 +9,7 @@
 //! release, and a *switchover* is one to a chosen candidate. A *notification* tells candidates to look at the voters.
 
 mod balance;
+mod bulk_read;
 mod candidacy;
 mod directory;
 mod history;
@@ -26,6 +27,7 @@ mod scheduler;
 mod set_status;
 mod switchover;
 
+pub use self::bulk_read::{BulkReader, ListedSet, unreadable_voters};
 pub use self::candidacy::local_candidate::Preference;
 pub use self::directory::{Directory, ElectionEntries, ElectionEntry, Mode};
 pub use self::history::gap_text;
@@ -34,13 +36,15 @@ pub use self::history::query::{
     replicate as replicate_history,
 };
 pub use self::node::{ElectionSet, JoinedElection, Node};
-pub use self::notes::store::{BulkReader, ListedSet, NoteStore, Replaced, StoredPause};
+pub use self::notes::store::NoteStore;
+pub use self::operator_requests::store::{Replaced, RequestStore, StoredPause};
 pub use self::operator_requests::{MAX_PAUSES, OperatorRequests, PauseRequest, Switchover, SwitchoverCause};
 pub use self::pause::PauseRules;
 pub use self::placement::rule::HandoverReason;
 pub use self::revision::{MAX_TRIALS, RevisionStanding, RevisionStatus};
 pub use self::rollout::{Revision, TrialTimeout, WorkPolicy};
 pub use self::roster::cluster_mark::{AMBIGUOUS_CLUSTERS, ClusterMark, InCluster};
+pub use self::roster::store::RosterStore;
 pub use self::roster::{CandidateStatus, Roster};
 pub use self::set_status::SetStatus;
 pub use self::switchover::queue::{SwitchoverQueue, switchover_channel};

@@ -9,6 +9,7 @@
 
 mod kinds;
 pub(crate) mod known;
+pub(crate) mod store;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,6 +22,7 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 
 pub use self::kinds::{PauseRequest, Switchover, SwitchoverCause};
+use crate::notes::store::Responses;
 
 /// How long an ended request is remembered: a voter that was away, or whose clock is behind, may still show it.
 pub(crate) const TOMBSTONE_TTL: Duration = Duration::from_hours(2);
@@ -121,7 +123,11 @@ fn switchover_of(election: &str) -> String {
 
 impl OperatorRequests {
     /// Adds the notes of a voter. Returns the election of each one that is new; `None` for a pause of all.
-    pub fn learn<'a>(&mut self, now: Moment, notes: &'a [Note]) -> Vec<Option<&'a str>> {
+    pub fn learn<'a>(
+        &mut self,
+        now: Moment,
+        notes: impl IntoIterator<Item = &'a Note>,
+    ) -> Vec<Option<&'a str>> {
         self.0.retain(|_, known| now.observer_elapsed(known.ends) < TOMBSTONE_TTL);
         let mut elections = Vec::new();
         for Note { name, text, left } in notes {
@@ -161,11 +167,10 @@ impl OperatorRequests {
     pub(crate) fn forget_vanished(
         &mut self,
         now: Moment,
-        responses: &[(usize, Vec<Note>)],
+        responses: &Responses,
         is_own: impl Fn(&str) -> bool,
     ) {
-        let stored: BTreeSet<_> =
-            responses.iter().flat_map(|(_, notes)| notes).map(|note| &note.name).collect();
+        let stored: BTreeSet<_> = responses.notes().map(|note| &note.name).collect();
         let before_election = switchover_of("");
         self.0.retain(|name, known| {
             !known.is_in_force(now)
@@ -244,9 +249,7 @@ impl OperatorRequests {
         let names = [pause_of(None), pause_of(Some(election))];
         let known = names.iter().filter_map(|name| Some((name.clone(), self.0.get(name)?.clone())));
         let mut pauses = Self(known.collect());
-        for note in notes.iter().filter(|note| names.contains(&note.name)) {
-            pauses.learn(now, std::slice::from_ref(note));
-        }
+        pauses.learn(now, notes.iter().filter(|note| names.contains(&note.name)));
         pauses.pause(election, now).is_some()
     }
 

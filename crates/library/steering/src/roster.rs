@@ -1,6 +1,8 @@
 //! The candidates of an election, as each describes itself.
 
 pub(crate) mod cluster_mark;
+pub(crate) mod reading;
+pub(crate) mod store;
 pub(crate) mod work;
 
 use std::collections::BTreeMap;

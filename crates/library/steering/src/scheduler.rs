@@ -25,10 +25,12 @@ use self::candidacies::Candidacies;
 use crate::balance::MembersRead;
 use crate::candidacy::{Change, Steering};
 use crate::history::recorder::Recorder;
-use crate::notes::store::{NoteStore, NotesRead, Reading};
+use crate::notes::store::NoteStore;
 use crate::operator_requests::known::Topics;
+use crate::operator_requests::store::RequestStore;
 use crate::pacing::{self, DEBOUNCE, LAST_NOTES_TIMEOUT, TICK};
 use crate::pause::check::PauseCheck;
+use crate::roster::reading::{NotesRead, Reading};
 
 /// How many candidacies share a request. The server is blocked while it answers, for a few milliseconds.
 const MAX_BATCH: usize = 100;
@@ -245,7 +247,7 @@ impl Scheduler {
             return;
         }
         let voter_timeout = voter_timeout.unwrap_or(self.note_store.timeout());
-        let mut reading = self.note_store.clone().with_timeout(voter_timeout).announce(announcements);
+        let mut reading = Reading::start(&self.note_store.clone().with_timeout(voter_timeout), announcements);
         self.batches += 1;
         self.jobs.push(Box::pin(async move {
             reading.quorum().await;
@@ -311,9 +313,7 @@ impl Scheduler {
     }
 
     fn learn(&mut self, read: &NotesRead, readers: &[CandidacyId]) {
-        for (_, notes) in &read.requests {
-            self.pause_check.learn(notes);
-        }
+        self.pause_check.learn(&read.requests);
         // Only a roster that came in one response with the requests is as new as these.
         let readers = if read.is_split { &[] } else { readers };
         self.candidacies.learn(read.requests.iter().map(|(_, notes)| notes.as_slice()), readers);
@@ -330,7 +330,7 @@ impl Scheduler {
         let requests = requests.clone();
         let responses = read.requests.clone();
         self.jobs.push(Box::pin(async move {
-            note_store.replicate(&requests, &responses).await;
+            RequestStore(&note_store).repair(&requests, &responses).await;
             Done::Written
         }));
     }
@@ -344,7 +344,7 @@ impl Scheduler {
         for note in notes {
             let note_store = self.note_store.clone();
             self.jobs.push(Box::pin(async move {
-                note_store.publish_to(&note, audience).await;
+                RequestStore(&note_store).replace(&note, audience).await;
                 Done::Written
             }));
         }
@@ -355,7 +355,7 @@ impl Scheduler {
         let requests = &self.candidacies.requests;
         let saving: Vec<_> = ended.iter_mut().filter_map(|steering| steering.prepare_end(requests)).collect();
         let mut unlisting =
-            self.note_store.announce(ended.iter_mut().filter_map(Steering::tombstone).collect());
+            Reading::start(&self.note_store, ended.iter_mut().filter_map(Steering::tombstone).collect());
         let leaving: Vec<_> = ended.iter().map(Steering::leave_set).collect();
         let window = Arc::clone(&self.tombstone_window);
         let removing = async move {

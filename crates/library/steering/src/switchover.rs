@@ -8,14 +8,17 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::Term;
+use quorate_redis::Audience;
 use quorate_runtime::{Leader, Tenure};
 
 use self::refusal::SwitchoverError;
 use self::work_wait::WorkOutcome;
 use crate::history::gap_text;
 use crate::notes::store::NoteStore;
+use crate::operator_requests::store::RequestStore;
 use crate::operator_requests::{OperatorRequests, Switchover, TOMBSTONE_TTL};
 use crate::pacing::all_have_read_after;
+use crate::roster::store::RosterStore;
 use crate::roster::{CandidateStatus, Roster};
 
 /// How long the request lasts: the longest `timing.drainTimeout` plus the longest ttl. It ends when another one leads.
@@ -142,14 +145,14 @@ pub async fn begin(
     leader: Option<Leader>,
     order: &SwitchoverRequest,
 ) -> Result<SwitchoverPlan, SwitchoverError> {
-    let note_store = &note_store.for_leader(leader.as_ref()).await;
-    let (plan, requests) = prepare(note_store, election, ttl, leader, order).await?;
-    publish(note_store, election, plan, &requests, order).await
+    let roster_store = &RosterStore::for_leader(note_store, leader.as_ref()).await;
+    let (plan, requests) = prepare(roster_store, election, ttl, leader, order).await?;
+    publish(roster_store, election, plan, &requests, order).await
 }
 
 /// Checks that the candidate is able to lead, and reads the operator requests. Writes none.
 pub(crate) async fn prepare(
-    note_store: &NoteStore,
+    roster_store: &RosterStore,
     election: &str,
     ttl: Duration,
     leader: Option<Leader>,
@@ -157,18 +160,16 @@ pub(crate) async fn prepare(
 ) -> Result<(SwitchoverPlan, OperatorRequests), SwitchoverError> {
     let mut requests = OperatorRequests::default();
     let mut roster = Roster::default();
-    let mut reading = note_store.read_all(false);
+    let mut reading = roster_store.announce(None, None);
     reading.quorum().await;
     // A voter of that quorum may have lost its notes, but a silent one must not cost its timeout.
     let _ = tokio::time::timeout(LATE_VOTER_GRACE, reading.all()).await;
     let read = reading.notes();
-    if !note_store.is_quorum(&read.requests) {
+    if !roster_store.notes.is_quorum(&read.requests) {
         return Err(SwitchoverError::NoQuorum);
     }
     let now = clock::now().at;
-    for (_, notes) in &read.requests {
-        requests.learn(now, notes);
-    }
+    requests.learn(now, read.requests.notes());
     roster.learn(now, read.candidates(0));
     if let Some((pause, _)) = requests.pause(election, now) {
         return Err(SwitchoverError::Paused(pause.sentence()));
@@ -178,13 +179,14 @@ pub(crate) async fn prepare(
     }
     let candidates: Vec<_> = roster.present(now).collect();
     let mut plan = plan(&candidates, leader, &order.to)?;
-    plan.to = able(response(note_store, &plan.to, all_have_read_after(ttl, note_store.timeout())).await)?;
+    plan.to =
+        able(response(roster_store, &plan.to, all_have_read_after(ttl, roster_store.notes.timeout())).await)?;
     Ok((plan, requests))
 }
 
 /// Writes the request to the voters, unless it is a dry run.
 pub(crate) async fn publish(
-    note_store: &NoteStore,
+    roster_store: &RosterStore,
     election: &str,
     plan: SwitchoverPlan,
     requests: &OperatorRequests,
@@ -197,9 +199,9 @@ pub(crate) async fn publish(
         let by = order.by.clone();
         let switchover = Switchover { to, identity, term: from.term, by, cause: None };
         let request = requests.to_switch(clock::now(), election, &switchover, REQUEST_TTL);
-        let unwritten = note_store.publish(&request).await;
-        if !note_store.is_written(&unwritten) {
-            note_store.publish(&OperatorRequests::to_undo(&request)).await;
+        let unwritten = RequestStore(&roster_store.notes).publish(&request).await;
+        if !roster_store.notes.is_written(&unwritten) {
+            RequestStore(&roster_store.notes).publish(&OperatorRequests::to_undo(&request)).await;
             let why = unwritten.first().map(|(name, error)| format!("{name}: {error}"));
             return Err(SwitchoverError::TakenBack(why.unwrap_or_default()));
         }
@@ -208,12 +210,16 @@ pub(crate) async fn publish(
 }
 
 /// The present status of a candidate. The one before may be out of date, or that of a crashed candidate.
-async fn response(note_store: &NoteStore, before: &CandidateStatus, timeout: Duration) -> CandidateStatus {
+async fn response(
+    roster_store: &RosterStore,
+    before: &CandidateStatus,
+    timeout: Duration,
+) -> CandidateStatus {
     let called = clock::now().at;
-    let mut calls = true;
+    let mut notify = Some(Audience::Prefix);
     while clock::now().at.observer_elapsed(called) < timeout {
         let mut roster = Roster::default();
-        let mut reading = note_store.read_all(std::mem::take(&mut calls));
+        let mut reading = roster_store.announce(None, notify.take());
         roster.learn(called, reading.quorum().await.candidates(0));
         let later = |one: &&CandidateStatus| one.id == before.id && one.has_responded_since(before.heartbeat);
         if let Some(candidate) = roster.present(called).find(later) {

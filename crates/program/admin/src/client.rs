@@ -8,7 +8,7 @@ use nix::unistd::gethostname;
 use quorate_config::Config;
 use quorate_redis::{Listed, MAX_SLOTS, VoterError, slot_name};
 use quorate_runtime::{Leader, printable};
-use quorate_steering::{NoteStore, OperatorRequests};
+use quorate_steering::{NoteStore, OperatorRequests, RequestStore, unreadable_voters};
 use rustix::process::geteuid;
 
 use crate::status::report::{Report, State};
@@ -122,7 +122,7 @@ impl AdminClient {
     /// The pauses and switchovers that operators have requested.
     pub(crate) async fn read_from_quorum(&self) -> Result<OperatorRequests, QuorumError> {
         let mut requests = OperatorRequests::default();
-        if self.note_store.read(&mut requests).await {
+        if RequestStore(&self.note_store).read(&mut requests).await {
             return Ok(requests);
         }
         Err(self.explain_no_quorum().await)
@@ -130,7 +130,7 @@ impl AdminClient {
 
     /// Finds out why fewer than a quorum of voters can be read.
     pub(crate) async fn explain_no_quorum(&self) -> QuorumError {
-        QuorumError::Unreadable(failures(self.note_store.unreadable().await))
+        QuorumError::Unreadable(failures(unreadable_voters(&self.note_store).await))
     }
 
     /// Checks that a write has reached a quorum despite the `failed` voters, and returns their failures.

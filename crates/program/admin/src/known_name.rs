@@ -2,7 +2,7 @@
 
 use quorate_redis::without_slot;
 use quorate_runtime::ask_all;
-use quorate_steering::read_settled_history;
+use quorate_steering::{RosterStore, read_settled_history};
 
 use crate::client::AdminClient;
 
@@ -27,7 +27,8 @@ pub(crate) async fn find_unknown(client: &AdminClient) -> Option<UnknownName> {
 /// Whether the election may have candidates. The candidate list of a set does not name its elections, so
 /// subscribers to release notifications count too.
 pub(crate) async fn may_have_candidates(client: &AdminClient) -> bool {
-    let (listed, has_sets) = tokio::join!(client.note_store.candidates(), client.note_store.has_sets());
+    let roster = RosterStore::new(&client.note_store);
+    let (listed, sets) = tokio::join!(roster.candidates(), RosterStore::set_ids(&client.note_store));
     if !listed.is_empty() {
         return true;
     }
@@ -38,7 +39,7 @@ pub(crate) async fn may_have_candidates(client: &AdminClient) -> bool {
     let counts: Vec<_> =
         ask_all(counting.collect(), Result::is_ok).await.into_iter().flatten().flatten().collect();
     counts.iter().any(|listeners| listeners.own > 0 || !listeners.maybe_of.is_empty())
-        || counts.is_empty() && has_sets
+        || counts.is_empty() && !sets.is_empty()
 }
 
 /// Picks the name most similar to `given`, mainly by its last segment. `inject` names an election by

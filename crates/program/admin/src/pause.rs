@@ -13,7 +13,7 @@ use quorate_host::clock;
 use quorate_proto::whole_ms;
 use quorate_redis::{Audience, Note};
 use quorate_runtime::{Leader, Pause};
-use quorate_steering::{MAX_PAUSES, OperatorRequests, PauseRequest, Replaced};
+use quorate_steering::{MAX_PAUSES, OperatorRequests, PauseRequest, Replaced, RequestStore, RosterStore};
 use serde::Serialize;
 
 use crate::client::{AdminClient, QuorumError, REPORT_WAIT_AFTER, VoterFailure, leader, may_be_led, myself};
@@ -214,7 +214,7 @@ pub async fn pause(
         });
     }
     let leader = leaders.into_iter().next();
-    let candidates = client.note_store.for_leader(leader.as_ref()).await.candidates().await;
+    let candidates = RosterStore::for_leader(&client.note_store, leader.as_ref()).await.candidates().await;
     Ok(PauseReport {
         election: election.map(str::to_owned),
         is_dry_run,
@@ -251,7 +251,8 @@ async fn store(
         if is_dry_run {
             return Ok((wanted, note));
         }
-        let Replaced { before, failed } = client.note_store.replace(&note, Audience::Prefix).await;
+        let Replaced { before, failed } =
+            RequestStore(&client.note_store).replace(&note, Audience::Prefix).await;
         let now = clock::now().at;
         for replaced in before.chunks(1) {
             // A voter that has missed a `resume` still has an older pause, which must not come back.
@@ -300,7 +301,8 @@ pub async fn resume(
     }
     let ends = pause.is_some() && !is_dry_run;
     if ends {
-        let failed = client.note_store.publish(&requests.to_resume(clock::now(), election)).await;
+        let failed =
+            RequestStore(&client.note_store).publish(&requests.to_resume(clock::now(), election)).await;
         for missed in client.require_quorum(failed)? {
             progress(PauseEvent::VoterMissed(&missed))?;
         }

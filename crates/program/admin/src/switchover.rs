@@ -8,9 +8,9 @@ use quorate_host::clock;
 use quorate_proto::Term;
 use quorate_runtime::{Leader, Tenure};
 use quorate_steering::{
-    AwaitedWork, CandidateStatus, OperatorRequests, Succession, SwitchoverError, SwitchoverOutcome,
-    SwitchoverPlan, SwitchoverRequest, WorkOutcome, begin_switchover, gap_before, read_history,
-    unready_leader,
+    AwaitedWork, CandidateStatus, OperatorRequests, RequestStore, RosterStore, Succession, SwitchoverError,
+    SwitchoverOutcome, SwitchoverPlan, SwitchoverRequest, WorkOutcome, begin_switchover, gap_before,
+    read_history, unready_leader,
 };
 use serde::Serialize;
 
@@ -202,8 +202,8 @@ async fn confirm_leader(
     options: SwitchoverOptions<'_>,
     progress: &mut impl FnMut(SwitchoverEvent<'_>),
 ) -> SwitchoverReport {
-    let note_store = client.note_store.for_leader(Some(&leader)).await;
-    let work = match unready_leader(&note_store, &client.election, &leader).await {
+    let roster_store = RosterStore::for_leader(&client.note_store, Some(&leader)).await;
+    let work = match unready_leader(&roster_store, &client.election, &leader).await {
         Some(chosen) if !options.is_dry_run => {
             work_outcome(client, &chosen, &leader, false, options.ready_timeout, progress).await
         }
@@ -233,7 +233,8 @@ async fn next_leader(
     let mut is_over = false;
     loop {
         let mut requests = OperatorRequests::default();
-        let (report, is_read) = tokio::join!(client.poll(), client.note_store.read(&mut requests));
+        let (report, is_read) =
+            tokio::join!(client.poll(), RequestStore(&client.note_store).read(&mut requests));
         let now = clock::now().at;
         match leader(&report) {
             Some(next) if next.term > last_term => return Some(next),
@@ -268,9 +269,9 @@ async fn work_outcome(
     if next.identity.as_ref() != Some(&chosen.identity) {
         return WorkOutcome::Ready;
     }
-    let note_store = &client.note_store.for_leader(Some(next)).await;
+    let roster_store = &RosterStore::for_leader(&client.note_store, Some(next)).await;
     let awaited = AwaitedWork {
-        note_store,
+        roster_store,
         election: &client.election,
         candidate: &chosen.id,
         term: next.term,

@@ -5,9 +5,9 @@ use std::time::Duration;
 use quorate_proto::Moment;
 
 use crate::directory::Directory;
-use crate::notes::store::NotesRead;
 use crate::placement::change_log::{self, ChangeLog};
 use crate::roster::Roster;
+use crate::roster::reading::NotesRead;
 
 #[derive(Default)]
 pub(super) struct VoterView {

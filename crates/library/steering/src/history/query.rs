@@ -7,12 +7,14 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use futures_util::stream::{self, StreamExt};
 use quorate_host::clock;
-use quorate_redis::{MAX_NOTES, MAX_SLOTS, Note, slot_name};
+use quorate_proto::VoterSet;
+use quorate_redis::{MAX_NOTES, MAX_SLOTS, Note, Scope, Selection, slot_name};
 use quorate_runtime::{Tenure, rfc3339};
 
+use super::bucket::Bucket;
 use super::retention::in_order;
-use super::{StoredTenure, gathered, merged, reconcile_gaps};
-use crate::notes::store::{Bucket, BulkReader, NoteStore};
+use super::{StoredTenure, concluded, gathered, merged, reconcile_gaps};
+use crate::notes::store::{NoteStore, Responses};
 
 /// The same for candidates that only read: the leaders have written by then.
 pub(crate) const READ_DELAY: Duration = Duration::from_secs(1);
@@ -27,8 +29,8 @@ const FAILURE_SHOWN_US: u64 = 300_000_000;
 
 /// The latest leaderships of an election, oldest first. `None` if no quorum of voters responds.
 pub async fn read(note_store: &NoteStore, election: &str) -> Option<Vec<Tenure>> {
-    let note_store = note_store.selecting([election.to_owned()], MAX_NOTES);
-    Some(merged(&[note_store.read_buckets(&Bucket::of(election)).await?]))
+    let selection = Selection::Elections { names: [election.to_owned()].into(), latest: MAX_NOTES };
+    Some(merged(read_buckets(note_store, &Bucket::of(election), &selection).await?.lists()))
 }
 
 /// The same for all slots of a name, or for the whole key prefix, once a leader that has just ended has had the time to
@@ -53,31 +55,46 @@ pub async fn read_last_failure(note_store: &NoteStore, election: &str) -> Option
 }
 
 async fn read_slots(note_store: &NoteStore, name: Option<&str>) -> Option<Vec<Tenure>> {
-    let notes = if let Some(name) = name {
+    let mut history = if let Some(name) = name {
         let slots = (0..MAX_SLOTS).map(|slot| slot_name(name, slot));
-        let note_store = note_store.selecting(slots.clone(), MAX_NOTES);
+        let selection = Selection::Elections { names: slots.clone().collect(), latest: MAX_NOTES };
         let buckets = Vec::from_iter(slots.flat_map(|slot| Bucket::of(&slot)).collect::<BTreeSet<_>>());
-        let reads = buckets.chunks(BUCKETS_PER_REQUEST).map(|buckets| note_store.read_buckets(buckets));
-        join_all(reads).await.into_iter().collect::<Option<Vec<_>>>()?
+        let reads =
+            buckets.chunks(BUCKETS_PER_REQUEST).map(|some| read_buckets(note_store, some, &selection));
+        let responses = join_all(reads).await.into_iter().collect::<Option<Vec<_>>>()?;
+        concluded(gathered(responses.iter().flat_map(Responses::notes)))
     } else {
-        let mut reader = BulkReader::new(note_store, note_store.list().asked());
-        let notes = reader.history().await;
-        reader.has_quorum().then_some(notes)?
+        let mut voters = note_store.list().asked();
+        let history = read_all(note_store, &mut voters).await;
+        note_store.list().is_quorum(voters).then_some(history)?
     };
-    let mut history = merged(&notes);
     reconcile_gaps(&mut history);
     Some(history)
 }
 
+async fn read_buckets(store: &NoteStore, buckets: &[Bucket], selection: &Selection) -> Option<Responses> {
+    let read = store.read(|scope| buckets.iter().map(|bucket| bucket.key(scope, selection)).collect()).await;
+    store.is_quorum(&read).then_some(read)
+}
+
+/// The whole history of the key prefix, oldest first. Removes the voters that fail from `voters`.
+pub(crate) async fn read_all(note_store: &NoteStore, voters: &mut VoterSet) -> Vec<Tenure> {
+    let buckets: Vec<_> = Bucket::all().collect();
+    let key = |scope: &Scope, bucket: &Bucket| bucket.key(scope, &Selection::All);
+    let responses = note_store.read_many(voters, &buckets, key, BUCKETS_PER_REQUEST).await;
+    concluded(gathered(responses.iter().flat_map(Responses::notes)))
+}
+
 /// Gives each voter the leaderships that only others have. Candidates do that only for the elections that they lead.
 pub async fn replicate(note_store: &NoteStore) {
-    let copy = async |bucket| {
-        let responses = note_store.history(bucket, &[]).await;
-        let mut all = gathered(responses.iter().flat_map(|(_, notes)| notes));
+    let copy = async |bucket: Bucket| {
+        let key = |scope: &Scope| bucket.key(scope, &Selection::All);
+        let responses = note_store.exchange(key, &[]).await;
+        let mut all = gathered(responses.notes());
         // Voters drop what was written first.
         all.sort_by(|one, other| one.from.cmp(&other.from));
         let all: Vec<_> = all.iter().map(Tenure::note).collect();
-        note_store.replicate_history(bucket, &responses, |notes| in_order(&all, notes)).await;
+        note_store.repair(key, &responses, |notes| in_order(&all, notes)).await;
     };
     for buckets in Bucket::all().collect::<Vec<_>>().chunks(BUCKETS_COPIED_AT_ONCE) {
         join_all(buckets.iter().copied().map(copy)).await;
@@ -95,10 +112,10 @@ pub(crate) async fn read_elsewhere(
 ) -> Option<Vec<Note>> {
     let mut buckets: BTreeSet<_> = elections.iter().flat_map(|election| Bucket::of(election)).collect();
     buckets.remove(&own);
-    let note_store = note_store.selecting(elections, latest);
-    let reads: Vec<_> =
-        buckets.into_iter().map(|bucket| note_store.history_within(bucket, &[], grace)).collect();
+    let selection = &Selection::Elections { names: elections.into_iter().collect(), latest };
+    let read = |one: Bucket| note_store.exchange_within(move |scope| one.key(scope, selection), &[], grace);
+    let reads: Vec<_> = buckets.into_iter().map(read).collect();
     let responses: Vec<_> = stream::iter(reads).buffer_unordered(MAX_CONCURRENT_BUCKETS).collect().await;
     let is_complete = responses.iter().all(|of_bucket| note_store.is_quorum(of_bucket));
-    is_complete.then(|| responses.into_iter().flatten().flat_map(|(_, notes)| notes).collect())
+    is_complete.then(|| responses.iter().flat_map(Responses::notes).cloned().collect())
 }

@@ -15,8 +15,9 @@ use quorate_runtime::{ElectionEvent, SteeringHandle};
 use tokio::sync::{mpsc, oneshot};
 
 use self::bucket_recorder::BucketRecorder;
+use super::bucket::Bucket;
 use super::query::{MAX_CONCURRENT_BUCKETS, READ_DELAY};
-use crate::notes::store::{Bucket, NoteStore};
+use crate::notes::store::NoteStore;
 use crate::pacing::LAST_NOTES_TIMEOUT;
 
 /// How long to wait after a change before writing: the voters are busy with an election.

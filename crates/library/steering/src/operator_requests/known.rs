@@ -7,6 +7,7 @@ use quorate_redis::{Note, without_slot};
 use quorate_runtime::Pause;
 
 use super::OperatorRequests;
+use crate::notes::store::Responses;
 
 /// The requests, with the responses that each of thousands of elections needs.
 #[derive(Default)]
@@ -39,7 +40,7 @@ impl KnownRequests {
     pub(crate) fn forget_vanished(
         &mut self,
         now: Moment,
-        responses: &[(usize, Vec<Note>)],
+        responses: &Responses,
         is_own: impl Fn(&Topics) -> bool,
     ) {
         self.all.forget_vanished(now, responses, |election| {

@@ -8,12 +8,13 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{VoterIndex, VoterResponse};
-use quorate_redis::{Note, Reply, VoterError, without_slot};
+use quorate_redis::{Reply, without_slot};
 use quorate_runtime::BoxFuture;
 use tokio::sync::{Notify, OnceCell};
 
-use crate::notes::store::NoteStore;
+use crate::notes::store::{NoteStore, Responses, VoterNotes};
 use crate::operator_requests::OperatorRequests;
+use crate::operator_requests::store::RequestStore;
 
 /// How long a read waits for the one before. It limits the reads at a slow voter to 200 a second.
 const MAX_QUEUE_TIME: Duration = Duration::from_millis(5);
@@ -36,7 +37,7 @@ struct VoterReads {
     turn: tokio::sync::Mutex<()>,
 }
 
-type SharedRead = OnceCell<Result<Vec<Note>, VoterError>>;
+type SharedRead = OnceCell<VoterNotes>;
 
 impl PauseCheck {
     pub(crate) fn new(note_store: NoteStore) -> Arc<Self> {
@@ -44,8 +45,8 @@ impl PauseCheck {
         Arc::new(Self { note_store, voters, known: Mutex::default(), found: Notify::new() })
     }
 
-    pub(crate) fn learn(&self, notes: &[Note]) {
-        lock(&self.known).learn(clock::now().at, notes);
+    pub(crate) fn learn(&self, responses: &Responses) {
+        lock(&self.known).learn(clock::now().at, responses.notes());
     }
 
     /// Returns when a pause has stopped an attempt.
@@ -77,11 +78,11 @@ impl PauseCheck {
         }
     }
 
-    async fn read(&self, voter: VoterIndex, timeout: Duration) -> Result<Vec<Note>, VoterError> {
+    async fn read(&self, voter: VoterIndex, timeout: Duration) -> VoterNotes {
         let VoterReads { next, turn } = &self.voters[voter];
         let _turn = tokio::time::timeout(MAX_QUEUE_TIME, turn.lock()).await;
         *lock(next) = Arc::default();
-        self.note_store.clone().with_timeout(timeout).exchange_requests(voter, &[]).await
+        RequestStore(&self.note_store.clone().with_timeout(timeout)).exchange_at(voter, &[]).await
     }
 }
 

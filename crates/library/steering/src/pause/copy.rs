@@ -11,6 +11,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::notes::store::NoteStore;
 use crate::operator_requests::OperatorRequests;
+use crate::operator_requests::store::RequestStore;
 
 /// So many tries, a voter timeout apart, cover at least half of a default ttl.
 const LATE_COPIES: u32 = 10;
@@ -37,7 +38,7 @@ pub(crate) async fn before(plan: CopyPlan, join: BoxFuture<Reply>, target: Voter
 
 /// Returns the voters from which it has copied; `None` if it has failed.
 async fn copy(plan: CopyPlan, store: &NoteStore) -> Option<VoterSet> {
-    let read = |voter| async move { (voter, store.exchange_requests(voter, &[]).await) };
+    let read = |voter| async move { (voter, RequestStore(store).exchange_at(voter, &[]).await) };
     let mut reads: FuturesUnordered<_> = plan.sources.iter().map(read).collect();
     let mut requests = OperatorRequests::default();
     let mut responded = VoterSet::EMPTY;
@@ -76,9 +77,9 @@ async fn write(plan: CopyPlan, mut requests: OperatorRequests, store: &NoteStore
         return true;
     }
     // An operator may have written a newer request there.
-    let Ok(stored) = store.exchange_requests(plan.target, &[]).await else { return false };
+    let Ok(stored) = RequestStore(store).exchange_at(plan.target, &[]).await else { return false };
     let now = clock::now().at;
     requests.learn(now, &stored);
     let lacking = requests.lacking(now, &stored);
-    lacking.is_empty() || store.exchange_requests(plan.target, &lacking).await.is_ok()
+    lacking.is_empty() || RequestStore(store).exchange_at(plan.target, &lacking).await.is_ok()
 }

@@ -11,8 +11,9 @@ use quorate_runtime::SteeringHandle;
 use super::timetable::Timetable;
 use super::{CandidacyId, uptime};
 use crate::candidacy::{Change, Need, Steering};
+use crate::history::bucket::Bucket;
 use crate::history::recorder::{Recorded, Recorder};
-use crate::notes::store::Bucket;
+use crate::notes::store::Responses;
 use crate::operator_requests::known::{KnownRequests, Topics};
 use crate::pacing::{self, DEBOUNCE};
 use crate::placement::change_log::ChangeLog;
@@ -136,7 +137,7 @@ impl Candidacies {
 
     /// The end of another election's switchover comes without a hint, and voters may have dropped it by now. That switchover
     /// must neither be restored nor seem to take room.
-    pub(super) fn forget_vanished(&mut self, responses: &[(usize, Vec<Note>)]) {
+    pub(super) fn forget_vanished(&mut self, responses: &Responses) {
         let is_own = |topics: &Topics| self.entries.values().any(|entry| entry.steering.is_called_by(topics));
         self.requests.forget_vanished(clock::now().at, responses, is_own);
     }

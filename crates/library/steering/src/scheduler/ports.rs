@@ -20,6 +20,7 @@ use super::{CandidacyId, Command};
 use crate::candidacy::{Change, Steering, SteeringSettings};
 use crate::notes::store::NoteStore;
 use crate::pause::check::PauseCheck;
+use crate::roster::store::RosterStore;
 use crate::switchover::queue::SwitchoverQueue;
 
 /// The schedulers of a node.
@@ -64,11 +65,11 @@ impl Schedulers {
     ) -> SteeringPort {
         let scheduler = self.find_or_start(voters, voter_timeout, &settings.admission);
         let id = scheduler.next_id.fetch_add(1, Ordering::Relaxed);
-        let note_store = scheduler.note_store.clone().with_timeout(voter_timeout).for_names(names);
+        let store = RosterStore::for_names(&scheduler.note_store.clone().with_timeout(voter_timeout), names);
         let ended = CancellationToken::new();
-        let switchovers = SwitchoverQueue::new(note_store.clone(), ended.clone());
+        let switchovers = SwitchoverQueue::new(store.clone(), ended.clone());
         let guard = ended.clone().drop_guard();
-        let steering = Steering::new(settings, names.len(), note_store, switchovers.clone(), guard);
+        let steering = Steering::new(settings, names.len(), store, switchovers.clone(), guard);
         scheduler.send(Command::Start(id, Box::new(steering)));
         SteeringPort { scheduler, id, switchovers, ended }
     }

@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::refusal::SwitchoverError;
 use super::{SwitchoverPlan, SwitchoverRequest, prepare, publish};
-use crate::notes::store::NoteStore;
+use crate::roster::store::RosterStore;
 
 /// How many requests may wait; further ones are refused.
 const MAX_WAITING: usize = 4;
@@ -35,14 +35,14 @@ struct Candidacy {
     /// The runtime that has the connections to the voters.
     runtime: Handle,
     /// The notes of the present names.
-    note_store: Mutex<NoteStore>,
+    roster_store: Mutex<RosterStore>,
     ended: CancellationToken,
 }
 
 struct Queued {
     election: ElectionHandle,
     request: SwitchoverRequest,
-    note_store: Option<NoteStore>,
+    roster_store: Option<RosterStore>,
     response: oneshot::Sender<Result<SwitchoverPlan, SwitchoverError>>,
 }
 
@@ -56,20 +56,21 @@ pub fn switchover_channel() -> (SwitchoverQueue, SwitchoverRequests) {
 
 impl SwitchoverQueue {
     /// Must be called within the tokio runtime of the candidacy.
-    pub(crate) fn new(note_store: NoteStore, ended: CancellationToken) -> Self {
-        let candidacy = Candidacy { runtime: Handle::current(), note_store: Mutex::new(note_store), ended };
+    pub(crate) fn new(roster_store: RosterStore, ended: CancellationToken) -> Self {
+        let candidacy =
+            Candidacy { runtime: Handle::current(), roster_store: Mutex::new(roster_store), ended };
         Self(Arc::new(SwitcherState { queue: OnceLock::new(), candidacy: Some(candidacy) }))
     }
 
     /// The notes of the candidacy, in which the next leader publishes the state of its work.
     #[must_use]
-    pub fn note_store(&self) -> Option<NoteStore> {
-        Some(self.0.candidacy.as_ref()?.note_store.lock().unwrap_or_else(PoisonError::into_inner).clone())
+    pub fn roster_store(&self) -> Option<RosterStore> {
+        Some(self.0.candidacy.as_ref()?.roster_store.lock().unwrap_or_else(PoisonError::into_inner).clone())
     }
 
-    pub(crate) fn set_note_store(&self, note_store: NoteStore) {
+    pub(crate) fn set_roster_store(&self, roster_store: RosterStore) {
         if let Some(candidacy) = &self.0.candidacy {
-            *candidacy.note_store.lock().unwrap_or_else(PoisonError::into_inner) = note_store;
+            *candidacy.roster_store.lock().unwrap_or_else(PoisonError::into_inner) = roster_store;
         }
     }
 
@@ -84,7 +85,8 @@ impl SwitchoverQueue {
         request: SwitchoverRequest,
     ) -> Result<SwitchoverPlan, SwitchoverError> {
         let (response, completed) = oneshot::channel();
-        let queued = Queued { election: election.clone(), request, note_store: self.note_store(), response };
+        let queued =
+            Queued { election: election.clone(), request, roster_store: self.roster_store(), response };
         self.0.queue.get_or_init(|| self.start_task()).try_send(queued).map_err(|error| match error {
             TrySendError::Full(_) => SwitchoverError::Busy,
             TrySendError::Closed(_) => SwitchoverError::Ending,
@@ -104,18 +106,18 @@ impl SwitchoverQueue {
 }
 
 async fn follow(mut requests: SwitchoverRequests) {
-    while let Some(Queued { election, request, note_store, mut response }) = requests.0.recv().await {
-        let Some(note_store) = note_store else { continue };
+    while let Some(Queued { election, request, roster_store, mut response }) = requests.0.recv().await {
+        let Some(roster_store) = roster_store else { continue };
         let info = election.candidate_info();
         let leader = election.leader(clock::now().at);
         let prepared = tokio::select! {
             biased;
             // The client is gone, and may assume that the request failed.
             () = response.closed() => continue,
-            prepared = prepare(&note_store, &info.election, info.ttl, leader, &request) => prepared,
+            prepared = prepare(&roster_store, &info.election, info.ttl, leader, &request) => prepared,
         };
         let begun = match prepared {
-            Ok((plan, known)) => publish(&note_store, &info.election, plan, &known, &request).await,
+            Ok((plan, known)) => publish(&roster_store, &info.election, plan, &known, &request).await,
             Err(refusal) => Err(refusal),
         };
         let _ = response.send(begun);

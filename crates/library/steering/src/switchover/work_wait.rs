@@ -5,9 +5,9 @@ use std::time::Duration;
 use quorate_proto::Term;
 use quorate_runtime::{Leader, WorkState};
 
-use crate::notes::store::NoteStore;
 use crate::revision::RevisionStanding;
 use crate::roster::CandidateStatus;
+use crate::roster::store::RosterStore;
 use crate::roster::work::Listing;
 
 /// The time between two reads of the leader's note, which it writes at most twice a second.
@@ -49,11 +49,11 @@ impl WorkOutcome {
 
 /// The candidate that is this leader, if its work is not ready yet.
 pub async fn unready_leader(
-    note_store: &NoteStore,
+    roster_store: &RosterStore,
     election: &str,
     leader: &Leader,
 ) -> Option<CandidateStatus> {
-    let candidates = note_store.candidates().await;
+    let candidates = roster_store.candidates().await;
     let candidate = candidates.into_iter().find(|one| Some(&one.identity) == leader.identity.as_ref())?;
     let state = candidate.work.as_ref()?.awaited_state(election, leader.term);
     (WorkOutcome::of(&candidate, state) != WorkOutcome::Ready).then_some(candidate)
@@ -63,7 +63,7 @@ pub async fn unready_leader(
 #[derive(Clone, Copy)]
 pub struct AwaitedWork<'a> {
     /// The notes of the election.
-    pub note_store: &'a NoteStore,
+    pub roster_store: &'a RosterStore,
     /// The name of the election.
     pub election: &'a str,
     /// The [number](crate::CandidateStatus::id) of the leader.
@@ -104,7 +104,7 @@ impl AwaitedWork<'_> {
 
     /// `None` if the leader has not written about this term yet.
     async fn read(self) -> Option<WorkOutcome> {
-        let candidates = self.note_store.candidates().await;
+        let candidates = self.roster_store.candidates().await;
         let leader = candidates.iter().find(|one| one.id == self.candidate)?;
         let Some(work) = &leader.work else { return Some(WorkOutcome::Ready) };
         let is_covered = !self.is_new || work.listing(self.election, self.term) != Listing::Missing;

@@ -1,17 +1,19 @@
 //! The recorder reads the leaderships of other processes.
 
 use quorate_proto::Ballot;
+use quorate_redis::{Scope, Selection};
 use quorate_runtime::{DriverHandle, ObservedLeader};
 
 use super::*;
 use crate::history::StoredTenure;
+use crate::history::bucket::Bucket;
 use crate::history::recorder::{Recorded, Recorder};
-use crate::notes::store::Bucket;
 
 /// Writes a leadership as another process would.
 async fn write_tenure(note_store: &NoteStore, bucket: Bucket) {
     let tenure = tenure! { election: "orders".to_owned(), term: TERM };
-    assert!(note_store.is_quorum(&note_store.history(bucket, &[tenure.note()]).await));
+    let key = |scope: &Scope| bucket.key(scope, &Selection::All);
+    assert!(note_store.is_quorum(&note_store.exchange(key, &[tenure.note()]).await));
 }
 
 /// A standby that has seen that leader, and whose recorder uses this bucket.

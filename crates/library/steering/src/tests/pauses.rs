@@ -25,7 +25,7 @@ fn pause(now: Now) -> Note {
 }
 
 async fn publish_pause(node: &Node) {
-    assert!(note_store(node, TEST_TIMEOUT).publish(&pause(clock::now())).await.is_empty());
+    assert!(RequestStore(&note_store(node, TEST_TIMEOUT)).publish(&pause(clock::now())).await.is_empty());
 }
 
 fn join(node: &Node) -> JoinedElection {
@@ -168,7 +168,7 @@ fn the_end_of_a_pause_fails_if_a_newer_pause_has_overtaken_it() {
         let end = || OperatorRequests::default().to_resume(clock::now(), Some("orders"));
         let overtaken = end();
         publish_pause(&node).await;
-        assert_eq!(note_store.publish(&overtaken).await.len(), 3);
-        assert!(note_store.publish(&end()).await.is_empty());
+        assert_eq!(RequestStore(&note_store).publish(&overtaken).await.len(), 3);
+        assert!(RequestStore(&note_store).publish(&end()).await.is_empty());
     });
 }

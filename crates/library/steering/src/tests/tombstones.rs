@@ -62,14 +62,14 @@ impl RecordingVoter {
 
     /// Sends a request, and counts the tombstones that have come before it.
     async fn tombstones_before_a_request(&self) -> usize {
-        assert!(self.note_store.read(&mut OperatorRequests::default()).await);
+        assert!(RequestStore(&self.note_store).read(&mut OperatorRequests::default()).await);
         self.notes().iter().filter(|(_, is_tombstone)| *is_tombstone).count()
     }
 
     fn start(&self, member: MemberId) -> Command {
         let election = format!("shard-{member}");
         let directory = Directory::new(CandidateInfo::example(&election, TTL), Mode::One, Arc::new(()));
-        let note_store = self.note_store.clone().for_names(&BTreeSet::from([election]));
+        let note_store = RosterStore::for_names(&self.note_store, &BTreeSet::from([election]));
         let ended = CancellationToken::new();
         let switchovers = SwitchoverQueue::new(note_store.clone(), ended.clone());
         let settings = SteeringSettings {

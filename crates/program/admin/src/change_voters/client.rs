@@ -12,7 +12,7 @@ use quorate_proto::{
 };
 use quorate_redis::{Reply, Survey, VoterError, VoterErrorKind, VoterLists};
 use quorate_runtime::{ScopedVoter, SystemRandomness};
-use quorate_steering::{NoteStore, replicate_history};
+use quorate_steering::{NoteStore, RequestStore, replicate_history};
 
 use super::refusal::{self, ChangeError};
 use crate::format_1::LegacyRecords;
@@ -136,7 +136,7 @@ impl ChangeClient {
         let note_store = self.note_store();
         // Pauses come last, so that little time passes between their copy and the end of the change.
         replicate_history(&note_store).await;
-        note_store.replicate_requests().await;
+        RequestStore(&note_store).replicate().await;
     }
 
     pub(super) fn note_store(&self) -> NoteStore {

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use quorate_config::Config;
 use quorate_proto::{LeaseKey, ListStage, ListVersion, VoterResponse, VoterSet, quorum_of};
 use quorate_runtime::{HolderInfo, VoterChangeStage, printable};
-use quorate_steering::{CandidateStatus, NoteStore};
+use quorate_steering::{CandidateStatus, NoteStore, RosterStore};
 
 use super::examine::Examined;
 use super::finding::{Findings, Topic};
@@ -20,8 +20,8 @@ const TURN_OFF: &str = "turn it off, or take away the login that former configur
 /// The candidates of the configured elections that have responded recently.
 pub(crate) async fn candidates(config: &Config, notes: NoteStore) -> Vec<CandidateStatus> {
     match &config.election_set {
-        Some(set) => notes.for_names(&set.names).candidates().await,
-        None => notes.candidates().await,
+        Some(set) => RosterStore::for_names(&notes, &set.names).candidates().await,
+        None => RosterStore::new(&notes).candidates().await,
     }
 }
 

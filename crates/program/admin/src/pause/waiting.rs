@@ -6,7 +6,7 @@ use quorate_host::clock;
 use quorate_proto::Moment;
 use quorate_redis::Note;
 use quorate_runtime::Leader;
-use quorate_steering::{OperatorRequests, StoredPause};
+use quorate_steering::{OperatorRequests, RequestStore, StoredPause};
 
 use super::awaited::Awaited;
 use super::{PauseError, UNHEARD};
@@ -34,7 +34,7 @@ pub(super) async fn nobody_leads(
         let polled = clock::now().at;
         // Store the pause before polling, so that a candidate whose grants the poll misses is sure to read
         // the pause.
-        let stored = client.note_store.keep_pause(note, &mut requests).await;
+        let stored = RequestStore(&client.note_store).keep_pause(note, &mut requests).await;
         if stored != StoredPause::AtFewer && awaited.poll(client).await.is_err() {
             return Err(PauseError::Unlisted);
         }

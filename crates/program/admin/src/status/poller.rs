@@ -7,7 +7,9 @@ use quorate_config::Config;
 use quorate_host::clock;
 use quorate_proto::TrustServers;
 use quorate_runtime::{Leader, VoterChangeStatus, WorkState};
-use quorate_steering::{CandidateStatus, OperatorRequests, RevisionStatus, read_last_failure};
+use quorate_steering::{
+    CandidateStatus, OperatorRequests, RequestStore, RevisionStatus, RosterStore, read_last_failure,
+};
 use serde::Serialize;
 
 use super::candidate::{CandidateReport, absent_revisions};
@@ -108,11 +110,12 @@ impl<'a> ElectionPoller<'a> {
         let notes = voters.note_store();
         let mut requests = OperatorRequests::default();
         let Some(set) = &config.election_set else {
-            let notes = notes.for_leader(first.leader.as_ref().map(|shown| &shown.leader)).await;
+            let roster =
+                RosterStore::for_leader(&notes, first.leader.as_ref().map(|shown| &shown.leader)).await;
             let failure =
                 OptionFuture::from(with_failure.then(|| read_last_failure(&notes, &config.election)));
             let (candidates, _, failure) =
-                tokio::join!(notes.candidates(), notes.read(&mut requests), failure);
+                tokio::join!(roster.candidates(), RequestStore(&notes).read(&mut requests), failure);
             first.last_failure = failure.flatten().map(Box::new);
             first = with_work(first, &candidates);
             first.candidates = candidates.into_iter().map(CandidateReport::from).collect();
@@ -121,9 +124,12 @@ impl<'a> ElectionPoller<'a> {
         };
         let has_quorum = first.has_quorum();
         let others: Vec<&str> = set.names.iter().skip(1).map(String::as_str).collect();
-        let notes = notes.for_names(&set.names);
-        let (others, candidates, _) =
-            tokio::join!(voters.reports::<Report>(&others), notes.candidates(), notes.read(&mut requests));
+        let roster = RosterStore::for_names(&notes, &set.names);
+        let (others, candidates, _) = tokio::join!(
+            voters.reports::<Report>(&others),
+            roster.candidates(),
+            RequestStore(&notes).read(&mut requests)
+        );
         let all = config.named_election().map(|_| first).into_iter().chain(others);
         let all: Vec<Report> =
             all.map(|report| with_pause(with_work(report, &candidates), &requests)).collect();

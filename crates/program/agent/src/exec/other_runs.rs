@@ -13,7 +13,7 @@ use quorate_host::{clock, task};
 use quorate_proto::{Moment, Now, Timing, whole_ms};
 use quorate_redis::VoterErrorKind;
 use quorate_runtime::{HolderInfo, Leader, Phase, Rival, Tenure, rfc3339};
-use quorate_steering::{NoteStore, read_history};
+use quorate_steering::{NoteStore, read_history, unreadable_voters};
 use quorate_supervisor::gate::runner::{Acquire, Obstacle};
 use tokio::task::JoinHandle;
 
@@ -235,7 +235,7 @@ async fn read(Contender { handle, node, .. }: Contender) -> History {
     if let Some(tenures) = read_history(&note_store, &info.election).await {
         return History::Read(tenures);
     }
-    let errors = note_store.unreadable().await;
+    let errors = unreadable_voters(&note_store).await;
     if errors.iter().any(|(_, error)| error.kind == VoterErrorKind::NoPerm) {
         History::Forbidden
     } else {

@@ -117,8 +117,8 @@ fn status_code(is_done: bool, work: WorkOutcome) -> StatusCode {
 /// Waits until the current leader's work is ready. Used if the chosen candidate already leads.
 async fn present_work(entry: &ElectionEntry) -> WorkOutcome {
     let Some(leader) = entry.handle.leader(clock::now().at) else { return WorkOutcome::Ended };
-    let Some(note_store) = entry.switchovers.note_store() else { return WorkOutcome::Ready };
-    match unready_leader(&note_store, &entry.handle.candidate_info().election, &leader).await {
+    let Some(roster_store) = entry.switchovers.roster_store() else { return WorkOutcome::Ready };
+    match unready_leader(&roster_store, &entry.handle.candidate_info().election, &leader).await {
         Some(chosen) => work_outcome(entry, &chosen, &leader, false).await,
         None => WorkOutcome::Ready,
     }
@@ -134,11 +134,11 @@ async fn work_outcome(
     if next.identity.as_ref() != Some(&chosen.identity) {
         return WorkOutcome::Ready;
     }
-    let Some(note_store) = &entry.switchovers.note_store() else {
+    let Some(roster_store) = &entry.switchovers.roster_store() else {
         return WorkOutcome::Ready;
     };
     let election = &entry.handle.candidate_info().election;
-    let awaited = AwaitedWork { note_store, election, candidate: &chosen.id, term: next.term, is_new };
+    let awaited = AwaitedWork { roster_store, election, candidate: &chosen.id, term: next.term, is_new };
     let still_leads = || {
         let leader = entry.handle.leader(clock::now().at);
         std::future::ready(leader.is_some_and(|leader| leader.term == next.term))

@@ -6,15 +6,16 @@ use std::time::Duration;
 use futures_util::future::{OptionFuture, join};
 use quorate_host::clock;
 use quorate_proto::{Moment, Term};
-use quorate_redis::{MAX_NOTES, Note};
+use quorate_redis::{MAX_NOTES, Note, Scope, Selection};
 use quorate_runtime::{ElectionEvent, ElectionEventKind, RunResult, SteeringHandle, Tenure, rfc3339};
 
 use super::WRITE_DELAY;
+use crate::history::bucket::Bucket;
 use crate::history::query::{READ_DELAY, read_elsewhere};
 use crate::history::retention::{removals, repairs, take_excess};
 use crate::history::{StoredTenure, concluded, gathered, has_end};
 use crate::notes::election_of;
-use crate::notes::store::{Bucket, NoteStore};
+use crate::notes::store::{NoteStore, Responses};
 
 /// How many times a candidate reads after a change while leaders have yet to write: one on a busy host is late, and one
 /// that has crashed, or is of an earlier version, never writes. Each wait is a [`READ_DELAY`] longer than the one before.
@@ -153,12 +154,11 @@ impl BucketRecorder {
         let mut elected = std::mem::take(&mut self.unwritten);
         let written: Vec<_> = elected.iter().map(Tenure::note).collect();
         elected.retain(|tenure| tenure.to.is_none());
-        let stored: BTreeSet<_> =
-            responses.iter().flat_map(|(_, notes)| notes).map(|note| &note.name).collect();
+        let stored: BTreeSet<_> = responses.notes().map(|note| &note.name).collect();
         if bucket == Bucket::Singles {
             self.forget_settled(&stored, &written);
         }
-        let all = responses.iter().flat_map(|(_, notes)| notes).chain(&self.known);
+        let all = responses.notes().chain(&self.known);
         let mut history = gathered(
             all.filter(|note| election_of(note).is_some_and(|name| self.elections.contains_key(name))),
         );
@@ -189,12 +189,11 @@ impl BucketRecorder {
         } else {
             review
         };
+        let key = |scope: &Scope| bucket.key(scope, &Selection::All);
         // After an election the leader before may be writing down its end, which must stay. The next call follows soon.
         if is_keeper && elected.is_empty() {
             note_store
-                .replicate_history(bucket, &responses, |notes| {
-                    repairs(&self.known, &surplus, notes, bucket.room())
-                })
+                .repair(key, &responses, |notes| repairs(&self.known, &surplus, notes, bucket.room()))
                 .await;
             self.restored = self
                 .known
@@ -203,13 +202,11 @@ impl BucketRecorder {
                 .map(|note| note.name.clone())
                 .collect();
         } else if bucket != Bucket::Singles {
-            note_store.replicate_history(bucket, &responses, |notes| removals(&surplus, notes)).await;
+            note_store.repair(key, &responses, |notes| removals(&surplus, notes)).await;
         } else if !written.is_empty() {
             // Others take its note as a sign that the past has been copied.
             let past: Vec<_> = self.elsewhere.iter().filter(|note| has_end(note)).cloned().collect();
-            note_store
-                .replicate_history(bucket, &responses, |notes| repairs(&past, &[], notes, bucket.room()))
-                .await;
+            note_store.repair(key, &responses, |notes| repairs(&past, &[], notes, bucket.room())).await;
         }
         self.due = wait.map(|wait| clock::now().at.plus(wait));
     }
@@ -221,18 +218,16 @@ impl BucketRecorder {
     }
 
     /// Writes the unwritten notes, and returns those of each voter that responds.
-    async fn exchange(
-        &self,
-        note_store: &NoteStore,
-        bucket: Bucket,
-        grace: Duration,
-    ) -> Vec<(usize, Vec<Note>)> {
+    async fn exchange(&self, note_store: &NoteStore, bucket: Bucket, grace: Duration) -> Responses {
         let notes: Vec<_> = self.unwritten.iter().map(Tenure::note).collect();
         if bucket != Bucket::Singles {
-            return note_store.history_within(bucket, &notes, grace).await;
+            return note_store
+                .exchange_within(|scope| bucket.key(scope, &Selection::All), &notes, grace)
+                .await;
         }
-        let note_store = note_store.selecting(self.elections.keys().cloned(), self.latest(bucket));
-        let write = |bucket| note_store.history_within(bucket, &notes, grace);
+        let names = self.elections.keys().cloned().collect();
+        let own = &Selection::Elections { names, latest: self.latest(bucket) };
+        let write = |to: Bucket| note_store.exchange_within(move |scope| to.key(scope, own), &notes, grace);
         let for_rival = (self.has_earlier_rival && !notes.is_empty()).then(|| write(Bucket::Earlier));
         join(write(bucket), OptionFuture::from(for_rival)).await.0
     }

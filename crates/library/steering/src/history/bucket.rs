@@ -41,7 +41,7 @@ impl Bucket {
         if self == Self::Singles { usize::MAX } else { MAX_NOTES }
     }
 
-    pub(super) fn key(self, scope: &Scope, selection: &Selection) -> NotesKey {
+    pub(crate) fn key(self, scope: &Scope, selection: &Selection) -> NotesKey {
         let key = |kind: &str| scope.notes(NotesAbout::Prefix, kind).with_selection(selection.clone());
         match self {
             Self::Singles => key("history:singles").with_retention(Retention::ByElection),

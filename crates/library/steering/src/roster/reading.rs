@@ -10,33 +10,25 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, join, join_all};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_proto::{ListStage, VoterSet};
-use quorate_redis::{Note, NotesKey, Voter, VoterError, VoterErrorKind, VoterLists};
+use quorate_redis::{Note, NotesKey, Voter, VoterError, VoterErrorKind};
 use tokio_util::sync::CancellationToken;
 
-use super::{NoteKind, NoteStore};
+use crate::notes::store::{NoteStore, Responses, VoterNotes};
+use crate::operator_requests::store::requests_key;
 
 /// A list of candidates to read, and the note to write to it first.
 pub(crate) struct Announcement {
-    pub(super) list: NotesKey,
-    pub(super) note: Option<Note>,
+    pub(crate) list: NotesKey,
+    pub(crate) note: Option<Note>,
     /// Only a single election has one.
-    pub(super) switchover_key: Option<NotesKey>,
-    pub(super) switchover: Option<Note>,
+    pub(crate) switchover_key: Option<NotesKey>,
+    /// A switchover to write to `switchover_key`, in case a voter has lost or missed it.
+    pub(crate) switchover: Option<Note>,
     /// Once it is cancelled, the note is not sent any more.
-    pub(super) withdrawn: Option<CancellationToken>,
+    pub(crate) withdrawn: Option<CancellationToken>,
 }
 
 impl Announcement {
-    /// Keeps a retry from writing the note again after the tombstone that cancels this token.
-    pub(crate) fn until(self, withdrawn: CancellationToken) -> Self {
-        Self { withdrawn: Some(withdrawn), ..self }
-    }
-
-    /// Also writes this switchover to the key of the election, in case a voter has lost or missed it.
-    pub(crate) fn restoring(self, switchover: Option<Note>) -> Self {
-        Self { switchover, ..self }
-    }
-
     fn notes(&self) -> &[Note] {
         let is_withdrawn = self.withdrawn.as_ref().is_some_and(CancellationToken::is_cancelled);
         if is_withdrawn { &[] } else { self.note.as_slice() }
@@ -47,28 +39,22 @@ impl Announcement {
 pub(crate) struct Reading {
     responses: FuturesUnordered<BoxFuture<'static, (usize, Response)>>,
     read: NotesRead,
-    lists: Arc<VoterLists>,
+    store: NoteStore,
 }
 
 /// The notes of each voter that responded.
 #[derive(Debug, Default)]
 pub(crate) struct NotesRead {
     /// For each announcement.
-    lists: Vec<ListRead>,
+    lists: Vec<Responses>,
     /// By the number of the voter. Those that are stored apart come first.
-    pub(crate) requests: Vec<(usize, Vec<Note>)>,
+    pub(crate) requests: Responses,
     /// The voters that have shown their operator requests, or deny this user the right to them.
     responded: Vec<usize>,
     /// They are a quorum.
     pub(crate) is_informed: bool,
     /// A voter was asked in parts, so a list may be older than the requests, or missing.
     pub(crate) is_split: bool,
-}
-
-#[derive(Debug, Default)]
-struct ListRead {
-    by_voter: Vec<Vec<Note>>,
-    refusal: Option<VoterError>,
 }
 
 /// The request to one voter.
@@ -81,28 +67,28 @@ struct Request {
 /// What one voter has responded.
 struct Response {
     /// For each announcement.
-    lists: Vec<Result<Vec<Note>, VoterError>>,
+    lists: Vec<VoterNotes>,
     /// Those that are stored apart.
     switchovers: Vec<Note>,
-    requests: Result<Vec<Note>, VoterError>,
+    requests: VoterNotes,
     is_split: bool,
 }
 
 impl Reading {
-    pub(super) fn start(store: &NoteStore, announcements: Vec<Announcement>) -> Self {
-        let lists = announcements.iter().map(|_| ListRead::default()).collect();
+    pub(crate) fn start(store: &NoteStore, announcements: Vec<Announcement>) -> Self {
+        let lists = announcements.iter().map(|_| Responses::default()).collect();
         let announcements: Arc<[Announcement]> = announcements.into();
         let responses = store.asked().map(|(number, place)| {
             let request = Request {
                 voter: place.voter.clone(),
-                requests_key: store.key(place, NoteKind::Requests),
-                timeout: store.timeout,
+                requests_key: requests_key(&place.scope),
+                timeout: store.timeout(),
             };
             let announcements = Arc::clone(&announcements);
             async move { (number, request.send(&announcements).await) }.boxed()
         });
         let read = NotesRead { lists, ..NotesRead::default() };
-        Self { responses: responses.collect(), read, lists: store.lists() }
+        Self { responses: responses.collect(), read, store: store.clone() }
     }
 
     /// All notes so far.
@@ -123,12 +109,12 @@ impl Reading {
     async fn until(&mut self, is_enough: fn(&NotesRead) -> bool) -> &NotesRead {
         while !is_enough(&self.read) {
             let Some((voter, response)) = self.responses.next().await else {
-                self.read.is_informed = self.lists.list().is_quorum(self.read.responded());
+                self.read.is_informed = self.store.list().is_quorum(self.read.responded());
                 break;
             };
             self.read.add(voter, response);
             // A new process may yet learn that its former voters are retired, and those hear of no pause.
-            let list = self.lists.list();
+            let list = self.store.list();
             let is_former = list.version().stage == ListStage::Former;
             let strictest = if is_former { list.at(list.version().next()) } else { list };
             self.read.is_informed = strictest.is_quorum(self.read.responded());
@@ -140,12 +126,12 @@ impl Reading {
 impl NotesRead {
     /// The list of the announcement with this index, as each voter has it.
     pub(crate) fn candidates(&self, index: usize) -> &[Vec<Note>] {
-        self.lists.get(index).map_or(&[], |list| &list.by_voter)
+        self.lists.get(index).map_or(&[], Responses::lists)
     }
 
     /// The error of a voter that responded, but refused the announcement with this index.
     pub(crate) fn refusal(&self, index: usize) -> Option<&VoterError> {
-        self.lists.get(index)?.refusal.as_ref()
+        self.lists.get(index)?.errors.iter().map(|(_, error)| error).find(|error| error.is_refusal())
     }
 
     fn responded(&self) -> VoterSet {
@@ -155,24 +141,19 @@ impl NotesRead {
     fn add(&mut self, voter: usize, Response { lists, switchovers, requests, is_split }: Response) {
         self.is_split |= is_split;
         for (known, list) in self.lists.iter_mut().zip(lists) {
-            match list {
-                Ok(notes) => known.by_voter.push(notes),
-                Err(error) if error.is_refusal() && known.refusal.is_none() => known.refusal = Some(error),
-                Err(_) => {}
-            }
+            known.add(voter, list);
         }
         if requests.as_ref().err().is_none_or(|error| error.kind == VoterErrorKind::NoPerm) {
             self.responded.push(voter);
         }
-        self.requests
-            .extend(requests.ok().map(|notes| (voter, switchovers.into_iter().chain(notes).collect())));
+        self.requests.add(voter, requests.map(|notes| switchovers.into_iter().chain(notes).collect()));
     }
 }
 
 impl Response {
     /// Joins the responses to single announcements, and to a read of the operator requests `alone`. Only that read can
     /// show that the voter refuses the requests: any other refusal may be about a list, and hide a pause.
-    fn of_parts(parts: Vec<Self>, alone: Result<Vec<Note>, VoterError>) -> Self {
+    fn of_parts(parts: Vec<Self>, alone: VoterNotes) -> Self {
         let mut lists = Vec::new();
         let mut switchovers = Vec::new();
         let mut latest = None;
@@ -251,6 +232,6 @@ mod tests {
         assert!(read.responded.is_empty());
         read.add(2, Response::of_parts(vec![failed(NoPerm)], Ok(Vec::new())));
         read.add(3, Response::of_parts(vec![failed(NoPerm)], Err(VoterError::new(NoPerm))));
-        assert_eq!((read.responded, read.requests.len()), (vec![2, 3], 1));
+        assert_eq!((read.responded, read.requests.lists().len()), (vec![2, 3], 1));
     }
 }

@@ -1,0 +1,117 @@
+//! Reads the notes of all elections of a key prefix, for a command that lists them. Writes nothing.
+//!
+//! A voter that fails once is not asked again, so a stopped server costs one timeout however many elections there are.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_host::clock;
+use quorate_proto::VoterSet;
+use quorate_redis::{NotesKey, Scope, Selection, VoterError};
+use quorate_runtime::{Leader, Tenure};
+
+use crate::history::bucket::Bucket;
+use crate::history::query::read_all;
+use crate::notes::store::{NoteStore, Responses};
+use crate::operator_requests::OperatorRequests;
+use crate::operator_requests::store::requests_key;
+use crate::roster::store::{election_key, set_id, set_key, set_list_key};
+use crate::roster::{CandidateStatus, note_name, ranked};
+
+/// Lists of single elections in one request. Each has a few notes, so a voter is busy for a few milliseconds.
+const SHORT_LISTS_PER_REQUEST: usize = 200;
+/// The same for lists that may have a hundred notes each: the history, and the candidates of sets.
+const LONG_LISTS_PER_REQUEST: usize = 8;
+
+/// Reads many lists of notes from the same voters.
+pub struct BulkReader<'a> {
+    store: &'a NoteStore,
+    /// The voters that have responded to every request so far.
+    voters: VoterSet,
+}
+
+/// The processes that have the same set of names.
+#[derive(Clone, Debug)]
+pub struct ListedSet {
+    /// The number of the set: a hash of its names.
+    pub id: String,
+    /// Its candidates, the highest priority first. There is at least one.
+    pub candidates: Vec<CandidateStatus>,
+}
+
+impl<'a> BulkReader<'a> {
+    /// Asks only these voters of the store.
+    #[must_use]
+    pub fn new(store: &'a NoteStore, voters: VoterSet) -> Self {
+        Self { store, voters }
+    }
+
+    /// Whether a quorum of voters has responded to every request so far.
+    #[must_use]
+    pub fn has_quorum(&self) -> bool {
+        self.store.list().is_quorum(self.voters)
+    }
+
+    /// The pauses and switchovers.
+    pub async fn requests(&mut self) -> OperatorRequests {
+        let mut requests = OperatorRequests::default();
+        let read = self.read(requests_key).await;
+        requests.learn(clock::now().at, read.notes());
+        requests
+    }
+
+    /// The latest leadership of each election that the history still has.
+    pub async fn last_tenures(&mut self) -> BTreeMap<String, Tenure> {
+        let mut tenures = read_all(self.store, &mut self.voters).await;
+        tenures.sort_by_key(|tenure| tenure.term);
+        tenures.into_iter().map(|tenure| (tenure.election.clone(), tenure)).collect()
+    }
+
+    /// The sets that have candidates.
+    pub async fn sets(&mut self) -> Vec<ListedSet> {
+        let listed = self.read(set_list_key).await;
+        let ids = Vec::from_iter(listed.notes().map(|note| note.name.as_str()).collect::<BTreeSet<_>>());
+        let key = |scope: &Scope, id: &&str| set_key(scope, id);
+        let lists = self.store.read_many(&mut self.voters, &ids, key, LONG_LISTS_PER_REQUEST).await;
+        let sets = ids.into_iter().zip(lists);
+        sets.map(|(id, read)| ListedSet { id: id.to_owned(), candidates: ranked(read.lists()) })
+            .filter(|set| !set.candidates.is_empty())
+            .collect()
+    }
+
+    /// The candidates that name one of these elections alone, by election. Elections without any are left out.
+    pub async fn candidates(&mut self, elections: &[&str]) -> BTreeMap<String, Vec<CandidateStatus>> {
+        let key = |scope: &Scope, election: &&str| election_key(scope, election);
+        let lists = self.store.read_many(&mut self.voters, elections, key, SHORT_LISTS_PER_REQUEST).await;
+        let named = elections.iter().zip(lists).map(|(election, notes)| (*election, ranked(notes.lists())));
+        named.filter(|(_, list)| !list.is_empty()).map(|(name, list)| (name.to_owned(), list)).collect()
+    }
+
+    async fn read(&mut self, key: fn(&Scope) -> NotesKey) -> Responses {
+        let mut lists = self.store.read_many(&mut self.voters, &[key], |scope, key| key(scope), 1).await;
+        lists.pop().unwrap_or_default()
+    }
+}
+
+impl ListedSet {
+    /// Whether this leader is one of its candidates.
+    #[must_use]
+    pub fn has(&self, leader: &Leader) -> bool {
+        let id = leader.member().map(note_name);
+        self.candidates.iter().any(|candidate| Some(&candidate.id) == id.as_ref())
+    }
+
+    /// Whether these are exactly its names.
+    #[must_use]
+    pub fn consists_of(&self, names: &BTreeSet<String>) -> bool {
+        self.id == set_id(names)
+    }
+}
+
+/// The name and error of each voter at which the requests, the candidates or the history cannot be read.
+pub async fn unreadable_voters(store: &NoteStore) -> Vec<(String, VoterError)> {
+    let read = store.read(|scope| {
+        let history = Bucket::Earlier.key(scope, &Selection::All);
+        vec![requests_key(scope), election_key(scope, scope.election()), history]
+    });
+    read.await.errors.into_iter().map(|(voter, error)| (store.voter_name(voter), error)).collect()
+}

@@ -1,0 +1,124 @@
+//! Reads and writes operator requests at the voters.
+
+use std::slice;
+
+use quorate_host::clock;
+use quorate_redis::{Audience, Note, NotesAbout, NotesKey, Retention, Scope, VoterError, VoterErrorKind};
+use quorate_runtime::ScopedVoter;
+
+use super::{OperatorRequests, Storage};
+use crate::notes::election_of;
+use crate::notes::store::{NoteStore, Responses, VoterNotes};
+
+/// The pauses and switchovers in a [`NoteStore`].
+#[derive(Clone, Copy)]
+pub struct RequestStore<'a>(pub &'a NoteStore);
+
+/// Where a pause is stored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StoredPause {
+    /// Every attempt that begins from now on reads it.
+    AtQuorum,
+    /// Voters are silent, or have lost it.
+    AtFewer,
+    /// Its time is up, or an operator has ended it.
+    Ended,
+}
+
+/// The result of [`RequestStore::replace`].
+#[derive(Debug, Default)]
+pub struct Replaced {
+    /// The notes of the same name that the voters had.
+    pub before: Vec<Note>,
+    /// The voters that have not stored the note, and why.
+    pub failed: Vec<(String, VoterError)>,
+}
+
+impl RequestStore<'_> {
+    /// Adds the stored requests to `requests`. Returns whether a quorum of voters has responded.
+    pub async fn read(self, requests: &mut OperatorRequests) -> bool {
+        self.0.is_quorum(&self.read_into(requests).await)
+    }
+
+    async fn read_into(self, requests: &mut OperatorRequests) -> Responses {
+        let responses = self.0.exchange(requests_key, &[]).await;
+        requests.learn(clock::now().at, responses.notes());
+        responses
+    }
+
+    /// Writes requests to one voter, and returns all its requests; none if the user may not read notes.
+    pub(crate) async fn exchange_at(self, voter: usize, notes: &[Note]) -> VoterNotes {
+        match self.0.exchange_at(voter, requests_key, notes).await {
+            Err(error) if error.kind == VoterErrorKind::NoPerm => Ok(Vec::new()),
+            response => response,
+        }
+    }
+
+    /// Writes the requests that a voter lacks, because it has lost its data or was unreachable.
+    pub(crate) async fn repair(self, requests: &OperatorRequests, responses: &Responses) {
+        let now = clock::now().at;
+        self.0.repair(requests_key, responses, |notes| requests.lacking(now, notes)).await;
+    }
+
+    /// Reads the requests, and writes them to the voters that lack them, as a running candidate would.
+    pub async fn replicate(self) {
+        let mut requests = OperatorRequests::default();
+        let responses = self.read_into(&mut requests).await;
+        self.repair(&requests, &responses).await;
+    }
+
+    /// Rewrites the pause in `note` to the voters that lack it, and returns its state before that repair.
+    /// Adds the stored requests to `requests`.
+    pub async fn keep_pause(self, note: &Note, requests: &mut OperatorRequests) -> StoredPause {
+        requests.learn(clock::now().at, [note]);
+        let responses = self.read_into(requests).await;
+        self.repair(requests, &responses).await;
+        if !requests.is_in_force(&note.name, clock::now().at) {
+            return StoredPause::Ended;
+        }
+        let current = responses.iter().filter(|(_, notes)| requests.is_latest_among(&note.name, notes));
+        let voters = current.map(|(voter, _)| voter).collect();
+        if self.0.list().is_quorum(voters) { StoredPause::AtQuorum } else { StoredPause::AtFewer }
+    }
+
+    /// Writes a request to all voters, and notifies the candidates. Returns the voters that failed, and why.
+    pub async fn publish(self, note: &Note) -> Vec<(String, VoterError)> {
+        self.replace(note, Audience::Prefix).await.failed
+    }
+
+    /// Like [`Self::publish`], but each voter also returns its previous request, atomically. So of two
+    /// writers that reach a quorum, at least one sees the other's request.
+    pub async fn replace(self, note: &Note, audience: Audience) -> Replaced {
+        let write = async |ScopedVoter { voter, scope }: &ScopedVoter| {
+            let key = match (Storage::of(&note.text), election_of(note)) {
+                (Storage::Apart, Some(election)) => switchover_key(scope, election),
+                _ => requests_key(scope),
+            };
+            let hinting = key.clone().with_hint(Some(scope.hint(election_of(note), audience)));
+            voter.exchange_notes(&[(&key, &[]), (&hinting, slice::from_ref(note))], self.0.timeout()).await
+        };
+        let results: Vec<_> = self.0.ask(&write).await;
+        let mut replaced = Replaced::default();
+        for (voter, result) in results {
+            let error = result.map_or_else(Some, |mut lists| {
+                let after = lists.pop().unwrap_or_default();
+                replaced.before.extend(lists.into_iter().flatten().filter(|other| other.name == note.name));
+                let problem = "somebody has made a new request meanwhile, which stays in force";
+                OperatorRequests::is_overruled(note, &after)
+                    .then(|| VoterError::new(VoterErrorKind::Other).with_problem(problem))
+            });
+            replaced.failed.extend(error.map(|error| (self.0.voter_name(voter), error)));
+        }
+        replaced
+    }
+}
+
+/// The list of requests that all elections of a key prefix share.
+pub(crate) fn requests_key(scope: &Scope) -> NotesKey {
+    scope.notes(NotesAbout::Prefix, "wishes").with_retention(Retention::Requests)
+}
+
+/// Where the switchover of a single election is [stored apart](Storage::Apart).
+pub(crate) fn switchover_key(scope: &Scope, election: &str) -> NotesKey {
+    scope.notes_of(election, "switchover").with_retention(Retention::Requests)
+}
