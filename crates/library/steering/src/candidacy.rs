@@ -12,7 +12,7 @@ mod work_steering;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use futures_util::future::{BoxFuture, FutureExt, OptionFuture};
+use futures_util::future::{BoxFuture, FutureExt, OptionFuture, ready};
 use quorate_host::clock;
 use quorate_proto::Moment;
 use quorate_proto::balance::MemberId;
@@ -86,8 +86,6 @@ pub(crate) struct Steering {
     routine_decision: Option<Moment>,
     /// The status of this candidate has changed since its last note.
     is_note_outdated: bool,
-    /// Who got a hint with the present read.
-    called: Option<Audience>,
     /// Cancelled by its tombstone.
     unlisted: CancellationToken,
     /// Tells the elections that nobody steers them any more.
@@ -101,6 +99,27 @@ pub(crate) enum Need {
     Check,
     Decision,
     Read,
+}
+
+/// The result of [`Steering::begin_read`].
+pub(crate) enum ReadStart {
+    /// A job that must finish before the next note is written. Begin the read again afterwards.
+    After(BoxFuture<'static, ()>),
+    Announced(PendingRead),
+}
+
+/// A candidacy's part in a read that waits for a quorum. [`Steering::on_quorum`] consumes it.
+pub(crate) struct PendingRead {
+    /// The position of the candidacy's announcement in the batch.
+    index: usize,
+    /// The audience of the announcement's hint, if it has one.
+    notified: Option<Audience>,
+}
+
+/// A read that waits for the voters beyond the quorum. [`Steering::end_read`] consumes it.
+pub(crate) struct EndingRead {
+    pending: PendingRead,
+    members: Option<MembersRead>,
 }
 
 impl Steering {
@@ -131,7 +150,6 @@ impl Steering {
             pending_actions: PendingActions::default(),
             routine_decision: None,
             is_note_outdated: false,
-            called: None,
             unlisted: CancellationToken::new(),
             roster_store,
             switchovers,
@@ -343,11 +361,7 @@ impl Steering {
     }
 
     /// Returns what has to be done before the next note is written, if anything. Call it again after that.
-    pub(crate) fn prepare_read(
-        &mut self,
-        requests: &KnownRequests,
-        now: Moment,
-    ) -> Option<BoxFuture<'static, ()>> {
+    fn prepare_read(&mut self, requests: &KnownRequests, now: Moment) -> Option<BoxFuture<'static, ()>> {
         self.clusters.refresh(&mut self.local.candidate, &self.directory, &self.entries, now);
         self.refresh(requests, now);
         if let Some(left_store) = self.left_store.take() {
@@ -363,7 +377,15 @@ impl Steering {
     }
 
     /// Returns its next note, with a hint if the others have to be notified.
-    pub(crate) fn begin_read(&mut self, requests: &KnownRequests, now: Moment) -> Option<Announcement> {
+    pub(crate) fn begin_read(
+        &mut self,
+        requests: &KnownRequests,
+        now: Moment,
+        batch: &mut Vec<Announcement>,
+    ) -> ReadStart {
+        if let Some(job) = self.prepare_read(requests, now) {
+            return ReadStart::After(job);
+        }
         if let Some(work) = &mut self.work {
             self.pending_actions.calls |= work.take_update();
             self.wanted_move = work.take_move().map(Box::new);
@@ -372,41 +394,44 @@ impl Steering {
         self.view.begin_read(now, first_read_limit(self.voter_timeout()));
         self.local.candidate.is_overloaded = self.is_set() && self.admission.load().renewal_delay.is_some();
         let note = self.local.note(self.record_lifetime());
-        self.called = std::mem::take(&mut self.pending_actions.calls).then(|| self.audience());
+        let notified = std::mem::take(&mut self.pending_actions.calls).then(|| self.audience());
         let switchover = requests.all().stored_apart(self.roster_store.topic(), now);
-        let announcement = self.roster_store.announcement(Some(note), self.called)?;
-        Some(Announcement { switchover, withdrawn: Some(self.unlisted.clone()), ..announcement })
+        let index = batch.len();
+        if let Some(announcement) = self.roster_store.announcement(Some(note), notified) {
+            batch.push(Announcement { switchover, withdrawn: Some(self.unlisted.clone()), ..announcement });
+        }
+        ReadStart::Announced(PendingRead { index, notified })
     }
 
     /// Takes in what a quorum shows, which silent voters must not delay. Returns the further requests of a set.
     pub(crate) fn on_quorum(
         &mut self,
+        pending: PendingRead,
         read: &NotesRead,
-        index: usize,
         requests: &KnownRequests,
         log: &mut ChangeLog,
-    ) -> Option<BoxFuture<'static, Option<MembersRead>>> {
+    ) -> BoxFuture<'static, EndingRead> {
         let now = clock::now().at;
-        self.view.learn(now, read, index, &self.directory);
+        self.view.learn(now, read, pending.index, &self.directory);
         self.is_note_outdated = self.refresh_work(requests, now);
         self.decide(requests, now, log);
         if !self.is_set() || self.left_store.is_some() {
-            return None;
+            return ready(EndingRead { pending, members: None }).boxed();
         }
         let roster_store = self.roster_store.clone();
         let lasts = self.record_lifetime();
         let renew =
             |rebalancer: &Rebalancer| rebalancer.renew(roster_store.clone(), self.local.wants_share());
         let sharing = OptionFuture::from(self.rebalancer.as_deref().map(renew));
-        Some(async move { tokio::join!(sharing, roster_store.list_set(lasts)).0 }.boxed())
+        let members = async move { tokio::join!(sharing, roster_store.list_set(lasts)).0 };
+        members.map(|members| EndingRead { pending, members }).boxed()
     }
 
     /// Takes in the responses of all voters. Returns the operator requests to write.
     pub(crate) fn end_read(
         &mut self,
+        EndingRead { pending: PendingRead { index, notified }, members }: EndingRead,
         read: &NotesRead,
-        index: usize,
-        members: Option<MembersRead>,
         requests: &KnownRequests,
         log: &mut ChangeLog,
     ) -> Vec<Note> {
@@ -420,7 +445,7 @@ impl Steering {
         self.view.end_read();
         self.clusters.report(election, &self.local.candidate, &self.view.roster, &self.entries, now.at);
         // The list has shown a rival that has not understood the hint.
-        self.pending_actions.calls |= self.called == Some(Audience::Election) && self.has_earlier_rival();
+        self.pending_actions.calls |= notified == Some(Audience::Election) && self.has_earlier_rival();
         self.view.log_refusal(read, index, election, log);
         self.decide(requests, now.at, log);
         let mut notes = Vec::new();

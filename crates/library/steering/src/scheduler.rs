@@ -22,8 +22,7 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{sleep, timeout};
 
 use self::candidacies::Candidacies;
-use crate::balance::MembersRead;
-use crate::candidacy::{Change, Steering};
+use crate::candidacy::{Change, EndingRead, PendingRead, ReadStart, Steering};
 use crate::history::recorder::Recorder;
 use crate::notes::store::NoteStore;
 use crate::operator_requests::known::Topics;
@@ -59,9 +58,9 @@ enum Done {
     /// This candidacy can write its next note.
     Prepared(CandidacyId),
     /// A quorum of voters has responded to these candidacies, or cannot.
-    Quorum(Vec<CandidacyId>, Reading),
-    /// All voters have responded or timed out. With the members of each set, by its index in the batch.
-    Read(Vec<CandidacyId>, Reading, Vec<(usize, Option<MembersRead>)>),
+    Quorum(Vec<(CandidacyId, PendingRead)>, Reading),
+    /// All voters have responded or timed out.
+    Read(Vec<(CandidacyId, EndingRead)>, Reading),
     /// Notes were written. Voters that did not take them get them after the next read.
     Written,
 }
@@ -231,16 +230,14 @@ impl Scheduler {
         while readers.len() < MAX_BATCH
             && let Some(id) = self.candidacies.take_due_reader(uptime(now))
         {
-            let preparing =
-                self.candidacies.with(id, |steering, requests, _| steering.prepare_read(requests, now));
-            if let Some(preparing) = preparing.flatten() {
-                self.jobs.push(preparing.map(move |()| Done::Prepared(id)).boxed());
-                continue;
-            }
             self.candidacies.with(id, |steering, requests, _| {
-                readers.push(id);
-                announcements.extend(steering.begin_read(requests, now));
-                voter_timeout = voter_timeout.max(Some(steering.voter_timeout()));
+                match steering.begin_read(requests, now, &mut announcements) {
+                    ReadStart::After(job) => self.jobs.push(job.map(move |()| Done::Prepared(id)).boxed()),
+                    ReadStart::Announced(pending) => {
+                        readers.push((id, pending));
+                        voter_timeout = voter_timeout.max(Some(steering.voter_timeout()));
+                    }
+                }
             });
         }
         if self.requests_due.take_if(|due| *due <= uptime(now)).is_none() && readers.is_empty() {
@@ -263,12 +260,12 @@ impl Scheduler {
                 self.candidacies.read_ended(id, now);
             }
             Done::Quorum(readers, reading) => self.on_quorum(readers, reading),
-            Done::Read(readers, reading, members) => self.on_read(&readers, reading.notes(), members),
+            Done::Read(readers, reading) => self.on_read(readers, reading.notes()),
             Done::Written => {}
         }
     }
 
-    fn on_quorum(&mut self, readers: Vec<CandidacyId>, mut reading: Reading) {
+    fn on_quorum(&mut self, readers: Vec<(CandidacyId, PendingRead)>, mut reading: Reading) {
         self.batches -= 1;
         let read = reading.notes();
         self.learn(read, &readers);
@@ -276,35 +273,27 @@ impl Scheduler {
             // Thousands of candidacies try again less often than this.
             self.read_requests_at(uptime(clock::now().at) + self.note_store.timeout());
         }
-        let mut sharing = Vec::new();
-        for (index, &id) in readers.iter().enumerate() {
-            let further = self
-                .candidacies
-                .with(id, |steering, requests, log| steering.on_quorum(read, index, requests, log));
-            sharing.extend(further.flatten().map(|job| job.map(move |members| (index, members))));
+        let mut ending = Vec::new();
+        for (id, pending) in readers {
+            self.candidacies.with(id, |steering, requests, log| {
+                ending.push(steering.on_quorum(pending, read, requests, log).map(move |next| (id, next)));
+            });
         }
         self.jobs.push(Box::pin(async move {
-            let (_, members) = tokio::join!(reading.all(), join_all(sharing));
-            Done::Read(readers, reading, members)
+            let (_, readers) = tokio::join!(reading.all(), join_all(ending));
+            Done::Read(readers, reading)
         }));
     }
 
-    fn on_read(
-        &mut self,
-        readers: &[CandidacyId],
-        read: &NotesRead,
-        members: Vec<(usize, Option<MembersRead>)>,
-    ) {
+    fn on_read(&mut self, readers: Vec<(CandidacyId, EndingRead)>, read: &NotesRead) {
         // A request may have been written after the first voters responded.
-        self.learn(read, readers);
+        self.learn(read, &readers);
         self.candidacies.forget_vanished(&read.requests);
         self.replicate(read);
-        let mut members = members.into_iter().peekable();
-        for (index, &id) in readers.iter().enumerate() {
-            let members = members.next_if(|(of, _)| *of == index).and_then(|(_, members)| members);
+        for (id, ending) in readers {
             let notes = self
                 .candidacies
-                .with(id, |steering, requests, log| steering.end_read(read, index, members, requests, log));
+                .with(id, |steering, requests, log| steering.end_read(ending, read, requests, log));
             if let Some(notes) = notes.filter(|notes| !notes.is_empty()) {
                 self.publish(id, notes);
             }
@@ -312,11 +301,11 @@ impl Scheduler {
         }
     }
 
-    fn learn(&mut self, read: &NotesRead, readers: &[CandidacyId]) {
+    fn learn<T>(&mut self, read: &NotesRead, readers: &[(CandidacyId, T)]) {
         self.pause_check.learn(&read.requests);
         // Only a roster that came in one response with the requests is as new as these.
-        let readers = if read.is_split { &[] } else { readers };
-        self.candidacies.learn(read.requests.iter().map(|(_, notes)| notes.as_slice()), readers);
+        let readers = if read.is_split { Vec::new() } else { readers.iter().map(|(id, _)| *id).collect() };
+        self.candidacies.learn(read.requests.lists().iter().map(Vec::as_slice), &readers);
     }
 
     /// Writes the operator requests that a voter lacks.
