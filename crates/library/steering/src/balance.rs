@@ -172,8 +172,9 @@ impl Rebalancer {
     ) {
         // After this time no member counts a crashed one any more, even if it read the note just before the end.
         let grace_period = self.interval() * (NOTE_TTL_INTERVALS + 1);
-        let Some(balancer) = self.balancer.as_mut().filter(|_| entries.len() == self.elections) else {
-            return;
+        let balancer = match &mut self.balancer {
+            Some(balancer) if entries.len() == self.elections => balancer,
+            _ => return,
         };
         let me = self.member;
         let priorities = roster.priorities(now);
@@ -186,7 +187,7 @@ impl Rebalancer {
         let interval = self.interval();
         for ((entry, order), seen) in entries.iter_mut().zip(orders).zip(seen) {
             entry.leaderless_since =
-                entry.leaderless_since.or(Some(now)).filter(|_| !matches!(seen, Seen::Led(_)));
+                if matches!(seen, Seen::Led(_)) { None } else { entry.leaderless_since.or(Some(now)) };
             // The rule gives a free election back to the member that has just released it. Its successor goes on.
             let is_succeeding = entry.order == Order::Campaign
                 && entry.leaderless_since.is_some_and(|since| now.observer_elapsed(since) < interval)

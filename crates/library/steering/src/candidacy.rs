@@ -272,7 +272,7 @@ impl Steering {
 
     /// The same for its work and its revision. These stay as they are until a wanted switchover has been requested.
     fn refresh_work(&mut self, requests: &KnownRequests, now: Moment) -> bool {
-        let Some(work) = self.work.as_mut().filter(|_| self.wanted_move.is_none()) else { return false };
+        let (Some(work), None) = (&mut self.work, &self.wanted_move) else { return false };
         let VoterView { roster, has_quorum, .. } = &self.view;
         let notes = Notes { roster, requests: requests.all(), is_informed: *has_quorum };
         let is_news = work.refresh(&mut self.local.candidate, &self.entries, notes, now);
@@ -293,7 +293,7 @@ impl Steering {
         let is_informed = self.view.is_informed(now);
         let me = &self.local.candidate;
         let roster = &self.view.roster;
-        if let Some(rebalancer) = self.rebalancer.as_mut().filter(|_| is_informed) {
+        if is_informed && let Some(rebalancer) = &mut self.rebalancer {
             rebalancer.rebalance(&mut self.entries, roster, me.priority, now);
         }
         // A member that is in no list of candidates may run 8712a15, which shares reads for half an interval.

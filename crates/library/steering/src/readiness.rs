@@ -111,8 +111,10 @@ pub fn decide<'a>(role: Role, facts: &Facts<'a>) -> Reason<'a> {
         Role::Standby => needs(facts.is_able && facts.lease == Lease::None).or(inert),
         Role::Candidate => {
             // An empty list of names must not stop a rollout.
-            let unable = facts.command_obstacle().or(needs(facts.is_able)).filter(|_| !facts.has_no_names);
-            work.filter(|_| facts.startup.is_awaited()).or(facts.unproven_revision()).or(unable).or(inert)
+            let unable =
+                if facts.has_no_names { None } else { facts.command_obstacle().or(needs(facts.is_able)) };
+            let work = if facts.startup.is_awaited() { work } else { None };
+            work.or(facts.unproven_revision()).or(unable).or(inert)
         }
     };
     reason.unwrap_or(Reason::Ready)

@@ -219,7 +219,9 @@ impl Rollout {
         if !is_on_trial {
             self.unready_handovers += 1;
             self.last_unready_handover = facts.now;
-        } else if let Some(trials) = self.trials.as_mut().filter(|_| work.led_for >= trial_timeout) {
+        } else if work.led_for >= trial_timeout
+            && let Some(trials) = &mut self.trials
+        {
             trials.record_cause(facts, FailureCause::Timeout { seconds: seconds_rounded_up(trial_timeout) });
         }
         Some(Move {

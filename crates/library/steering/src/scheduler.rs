@@ -134,7 +134,7 @@ impl Scheduler {
                 biased;
                 Some(hint) = notifications.recv() => {
                     let may_have_missed = notifications.len() + 1 >= MAX_HINTS;
-                    self.on_hint(hint.topic.as_deref().filter(|_| !may_have_missed));
+                    self.on_hint(if may_have_missed { None } else { hint.topic.as_deref() });
                 }
                 () = self.pause_check.found() => self.read_requests_at(uptime(clock::now().at) + DEBOUNCE),
                 Some(done) = self.jobs.next() => self.on_done(done),
@@ -157,9 +157,10 @@ impl Scheduler {
 
     fn next_due(&self) -> Duration {
         let reads = [self.candidacies.next_read(), self.requests_due];
-        let reads = reads.into_iter().filter(|_| self.batches < MAX_BATCHES);
+        let reads = if self.batches < MAX_BATCHES { reads } else { [None; 2] };
         let answers_due = self.hinted.as_ref().map(|(due, _)| *due);
-        let all = reads.chain([self.candidacies.next_check(), answers_due, self.round_due]).flatten();
+        let all =
+            reads.into_iter().chain([self.candidacies.next_check(), answers_due, self.round_due]).flatten();
         all.fold(self.next_tick, Duration::min)
     }
 

@@ -112,7 +112,7 @@ impl LocalCandidate {
         is_failing: bool,
         now: Moment,
     ) -> bool {
-        let only = entries.iter().next().filter(|_| entries.len() == 1);
+        let only = if entries.len() == 1 { entries.iter().next() } else { None };
         let has_begun = now.observer_elapsed(self.begun) >= STARTUP_GRACE_PERIOD;
         let unable = (self.is_withdrawn.then_some(Obstacle::Ending))
             .or_else(|| only.and_then(|entry| Obstacle::in_election(entry, has_begun, now)))
@@ -122,7 +122,7 @@ impl LocalCandidate {
             .or_else(|| self.global_obstacle(&entries.iter().next()?.handle, has_begun));
         // A leader's note outlives a crash. If it said `wants_back`, the crashed leader would get the lease back.
         let is_ready = unable.is_none() && only.is_none_or(|entry| !entry.handle.holds(now));
-        self.able_since = self.able_since.or(Some(now)).filter(|_| is_ready);
+        self.able_since = if is_ready { self.able_since.or(Some(now)) } else { None };
         let is_settled =
             |after: Duration| self.able_since.is_some_and(|since| now.observer_elapsed(since) >= after);
         let wants_back = self.failback.is_some_and(is_settled) && !self.holds_back;

@@ -121,7 +121,9 @@ impl VoterView {
         log: &mut ChangeLog,
     ) {
         let refusal = read.refusal(index);
-        if let Some(error) = refusal.filter(|_| !self.is_refused) {
+        if !self.is_refused
+            && let Some(error) = refusal
+        {
             log.refusal(election, error);
         }
         self.is_refused = refusal.is_some();

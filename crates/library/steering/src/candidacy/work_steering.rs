@@ -132,7 +132,9 @@ impl WorkSteering {
         let work = Some(WorkNote::new(&own_work));
         let revision = self.rollout.note();
         let status = revision.as_ref().map(|note| note.status(&me.identity));
-        if let Some(status) = status.as_ref().filter(|_| status != before) {
+        if status != before
+            && let Some(status) = &status
+        {
             self.log_standing(status, before.as_ref());
             self.directory.set_revision(Some(status.clone()));
         }
@@ -151,8 +153,11 @@ impl WorkSteering {
         interval: Duration,
         now: Moment,
     ) -> bool {
-        let Some(entry) = entries.iter().next().filter(|_| !self.directory.is_set()) else { return false };
-        let leader = entry.handle.leader(now).filter(|_| !entry.handle.holds(now));
+        if self.directory.is_set() {
+            return false;
+        }
+        let Some(entry) = entries.iter().next() else { return false };
+        let leader = if entry.handle.holds(now) { None } else { entry.handle.leader(now) };
         let state = leader.and_then(|leader| roster.work_state(election(entry), &leader, now));
         let awaits = entry.handle.other_has_led_for(now) < interval && state == Some(WorkState::Starting);
         if std::mem::replace(&mut self.awaits_leader, awaits) != awaits {

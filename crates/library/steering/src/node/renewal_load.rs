@@ -11,7 +11,9 @@ const MAX_REQUESTS_PER_SECOND: u32 = 6000;
 /// Warns if a set has grown from `before` to so many `elections` that it needs a longer ttl.
 pub(super) fn warn_if_too_high(settings: &ElectionSettings, before: usize, elections: usize) {
     let needed = needed_ttl_seconds(settings, elections);
-    if let Some(ttl) = needed.filter(|_| needed > needed_ttl_seconds(settings, before)) {
+    if let Some(ttl) = needed
+        && needed > needed_ttl_seconds(settings, before)
+    {
         tracing::warn!(
             elections,
             "a process that leads all these elections may renew too late and lose them: use a ttl of {ttl}s or more, with the \

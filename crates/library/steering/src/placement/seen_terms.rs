@@ -23,7 +23,7 @@ impl SeenTerms {
     /// `is_expiring`: the lease of the leader that is seen is about to end.
     pub(crate) fn record(&mut self, seen: Option<Term>, is_expiring: bool, ttl: Duration, now: Moment) {
         if seen.is_some() {
-            self.abandoned = seen.filter(|_| is_expiring);
+            self.abandoned = if is_expiring { seen } else { None };
         }
         let same = self.present.filter(|(term, _)| Some(*term) == seen);
         self.present = same.or(seen.map(|term| (term, now)));

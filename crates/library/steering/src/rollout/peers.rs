@@ -65,9 +65,10 @@ impl PodOwner {
         candidate: &'a CandidateStatus,
         others: &[&CandidateStatus],
     ) -> Option<&'a RevisionNote> {
-        let note = self.revision_of(candidate).filter(|_| self.needs_trial && self.is_deployment)?;
+        let note = self.revision_of(candidate)?;
         let pods = others.iter().filter_map(|one| self.revision_of(one)).filter(|one| one.name == note.name);
-        (note.id() != self.revision && pods.count() == 1).then_some(note)
+        let is_kept = self.needs_trial && self.is_deployment;
+        (is_kept && note.id() != self.revision && pods.count() == 1).then_some(note)
     }
 }
 

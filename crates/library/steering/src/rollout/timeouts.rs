@@ -68,7 +68,7 @@ impl Timeouts {
     pub(super) fn learn(&mut self, facts: &Facts<'_>, peers: Peers<'_>) {
         let start_s = |one: &&CandidateStatus| one.revision.as_ref()?.start_s;
         let measured = facts.own_work.iter().filter_map(|work| work.ready_after).max();
-        let measured = measured.filter(|_| self.is_measurable).map(seconds_rounded_up);
+        let measured = if self.is_measurable { measured.map(seconds_rounded_up) } else { None };
         let leaders = facts.others.iter().filter(|one| {
             one.work.as_ref().is_some_and(WorkNote::is_busy) && peers.relation(one) == Relation::SameRevision
         });
@@ -98,9 +98,7 @@ impl Timeouts {
     }
 
     fn allowance(&self, start_s: Option<u64>) -> Option<Duration> {
-        start_s
-            .filter(|_| self.is_adaptive)
-            .map(|start_s| Duration::from_secs(start_s.saturating_mul(START_FACTOR)))
+        if self.is_adaptive { Some(Duration::from_secs(start_s?.saturating_mul(START_FACTOR))) } else { None }
     }
 }
 

@@ -272,7 +272,7 @@ impl Trials {
         let mut seen = BTreeMap::new();
         for (revision, record) in self.ledger.clone().iter() {
             let last_seen =
-                self.presence.seen.get(&revision).copied().filter(|_| !record.is_blank()).unwrap_or(now);
+                if record.is_blank() { now } else { *self.presence.seen.get(&revision).unwrap_or(&now) };
             let lasts = if record.is_proven() { PROOF_TTL } else { FAILURE_TTL };
             if has_proven && now.observer_elapsed(last_seen) >= lasts {
                 self.ledger.record_mut(revision).forget();
@@ -352,7 +352,7 @@ impl Trials {
             && eligibilities
                 .iter()
                 .all(|eligibility| matches!(eligibility, TrialEligibility::Open { is_ready: true, .. }));
-        if self.stall.is_due(self.last_old_pod.filter(|_| is_waiting), facts.now) {
+        if self.stall.is_due(if is_waiting { self.last_old_pod } else { None }, facts.now) {
             self.ledger.record_mut(self.pod_owner.revision).forget();
         }
     }

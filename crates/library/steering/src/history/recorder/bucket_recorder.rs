@@ -129,7 +129,7 @@ impl BucketRecorder {
         let only_reads = self.unwritten.is_empty();
         let due =
             clock::now().at.plus(if only_reads { READ_DELAY + self.further_delay } else { WRITE_DELAY });
-        let before = self.due.filter(|_| !only_reads || self.elections.len() > 1);
+        let before = if only_reads && self.elections.len() <= 1 { None } else { self.due };
         self.due = Some(before.map_or(due, |before| before.earliest(due)));
         self.reads = 0;
     }
