@@ -159,8 +159,8 @@ impl Steering {
         }
     }
 
-    pub(crate) fn is_set(&self) -> bool {
-        self.directory.is_set()
+    pub(crate) fn is_election_set(&self) -> bool {
+        self.directory.is_election_set()
     }
 
     pub(crate) fn elections(&self) -> usize {
@@ -253,12 +253,12 @@ impl Steering {
 
     /// The smallest audience that has all its rivals.
     pub(crate) fn audience(&self) -> Audience {
-        if self.is_set() || self.has_earlier_rival() { Audience::Prefix } else { Audience::Election }
+        if self.is_election_set() || self.has_earlier_rival() { Audience::Prefix } else { Audience::Election }
     }
 
     /// Updates the status that this candidate shares with the others. Returns whether it has changed.
     pub(crate) fn refresh(&mut self, requests: &KnownRequests, now: Moment) -> bool {
-        let is_away = self.directory.is_set() && self.directory.is_away(now);
+        let is_away = self.directory.is_election_set() && self.directory.is_away(now);
         let is_failing =
             self.rebalancer.as_mut().is_some_and(|rebalancer| rebalancer.is_failing(&self.entries, now));
         let is_news = self.local.refresh(&self.entries, is_away, is_failing, now);
@@ -282,7 +282,7 @@ impl Steering {
 
     /// Tells each election when to ask for the lease, and whether to hand over.
     pub(crate) fn decide(&mut self, requests: &KnownRequests, now: Moment, log: &mut ChangeLog) {
-        let is_routine = self.is_set() && !self.entries.have_requests(requests, now);
+        let is_routine = self.is_election_set() && !self.entries.have_requests(requests, now);
         let is_recent = |last| now.observer_elapsed(last) < pacing::decision_gap(self.admission.load());
         if is_routine && self.routine_decision.is_some_and(is_recent) {
             self.pending_actions.may_change = true;
@@ -306,7 +306,7 @@ impl Steering {
             me,
             requests,
             roster,
-            is_set: self.directory.is_set(),
+            is_election_set: self.directory.is_election_set(),
             is_roster_current: self.view.is_roster_current(),
             awaits_roster: self.view.awaits_roster(),
             is_informed,
@@ -356,7 +356,7 @@ impl Steering {
     }
 
     /// How long its notes last.
-    fn record_lifetime(&self) -> Duration {
+    fn note_ttl(&self) -> Duration {
         self.interval().max(interval(self.directory.candidate_info().ttl)) * NOTE_TTL_INTERVALS
     }
 
@@ -392,8 +392,9 @@ impl Steering {
         }
         self.is_note_outdated = false;
         self.view.begin_read(now, first_read_limit(self.voter_timeout()));
-        self.local.candidate.is_overloaded = self.is_set() && self.admission.load().renewal_delay.is_some();
-        let note = self.local.note(self.record_lifetime());
+        self.local.candidate.is_overloaded =
+            self.is_election_set() && self.admission.load().renewal_delay.is_some();
+        let note = self.local.note(self.note_ttl());
         let notified = std::mem::take(&mut self.pending_actions.calls).then(|| self.audience());
         let switchover = requests.all().stored_apart(self.roster_store.topic(), now);
         let index = batch.len();
@@ -415,11 +416,11 @@ impl Steering {
         self.view.learn(now, read, pending.index, &self.directory);
         self.is_note_outdated = self.refresh_work(requests, now);
         self.decide(requests, now, log);
-        if !self.is_set() || self.left_store.is_some() {
+        if !self.is_election_set() || self.left_store.is_some() {
             return ready(EndingRead { pending, members: None }).boxed();
         }
         let roster_store = self.roster_store.clone();
-        let lasts = self.record_lifetime();
+        let lasts = self.note_ttl();
         let renew =
             |rebalancer: &Rebalancer| rebalancer.renew(roster_store.clone(), self.local.wants_share());
         let sharing = OptionFuture::from(self.rebalancer.as_deref().map(renew));

@@ -196,7 +196,7 @@ impl Directory {
 
     /// Removes an election of a set that has ended. A newer one of the same name stays.
     pub fn leave(&self, entry: &Arc<ElectionEntry>) {
-        if !self.is_set() {
+        if !self.is_election_set() {
             return;
         }
         let name = &entry.handle.candidate_info().election;
@@ -224,7 +224,7 @@ impl Directory {
 
     /// Whether the process takes part in a set, even if that has a single election.
     #[must_use]
-    pub fn is_set(&self) -> bool {
+    pub fn is_election_set(&self) -> bool {
         self.shared.mode != Mode::One
     }
 

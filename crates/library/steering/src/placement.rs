@@ -126,7 +126,7 @@ impl SteeringEntries {
         let DecisionInputs { now, me, requests, roster, is_informed, .. } = *inputs;
         let pause_of_all = requests.pause_of_all(now);
         let contenders = Contenders::new(me, roster.present(now));
-        if inputs.is_set {
+        if inputs.is_election_set {
             self.reserve_for_unlisted(inputs);
         }
         let has_preferred = contenders.has_preferred() || self.unlisted_preferred.is_suspected();

@@ -86,7 +86,7 @@ async fn resign_found(
     stand_back: Duration,
     progress: &mut impl FnMut(ResignEvent<'_>) -> io::Result<()>,
 ) -> Result<ResignReport, ResignError> {
-    if status.is_set() {
+    if status.is_election_set() {
         several::resign(agent, status, named, stand_back, progress).await.map(ResignReport::Several)
     } else {
         hand_over::resign(agent, status, stand_back, progress).await.map(ResignReport::One)

@@ -37,9 +37,9 @@ use crate::{
 ///
 /// If a part of the agent or of the supervisor cannot start, or ends unexpectedly.
 pub fn run(loaded: Loaded, settings: &ExecSettings, supervision: Supervision) -> anyhow::Result<Exit> {
-    let is_set = loaded.config.election_set.is_some();
+    let is_election_set = loaded.config.election_set.is_some();
     if supervision.is_alone() {
-        let from_runtime = &container_stop_signals(settings, is_set);
+        let from_runtime = &container_stop_signals(settings, is_election_set);
         return process_split::guard(&loaded.config, StopSignals { kinds: &stop_signals(), from_runtime });
     }
     let (deadline_sender, stops) = supervision.begin(&stop_signals(), &FORWARDED)?;
@@ -68,7 +68,7 @@ pub fn run(loaded: Loaded, settings: &ExecSettings, supervision: Supervision) ->
         campaign(&config, taken_port, stops, options, |AgentContext { address, directory, shutdown }| {
             elections = Some(directory);
             let plan = settings.command_plan(&config, isolation, address);
-            if is_set {
+            if is_election_set {
                 return extension::for_set(plan, &config, shutdown);
             }
             let command = SingleCommand::new(plan, settings, &config.election, shutdown, deadline_sender);
@@ -93,12 +93,12 @@ fn stop_signals() -> Vec<Signal> {
 
 /// The signals by which a container runtime may stop a pod. If such a signal were only forwarded, the work would stop
 /// without its hook, and the kubelet might kill the container before the lease is released.
-fn container_stop_signals(settings: &ExecSettings, is_set: bool) -> Vec<Signal> {
+fn container_stop_signals(settings: &ExecSettings, is_election_set: bool) -> Vec<Signal> {
     /// The stop signals of common images: SIGQUIT for nginx and php-fpm, SIGUSR1 for haproxy, SIGWINCH for
     /// httpd.
     const OF_IMAGES: [Signal; 3] = [Signal::SIGQUIT, Signal::SIGUSR1, Signal::SIGWINCH];
     // The commands of a set, and those with roles, get the image's signal only if it is forwarded.
-    let gets_its_signal = settings.stop_signal.is_some() || !is_set && settings.roles.is_none();
+    let gets_its_signal = settings.stop_signal.is_some() || !is_election_set && settings.roles.is_none();
     let is_in_pod = settings.state_dir.is_some();
     if is_in_pod && gets_its_signal || settings.lifecycle.pre_stop.is_some() {
         stop_signals().into_iter().chain(OF_IMAGES).chain(settings.stop_signal).collect()

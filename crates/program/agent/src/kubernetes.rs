@@ -79,8 +79,11 @@ impl Cluster {
         let Some(pod) = config.pod.clone() else { return Ok(None) };
         let info = directory.candidate_info().clone();
         let metrics_sink = directory.metrics_sink();
-        let single =
-            if directory.is_set() { None } else { directory.all().pop().map(|entry| entry.handle.clone()) };
+        let single = if directory.is_election_set() {
+            None
+        } else {
+            directory.all().pop().map(|entry| entry.handle.clone())
+        };
         let (recorder, queue) = EventRecorder::new(Arc::clone(&metrics_sink), gates.events);
         let (commands, received) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
         // The objects are hints: an outdated object is not a reason to keep the lease.

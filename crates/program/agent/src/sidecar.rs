@@ -67,7 +67,7 @@ fn set_conflict(settings: &SidecarSettings, config: &Config) -> Option<String> {
 /// If a part of the agent cannot start, or ends unexpectedly.
 pub fn run(loaded: Loaded, settings: &SidecarSettings, supervision: Supervision) -> anyhow::Result<Exit> {
     let kind = watchdog(&loaded.config);
-    let is_set = loaded.config.election_set.is_some();
+    let is_election_set = loaded.config.election_set.is_some();
     if kind == Watchdog::Kill && supervision.is_alone() {
         return process_split::guard(
             &loaded.config,
@@ -82,7 +82,7 @@ pub fn run(loaded: Loaded, settings: &SidecarSettings, supervision: Supervision)
         stops,
         CampaignOptions::default(),
         |AgentContext { directory, .. }| {
-            let only = if is_set { None } else { directory.all().pop() };
+            let only = if is_election_set { None } else { directory.all().pop() };
             let watchdog = async move {
                 let Some(only) = only else { return pending().await };
                 let leadership = LocalLeadership { handle: only.work.clone(), slot: 0 };

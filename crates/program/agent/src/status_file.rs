@@ -268,7 +268,7 @@ impl Writer {
             promises.extend(claim.map(|claim| (document.election.clone(), claim.until)));
             documents.push(document);
         }
-        let text = if self.directory.is_set() {
+        let text = if self.directory.is_election_set() {
             let identity = self.directory.candidate_info().identity.clone();
             serde_json::to_string(&StatusDocuments { identity, elections: documents })?
         } else {

@@ -30,7 +30,7 @@ pub(super) struct LookAhead<'a> {
 }
 
 /// A guard that removes one task's names from [`WatchedNames`] when it is dropped.
-struct WatchedHere<'a> {
+struct WatchGuard<'a> {
     all: &'a WatchedNames,
     prefix: &'a str,
     names: Vec<String>,
@@ -38,10 +38,10 @@ struct WatchedHere<'a> {
 
 impl WatchedNames {
     /// Registers each of `names` that no other task watches, until the returned guard is dropped.
-    fn enter<'a>(&'a self, prefix: &'a str, names: &[String]) -> WatchedHere<'a> {
+    fn enter<'a>(&'a self, prefix: &'a str, names: &[String]) -> WatchGuard<'a> {
         let mut entries = self.entries();
         let is_new = |name: &&String| entries.insert((prefix.to_owned(), (*name).clone()));
-        WatchedHere { all: self, prefix, names: names.iter().filter(is_new).cloned().collect() }
+        WatchGuard { all: self, prefix, names: names.iter().filter(is_new).cloned().collect() }
     }
 
     fn entries(&self) -> MutexGuard<'_, HashSet<(String, String)>> {
@@ -110,7 +110,7 @@ impl<'a> LookAhead<'a> {
     }
 }
 
-impl Drop for WatchedHere<'_> {
+impl Drop for WatchGuard<'_> {
     fn drop(&mut self) {
         let mut entries = self.all.entries();
         for name in self.names.drain(..) {

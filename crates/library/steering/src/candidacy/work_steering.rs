@@ -153,7 +153,7 @@ impl WorkSteering {
         interval: Duration,
         now: Moment,
     ) -> bool {
-        if self.directory.is_set() {
+        if self.directory.is_election_set() {
             return false;
         }
         let Some(entry) = entries.iter().next() else { return false };

@@ -77,7 +77,7 @@ impl ElectionSet {
     pub fn end(self) -> impl Future<Output = ()> + Send + use<> {
         self.started.values().for_each(CancellationToken::cancel);
         // A single election reports its end by itself, after its release.
-        if self.candidacy.directory().is_set() {
+        if self.candidacy.directory().is_election_set() {
             self.candidacy.change(Change::Withdraw);
         }
         self.candidacy.ended()

@@ -84,7 +84,8 @@ impl Candidacy {
         let CandidacyState { node, member, directory, port, entries } = &*self.shared;
         let takes_turns = settings.policy.takes_turns();
         let pauses = PauseRules::checked_by(port.pause_check());
-        let task = ElectionTask::new(settings, pauses).as_member(directory.is_set().then_some(*member));
+        let task =
+            ElectionTask::new(settings, pauses).as_member(directory.is_election_set().then_some(*member));
         // Only the scheduler ends this wait, when it knows who goes first.
         task.control.defer(Duration::MAX);
         let handle = task.steering_handle();
@@ -156,7 +157,7 @@ impl JoinedElection {
     #[must_use]
     pub fn candidacy_ended(&self) -> Option<CancellationToken> {
         let candidacy = &self.membership.as_ref()?.candidacy;
-        (!candidacy.directory().is_set()).then(|| candidacy.ended_token())
+        (!candidacy.directory().is_election_set()).then(|| candidacy.ended_token())
     }
 
     /// Runs the election as [`ElectionTask::run`] does. If the scheduler of its candidacy breaks, it hands over and ends:

@@ -26,7 +26,7 @@ pub(crate) struct DecisionInputs<'a> {
     pub(crate) me: &'a CandidateStatus,
     pub(crate) requests: &'a KnownRequests,
     pub(crate) roster: &'a Roster,
-    pub(crate) is_set: bool,
+    pub(crate) is_election_set: bool,
     /// Whether the roster was read no earlier than the requests for these elections.
     pub(crate) is_roster_current: bool,
     /// Whether it is not, but may be after the next read.
@@ -129,7 +129,7 @@ impl Decision<'_> {
             holds_back,
             stands_in: entry.reserved_since.is_some(),
             has_handed_over: entry.last_handover.is_some(),
-            is_set: self.inputs.is_set,
+            is_election_set: self.inputs.is_election_set,
         });
         let Placement { defer, hand_over, .. } = placement;
         let for_new_name = ttl / NEW_NAME_WAITS_OF_TTL;

@@ -68,7 +68,7 @@ mod tests {
         let before = roster_with(1);
         let after = roster_with(2);
         let current = DecisionInputs {
-            is_set: false,
+            is_election_set: false,
             now: begun,
             me: &CandidateStatus::default(),
             requests: &KnownRequests::default(),

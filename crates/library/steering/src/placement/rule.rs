@@ -114,7 +114,7 @@ pub(crate) struct View<'a> {
     /// Whether it has the name only because a higher priority had read other names.
     pub(crate) stands_in: bool,
     /// Members of a set that have read other names are missing from the contenders.
-    pub(crate) is_set: bool,
+    pub(crate) is_election_set: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -166,7 +166,7 @@ pub(crate) fn place(view: &View<'_>) -> Placement {
         may_fail_back,
         holds_back,
         stands_in,
-        is_set,
+        is_election_set,
     } = *view;
     if is_paused {
         let hand_over = leads.map(|_| HandoverReason::Pause);
@@ -181,7 +181,7 @@ pub(crate) fn place(view: &View<'_>) -> Placement {
         let is_target = |other: &&CandidateStatus| other.id == *to;
         let is_able = contenders.able.iter().any(is_target);
         // The target of a trial is more likely to have ended.
-        let may_be_able = is_set && cause.is_none() && !contenders.unable.iter().any(is_target);
+        let may_be_able = is_election_set && cause.is_none() && !contenders.unable.iter().any(is_target);
         // The target has been restarted, and must not wait for the note of its former process. A trial is for that process.
         let replaces_target = *identity == contenders.me.identity
             && leads.is_none()
@@ -242,7 +242,7 @@ mod tests {
         let view = View {
             stands_in: false,
             has_handed_over: true,
-            is_set: false,
+            is_election_set: false,
             ttl: TTL,
             is_paused,
             switchover,

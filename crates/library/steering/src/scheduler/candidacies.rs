@@ -73,7 +73,7 @@ impl Candidacies {
 
     pub(super) fn add(&mut self, id: CandidacyId, steering: Box<Steering>) {
         let now = uptime(clock::now().at);
-        let is_in_singles = !steering.is_set() && self.singles < MAX_NOTES;
+        let is_in_singles = !steering.is_election_set() && self.singles < MAX_NOTES;
         self.singles += usize::from(is_in_singles);
         let read = ReadState::Idle(now);
         self.entries.insert(id, Entry { steering, read, checked: now, needs_decision: false, is_in_singles });
@@ -210,7 +210,9 @@ impl Candidacies {
         self.ticks += 1;
         let period = pacing::ticks_per_idle_check(self.len());
         let is_due = |id: CandidacyId, entry: &Entry| {
-            id % period == self.ticks % period || entry.steering.may_change() || entry.steering.is_set()
+            id % period == self.ticks % period
+                || entry.steering.may_change()
+                || entry.steering.is_election_set()
         };
         let due: Vec<_> =
             self.entries.iter().filter(|(id, entry)| is_due(**id, entry)).map(|(id, _)| *id).collect();

@@ -48,7 +48,7 @@ impl Leader {
     /// Decides so long after the election, and returns how many handovers have begun in all.
     fn decide(&mut self, after: Duration) -> usize {
         let inputs = DecisionInputs {
-            is_set: false,
+            is_election_set: false,
             now: self.elected.at.plus(after),
             me: &CandidateStatus::default(),
             requests: &self.requests,

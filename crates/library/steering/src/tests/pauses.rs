@@ -118,7 +118,7 @@ impl Leader {
         let mut roster = Roster::default();
         roster.learn(now, &[vec![other.note(TTL)]]);
         let inputs = DecisionInputs {
-            is_set: false,
+            is_election_set: false,
             now,
             me: &CandidateStatus::default(),
             requests: &self.requests,

@@ -36,10 +36,10 @@ impl AgentStatus {
             return None;
         }
         let status: Self = serde_json::from_str(body).ok()?;
-        (status.election.is_some() || status.is_set()).then_some(status)
+        (status.election.is_some() || status.is_election_set()).then_some(status)
     }
 
-    pub(super) fn is_set(&self) -> bool {
+    pub(super) fn is_election_set(&self) -> bool {
         self.elections.is_some()
     }
 

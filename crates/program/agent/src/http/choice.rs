@@ -29,7 +29,7 @@ pub(super) fn parameter<'a>(query: Option<&'a str>, name: &'a str) -> impl Itera
 impl Endpoints {
     /// Whether a request is about all elections of a set.
     pub(super) fn is_about_set(&self, query: Option<&str>) -> bool {
-        self.directory.is_set() && parameter(query, "election").next().is_none()
+        self.directory.is_election_set() && parameter(query, "election").next().is_none()
     }
 
     /// The elections that a request names, or all if it names none. Fails if this process does not take part

@@ -76,9 +76,9 @@ pub(super) async fn resign(
         Err(message) => return Ok(text_response(StatusCode::BAD_REQUEST, message)),
     };
     let entries = endpoints.named(query)?;
-    let is_set = endpoints.directory.is_set();
+    let is_election_set = endpoints.directory.is_election_set();
     let for_ms = whole_ms(stand_back);
-    tracing::info!(peer = %connection.peer, for_ms, elections = is_set.then_some(entries.len()), "asked to resign");
+    tracing::info!(peer = %connection.peer, for_ms, elections = is_election_set.then_some(entries.len()), "asked to resign");
     let now = clock::now().at;
     let led = entries.iter().filter_map(|entry| Some((Arc::clone(entry), entry.handle.term(now)?)));
     let led: Vec<_> = led.collect();

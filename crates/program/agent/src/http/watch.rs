@@ -46,13 +46,13 @@ pub(super) async fn watch(
     RawQuery(query): RawQuery,
 ) -> Result<Response, ErrorResponse> {
     let directory = endpoints.directory.clone();
-    let is_set = directory.is_set();
+    let is_election_set = directory.is_election_set();
     // The first events show the present state, one for each election.
     let events = if endpoints.is_about_set(query.as_deref()) {
-        directory.follow(move |entry| events_of(entry, is_set)).boxed()
+        directory.follow(move |entry| events_of(entry, is_election_set)).boxed()
     } else {
         let entry = endpoints.one(query.as_deref())?;
-        events_of(&entry, is_set)
+        events_of(&entry, is_election_set)
     };
     let Ok(place) = endpoints.watchers.try_acquire_owned() else {
         let message = "too many are watching; try again later".to_owned();
@@ -69,8 +69,9 @@ pub(super) async fn watch(
 }
 
 /// The present state of an election, then its changes.
-fn events_of(entry: &ElectionEntry, is_set: bool) -> BoxStream<'static, NamedEvent> {
-    let name: Option<Arc<str>> = is_set.then(|| entry.handle.candidate_info().election.as_str().into());
+fn events_of(entry: &ElectionEntry, is_election_set: bool) -> BoxStream<'static, NamedEvent> {
+    let name: Option<Arc<str>> =
+        is_election_set.then(|| entry.handle.candidate_info().election.as_str().into());
     let (current, events) = entry.handle.watch(clock::now().at);
     let later = stream::unfold(events, |mut events| async move {
         match events.recv().await {
@@ -130,7 +131,7 @@ pub(super) fn notices(directory: Directory) -> io::Result<impl Future<Output = i
     Ok(async move {
         loop {
             let next_scan = clock::now().at.plus(interval);
-            if directory.is_set() && !ElectionHandle::has_any_been_watched() {
+            if directory.is_election_set() && !ElectionHandle::has_any_been_watched() {
                 alarm.wait(next_scan, clock::now().at).await?;
                 continue;
             }

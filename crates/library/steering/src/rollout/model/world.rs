@@ -435,7 +435,7 @@ impl World {
         let now = self.now;
         let leads = self.voters.lease.as_ref().filter(|lease| lease.id == me.id).map(|lease| lease.term);
         let Placement { defer, hand_over, .. } = place(&View {
-            is_set: false,
+            is_election_set: false,
             stands_in: false,
             has_handed_over: true,
             ttl: TTL,
