@@ -15,13 +15,13 @@ use crate::placement::{SteeringEntries, SteeringEntry};
 use crate::roster::store::RosterStore;
 use crate::roster::{Roster, member_id, note_name};
 
-/// How many notes a member writes per ttl. A note lasts for [`NOTE_TTL_INTERVALS`] intervals, which is less than a ttl. So when the
+/// How many notes a member writes per TTL. A note lasts for [`NOTE_TTL_INTERVALS`] intervals, which is less than a TTL. So when the
 /// lease of a crashed member ends, the others know already which of them takes over.
 const NOTES_PER_TTL: u32 = 4;
 /// In a large group each member writes less often, so that a voter gets at most a hundred of these notes a second.
 const INTERVAL_PER_MEMBER: Duration = Duration::from_millis(10);
 
-/// Work that another member has led for this part of the ttl counts as sound.
+/// Work counts as healthy once another member has led it for the TTL divided by this value.
 const LASTING_PART_OF_TTL: u32 = 2;
 
 /// The members as each voter lists them.
@@ -38,7 +38,7 @@ pub(crate) struct Rebalancer {
     elections: usize,
     /// All members at the last read, including this one if it wants a share.
     members: Members,
-    /// `None` until the members for the present names were asked for.
+    /// `None` until the first read of the members after the election names have changed.
     balancer: Option<Balancer>,
     /// No voter responded to the last request.
     is_cut_off: bool,
@@ -73,7 +73,7 @@ impl Rebalancer {
         (self.ttl / NOTES_PER_TTL).max(self.shortest_interval())
     }
 
-    /// What the voters bear from each of so many members.
+    /// The shortest interval between two notes that keeps the group's load on the voters within the limit.
     pub(crate) fn shortest_interval(&self) -> Duration {
         INTERVAL_PER_MEMBER.saturating_mul(u32::try_from(self.members.len()).unwrap_or(u32::MAX))
     }
@@ -115,13 +115,14 @@ impl Rebalancer {
         }
     }
 
-    /// An empty text removes the note.
+    /// This member's note. An empty `text` removes the member from the list.
     fn note(&self, text: String) -> Note {
         Note { name: note_name(self.member), text, left: self.interval() * NOTE_TTL_INTERVALS }
     }
 
-    /// Whether this process does without a share for a while, because all its work has failed and that of others lasts.
-    /// They would stop sound work for it again and again. If work fails everywhere, all keep their shares.
+    /// Whether this process gives up its share for a while, because all its work fails while that of other
+    /// members runs. Otherwise they would keep stopping healthy work to hand it over. If work fails
+    /// everywhere, all members keep their shares.
     pub(crate) fn is_failing(&mut self, entries: &SteeringEntries, now: Moment) -> bool {
         let checked = std::mem::replace(&mut self.checked, now);
         let is_sound = |entry: &SteeringEntry| entry.handle.holds(now) && !entry.handle.has_failed_work(now);
@@ -151,18 +152,17 @@ impl Rebalancer {
         true
     }
 
-    /// How many members there are.
     pub(crate) fn members(&self) -> usize {
         self.members.len()
     }
 
-    /// Whether a member is in no list of candidates.
+    /// Whether another member of the set is missing from `roster`.
     pub(crate) fn has_unlisted(&self, roster: &Roster, now: Moment) -> bool {
         let listed = roster.priorities(now);
         self.members.keys().any(|member| *member != self.member && !listed.contains_key(member))
     }
 
-    /// Spreads the elections over the members that have this priority, once all have joined.
+    /// Spreads the elections over the members that have this priority, once all elections have joined.
     pub(crate) fn rebalance(
         &mut self,
         entries: &mut SteeringEntries,
@@ -170,7 +170,8 @@ impl Rebalancer {
         priority: u16,
         now: Moment,
     ) {
-        // After this time no member counts a crashed one any more, even if it read the note just before the end.
+        // After this time no member counts a crashed one any more, even if it read the note just before its
+        // expiry.
         let grace_period = self.interval() * (NOTE_TTL_INTERVALS + 1);
         let balancer = match &mut self.balancer {
             Some(balancer) if entries.len() == self.elections => balancer,
@@ -188,7 +189,8 @@ impl Rebalancer {
         for ((entry, order), seen) in entries.iter_mut().zip(orders).zip(seen) {
             entry.leaderless_since =
                 if matches!(seen, Seen::Led(_)) { None } else { entry.leaderless_since.or(Some(now)) };
-            // The rule gives a free election back to the member that has just released it. Its successor goes on.
+            // The balancer would return a free election to the member that has just released it, so the
+            // intended successor keeps campaigning.
             let is_succeeding = entry.order == Order::Campaign
                 && entry.leaderless_since.is_some_and(|since| now.observer_elapsed(since) < interval)
                 && !entry.handle.is_paused();
@@ -212,7 +214,7 @@ fn seen(entry: &SteeringEntry, me: MemberId, now: Moment) -> Seen {
     }
     match entry.handle.leading_member(now) {
         Some(leader) => Seen::Led(leader),
-        // Nobody neglects a paused election.
+        // A paused election must not count as one that its member has failed to take.
         None if entry.handle.is_free(now) && !entry.handle.is_paused() => Seen::Free,
         None => Seen::Unclear,
     }

@@ -17,9 +17,9 @@ use crate::operator_requests::store::requests_key;
 use crate::roster::store::{election_key, set_id, set_key, set_list_key};
 use crate::roster::{CandidateStatus, note_name, ranked};
 
-/// Lists of single elections in one request. Each has a few notes, so a voter is busy for a few milliseconds.
+/// How many candidate lists of single elections one request reads: a few milliseconds of a voter's time.
 const SHORT_LISTS_PER_REQUEST: usize = 200;
-/// The same for lists that may have a hundred notes each: the history, and the candidates of sets.
+/// How many candidate lists of sets one request reads. Each may have a hundred notes.
 const LONG_LISTS_PER_REQUEST: usize = 8;
 
 /// Reads many lists of notes from the same voters.
@@ -29,17 +29,17 @@ pub struct BulkReader<'a> {
     voters: VoterSet,
 }
 
-/// The processes that have the same set of names.
+/// The processes that are configured with the same set of election names.
 #[derive(Clone, Debug)]
 pub struct ListedSet {
-    /// The number of the set: a hash of its names.
+    /// A hash of the set's election names.
     pub id: String,
-    /// Its candidates, the highest priority first. There is at least one.
+    /// The set's candidates, the highest priority first. There is at least one.
     pub candidates: Vec<CandidateStatus>,
 }
 
 impl<'a> BulkReader<'a> {
-    /// Asks only these voters of the store.
+    /// A reader that sends requests only to `voters`.
     #[must_use]
     pub fn new(store: &'a NoteStore, voters: VoterSet) -> Self {
         Self { store, voters }
@@ -51,7 +51,7 @@ impl<'a> BulkReader<'a> {
         self.store.list().is_quorum(self.voters)
     }
 
-    /// The pauses and switchovers.
+    /// Reads the pauses and switchovers of the key prefix.
     pub async fn requests(&mut self) -> OperatorRequests {
         let mut requests = OperatorRequests::default();
         let read = self.read(requests_key).await;
@@ -78,7 +78,7 @@ impl<'a> BulkReader<'a> {
             .collect()
     }
 
-    /// The candidates that name one of these elections alone, by election. Elections without any are left out.
+    /// Reads the candidates that run one of `elections` outside a set. Omits elections without candidates.
     pub async fn candidates(&mut self, elections: &[&str]) -> BTreeMap<String, Vec<CandidateStatus>> {
         let key = |scope: &Scope, election: &&str| election_key(scope, election);
         let lists = self.store.read_many(&mut self.voters, elections, key, SHORT_LISTS_PER_REQUEST).await;
@@ -93,14 +93,14 @@ impl<'a> BulkReader<'a> {
 }
 
 impl ListedSet {
-    /// Whether this leader is one of its candidates.
+    /// Whether this leader is one of the set's candidates.
     #[must_use]
     pub fn has(&self, leader: &Leader) -> bool {
         let id = leader.member().map(note_name);
         self.candidates.iter().any(|candidate| Some(&candidate.id) == id.as_ref())
     }
 
-    /// Whether these are exactly its names.
+    /// Whether the set has exactly these election names.
     #[must_use]
     pub fn consists_of(&self, names: &BTreeSet<String>) -> bool {
         self.id == set_id(names)

@@ -1,7 +1,6 @@
-//! The steering of one candidacy: what it knows, what it tells the others, and what it decides for its elections.
+//! Steers one candidacy: publishes its status, and decides when its elections campaign or hand over.
 //!
-//! It has no task and no timer. The scheduler calls it, and runs the futures that it returns. One read has these steps:
-//! `prepare_read`, `begin_read`, `on_quorum` and `end_read`.
+//! [`Steering`] has no task and no timer. The scheduler calls it, and runs the futures that it returns.
 
 mod clusters;
 pub(crate) mod local_candidate;
@@ -41,22 +40,22 @@ use crate::roster::reading::{Announcement, NotesRead};
 use crate::roster::store::RosterStore;
 use crate::switchover::queue::SwitchoverQueue;
 
-/// How long a note lasts by which a process that ends passes on what it knows of its revision.
+/// The TTL of the final note, in which a stopping process passes on news about its revision.
 const LAST_NOTE_TTL: Duration = Duration::from_secs(1);
 
 /// A change of the elections of a candidacy.
 pub(crate) enum Change {
-    /// The names of all, including those that have yet to join. Others are no longer steered.
+    /// The new list of election names, including elections that have yet to join. Steering drops all others.
     Names(BTreeSet<String>),
     Join(EntryId, SteeringHandle, CandidateControl),
     Event(SteeringHandle, Box<ElectionEvent>),
     Leave(EntryId, SteeringHandle),
-    /// All are being handed over, and this process wants no share any more.
+    /// The process is handing over all its elections, and gives up its share of the set.
     Withdraw,
 }
 
 pub(crate) struct SteeringSettings {
-    /// The number of this candidacy.
+    /// The random ID by which other candidates know this candidacy.
     pub(crate) member: MemberId,
     pub(crate) preference: Preference,
     pub(crate) directory: Directory,
@@ -64,38 +63,38 @@ pub(crate) struct SteeringSettings {
 }
 
 pub(crate) struct Steering {
-    /// Replaced when the names change, because the list of candidates belongs to the names.
+    /// Replaced when the election names change, because each list of names has its own roster.
     roster_store: RosterStore,
-    /// The former one, from which this candidate has yet to remove its notes.
+    /// The previous roster, from which this candidate has yet to remove its notes.
     left_store: Option<Box<RosterStore>>,
     switchovers: SwitchoverQueue,
     directory: Directory,
     admission: Admission,
     local: LocalCandidate,
     entries: SteeringEntries,
-    /// `None` unless the elections are spread.
+    /// `None` unless the elections are balanced across the members of a set.
     rebalancer: Option<Box<Rebalancer>>,
-    /// `None` without a command.
+    /// `None` unless the process runs a command.
     work: Option<Box<WorkSteering>>,
     /// The switchover to request at the end of the present read.
     wanted_move: Option<Box<Move>>,
     view: VoterView,
     clusters: ClusterWatch,
     pending_actions: PendingActions,
-    /// When it has last decided, unless there were operator requests then.
+    /// The time of the last decision, if that was for a set without operator requests.
     routine_decision: Option<Moment>,
     /// The status of this candidate has changed since its last note.
     is_note_outdated: bool,
-    /// Cancelled by its tombstone.
+    /// Cancelled when the candidacy removes its note from the voters.
     unlisted: CancellationToken,
-    /// Tells the elections that nobody steers them any more.
+    /// When dropped, tells the elections that nobody steers them any more.
     _ended: DropGuard,
 }
 
-/// What a change makes necessary.
+/// What the scheduler has to do after a [`Change`].
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Need {
-    /// To see whether the status of the candidate has changed.
+    /// Check whether the status of the candidate has changed.
     Check,
     Decision,
     Read,
@@ -176,12 +175,12 @@ impl Steering {
         self.pending_actions.may_change
     }
 
-    /// How many processes share its set, if the elections are spread.
+    /// How many processes share the candidacy's set; `None` unless the set is balanced.
     pub(crate) fn members(&self) -> Option<usize> {
         self.rebalancer.as_deref().map(Rebalancer::members)
     }
 
-    /// Takes constant or logarithmic time, unless the names change.
+    /// Applies `change` in constant or logarithmic time, unless the names change.
     pub(crate) fn apply(&mut self, change: Change, requests: &KnownRequests) -> Need {
         let is_spread = self.rebalancer.is_some();
         match change {
@@ -232,7 +231,8 @@ impl Steering {
         }
     }
 
-    /// Notes requests that the read of another candidacy has brought. Returns whether they concern this one.
+    /// Returns whether `new` requests, read by another candidacy, concern this one. If so, outdates the
+    /// roster.
     pub(crate) fn on_requests(&mut self, new: &Topics) -> bool {
         let is_concerned = self.entries.are_concerned_by(new);
         if is_concerned {
@@ -241,7 +241,7 @@ impl Steering {
         is_concerned
     }
 
-    /// Whether hints name its list of candidates, or one of its elections.
+    /// Whether hints name this candidacy's roster or one of its elections.
     pub(crate) fn is_called_by(&self, hinted: &Topics) -> bool {
         hinted.names(self.roster_store.topic()) || self.entries.are_concerned_by(hinted)
     }
@@ -251,7 +251,7 @@ impl Steering {
         self.view.roster.may_have_earlier_version()
     }
 
-    /// The smallest audience that has all its rivals.
+    /// The smallest audience for a hint that reaches all other candidates.
     pub(crate) fn audience(&self) -> Audience {
         if self.is_election_set() || self.has_earlier_rival() { Audience::Prefix } else { Audience::Election }
     }
@@ -270,7 +270,7 @@ impl Steering {
         self.refresh_work(requests, now) || is_news
     }
 
-    /// The same for its work and its revision. These stay as they are until a wanted switchover has been requested.
+    /// Updates the published work and revision, unless a switchover is pending. Returns whether they changed.
     fn refresh_work(&mut self, requests: &KnownRequests, now: Moment) -> bool {
         let (Some(work), None) = (&mut self.work, &self.wanted_move) else { return false };
         let VoterView { roster, has_quorum, .. } = &self.view;
@@ -296,7 +296,7 @@ impl Steering {
         if is_informed && let Some(rebalancer) = &mut self.rebalancer {
             rebalancer.rebalance(&mut self.entries, roster, me.priority, now);
         }
-        // A member that is in no list of candidates may run 8712a15, which shares reads for half an interval.
+        // A member that is in no roster may run 0.1.0-pre2, which reuses reads for half an interval.
         let has_unlisted =
             self.rebalancer.as_ref().is_some_and(|rebalancer| rebalancer.has_unlisted(roster, now));
         let slower = if has_unlisted { interval(ttl) / 2 } else { Duration::ZERO };
@@ -310,7 +310,7 @@ impl Steering {
             is_roster_current: self.view.is_roster_current(),
             awaits_roster: self.view.awaits_roster(),
             is_informed,
-            // The core counts this from when the voters are back, which leaves time to read of a pause.
+            // The core starts this delay when the voters are back, which leaves time to read a pause.
             min_defer: if self.view.has_read() {
                 Duration::ZERO
             } else {
@@ -355,12 +355,11 @@ impl Steering {
         })
     }
 
-    /// How long its notes last.
     fn note_ttl(&self) -> Duration {
         self.interval().max(interval(self.directory.candidate_info().ttl)) * NOTE_TTL_INTERVALS
     }
 
-    /// Returns what has to be done before the next note is written, if anything. Call it again after that.
+    /// Refreshes the status. Returns a job that must finish before the next note is written, if there is one.
     fn prepare_read(&mut self, requests: &KnownRequests, now: Moment) -> Option<BoxFuture<'static, ()>> {
         self.clusters.refresh(&mut self.local.candidate, &self.directory, &self.entries, now);
         self.refresh(requests, now);
@@ -376,7 +375,7 @@ impl Steering {
         Some(self.work.as_mut()?.save()?.boxed())
     }
 
-    /// Returns its next note, with a hint if the others have to be notified.
+    /// Adds the candidate's next note to `batch`, with a hint if the other candidates must be notified.
     pub(crate) fn begin_read(
         &mut self,
         requests: &KnownRequests,
@@ -404,7 +403,8 @@ impl Steering {
         ReadStart::Announced(PendingRead { index, notified })
     }
 
-    /// Takes in what a quorum shows, which silent voters must not delay. Returns the further requests of a set.
+    /// Decides from the responses of a quorum, so that silent voters cause no delay. For a set, the returned
+    /// future renews this process's membership.
     pub(crate) fn on_quorum(
         &mut self,
         pending: PendingRead,
@@ -428,7 +428,7 @@ impl Steering {
         members.map(|members| EndingRead { pending, members }).boxed()
     }
 
-    /// Takes in the responses of all voters. Returns the operator requests to write.
+    /// Decides from the responses of all voters. Returns the operator requests to write.
     pub(crate) fn end_read(
         &mut self,
         EndingRead { pending: PendingRead { index, notified }, members }: EndingRead,
@@ -438,14 +438,14 @@ impl Steering {
     ) -> Vec<Note> {
         let now = clock::now();
         let election = &self.directory.candidate_info().election;
-        // If the names have changed meanwhile, these are the members of another set.
+        // If the names have changed meanwhile, `members` belongs to the previous set.
         if let (Some(rebalancer), Some(members), None) = (&mut self.rebalancer, members, &self.left_store) {
             rebalancer.learn(election, members);
         }
         self.view.learn(now.at, read, index, &self.directory);
         self.view.end_read();
         self.clusters.report(election, &self.local.candidate, &self.view.roster, &self.entries, now.at);
-        // The list has shown a rival that has not understood the hint.
+        // Repeat the hint on the prefix's channel, because versions up to 0.2.0 ignore the election's.
         self.pending_actions.calls |= notified == Some(Audience::Election) && self.has_earlier_rival();
         self.view.log_refusal(read, index, election, log);
         self.decide(requests, now.at, log);
@@ -453,7 +453,7 @@ impl Steering {
         if !self.view.awaits_roster() {
             let mut finished = self.entries.finished_switchovers(requests, read.is_informed);
             if self.has_earlier_rival() {
-                // If that one leads, it does not see them.
+                // A leader of version 0.2.0 cannot see these switchovers, so it would never end them.
                 finished.extend(self.entries.outlived_switchovers(requests, now.at));
             }
             notes.extend(finished.iter().map(|election| requests.all().to_end_switchover(now, election)));
@@ -464,7 +464,7 @@ impl Steering {
         notes
     }
 
-    /// Prepares its end. Returns what stores its ledger, if that has changed.
+    /// Prepares the candidacy's end. Returns a job that saves the ledger, if the ledger has changed.
     pub(crate) fn prepare_end(&mut self, requests: &KnownRequests) -> Option<BoxFuture<'static, ()>> {
         self.wanted_move = None;
         // Work that has just failed may have withdrawn a proof.
@@ -472,7 +472,7 @@ impl Steering {
         Some(self.work.as_mut()?.save()?.boxed())
     }
 
-    /// Returns what removes its note, or a last note with news about its revision and a hint.
+    /// The announcement that removes the candidate's note, or replaces it with news about its revision.
     pub(crate) fn tombstone(&mut self) -> Option<Announcement> {
         self.unlisted.cancel();
         // The others may not have read a verdict that was published a moment ago.
@@ -483,7 +483,7 @@ impl Steering {
         self.roster_store.announcement(Some(note), has_update.then(|| self.audience()))
     }
 
-    /// What removes it from the members of its set.
+    /// Returns a job that removes this process from the members of its set.
     pub(crate) fn leave_set(&self) -> impl Future<Output = Option<MembersRead>> + use<> {
         self.leave_members(self.roster_store.clone())
     }

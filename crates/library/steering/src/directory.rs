@@ -1,7 +1,7 @@
 //! The elections that a process takes part in, listed for HTTP, metrics and the status file.
 //!
-//! A process takes part in one election, or in a set whose names may change. Followers also get elections that join
-//! later.
+//! A process takes part in one election, or in a set whose names may change. [`Directory::follow`] also
+//! covers elections that join later.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -24,15 +24,15 @@ use crate::rollout::WorkPolicy;
 use crate::roster::{CandidateStatus, Roster};
 use crate::switchover::queue::SwitchoverQueue;
 
-/// How long a candidate stays away from an election of a set that it resigned, as a part of the ttl: long enough for
-/// another one to be elected, but less than the ttl for which the others wait before they hand an election over to it.
+/// A candidate that resigns one election of a set stays out for the TTL divided by this value. That is enough
+/// to elect a successor, and less than the TTL that other members wait before handing an election back.
 const AWAY_PART_OF_TTL: u32 = 4;
 
-/// What others can read about an election, and request from it.
+/// The handles through which the rest of the process observes and controls one election.
 pub struct ElectionEntry {
-    /// Who leads.
+    /// Reads the election's state, such as its leader.
     pub handle: ElectionHandle,
-    /// Reports on the work.
+    /// Reports the state of the work to the election.
     pub work: WorkHandle,
     /// Verifies the leadership by a quorum round.
     pub verifier: Verifier,
@@ -40,7 +40,7 @@ pub struct ElectionEntry {
     pub resigner: Resigner,
     /// Requests a handover to a certain candidate.
     pub switchovers: SwitchoverQueue,
-    /// How far a handover is.
+    /// The election's progress, for callers that wait for a handover.
     pub progress: watch::Receiver<ElectionProgress>,
     control: CandidateControl,
     roster: watch::Receiver<Roster>,
@@ -48,8 +48,8 @@ pub struct ElectionEntry {
 }
 
 impl ElectionEntry {
-    /// While this is set, the candidate counts as a standby also between two campaigns. Else each gap would fail a switchover,
-    /// and begin the delay of a failback anew.
+    /// Sets whether the candidate counts as a standby between two campaigns. Otherwise each gap would fail a
+    /// switchover, and restart the failback delay.
     pub fn set_repeats_campaigns(&self, repeats: bool) {
         self.control.set_repeats_campaigns(repeats);
     }
@@ -60,7 +60,7 @@ impl ElectionEntry {
         self.roster.borrow().present(now).cloned().collect()
     }
 
-    /// The state of the leader's work, here or as another leader has published it; `None` if only the lease counts.
+    /// The work state of the leader, whether local or remote; `None` if no leader reports one.
     #[must_use]
     pub fn leader_work(&self, now: Moment) -> Option<WorkState> {
         if self.handle.holds(now) {
@@ -70,8 +70,7 @@ impl ElectionEntry {
         self.roster.borrow().work_state(&self.handle.candidate_info().election, &leader, now)
     }
 
-    /// Until when [`Directory::resign`] has asked this candidate not to campaign, for an owner that starts and stops its
-    /// campaigns.
+    /// The end of the cooldown from [`Directory::resign`], for callers that start campaigns themselves.
     #[must_use]
     pub fn away_until(&self) -> Option<Moment> {
         *self.away_until.lock().unwrap_or_else(PoisonError::into_inner)
@@ -97,7 +96,7 @@ pub type ElectionEntries = BTreeMap<String, Arc<ElectionEntry>>;
 /// How many elections a process takes part in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mode {
-    /// One, which is there from the start to the end.
+    /// A single election, for the whole life of the directory.
     One,
     /// A set, which may be empty for a while.
     Set {
@@ -121,13 +120,13 @@ struct DirectoryState {
     away_until_boot_ns: AtomicU64,
     /// The worker of all elections fails its health check. Changed only while `entries` is locked.
     is_unhealthy: AtomicBool,
-    /// The set has no names. Without that, `entries` is empty only until its elections have joined.
+    /// The set has no election names. Otherwise `entries` is empty only until the elections have joined.
     has_no_names: AtomicBool,
     /// The candidates of the election or set, as the voters listed them last.
     roster: watch::Sender<Roster>,
     /// Set if the process runs a command.
     work_policy: OnceLock<WorkPolicy>,
-    /// How its revision stands, if it has trials.
+    /// The status of this candidate's revision; `None` if rollout trials are off.
     revision: watch::Sender<Option<RevisionStatus>>,
 }
 
@@ -194,7 +193,7 @@ impl Directory {
         });
     }
 
-    /// Removes an election of a set that has ended. A newer one of the same name stays.
+    /// Removes an ended election from a set. A newer election of the same name stays.
     pub fn leave(&self, entry: &Arc<ElectionEntry>) {
         if !self.is_election_set() {
             return;
@@ -206,7 +205,7 @@ impl Directory {
         });
     }
 
-    /// What all elections have in common.
+    /// The identity, TTL and other settings that all elections of the directory share.
     #[must_use]
     pub fn candidate_info(&self) -> &CandidateInfo {
         &self.shared.candidate_info
@@ -248,18 +247,18 @@ impl Directory {
         self.shared.roster.send_replace(roster);
     }
 
-    /// Records that the process runs a command. To be called before it joins any election.
+    /// Records that the process runs a command. Call this before joining any election.
     pub fn set_work_policy(&self, policy: WorkPolicy) {
         self.shared.work_policy.get_or_init(|| policy);
     }
 
-    /// `None` unless the process runs a command.
+    /// The rules for moving work between candidates; `None` unless the process runs a command.
     #[must_use]
     pub fn work_policy(&self) -> Option<&WorkPolicy> {
         self.shared.work_policy.get()
     }
 
-    /// How the revision of this candidate stands, now and after each change; `None` if it has no trials.
+    /// Watches the status of this candidate's revision, which is `None` if rollout trials are off.
     #[must_use]
     pub fn revision(&self) -> watch::Receiver<Option<RevisionStatus>> {
         self.shared.revision.subscribe()
@@ -271,7 +270,7 @@ impl Directory {
         self.shared.revision.send_replace(revision);
     }
 
-    /// All elections that there are now, by name.
+    /// All current elections, sorted by name.
     #[must_use]
     pub fn all(&self) -> Vec<Arc<ElectionEntry>> {
         self.shared.entries.borrow().values().cloned().collect()
@@ -283,7 +282,7 @@ impl Directory {
         self.shared.entries.borrow().get(&check_election(election).ok()?).cloned()
     }
 
-    /// The elections of the slots from 1 on, of a name that several may hold.
+    /// For a name with several holders, the elections of all slots but slot 0.
     #[must_use]
     pub fn further_slots(&self, checked_name: &str) -> Vec<Arc<ElectionEntry>> {
         let entries = self.shared.entries.borrow();
@@ -306,9 +305,9 @@ impl Directory {
         })
     }
 
-    /// Requests a handover of these elections, and returns for how long this candidate does not campaign for them. If
-    /// it resigns `all`, it has no share of the set meanwhile. If it resigns only some, that time is short: otherwise
-    /// the others would hand over elections to it that it does not take.
+    /// Resigns `entries`, and returns the cooldown before this candidate campaigns for them again. With
+    /// `all`, the candidate has no share of the set meanwhile. Otherwise a balanced set caps the cooldown,
+    /// because other members would hand over elections that this candidate does not take.
     #[must_use]
     pub fn resign(&self, entries: &[Arc<ElectionEntry>], all: bool, wanted: Duration) -> Duration {
         let is_balanced = matches!(self.shared.mode, Mode::Set { weight: Some(_) });
@@ -327,7 +326,7 @@ impl Directory {
         away
     }
 
-    /// What is left at `now` of the time for which this candidate has resigned all elections.
+    /// The remaining cooldown, if this candidate has resigned all elections.
     #[must_use]
     pub fn away_for(&self, now: Moment) -> Option<Duration> {
         let until = self.shared.away_until_boot_ns.load(Ordering::Relaxed);

@@ -1,6 +1,6 @@
-//! Who led, from when to when, and why it ended. Each leader writes this down at its beginning and at its end.
+//! The history of leaderships: who led when, and why each term ended. Leaders record their start and end.
 //!
-//! For people. Times are those of the leaders' wall clocks.
+//! The history is meant for operators. Times come from the leaders' wall clocks.
 
 pub(crate) mod bucket;
 pub(crate) mod query;
@@ -17,33 +17,33 @@ use quorate_runtime::{Tenure, printable, rfc3339};
 
 use crate::notes::shorten_to_fit;
 
-/// For a leader that wrote no end, although another one followed.
+/// The end reason of a leadership that has a successor, but no recorded end.
 const EXPIRED: &str = "expired";
-/// Time after which a leader has written down why it ended, in microseconds: twice the time that candidates give it.
+/// How long a leader may take to record why its term ended: twice the delay before candidates read.
 const SETTLES_AFTER_US: u64 = 2_000_000;
 /// How many characters are left of an identity that does not fit into a note.
 const SHORTENED: usize = 60;
-/// How far a measured gap may differ from the leaders' times, in ms: by a release on its way, and by their clocks.
+/// How far a measured gap may differ from the leaders' timestamps, due to release latency and clock skew.
 const GAP_TOLERANCE_MS: f64 = 50.0;
 
-/// How a leadership is stored at the voters, and what is concluded where its end is missing.
+/// Converts a leadership to and from a note, and infers its end if the leader has recorded none.
 pub(crate) trait StoredTenure: Sized {
     /// The note about this leadership, which replaces the one before. Long names are cut or left out until it fits.
     fn note(&self) -> Note;
 
-    /// Makes the texts printable, because anybody may have written them.
+    /// Parses a note, and makes its texts printable, because they are untrusted.
     fn read(note: &Note) -> Option<Self>;
 
-    /// Whether it counts as expired, but ended so recently that its leader may still write down why.
+    /// Whether the leadership counts as expired, but so recently that its leader may still record a reason.
     fn is_unsettled(&self, wall_us: u64) -> bool;
 
-    /// Whether its leader has not written down why it ended.
+    /// Whether the leadership has ended without its leader recording why.
     fn is_expired(&self) -> bool;
 
-    /// Removes the end that was concluded from the next leadership.
+    /// Removes the end that was inferred from the next leadership.
     fn reopen(&mut self);
 
-    /// Concludes the missing end of this leadership from the next one of the election.
+    /// Infers the missing end of this leadership from the next one of the election.
     fn end_before(&mut self, next: &Self);
 }
 
@@ -97,13 +97,13 @@ impl StoredTenure for Tenure {
     }
 }
 
-/// The leaderships at these voters, oldest first.
+/// Merges the voters' history notes into leaderships, oldest first.
 #[must_use]
 pub(crate) fn merged(responses: &[Vec<Note>]) -> Vec<Tenure> {
     concluded(gathered(responses.iter().flatten()))
 }
 
-/// What these notes say of each leadership, by election and term.
+/// Parses history notes into one entry per leadership, sorted by election and term.
 pub(crate) fn gathered<'a>(notes: impl Iterator<Item = &'a Note>) -> Vec<Tenure> {
     let mut known: BTreeMap<(String, Term), Tenure> = BTreeMap::new();
     for tenure in notes.filter_map(Tenure::read) {
@@ -122,8 +122,8 @@ pub(crate) fn has_end(note: &Note) -> bool {
     Tenure::read(note).is_some_and(|tenure| tenure.to.is_some())
 }
 
-/// Takes each gap from the times of the two leaderships if the measured one contradicts them. A successor that was cut off
-/// or stopped has not seen when the last leader ended. `all` has the oldest first.
+/// Replaces each measured leaderless gap that contradicts the leaders' timestamps: a successor that was cut
+/// off or suspended has not seen when its predecessor ended. `all` must be sorted oldest first.
 pub(crate) fn reconcile_gaps(all: &mut [Tenure]) {
     let mut ends: BTreeMap<String, Option<Timestamp>> = BTreeMap::new();
     for tenure in all {
@@ -140,13 +140,13 @@ pub(crate) fn reconcile_gaps(all: &mut [Tenure]) {
     }
 }
 
-/// For how long nobody led, for people.
+/// Formats a leaderless gap in milliseconds or seconds.
 #[must_use]
 pub fn gap_text(ms: f64) -> String {
     if ms < 1000.0 { format!("{ms} ms") } else { format!("{:.1} s", ms / 1e3) }
 }
 
-/// Adds the ends that follow from the next leaderships, and sorts the oldest first.
+/// Infers each missing end from the following leadership, and sorts the oldest first.
 pub(crate) fn concluded(mut all: Vec<Tenure>) -> Vec<Tenure> {
     for index in 1..all.len() {
         let (before, from) = all.split_at_mut(index);

@@ -1,12 +1,13 @@
 //! Pauses, switchovers, priorities, balance and rollouts; the list of candidates, and the history of leaders. One task
 //! (`scheduler`) does this for any number of candidacies (`candidacy`), each of which is a single election or a set.
 //!
-//! All of it is in notes at the voters (protocol.md §8). They decide when this candidate asks for a lease, and whether
-//! it hands over; the voters decide who gets the lease. So no note can make two leaders, and a candidate without the
-//! right to read the notes takes part as if there were none.
+//! Steering keeps its shared state in *notes* at the voters (protocol.md §8). Notes decide when a candidate
+//! campaigns and when it hands over, but only the voters grant the lease. So no note can make two leaders,
+//! and a candidate without permission to read notes takes part as if there were none.
 //!
-//! A [`Node`] puts an election of the runtime together with its steering. A *handover* is any end of a leadership by a
-//! release, and a *switchover* is one to a chosen candidate. A *notification* tells candidates to look at the voters.
+//! A [`Node`] puts an election of the runtime together with its steering. A *handover* is any end of a
+//! leadership by a release, and a *switchover* is one to a chosen candidate. A *hint* is a Pub/Sub message
+//! that makes candidates read the notes.
 
 mod balance;
 mod bulk_read;

@@ -1,8 +1,8 @@
-//! A process at the voters of one key prefix: the one place where an election is put together.
+//! Assembles the elections and locks that a process has under one key prefix.
 //!
-//! A [`Node`] takes locks, and has candidacies. A candidacy is for a set of elections, and a single election is a
-//! set of one. One scheduler follows pauses, switchovers, priorities and balance for all candidacies. A
-//! lock has no candidacy, so it starts none of this.
+//! A [`Node`] takes locks, and has candidacies. A candidacy is for a set of elections, and a single election
+//! is a set of one. One scheduler follows pauses, switchovers, priorities and balance for all candidacies. A
+//! lock has no candidacy, so it starts no scheduler.
 
 mod election_set;
 mod joined;
@@ -25,7 +25,7 @@ use crate::directory::{Directory, ElectionEntry, Mode};
 use crate::pause::PauseRules;
 use crate::scheduler::ports::Schedulers;
 
-/// Clones are the same node.
+/// Creates a process's elections and locks under one key prefix. Clones share their state.
 #[derive(Clone)]
 pub struct Node {
     shared: Arc<NodeState>,
@@ -40,8 +40,8 @@ struct NodeState {
 }
 
 impl Node {
-    /// Connects to no voter yet. The settings of its elections must have the same `lists`. Nodes that share their
-    /// connections share the `admission`, too.
+    /// Creates a node without connecting to any voter. The settings of its elections must have the same
+    /// `lists`. Nodes that share their connections share the `admission`, too.
     #[must_use]
     pub fn new(voters: &[Voter], lists: Arc<VoterLists>, key_prefix: &str, admission: Admission) -> Self {
         let voters: Arc<[Voter]> = voters.iter().map(|voter| voter.for_prefix(key_prefix)).collect();
@@ -52,19 +52,19 @@ impl Node {
         Self { shared: Arc::new(state) }
     }
 
-    /// Its voters by name, and which of them decide.
+    /// The names of the node's voters, and which of them count for a quorum.
     #[must_use]
     pub fn lists(&self) -> &Arc<VoterLists> {
         &self.shared.lists
     }
 
-    /// Limits how many of its candidates ask the voters at a time.
+    /// Limits how many of the node's candidates send requests at a time.
     #[must_use]
     pub fn admission(&self) -> &Admission {
         self.shared.resources.admission()
     }
 
-    /// Each voter whose last request has failed, and why, if the others are not a quorum.
+    /// The name and last error of each failing voter; `None` while the remaining voters are a quorum.
     #[must_use]
     pub fn missing_voters(&self) -> Option<BTreeMap<String, String>> {
         let voters = &self.shared.voters;
@@ -113,7 +113,7 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// The same.
+    /// If the operating system gives no random bits.
     pub fn join_listed(
         &self,
         settings: ElectionSettings,

@@ -1,5 +1,4 @@
-//! Notes are short texts with a ttl, which every voter stores: how they are read and written, and what candidates say in
-//! them about themselves.
+//! Notes are short texts with a TTL, of which every voter stores a copy. This layer knows no feature.
 
 pub(crate) mod digest;
 pub(crate) mod store;
@@ -7,12 +6,12 @@ pub(crate) mod unknown;
 
 use quorate_redis::Note;
 
-/// The election that a note is about, by its name alone.
+/// The election in a note's name, which is `KIND ELECTION` or `TERM ELECTION`.
 pub(crate) fn election_of(note: &Note) -> Option<&str> {
     Some(note.name.split_once(' ')?.1)
 }
 
-/// A value as the text of a note, after as many steps of `shorten` as it takes to fit.
+/// Serializes `value` as JSON, applying the steps of `shorten` in order until the text fits into a note.
 pub(crate) fn shorten_to_fit<T: Clone + serde::Serialize>(value: &T, shorten: &[fn(&mut T)]) -> String {
     let mut value = value.clone();
     let mut steps = shorten.iter();

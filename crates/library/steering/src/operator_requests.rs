@@ -1,11 +1,12 @@
 //! Operator requests: a pause, in which nobody leads for a while, or a switchover to a certain candidate.
 //!
-//! Each request is a note at every voter, with a growing number; the newest counts. Another note withdraws it. A note
-//! lasts at least as long as the one that it replaces, or a voter that was away could bring that back.
-//! Ended requests take no room from others: voters drop the oldest of them first, and candidates go on remembering them.
+//! Each request is a note at every voter, with a growing number; the newest counts. Another note withdraws
+//! it. A note lasts at least as long as the one that it replaces, or a voter that was unreachable could
+//! revive the old request. Ended requests take no room from others: voters drop the oldest of them first, and
+//! candidates go on remembering them.
 //!
-//! All elections of a key prefix share one list, except for switchovers that are *stored apart*, in a key of their election.
-//! Those of rollouts are, because there may be hundreds at a time.
+//! All elections of a key prefix share one list, except for switchovers that are *stored apart*, in a key of
+//! their election. Rollouts store their switchovers apart, because there may be hundreds at a time.
 
 mod kinds;
 pub(crate) mod known;
@@ -24,26 +25,29 @@ use serde::{Deserialize, Serialize};
 pub use self::kinds::{PauseRequest, Switchover, SwitchoverCause};
 use crate::notes::store::Responses;
 
-/// How long an ended request is remembered: a voter that was away, or whose clock is behind, may still show it.
+/// How long an ended request is remembered: a voter that was unreachable, or whose clock is behind, may still
+/// show it.
 pub(crate) const TOMBSTONE_TTL: Duration = Duration::from_hours(2);
 /// How much longer the note that ends a pause lasts than the pause.
 const TOMBSTONE_EXTRA_TTL: Duration = Duration::from_mins(10);
-/// How long the note that ends a switchover lasts. All candidates have read it by then, and remember it. There may be
-/// one for each of many elections, so it must not stay for long.
+/// The TTL of the note that ends a switchover. All candidates have read and remembered the note by then. The
+/// TTL is short because each of many elections may have such a note.
 const SWITCHOVER_TOMBSTONE_TTL: Duration = Duration::from_mins(1);
-/// With so many requests in force, a further pause is refused. The rest of [`MAX_NOTES`] is left to switchovers.
+/// With this many requests in force, a further pause is refused. The rest of [`MAX_NOTES`] is left to
+/// switchovers.
 pub const MAX_PAUSES: usize = MAX_NOTES * 9 / 10;
-/// The same for a switchover. The rest is for the pause of all, and for requests that are written at the same moment.
+/// With this many requests in force, a switchover is refused. The remaining room is for a pause of all
+/// elections, and for concurrent writes.
 const MAX_REQUESTS: usize = MAX_NOTES * 19 / 20;
 
-/// Voters whose clocks agree show the end of a pause at most so far apart, because responses take time.
+/// How much the end of a pause may differ between voters because of response times alone.
 const PAUSE_END_TOLERANCE: Duration = Duration::from_secs(1);
 
-/// What a note says.
+/// The JSON text of a request's note.
 #[derive(Serialize, Deserialize)]
 struct RequestDocument<T> {
     number: u64,
-    /// `None`: the request before is over.
+    /// The request; `None` withdraws the previous request.
     wish: Option<T>,
     /// For how many milliseconds the note lasts after the request has ended.
     #[serde(default)]
@@ -85,7 +89,7 @@ impl Written {
     /// A clock that has stepped back cannot extend the pause beyond its whole duration. Returns whether the end has moved.
     fn extend_pause(&mut self, expires: Moment, now: Moment) -> bool {
         let later_by = expires.observer_elapsed(self.ends);
-        // A voter that was away must not bring back a pause that this process has seen end.
+        // A voter that was unreachable must not bring back a pause that this process has seen end.
         let has_seen_end = self.is_in_force(self.first_read) && !self.is_in_force(now);
         if later_by < PAUSE_END_TOLERANCE || has_seen_end {
             return false;
@@ -122,7 +126,8 @@ fn switchover_of(election: &str) -> String {
 }
 
 impl OperatorRequests {
-    /// Adds the notes of a voter. Returns the election of each one that is new; `None` for a pause of all.
+    /// Merges notes from voters. Returns the election of each new request; `None` for a pause of all
+    /// elections.
     pub fn learn<'a>(
         &mut self,
         now: Moment,
@@ -179,8 +184,8 @@ impl OperatorRequests {
         });
     }
 
-    /// The notes that the shared list of a voter lacks. Those that it may have dropped itself are only given as far as it
-    /// has room, or it would get them again and again.
+    /// The requests to write to a voter whose shared list has `notes`. Requests that the voter may have
+    /// evicted are included only while it has room, or they would be rewritten after every read.
     pub(crate) fn lacking(&self, now: Moment, notes: &[Note]) -> Vec<Note> {
         let stored: BTreeMap<&String, &String> = notes.iter().map(|note| (&note.name, &note.text)).collect();
         let all_fit = self.shared_in_force(now) <= MAX_NOTES;
@@ -189,7 +194,7 @@ impl OperatorRequests {
         for (name, known) in self.0.iter().filter(|(_, known)| now.is_before(known.ends)) {
             match stored.get(name) {
                 Some(text) if **text == known.text => {}
-                // Its end also ends an operator's request that it has overtaken.
+                // The end of a switchover that is stored apart also ends the shared request that it replaced.
                 Some(text) if !known.is_in_force(now) && Storage::of(text) == Storage::Shared => {
                     lacking.push((name, known));
                 }
@@ -206,7 +211,7 @@ impl OperatorRequests {
         lacking.into_iter().map(|(name, known)| known.note(name, now)).collect()
     }
 
-    /// What the key of this election should have: a switchover that is stored apart, or the end of any that has followed.
+    /// The note for the election's own key: a switchover that is stored apart, or the end of any switchover.
     pub(crate) fn stored_apart(&self, election: &str, now: Moment) -> Option<Note> {
         let (name, known) = self.0.get_key_value(&switchover_of(election))?;
         let belongs_there = known.storage == Storage::Apart || !known.is_in_force(now);
@@ -227,14 +232,14 @@ impl OperatorRequests {
         self.0.get(name).is_some_and(|known| known.is_in_force(now))
     }
 
-    /// Whether a voter with these notes has the latest one of this name.
+    /// Whether a voter's `notes` include the latest known note with this name.
     pub(crate) fn is_latest_among(&self, name: &str, notes: &[Note]) -> bool {
         self.0
             .get(name)
             .is_some_and(|known| notes.iter().any(|note| note.name == name && note.text == known.text))
     }
 
-    /// Whether `note` was to end a request, and a voter has a newer one in force among its notes instead.
+    /// Whether `note` withdraws a request, but a voter has `stored` a newer request that is still in force.
     pub(crate) fn is_overruled(note: &Note, stored: &[Note]) -> bool {
         let has_request = |notes: &[Note]| {
             let mut requests = Self::default();
@@ -253,7 +258,7 @@ impl OperatorRequests {
         pauses.pause(election, now).is_some()
     }
 
-    /// Whether the voters can keep a pause of this election. One that replaces another needs no room.
+    /// Whether the voters can keep a pause of this election. A pause that replaces another needs no room.
     #[must_use]
     pub fn has_room_for_pause(&self, election: &str, now: Moment) -> bool {
         self.shared_in_force(now) < MAX_PAUSES || self.pause_of_one(election, now).is_some()
@@ -275,7 +280,7 @@ impl OperatorRequests {
         }
     }
 
-    /// The pause of this election alone, even if there is also one of all elections.
+    /// The election's own pause, ignoring any pause of all elections.
     #[must_use]
     pub fn pause_of_one(&self, election: &str, now: Moment) -> Option<Pause> {
         self.shown_pause(Some(election), now).map(|(pause, _)| pause)
@@ -288,7 +293,7 @@ impl OperatorRequests {
         names.filter(|name| self.pause_of_one(name, now).is_some()).map(printable).collect()
     }
 
-    /// The elections for which there may be a request of their own.
+    /// The elections that a request in force names.
     pub(crate) fn named_elections(&self, now: Moment) -> BTreeSet<&str> {
         self.in_force(now).filter_map(|name| Some(name.split_once(' ')?.1)).collect()
     }
@@ -343,7 +348,7 @@ impl OperatorRequests {
         )
     }
 
-    /// The note that ends such a pause.
+    /// The note that ends the pause of an election, or the pause of all elections.
     #[must_use]
     pub fn to_resume(&self, now: Now, election: Option<&str>) -> Note {
         self.to_end(now, pause_of(election))
@@ -355,7 +360,8 @@ impl OperatorRequests {
         self.note(now, switchover_of(election), Some(switchover), lasts, Storage::Shared)
     }
 
-    /// The same for the key of the election, which only its own candidates read, and none of version 0.2.0.
+    /// Like [`Self::to_switch`], but for the election's own key. Only its candidates after 0.2.0 read that
+    /// key.
     pub(crate) fn to_switch_apart(
         &self,
         now: Now,
@@ -369,7 +375,7 @@ impl OperatorRequests {
     /// The note that ends a switchover.
     #[must_use]
     pub fn to_end_switchover(&self, now: Now, election: &str) -> Note {
-        // The next number, whatever the clock says: an operator may be writing a new request now, which is to count.
+        // Use the next number instead of the clock, so that an operator's concurrent request wins.
         let now = Now { wall_us: 0, ..now };
         Note { left: SWITCHOVER_TOMBSTONE_TTL, ..self.to_end(now, switchover_of(election)) }
     }
@@ -380,7 +386,7 @@ impl OperatorRequests {
         Note { left: note.left + TOMBSTONE_EXTRA_TTL, ..note }
     }
 
-    /// The note that withdraws this one.
+    /// The note that withdraws the request in `wish`.
     #[must_use]
     pub(crate) fn to_undo(wish: &Note) -> Note {
         let mut requests = Self::default();

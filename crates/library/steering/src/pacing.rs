@@ -1,42 +1,43 @@
-//! How often the scheduler works for a candidacy. Work that grows with the number of elections is done less often as
-//! their number grows, so that it takes about the same share of a core, and of a voter.
+//! The intervals and time limits of steering. Work that grows with the number of elections is done less often
+//! as their number grows, so that it takes about the same share of a core, and of a voter.
 
 use std::time::Duration;
 
 use quorate_runtime::admission::Load;
 
-/// The notes are read once per ttl, and at least this often. Candidates are notified of operator requests, so this is
-/// for those that missed the notification.
+/// The longest interval between two reads of the notes, which is otherwise one TTL. Regular reads bring
+/// operator requests to candidates that have missed the hint.
 const MAX_INTERVAL: Duration = Duration::from_secs(10);
 /// How many intervals a note about a candidate lasts: two updates may be missed.
 pub(crate) const NOTE_TTL_INTERVALS: u32 = 3;
 /// How many voter timeouts a new candidate waits for the notes before it asks for the lease. So a pause outlasts the
 /// restart of all candidates.
 const FIRST_READ_TIMEOUTS: u32 = 4;
-/// How many voter timeouts it may take to read the notes if voters are silent: for the present read and the next.
+/// How many voter timeouts the current read and the next may take together if voters are silent.
 const SLOW_READ_TIMEOUTS: u32 = 3;
 /// How long it may take to write the last notes of a process.
 pub(crate) const LAST_NOTES_TIMEOUT: Duration = Duration::from_millis(200);
-/// An operator request is written to all voters at once. A notified candidate waits this long for the other voters.
-/// Events and new elections come in bursts, too.
+/// The delay after a hint, so that the operator's write reaches the other voters first. The delay also
+/// batches bursts of events and new elections.
 pub(crate) const DEBOUNCE: Duration = Duration::from_millis(10);
 /// Interval of checks that need no voter: whether a candidate is able to lead, and what has expired.
 pub(crate) const TICK: Duration = Duration::from_millis(500);
-/// A check looks at each election of a set for about a microsecond, which is 2 % of this.
+/// The gap between checks of a set, per election. A check takes about 1 µs per election, or 2 % of the gap.
 const CHECK_GAP_PER_ELECTION: Duration = Duration::from_micros(50);
 /// Reads that are not regular are kept to 5000 a second, a tenth of what a voter can answer.
 const READ_GAP_PER_CANDIDACY: Duration = Duration::from_micros(200);
-/// How many candidacies for which nothing is about to change are checked at one tick.
+/// How many idle candidacies are checked per tick.
 const IDLE_CHECKS_PER_TICK: usize = 2500;
-/// Regular reads fall on so many instants per interval, so that candidacies that began at different times share requests.
+/// Regular reads are aligned to this many instants per interval, so that candidacies that began at different
+/// times share requests.
 const INSTANTS_PER_INTERVAL: u32 = 10;
 
 /// When the notes of a candidacy have to be read again, counted from the end of the last read.
 #[derive(Clone, Copy)]
 pub(crate) enum NextRead {
-    /// It has something to tell the others.
+    /// The candidacy has a changed status or a hint to publish.
     News(Duration),
-    /// It waits for the voters or for other candidates; but no longer than until its regular read.
+    /// The candidacy polls for voters or other candidates, at least as often as its `regular` interval.
     Waiting {
         after: Duration,
         regular: Duration,
@@ -45,7 +46,7 @@ pub(crate) enum NextRead {
 }
 
 impl NextRead {
-    /// The instant, if the last read ended at `last` and the scheduler has so many candidacies.
+    /// The time of the next read, given the end of the `last` read and the scheduler's number of candidacies.
     pub(crate) fn instant(self, last: Duration, candidacies: usize) -> Duration {
         match self {
             Self::News(after) => last + after,
@@ -74,22 +75,22 @@ pub(crate) fn first_read_limit(voter_timeout: Duration) -> Duration {
     voter_timeout * FIRST_READ_TIMEOUTS
 }
 
-/// The shortest time between two checks of a candidacy with so many elections.
+/// The shortest time between two checks of a candidacy with this many elections.
 pub(crate) fn check_gap(elections: usize) -> Duration {
     times(CHECK_GAP_PER_ELECTION, elections)
 }
 
-/// The shortest time between two decisions about a set that no operator waits for. Late renewals need the time more.
+/// The shortest time between two routine decisions about a set, which leaves CPU time to late renewals.
 pub(crate) fn decision_gap(load: Load) -> Duration {
     load.renewal_delay.unwrap_or_default() * 3
 }
 
-/// The shortest time between two reads for each of so many candidacies.
+/// The shortest time between two reads of one candidacy, in a scheduler with this many candidacies.
 pub(crate) fn read_gap(candidacies: usize) -> Duration {
     times(READ_GAP_PER_CANDIDACY, candidacies)
 }
 
-/// At every how many ticks an idle candidacy is checked.
+/// The number of ticks between two checks of an idle candidacy.
 pub(crate) fn ticks_per_idle_check(candidacies: usize) -> u64 {
     candidacies.div_ceil(IDLE_CHECKS_PER_TICK).max(1) as u64
 }

@@ -14,11 +14,12 @@ use quorate_runtime::{BoxFuture, CopyPlan, Pauses, ScopedVoter};
 use self::check::PauseCheck;
 use crate::notes::store::NoteStore;
 
-/// Every candidate copies pauses to a voter that has lost them. Only that of an election is stopped by one.
+/// How a candidate treats pauses. All candidates copy them to voters that lost their data; locks do not obey
+/// them.
 pub struct PauseRules(Option<Arc<PauseCheck>>);
 
 impl PauseRules {
-    /// For a candidate that nobody steers, such as a lock.
+    /// Copies pauses, but does not obey them. For candidates without steering, such as locks.
     pub const COPY_ONLY: Self = Self(None);
 
     pub(crate) fn checked_by(check: Arc<PauseCheck>) -> Self {

@@ -25,10 +25,10 @@ use self::unlisted_preferred::UnlistedPreferred;
 use crate::operator_requests::known::{KnownRequests, Topics};
 use crate::roster::Roster;
 
-/// The part of the ttl within which a standby sees a renewal, even with thousands of elections.
+/// A standby sees a renewal within the TTL divided by this value, even with thousands of elections.
 const POLL_LAG_OF_TTL: u32 = 5;
 
-/// An election of a candidacy. Two may have one name.
+/// Identifies an election within a candidacy. `number` distinguishes two elections with the same name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct EntryId {
     pub(crate) election: String,
@@ -38,12 +38,12 @@ pub(crate) struct EntryId {
 /// The elections of a candidacy, by name.
 #[derive(Default)]
 pub(crate) struct SteeringEntries {
-    /// Boxed, because a node of the map has room for eleven, and most candidacies have one.
+    /// Boxed, because a node of the map has room for eleven entries, and most candidacies have one.
     all: BTreeMap<EntryId, Box<SteeringEntry>>,
-    /// The candidates as they were when this leader first wanted to fail back, or when they joined later.
+    /// The roster when this leader first wanted to fail back, plus newcomers: the baseline for heartbeats.
     failback_requested: Option<Roster>,
-    /// When the names changed while a higher priority was able to lead. Its notes are listed under the names that it has
-    /// read, so it may be missing now.
+    /// When the election names last changed while a higher-priority candidate could lead. That candidate is
+    /// missing from the new roster until it has loaded the same names.
     reserved_since: Option<Moment>,
     unlisted_preferred: UnlistedPreferred,
 }
@@ -80,14 +80,16 @@ impl SteeringEntries {
         self.all.retain(|id, _| names.contains(&id.election));
     }
 
-    /// The names change. `has_preferred`: a higher priority could lead the former ones.
+    /// Reserves newly added elections for a higher-priority candidate, if the previous roster
+    /// `has_preferred`.
     pub(crate) fn reserve_new_names(&mut self, has_preferred: bool, now: Moment) {
         if has_preferred {
             self.reserved_since = Some(now);
         }
     }
 
-    /// While a higher priority has other names, it cannot be seen to go first. So what is won then is only kept for it.
+    /// Reserves elections for a higher-priority member that is missing from the roster because its list of
+    /// names differs. This candidate only stands in for the elections that it wins meanwhile.
     fn reserve_for_unlisted(&mut self, inputs: &DecisionInputs<'_>) {
         let DecisionInputs { now, me, roster, .. } = *inputs;
         let Some(ttl) = self.iter().next().map(|entry| entry.handle.candidate_info().ttl) else { return };
@@ -116,7 +118,7 @@ impl SteeringEntries {
         requests.pause_of_all(now).is_some() || self.all.keys().any(|id| requests.names(&id.election))
     }
 
-    /// Whether one of these requests is about one of the elections.
+    /// Whether the `new` topics include one of the candidacy's elections.
     pub(crate) fn are_concerned_by(&self, new: &Topics) -> bool {
         new.is_for_all() || self.all.keys().any(|id| new.names(&id.election))
     }
@@ -152,7 +154,7 @@ impl SteeringEntries {
         for (EntryId { election, .. }, entry) in &mut self.all {
             if requests.names(election) {
                 decision.pending_actions.may_change = true;
-                // The pause of a name is one of all its slots.
+                // The pause of a name applies to all its slots.
                 let pause = requests.all().pause(quorate_redis::without_slot(election), now);
                 let switchover = requests.all().switchover(election, now);
                 decision.apply(election, entry, pause.as_ref(), switchover);
@@ -192,8 +194,8 @@ impl SteeringEntries {
         }
     }
 
-    /// The elections whose switchover this leader has to withdraw, or it would count again in the next election: it has
-    /// led to this leadership, or the chosen candidate has dropped out.
+    /// The elections whose switchover has completed or has lost its target. This leader must withdraw these
+    /// requests, or they would apply again at the next election.
     pub(crate) fn finished_switchovers(&self, known: &KnownRequests, is_informed: bool) -> Vec<String> {
         let now = clock::now().at;
         let requests = known.all();

@@ -1,6 +1,6 @@
 //! Whether a candidate is ready, and why not: the rule of `/readyz`, as a pure function.
 //!
-//! Of several elections, it is enough if one can take part, or leads.
+//! With several elections, it is enough that the candidate can take part in one, or leads one.
 
 use quorate_runtime::{InertReason, WorkState};
 
@@ -9,9 +9,9 @@ use crate::revision::{RevisionStanding, RevisionStatus};
 /// What a candidate is asked to be ready for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// The leader's traffic. A load balancer asks this, which has no part in a rollout.
+    /// To receive the leader's traffic from a load balancer. Rollouts do not affect this role.
     Leader,
-    /// The leader's traffic, for a pod with `readiness: leader`, which also needs a proven revision.
+    /// To receive the leader's traffic as a pod with `readiness: leader`, which also needs a proven revision.
     LeaderPod,
     /// To take over from another leader.
     Standby,
@@ -27,11 +27,11 @@ pub enum Lease {
     None,
     /// The lease is valid, but the work has to stop.
     Ending,
-    /// The work may go on.
+    /// The lease is valid, and the work may run.
     Leading,
 }
 
-/// All that decides readiness at one instant.
+/// The inputs of [`decide`] at one instant.
 #[derive(Clone, Copy, Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
 pub struct Facts<'a> {
@@ -39,21 +39,21 @@ pub struct Facts<'a> {
     pub lease: Lease,
     /// The candidate can take part in an election.
     pub is_able: bool,
-    /// Why it is inert in an election that it does not lead.
+    /// Why the candidate is inert in an election that it does not lead.
     pub inert_reason: Option<InertReason>,
     /// The candidate has a set whose list of names is empty.
     pub has_no_names: bool,
     /// The request is about more than one election.
     pub has_several_elections: bool,
-    /// The health check of its worker fails.
+    /// The health check of the candidate's worker fails.
     pub is_worker_unhealthy: bool,
     /// The command has failed in each election. One broken shard must not stop the rollouts of all.
     pub has_command_failed: bool,
-    /// The default value waits for nothing.
+    /// The progress of the work's start. The default value never delays readiness.
     pub startup: Startup<'a>,
 }
 
-/// How far the work and its revision have come.
+/// The progress of the work's start, and of its revision's trial.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Startup<'a> {
     /// The state of the work, if the candidate leads and none of its work is ready.
@@ -77,9 +77,9 @@ pub enum Reason<'a> {
     WorkNotReady(WorkState),
     /// The candidate's revision has not passed a trial.
     UnprovenRevision(&'a RevisionStatus),
-    /// The health check of its worker fails.
+    /// The health check of the candidate's worker fails.
     WorkerUnhealthy,
-    /// The command has failed. This ends when it is tried again, so that a rollout with the fix can continue.
+    /// The command has failed. The state ends at the next retry, so that a rollout with the fix can continue.
     CommandFailed,
     /// The command may still crash at its start.
     CommandUntried,
@@ -92,14 +92,15 @@ impl Reason<'_> {
     #[must_use]
     pub fn is_ready(self) -> bool {
         match self {
-            // These two do not end with the leader: a rollout of such candidates must stop while the old ones still lead.
+            // Both reasons outlast the current leader, so a rollout of such candidates must stop while
+            // the old ones still lead.
             Self::Inert(reason) => !matches!(reason, InertReason::Electorate | InertReason::Format),
             other => other == Self::Ready,
         }
     }
 }
 
-/// The first reason that applies.
+/// Decides whether a candidate is ready for `role`. Returns the first reason that applies.
 #[must_use]
 pub fn decide<'a>(role: Role, facts: &Facts<'a>) -> Reason<'a> {
     let work = facts.startup.unready_work.map(Reason::WorkNotReady);
@@ -141,9 +142,11 @@ impl<'a> Facts<'a> {
 }
 
 impl Startup<'_> {
-    /// Whether unready work makes a candidate unready. Work without a probe is not worth that moment at each start.
+    /// Whether unready work makes the candidate unready. Without a probe, readiness would only flap at each
+    /// start.
     fn is_awaited(&self) -> bool {
-        // Kubernetes deletes unready old pods first. One that takes the work back after a failed trial must not be among them.
+        // Kubernetes deletes unready old pods first. A pod that takes the work back after a failed trial must
+        // not be among them.
         let is_falling_back = self.unready_work == Some(WorkState::Starting)
             && self.revision.is_some_and(|revision| revision.is_fallback);
         self.has_probe && !is_falling_back

@@ -1,4 +1,4 @@
-//! How a candidate's revision stands: what it publishes, and what people are shown.
+//! The standing of a candidate's revision, as published in its note and as shown to operators.
 
 pub(crate) mod ledger;
 pub(crate) mod reports;
@@ -21,39 +21,40 @@ words! {
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
     #[serde(rename_all = "camelCase")]
     pub enum RevisionStanding {
-        /// It waits for a trial, or for an election.
+        /// The revision waits for a trial, or for an election.
         Pending = "pending",
-        /// One of its candidates leads, and its work has not been ready for long enough yet.
+        /// A candidate of the revision leads, and its work has not been ready for long enough yet.
         Trial = "trial",
-        /// Its work has been ready.
+        /// The revision's work has stayed ready for long enough.
         Proven = "proven",
-        /// It has failed, and interrupts no more work by itself.
+        /// The revision has failed its trials, and interrupts no more work unless an operator asks.
         Failed = "failed",
-        /// It can have no trial now, and its pods are Ready without one.
+        /// No trial is possible now, so the revision's pods are Ready without one.
         Untried = "untried",
     }
 }
 
-/// A candidate's revision, for people.
+/// A candidate's revision as operators see it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RevisionStatus {
     /// The name that `--revision` gives.
     pub name: String,
-    /// Whether it has shown that it works.
+    /// Whether the revision has shown that it works.
     pub standing: RevisionStanding,
-    /// How often it has been tried.
+    /// How often the revision has been tried.
     pub attempts: u32,
-    /// Why its last trial failed, if that is known.
+    /// Why the revision's last trial failed, if that is known.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cause: Option<FailureCause>,
-    /// The command that tries it again, if it has failed.
+    /// The command that starts another trial, if the revision has failed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retry: Option<String>,
-    /// The other unproven revisions that the candidate knows, as they stand if their pods are down.
+    /// The other unproven revisions that the candidate knows, with the standing to show if their pods are
+    /// down.
     #[serde(skip)]
     others: Vec<Self>,
-    /// Another revision has been tried in vain, so a rollout may be stalled.
+    /// Another revision has failed a trial, so a rollout may be stalled.
     #[serde(skip)]
     pub is_fallback: bool,
 }
@@ -65,13 +66,14 @@ impl RevisionStatus {
         Self { name, standing, attempts: 0, cause: None, retry: None, others: Vec::new(), is_fallback: false }
     }
 
-    /// Whether it has been tried in vain, and is not on trial now.
+    /// Whether the revision has failed a trial, and no new trial is running.
     #[must_use]
     pub fn has_failed(&self) -> bool {
         matches!(self.standing, RevisionStanding::Pending | RevisionStanding::Failed) && self.attempts > 0
     }
 
-    /// The revisions that have been tried in vain and have no candidate now, from the revisions of all candidates.
+    /// The revisions that have failed a trial and have no candidate now, as the `present` revisions report
+    /// them.
     #[must_use]
     pub fn absent<'a>(present: impl Iterator<Item = &'a Self>) -> Vec<Self> {
         let present: Vec<_> = present.collect();
@@ -84,7 +86,7 @@ impl RevisionStatus {
         absent.into_iter().cloned().collect()
     }
 
-    /// The standing and its reason.
+    /// A sentence for operators that explains the revision's standing.
     #[must_use]
     pub fn message(&self) -> String {
         let Self { name, standing, attempts, cause, retry, others: _, is_fallback: _ } = self;
@@ -125,23 +127,23 @@ impl RevisionStatus {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct RevisionNote {
-    /// Of its cluster and its workload.
+    /// The digest of the candidate's cluster name and workload.
     pub(crate) workload: Digest,
     pub(crate) name: String,
     pub(crate) standing: RevisionStanding,
-    /// It is about to ask for a trial, unless a candidate with a lower number is, too.
+    /// The candidate is about to request a trial, unless a candidate with a lower ID wants one, too.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) wants_trial: bool,
-    /// It has asked for a trial, which is counted already, and does not lead yet.
+    /// The candidate has asked for a trial, which is counted already, and does not lead yet.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) awaits_trial: bool,
-    /// It has several elections, so a switchover has to name one.
+    /// The candidate has several elections, so a switchover has to name one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_set: bool,
     /// How long the work of this revision took to get ready at its last start.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) start_s: Option<u64>,
-    /// How long its work must be ready to prove it.
+    /// How long the work must stay ready to prove the revision.
     #[serde(default)]
     pub(crate) min_ready_s: u64,
     pub(crate) ledger: Ledger,
@@ -154,7 +156,7 @@ impl RevisionNote {
         Digest::of(&self.name)
     }
 
-    /// `identity` is the candidate that publishes this note.
+    /// The status to show to operators. `identity` is the candidate that has published this note.
     pub(crate) fn status(&self, identity: &str) -> RevisionStatus {
         let is_fallback =
             self.ledger.iter().any(|(id, other)| id != self.id() && !other.is_proven() && other.attempts > 0);
@@ -186,12 +188,12 @@ impl RevisionNote {
         }
     }
 
-    /// Whether it says how a trial of its own revision went.
+    /// Whether the note has a trial report about its own revision.
     pub(crate) fn has_own_report(&self) -> bool {
         self.reports.get(self.id()).is_some()
     }
 
-    /// Leaves out all further reports, to make a note shorter.
+    /// Keeps only the first `count` reports, to make the note shorter.
     pub(crate) fn keep_reports(&mut self, count: usize) {
         self.reports.truncate(count);
     }

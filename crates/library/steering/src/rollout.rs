@@ -3,7 +3,7 @@
 //! A standby runs no work, so Kubernetes cannot tell a broken revision from a good one. One candidate of a new revision
 //! therefore asks for a switchover to itself: the *trial*. Work that stays ready *proves* the revision.
 //!
-//! All of this decides only who campaigns and who is Ready, so nothing here can make two leaders. [`Rollout`] is pure:
+//! Rollouts decide only who campaigns and who is Ready, so they cannot make two leaders. [`Rollout`] is pure:
 //! the test `model` runs it against a model of a Deployment.
 
 mod last_pod;
@@ -32,10 +32,10 @@ use crate::roster::CandidateStatus;
 use crate::roster::cluster_mark::InCluster;
 use crate::roster::work::OwnWork;
 
-/// The time for which work may stay unready doubles with each handover in a row, at most this often.
+/// How often the timeout for unready work doubles at most, once for each consecutive handover.
 const MAX_UNREADY_DOUBLINGS: u32 = 4;
 
-/// When work moves to another candidate because of its state.
+/// The rules for moving work to another candidate because it is unready or on trial.
 #[derive(Clone, Debug)]
 pub struct WorkPolicy {
     /// The revision of this candidate; `None`: there are no trials.
@@ -53,21 +53,21 @@ pub struct WorkPolicy {
 /// One version of a workload's pod template.
 #[derive(Clone, Debug)]
 pub struct Revision {
-    /// What all revisions have in common, as `NAMESPACE/KIND/NAME`.
+    /// The workload that the revision belongs to, as `NAMESPACE/KIND/NAME`.
     pub workload: String,
-    /// What tells it from the other revisions.
+    /// The name that distinguishes this revision from the workload's others.
     pub name: String,
-    /// How long work must be ready to prove it.
+    /// How long work must be ready to prove the revision.
     pub min_ready: Duration,
-    /// How often it may interrupt ready work by itself, from 1 to [`MAX_TRIALS`].
+    /// How often the revision may interrupt ready work for a trial, from 1 to [`MAX_TRIALS`].
     pub trials: u32,
     /// Only the leader is Ready, so a rollout cannot go on without a trial.
     pub needs_trial: bool,
-    /// Its pods have a set of elections.
+    /// The revision's pods have a set of elections.
     pub has_set: bool,
-    /// Where proofs and verdicts outlive this process.
+    /// The directory that keeps the results of trials across restarts.
     pub state_dir: Option<PathBuf>,
-    /// `None` outside Kubernetes.
+    /// The pod's view of its cluster; `None` outside Kubernetes.
     pub in_cluster: Option<InCluster>,
 }
 
@@ -76,11 +76,11 @@ pub struct Revision {
 pub(crate) struct OtherElection<'a> {
     pub(crate) election: &'a str,
     pub(crate) leader: Option<Leader>,
-    /// How long this candidate has seen that leader.
+    /// How long this candidate has seen the current leader.
     pub(crate) led_for: Duration,
-    /// That leader has missed a renewal.
+    /// The current leader has missed a renewal.
     pub(crate) is_leader_late: bool,
-    /// It is paused, or this candidate is inert in it.
+    /// The election is paused, or this candidate is inert in it.
     pub(crate) is_closed: bool,
     /// A switchover of this election is under way.
     pub(crate) has_request: bool,
@@ -96,7 +96,7 @@ pub(crate) struct Facts<'a> {
     pub(crate) own_work: &'a [OwnWork<'a>],
     /// May be left empty unless [`Rollout::watches_leaders`].
     pub(crate) other_elections: &'a [OtherElection<'a>],
-    /// How work has ended here since the last step.
+    /// How this candidate's work has ended since the last step.
     pub(crate) results: WorkResults,
     /// The term that an operator's switchover to this candidate is to end, while there is one.
     pub(crate) requested_term: Option<Term>,
@@ -112,18 +112,18 @@ pub(crate) struct Move {
     pub(crate) cause: SwitchoverCause,
 }
 
-/// Decides when work moves because of its state, and how this candidate's revision stands.
+/// Decides when unready work or a trial causes a handover, and tracks the standing of this revision.
 #[derive(Debug)]
 pub(crate) struct Rollout {
     policy: WorkPolicy,
     trials: Option<Trials>,
-    /// Handovers of unready work since work last stayed ready here.
+    /// Handovers of unready work since work last stayed ready at this candidate.
     unready_handovers: u32,
     last_unready_handover: Moment,
 }
 
 impl Rollout {
-    /// `ledger` and `reports` are what an earlier process of this pod knew.
+    /// Resumes from the `ledger` and `reports` that an earlier process of this pod has saved.
     pub(crate) fn new(
         policy: WorkPolicy,
         info: &CandidateInfo,
@@ -148,12 +148,12 @@ impl Rollout {
         self.trials.as_ref().map(Trials::reports)
     }
 
-    /// Whether it lets candidates of a proven revision go first, and does without a share of a set.
+    /// Whether this candidate yields to candidates of a proven revision, and takes no share of a set.
     pub(crate) fn holds_back(&self) -> bool {
         self.trials.as_ref().is_some_and(Trials::holds_back)
     }
 
-    /// Whether a leadership that began as a trial still has to stay here.
+    /// Whether a leadership that began as a trial still has to stay with this candidate.
     pub(crate) fn keeps_trial(&self, now: Moment) -> bool {
         self.trials.as_ref().is_some_and(|trials| trials.keeps_trial(now))
     }
@@ -172,7 +172,7 @@ impl Rollout {
         self.trials.as_ref().is_some_and(|trials| !trials.is_proven())
     }
 
-    /// A trial is counted when it is returned: publish [`Self::note`] before the request.
+    /// Returns the switchover to request, if any. A trial counts from now, so publish [`Self::note`] first.
     pub(crate) fn step(&mut self, facts: &Facts<'_>) -> Option<Move> {
         let trial = self.trials.as_mut().and_then(|trials| trials.step(facts));
         trial.or_else(|| self.hand_over_unready_work(facts))
@@ -188,7 +188,7 @@ impl Rollout {
         let trial_timeout = self.trial_timeout();
         let WorkPolicy { has_readiness, has_slots, .. } = self.policy;
         let unready_timeout = self.policy.unready_timeout.unwrap_or(Duration::MAX);
-        // A start that a trial would allow is not too slow after a failover either.
+        // After a failover, allow the work at least as much time to start as in a trial.
         let start_timeout = unready_timeout
             .max(self.policy.trial_timeout.of_attempt(MAX_TRIALS))
             .max(self.trials.as_ref().map_or(Duration::ZERO, |trials| trials.timeouts().for_failover()));
@@ -210,7 +210,7 @@ impl Rollout {
                 Some(WorkState::Unready) => unready_timeout,
                 _ => return false,
             };
-            // Of a set, one election moves at a time.
+            // Counting from the last handover moves the elections of a set one at a time.
             work.state_for.min(since_handover) >= timeout.saturating_mul(growth)
         };
         let work = facts.own_work.iter().filter(|work| !work.has_request).find(is_overdue)?;

@@ -30,71 +30,72 @@ pub(crate) const HANDING_OVER: &str = "it is handing over";
 #[serde(rename_all = "camelCase")]
 #[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
 pub struct CandidateStatus {
-    /// A number of this process, so that names need not be unique.
+    /// The candidacy's random ID in hexadecimal, so that identities need not be unique.
     #[serde(skip)]
     pub id: String,
-    /// Its name.
+    /// The candidate's configured name, which operators see.
     pub identity: String,
-    /// The address of its agent.
+    /// The address of the candidate's HTTP agent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
-    /// Its workload or namespace, unless it shares the election with others on purpose.
+    /// The candidate's workload or namespace, unless it shares the election with others on purpose.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owner: Option<String>,
-    /// What tells its cluster from others. `None`: it knows nothing, or is of version 0.2.0 or earlier.
+    /// The fingerprint of the candidate's cluster. `None` if unknown, and up to version 0.2.0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "crate::notes::unknown::as_missing")]
     pub cluster: Option<Box<ClusterMark>>,
     /// A candidate with a higher priority leads if it is able to.
     #[serde(default)]
     pub priority: u16,
-    /// Why it could not lead now: a message without a full stop.
+    /// Why the candidate could not lead now: a message without a full stop.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unable: Option<String>,
-    /// Only a handover that is under way makes it unable. Up to version 0.2.0 only the message says so.
+    /// The candidate is unable to lead only because of a handover. Up to 0.2.0, only `unable` says so.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_handing_over: bool,
-    /// Its renewals are late, so it could not keep further elections of its set.
+    /// The candidate's renewals are late, so it could not keep further elections of its set.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_overloaded: bool,
-    /// It has been able to lead for so long that it takes over from a leader with a lower priority.
+    /// The candidate's failback delay has passed, so a leader with a lower priority should hand over to it.
     #[serde(default)]
     pub wants_back: bool,
-    /// How many notes it has written. The last note of a crashed candidate stays for a while, with the same number. 0:
-    /// an earlier version, which does not count them.
+    /// How many notes the candidate has written. After a crash, the last note stays for a while with the same
+    /// count. Always 0 for early versions, which do not count.
     #[serde(default)]
     pub heartbeat: u64,
-    /// It has `formerVoters`, and so goes on during a change of voters.
+    /// The candidate is configured with `formerVoters`, so it keeps working during a change of voters.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_former_voters: bool,
-    /// From 1 on, it understands hints on the channel of its election, and reads the history that is stored by
-    /// election. Up to version 0.2.0 it is 0.
+    /// The note format. From 1 on, the candidate understands hints on the channel of its election, and reads
+    /// the history that is stored by election. Up to version 0.2.0 the value is 0.
     #[serde(default)]
     pub notes_version: u8,
-    /// The state of its work. `None`: it has no command, or is of an earlier version.
+    /// The state of the candidate's work. `None`: it has no command, or is of an earlier version.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "crate::notes::unknown::as_missing")]
     pub(crate) work: Option<WorkNote>,
-    /// Its revision, if it has trials.
+    /// The candidate's revision; `None` if rollout trials are off.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "crate::notes::unknown::as_missing")]
     pub(crate) revision: Option<RevisionNote>,
 }
 
 impl CandidateStatus {
-    /// Its revision, if it has trials.
+    /// The status of the candidate's revision; `None` if rollout trials are off.
     #[must_use]
     pub fn revision_status(&self) -> Option<RevisionStatus> {
         self.revision.as_ref().map(|note| note.status(&self.identity))
     }
 
-    /// The state of the work of a leadership of this candidate; `None` if only the lease counts.
+    /// The state of the candidate's work in this term; `None` if it reports no work state.
     #[must_use]
     pub fn work_state(&self, election: &str, term: Term) -> Option<WorkState> {
         self.work.as_ref()?.state(election, term)
     }
 
-    /// Which of these candidates is this leader. The note of a crashed process with the same name may still be there.
+    /// Finds `leader` among `candidates`. Prefers a note that lists the leader's term, because the note of a
+    /// crashed process with the same name may still exist.
     pub fn for_leader<'a>(
         candidates: impl Iterator<Item = &'a Self>,
         election: &str,
@@ -110,14 +111,14 @@ impl CandidateStatus {
         candidates.filter(is_it).min_by_key(is_silent)
     }
 
-    /// Whether it could lead now, or once the handover that it is in has ended.
+    /// Whether the candidate could lead now, or as soon as its current handover has ended.
     pub(crate) fn is_able_soon(&self) -> bool {
         self.unable
             .as_deref()
             .is_none_or(|why| self.is_handing_over || self.notes_version == 0 && why == HANDING_OVER)
     }
 
-    /// The note with this status. What matters least is left out until it fits.
+    /// Serializes the status, dropping the least important fields until it fits into a note.
     pub(crate) fn note(&self, lasts: Duration) -> Note {
         let shorten: [fn(&mut Self); 8] = [
             |status| status.owner = None,
@@ -132,12 +133,12 @@ impl CandidateStatus {
         Note { name: self.id.clone(), text: shorten_to_fit(self, &shorten), left: lasts }
     }
 
-    /// Whether it has written another note since this number. Assumed for earlier versions, which do not count them.
+    /// Whether the candidate has written a note after `heartbeat`. True for versions without a heartbeat.
     pub(crate) fn has_responded_since(&self, heartbeat: u64) -> bool {
         self.heartbeat == 0 || self.heartbeat > heartbeat
     }
 
-    /// The note that removes it.
+    /// The empty note that removes the candidate from the voters' list.
     pub(crate) fn tombstone(&self) -> Note {
         Note { name: self.id.clone(), text: String::new(), left: Duration::ZERO }
     }
@@ -155,12 +156,13 @@ impl CandidateStatus {
     }
 }
 
-/// The candidates whose notes were read last, and when these expire. Clones share the memory.
+/// The candidates from the last read, each with the expiry of its note. Clones share the memory.
 #[derive(Clone, Debug, Default)]
 pub struct Roster(Arc<[(CandidateStatus, Moment)]>);
 
 impl Roster {
-    /// Takes the candidates from the voters that responded. If none did, the known ones stay until their notes expire.
+    /// Replaces the roster with the voters' lists. Without any response, known candidates stay until they
+    /// expire.
     pub(crate) fn learn(&mut self, now: Moment, responses: &[Vec<Note>]) {
         if responses.is_empty() {
             return;
@@ -172,7 +174,7 @@ impl Roster {
             .into_iter()
             .filter_map(|note| Some((CandidateStatus::read(note)?, now.plus(note.left))))
             .collect();
-        // A note that was delayed lasts longer than its successor. Only those of earlier versions have no count.
+        // Prefer the highest heartbeat, because a delayed note expires later than its successor.
         known.sort_by(|(a, _), (b, _)| (&a.id, b.heartbeat).cmp(&(&b.id, a.heartbeat)));
         known.dedup_by(|(later, _), (first, _)| later.id == first.id);
         self.0 = known.into();
@@ -204,7 +206,7 @@ impl Roster {
         self.present(now).filter_map(|one| Some((member_id(&one.id)?, one.priority))).collect()
     }
 
-    /// The candidates other than this one, first the one whose note lasts longest: it is the least likely to have crashed.
+    /// All candidates but `id`, the latest note expiry first: that candidate is least likely to have crashed.
     pub(crate) fn others(&self, id: &str, now: Moment) -> Vec<&CandidateStatus> {
         let mut others: Vec<_> =
             self.0.iter().filter(|(one, ends)| one.id != id && now.is_before(*ends)).collect();
@@ -228,7 +230,6 @@ pub(crate) fn note_name(member: MemberId) -> String {
     format!("{member:016x}")
 }
 
-/// The member whose notes have this name.
 pub(crate) fn member_id(id: &str) -> Option<MemberId> {
     MemberId::from_str_radix(id, 16).ok()
 }

@@ -33,13 +33,14 @@ use crate::roster::reading::{NotesRead, Reading};
 
 /// How many candidacies share a request. The server is blocked while it answers, for a few milliseconds.
 const MAX_BATCH: usize = 100;
-/// How many batches may wait for a quorum. A renewal waits behind no more than these, and a silent voter holds up none.
+/// How many batches may await a quorum at once, and so queue ahead of a renewal. One silent voter delays
+/// none.
 const MAX_BATCHES: usize = 4;
-/// How long tombstones wait for their turn, so that a process without a quorum ends in time.
+/// How long the removal of notes waits for a free batch, so that a process without a quorum exits in time.
 const MAX_TOMBSTONE_WAIT: Duration = Duration::from_secs(1);
-/// How many commands are taken before the task looks at its timers and jobs again.
+/// How many commands are handled before the task polls its timers and jobs again.
 const MAX_COMMANDS: usize = 1024;
-/// How many hints may wait. With more, all candidacies read.
+/// The capacity of the queue of hints. If it fills up, hints may be lost, so all candidacies read.
 const MAX_HINTS: usize = 4096;
 
 /// The number of a candidacy in its scheduler.
@@ -57,11 +58,11 @@ pub(crate) enum Command {
 enum Done {
     /// This candidacy can write its next note.
     Prepared(CandidacyId),
-    /// A quorum of voters has responded to these candidacies, or cannot.
+    /// A quorum of voters has responded to these candidacies, or all requests have ended without one.
     Quorum(Vec<(CandidacyId, PendingRead)>, Reading),
     /// All voters have responded or timed out.
     Read(Vec<(CandidacyId, EndingRead)>, Reading),
-    /// Notes were written. Voters that did not take them get them after the next read.
+    /// Operator requests were written. Voters that failed are repaired after the next read.
     Written,
 }
 
@@ -72,15 +73,16 @@ struct Scheduler {
     jobs: FuturesUnordered<BoxFuture<'static, Done>>,
     /// The jobs that write the last notes of candidacies. The task does not end before them.
     tombstones: FuturesUnordered<BoxFuture<'static, ()>>,
-    /// Lets [`MAX_BATCHES`] of them wait for a quorum. They have their own window, so that they delay no read of a pause.
+    /// Limits `tombstones` to [`MAX_BATCHES`] at a time. The limit is separate, so they delay no read of a
+    /// pause.
     tombstone_window: Arc<Semaphore>,
     /// How many batches wait for a quorum.
     batches: usize,
     /// When to read the operator requests even if no candidacy is due.
     requests_due: Option<Duration>,
-    /// The topics of hints, and when the candidacies that they name answer with a new note.
+    /// When the hinted candidacies must write a new note, and the topics of the hints.
     hinted: Option<(Duration, Topics)>,
-    /// When all candidacies do, after a hint without a topic.
+    /// When all candidacies must write a new note, after a hint without a topic.
     round_due: Option<Duration>,
     last_round: Duration,
     next_tick: Duration,
@@ -117,7 +119,7 @@ pub(crate) async fn run(
     note_store.stop_listening(&listener);
 }
 
-/// An instant as the scheduler orders them.
+/// Converts an instant to the time since boot, which is totally ordered.
 fn uptime(now: Moment) -> Duration {
     Duration::from_nanos(now.boot_ns())
 }
@@ -179,7 +181,7 @@ impl Scheduler {
         if let Some((_, topics)) = self.hinted.take_if(|(due, _)| *due <= instant)
             && self.candidacies.answer(&topics, instant)
         {
-            // Their own reads may have to wait for a silent voter, or behind others.
+            // The hinted candidacies' reads may have to wait for a silent voter, or behind other batches.
             self.read_requests_at(instant);
         }
         let is_due = |due: Option<Duration>| due.is_some_and(|due| due <= instant);
@@ -190,7 +192,7 @@ impl Scheduler {
         }
     }
 
-    /// Returns whether to go on.
+    /// Applies the commands. Returns `false` after [`Command::Stop`].
     fn on_commands(&mut self, commands: impl Iterator<Item = Command>) -> bool {
         let mut ended = Vec::new();
         let mut goes_on = true;
@@ -214,7 +216,7 @@ impl Scheduler {
             let (_, topics) = self.hinted.get_or_insert_with(|| (settled, Topics::default()));
             return topics.add(topic);
         }
-        // The requests are read at once. The notes of all candidacies follow as soon as the voters can bear that.
+        // Read the requests at once, but rate-limit the round in which all candidacies write a note.
         self.read_requests_at(settled);
         self.round_due.get_or_insert(settled.max(self.last_round + pacing::read_gap(self.candidacies.len())));
     }
@@ -271,7 +273,7 @@ impl Scheduler {
         let read = reading.notes();
         self.learn(read, &readers);
         if !read.is_informed {
-            // Thousands of candidacies try again less often than this.
+            // Retry the requests separately, because thousands of candidacies space out their own retries.
             self.read_requests_at(uptime(clock::now().at) + self.note_store.timeout());
         }
         let mut ending = Vec::new();
@@ -304,7 +306,7 @@ impl Scheduler {
 
     fn learn<T>(&mut self, read: &NotesRead, readers: &[(CandidacyId, T)]) {
         self.pause_check.learn(&read.requests);
-        // Only a roster that came in one response with the requests is as new as these.
+        // Only a roster that came in one response with the requests is as new as the requests.
         let readers = if read.is_split { Vec::new() } else { readers.iter().map(|(id, _)| *id).collect() };
         self.candidacies.learn(read.requests.lists().iter().map(Vec::as_slice), &readers);
     }
@@ -340,7 +342,8 @@ impl Scheduler {
         }
     }
 
-    /// Removes the notes of these candidacies, and writes their history. They have ended when they are dropped.
+    /// Removes the notes of these candidacies, and writes their history. Dropping them then signals their
+    /// end.
     fn write_tombstones(&mut self, mut ended: Vec<Steering>) {
         let requests = &self.candidacies.requests;
         let saving: Vec<_> = ended.iter_mut().filter_map(|steering| steering.prepare_end(requests)).collect();
@@ -356,7 +359,7 @@ impl Scheduler {
                 drop(turn);
                 unlisting.all().await;
             };
-            // If that takes too long, the notes expire.
+            // After a timeout, the notes expire by themselves.
             let _ = timeout(LAST_NOTES_TIMEOUT, async { tokio::join!(unlisting, join_all(leaving)) }).await;
         };
         let recording = self.candidacies.recorder.flush();

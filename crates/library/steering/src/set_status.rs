@@ -6,7 +6,8 @@ use serde::Serialize;
 
 use crate::directory::Directory;
 
-/// The `/status` document of a candidate that takes part in several elections. Each election also has a longer one.
+/// The `/status` document of a candidate that takes part in several elections. Each election also has a more
+/// detailed document.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SetStatus {

@@ -21,7 +21,8 @@ use crate::pacing::all_have_read_after;
 use crate::roster::store::RosterStore;
 use crate::roster::{CandidateStatus, Roster};
 
-/// How long the request lasts: the longest `timing.drainTimeout` plus the longest ttl. It ends when another one leads.
+/// How long a switchover request lasts: the longest `timing.drainTimeout` plus the longest TTL. The next
+/// leader withdraws it.
 pub(crate) const REQUEST_TTL: Duration = Duration::from_mins(70);
 const _: () = assert!(
     REQUEST_TTL.as_secs() <= TOMBSTONE_TTL.as_secs(),
@@ -37,13 +38,13 @@ const LATE_VOTER_GRACE: Duration = Duration::from_millis(200);
 pub struct SwitchoverRequest {
     /// The name of the candidate that is to lead next.
     pub to: String,
-    /// Who requests it.
+    /// Who requests the switchover.
     pub by: String,
     /// Whether to only report what would happen.
     pub is_dry_run: bool,
 }
 
-/// What happens next, or would happen.
+/// The current leader and the target of a validated switchover.
 #[derive(Clone, Debug)]
 pub struct SwitchoverPlan {
     /// Who leads now.
@@ -53,7 +54,7 @@ pub struct SwitchoverPlan {
 }
 
 impl SwitchoverPlan {
-    /// What would happen.
+    /// Describes the planned switchover, for the output of a dry run.
     #[must_use]
     pub fn message(&self) -> String {
         let Self { from, to } = self;
@@ -62,7 +63,7 @@ impl SwitchoverPlan {
     }
 }
 
-/// What was seen after a switchover.
+/// The leaders and the work state that were observed after a switchover.
 pub struct Succession<'a> {
     /// The name of the election.
     pub election: &'a str,
@@ -72,7 +73,7 @@ pub struct Succession<'a> {
     pub present: Option<&'a Leader>,
     /// The leaderships of the election.
     pub history: &'a [Tenure],
-    /// What became of the work of the chosen candidate, if that took over.
+    /// The outcome of the chosen candidate's work, if that candidate took over.
     pub work: WorkOutcome,
 }
 
@@ -80,7 +81,7 @@ pub struct Succession<'a> {
 pub struct SwitchoverOutcome {
     /// Whether the chosen candidate leads, and its work is ready.
     pub is_done: bool,
-    /// The same for people.
+    /// The outcome as a sentence for operators.
     pub message: String,
     /// For how many milliseconds nobody led, if that is known.
     pub nobody_led_ms: Option<f64>,
@@ -90,8 +91,8 @@ impl Succession<'_> {
     /// How many terms a caller follows at most. Each may turn out to be a [failed attempt](Self::was_failed_attempt).
     pub const MAX_TERMS: usize = 4;
 
-    /// Whether `next` has gone without ever leading, so that a later term decides. At the voters the grants of an attempt
-    /// look like a lease, but only a leader writes to the history.
+    /// Whether `next` vanished without leading, so that the outcome depends on a later term. At the voters
+    /// the grants of an attempt look like a lease, but only a leader writes to the history.
     #[must_use]
     pub fn was_failed_attempt(&self) -> bool {
         let term = self.next.term;
@@ -100,7 +101,7 @@ impl Succession<'_> {
         is_gone && !self.history.iter().any(|one| one.election == self.election && one.term == term)
     }
 
-    /// The outcome of a switchover, from what was seen.
+    /// Compares the observed succession with `plan`.
     #[must_use]
     pub fn outcome(&self, plan: &SwitchoverPlan) -> SwitchoverOutcome {
         let SwitchoverPlan { from, to } = plan;
@@ -137,7 +138,7 @@ impl Succession<'_> {
 ///
 /// # Errors
 ///
-/// Why it is not possible. Then nothing was written, or it was withdrawn.
+/// If the switchover is not possible. The request was then never written, or has been withdrawn.
 pub async fn begin(
     note_store: &NoteStore,
     election: &str,
@@ -209,7 +210,7 @@ pub(crate) async fn publish(
     Ok(plan)
 }
 
-/// The present status of a candidate. The one before may be out of date, or that of a crashed candidate.
+/// Asks a candidate for a new note, and returns its status. `before` may be stale, or left by a crash.
 async fn response(
     roster_store: &RosterStore,
     before: &CandidateStatus,

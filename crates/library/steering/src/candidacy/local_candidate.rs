@@ -1,4 +1,4 @@
-//! What a candidate tells the others about itself: whether it could lead now, and whether it wants to.
+//! The status that this candidate publishes: whether it could lead now, and whether it wants to.
 
 use std::time::Duration;
 
@@ -14,10 +14,10 @@ use crate::roster::{CandidateStatus, NOTES_VERSION, note_name};
 
 /// A candidate whose requests take longer than half of the voter timeout would lose leases.
 const MAX_ROUND_TRIP_OF_TIMEOUT: u32 = 2;
-/// How many slow polls in a row count: one slow response means nothing.
+/// Consecutive slow polls after which a candidate counts as too far from the voters.
 const FAR_POLLS: u32 = 4;
-/// How long a new candidate does not report that it reaches no majority of the voters: it has sent them only its first
-/// note. Nor that it does not campaign: a program starts an election first, and campaigns then.
+/// How long a new candidate waits before reporting that it lacks a quorum or does not campaign. Both are
+/// normal at first: it has sent only one note, and a program joins an election before it campaigns.
 const STARTUP_GRACE_PERIOD: Duration = Duration::from_millis(500);
 
 /// The priority of a candidate, and its failback.
@@ -25,7 +25,7 @@ const STARTUP_GRACE_PERIOD: Duration = Duration::from_millis(500);
 pub struct Preference {
     /// A candidate with a higher priority leads if it is able to.
     pub priority: u16,
-    /// How long it must have been able to lead before it takes over from a lower priority; `None`: it never does.
+    /// How long the candidate must be able to lead before it displaces a lower priority; `None`: never.
     pub failback: Option<Duration>,
 }
 
@@ -33,7 +33,7 @@ pub(crate) struct LocalCandidate {
     pub(crate) candidate: CandidateStatus,
     failback: Option<Duration>,
     begun: Moment,
-    /// Since when it has been a standby that is able to lead.
+    /// Since when the candidate has been a standby that is able to lead.
     able_since: Option<Moment>,
     farthest: Duration,
     /// The round trip that was counted last, and how many in a row were too slow.
@@ -75,36 +75,37 @@ impl LocalCandidate {
         }
     }
 
-    /// The next note about this candidate.
+    /// Increments the heartbeat, and returns the candidate's status as a note.
     pub(crate) fn note(&mut self, lasts: Duration) -> Note {
         self.candidate.heartbeat += 1;
         self.candidate.note(lasts)
     }
 
-    /// A last note, which says that this candidate ends.
+    /// The candidate's final note, which reports that it is being stopped.
     pub(crate) fn last_note(&mut self, lasts: Duration) -> Note {
         self.candidate.unable = Some(Obstacle::Ending.message().to_owned());
         self.candidate.is_handing_over = false;
         self.note(lasts)
     }
 
-    /// Records that it hands all elections over, and ends.
+    /// Records that the candidate is shutting down, and hands over all its elections.
     pub(crate) fn withdraw(&mut self) {
         self.is_withdrawn = true;
     }
 
-    /// Whether it asks for a share of its set.
+    /// Whether the candidate asks for a share of its set.
     pub(crate) fn wants_share(&self) -> bool {
         self.wants_share && !self.holds_back
     }
 
-    /// While it lets a proven revision go first, it asks neither for a share nor for a failback.
+    /// Sets whether the candidate yields to a proven revision, and so asks for neither a share nor a
+    /// failback.
     pub(crate) fn hold_back(&mut self, holds_back: bool) {
         self.holds_back = holds_back;
     }
 
-    /// Updates the status. Returns whether it has changed. A member of a set `is_away` on request or while it is stuck,
-    /// and `is_failing` while none of its work lasts.
+    /// Updates the status, and returns whether it has changed. In a set, `is_away` means that the member has
+    /// resigned, is stuck or is unhealthy, and `is_failing` that all its work keeps failing.
     pub(crate) fn refresh(
         &mut self,
         entries: &SteeringEntries,
@@ -127,7 +128,7 @@ impl LocalCandidate {
             |after: Duration| self.able_since.is_some_and(|since| now.observer_elapsed(since) >= after);
         let wants_back = self.failback.is_some_and(is_settled) && !self.holds_back;
         self.wants_share = !(self.is_withdrawn || is_away || is_failing);
-        // The history has the code only when the term has ended.
+        // Publish the exit code here, because the history gets it only when the term has ended.
         let exit_code =
             only.and_then(|entry| entry.handle.work().run_result(entry.handle.term(now)?).exit_code);
         self.candidate.is_handing_over =
@@ -143,13 +144,13 @@ impl LocalCandidate {
         is_news
     }
 
-    /// Why it could lead no election at these voters.
+    /// The obstacle that applies to all elections: a quorum of voters is unreachable or too slow.
     fn global_obstacle(&mut self, handle: &SteeringHandle, has_begun: bool) -> Option<Obstacle> {
         let Some(round_trip) = handle.quorum_round_trip() else {
             return has_begun.then_some(Obstacle::NoQuorum);
         };
         let (counted, far) = self.far_polls;
-        // The same poll is seen until the next one has ended.
+        // The handle repeats a round trip until the next poll ends, so count each value once.
         if round_trip != counted {
             self.far_polls = (round_trip, if round_trip > self.farthest { far + 1 } else { 0 });
         }

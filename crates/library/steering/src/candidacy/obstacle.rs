@@ -23,7 +23,7 @@ pub(super) enum Obstacle {
 }
 
 impl Obstacle {
-    /// Why it could not lead this election.
+    /// Why the candidate could not lead this election.
     pub(super) fn in_election(
         SteeringEntry { handle, control, .. }: &SteeringEntry,
         has_begun: bool,
@@ -54,7 +54,7 @@ impl Obstacle {
         }
     }
 
-    /// For people, without a full stop.
+    /// The reason as operators see it, without a full stop.
     pub(super) fn message(self) -> &'static str {
         match self {
             Self::Inert(reason) => reason.message(),

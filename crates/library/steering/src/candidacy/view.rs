@@ -1,4 +1,4 @@
-//! What a candidacy has read about the other candidates, and how far it can rely on that.
+//! The roster that a candidacy has read, and how current that roster is.
 
 use std::time::Duration;
 
@@ -27,14 +27,14 @@ enum RosterAge {
     Current,
     /// The read of another candidacy has brought a new request.
     Outdated,
-    /// A read has begun since.
+    /// A read has begun since the roster became outdated.
     Refreshing,
-    /// That read has ended without the list, and so has each one since.
+    /// Every read since the roster became outdated has ended without the list of candidates.
     Unavailable,
 }
 
 impl RosterAge {
-    /// After responses that are a quorum and have the list, or not.
+    /// The next state. `has_list`: a quorum has responded, and a response has the list of candidates.
     fn after_responses(self, has_list: bool) -> Self {
         if has_list && self != Self::Outdated { Self::Current } else { self }
     }
@@ -44,18 +44,19 @@ impl RosterAge {
     }
 }
 
-/// The shared copy of the requests may be older than a candidacy. So only its own read shows that there is no pause.
+/// The state of a candidacy's first read. Only that read rules out a pause, because the scheduler's copy of
+/// the requests may be older than the candidacy.
 #[derive(Clone, Copy, Default)]
 enum FirstRead {
     #[default]
     NotSent,
-    /// No quorum has responded yet. From this instant on, the candidacy takes part all the same.
+    /// No quorum has responded yet. From this instant on, the candidacy campaigns anyway.
     AwaitedUntil(Moment),
     Done,
 }
 
 impl VoterView {
-    /// Whether the candidacy may act as if there were no pause but the known ones.
+    /// Whether the candidacy may assume that it knows all pauses: its first read is done or has timed out.
     pub(super) fn is_informed(&self, now: Moment) -> bool {
         match self.first_read {
             FirstRead::NotSent => false,
@@ -95,7 +96,7 @@ impl VoterView {
         }
     }
 
-    /// Takes in the responses to the announcement with this index.
+    /// Updates the roster from the responses to the announcement with this index.
     pub(super) fn learn(&mut self, now: Moment, read: &NotesRead, index: usize, directory: &Directory) {
         let election = &directory.candidate_info().election;
         let was_full = self.roster.is_full();

@@ -24,11 +24,11 @@ use crate::switchover::REQUEST_TTL;
 
 /// A file system that hangs must not hold back pauses and switchovers for longer.
 const SAVE_TIMEOUT: Duration = Duration::from_secs(1);
-/// In `--state-dir`.
+/// The ledger's file in `--state-dir`.
 const LEDGER_FILE: &str = "revisions.json";
 const REPORTS_FILE: &str = "trials.json";
 
-/// The part of a candidacy that exists only with a command.
+/// Publishes the work's state and drives rollouts, for a candidacy that runs a command.
 pub(crate) struct WorkSteering {
     rollout: Rollout,
     directory: Directory,
@@ -36,10 +36,10 @@ pub(crate) struct WorkSteering {
     reports: StateFile<TrialReports>,
     /// A switchover that is requested once the next note of this candidate has been written.
     pending: Option<Move>,
-    /// This candidate has changed the ledger or a report, and the others have to read it.
+    /// This candidate has changed the ledger or a report, and must notify the other candidates.
     has_update: bool,
     results: WorkResults,
-    /// The last response of [`Self::awaits_leader`].
+    /// The last result of [`Self::awaits_leader`].
     awaits_leader: bool,
 }
 
@@ -84,7 +84,7 @@ impl WorkSteering {
         &self.rollout
     }
 
-    /// Takes a step, and updates what `me` publishes. Returns whether the notes have to be written.
+    /// Advances the rollout, and updates what `me` publishes. Returns whether the notes have to be written.
     pub(crate) fn refresh(
         &mut self,
         me: &mut CandidateStatus,
@@ -125,7 +125,7 @@ impl WorkSteering {
             }
             let has_cause = !own_work.is_empty() || results.has_failed || results.has_completed;
             let is_changed = self.ledger.differs_from(self.rollout.ledger());
-            // Of a set, every leader learns of a report, and only the one on trial has news.
+            // In a set every leader merges a new report, but only the leader on trial sends a hint.
             let has_verdict = self.rollout.is_unproven() && self.reports.differs_from(self.rollout.reports());
             self.has_update |= has_cause && is_changed || has_verdict && (has_cause || results.has_run);
         }
@@ -144,8 +144,8 @@ impl WorkSteering {
         is_news
     }
 
-    /// Whether another candidate has led a single election for less than `interval`, and its work is starting. The
-    /// standbys show when it is ready.
+    /// Whether another candidate has led a single election for less than `interval`, and its work is
+    /// starting. Standbys then read more often, to report promptly when the work is ready.
     pub(crate) fn awaits_leader(
         &mut self,
         entries: &SteeringEntries,
@@ -172,7 +172,7 @@ impl WorkSteering {
         self.results.merge(entry.handle.take_work_results());
     }
 
-    /// Whether the others have to be notified of the next note.
+    /// Whether the other candidates have to be notified of the next note.
     pub(crate) fn take_update(&mut self) -> bool {
         std::mem::take(&mut self.has_update)
     }
@@ -182,7 +182,7 @@ impl WorkSteering {
         self.pending.take()
     }
 
-    /// What writes the ledger and the reports to their files, if they have changed.
+    /// Returns a job that writes the ledger and the reports to their files, if they have changed.
     pub(crate) fn save(&mut self) -> Option<impl Future<Output = ()> + use<>> {
         let changed =
             [self.ledger.update(self.rollout.ledger()), self.reports.update(self.rollout.reports())];
@@ -251,14 +251,14 @@ impl<T: Clone + Default + PartialEq + Serialize + DeserializeOwned> StateFile<T>
         value.is_some_and(|value| *value != self.saved)
     }
 
-    /// Takes the value as saved. Returns the file and its new text, if it has to be written.
+    /// Marks `value` as saved. Returns the file and its new text, if it has to be written.
     fn update(&mut self, value: Option<&T>) -> Option<(PathBuf, Vec<u8>)> {
         self.saved = value.filter(|value| **value != self.saved)?.clone();
         Some((self.path.clone()?, serde_json::to_vec(&self.saved).unwrap_or_default()))
     }
 }
 
-/// A failure is only logged: the other candidates know the ledger, too.
+/// Writes a state file. A failure is only logged: the other candidates know the ledger, too.
 async fn store(path: PathBuf, text: Vec<u8>) {
     let file = path.display().to_string();
     let error = match tokio::time::timeout(SAVE_TIMEOUT, files::store(path, text)).await {

@@ -9,14 +9,14 @@ const SET_BUCKETS: u8 = 64;
 /// A part of the history that one request can read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Bucket {
-    /// That of the single elections which the request names.
+    /// The history of the single elections which the request names.
     Singles,
-    /// That of one group of single elections, for those who read all.
+    /// The history of one group of single elections, for commands that read the whole history.
     GroupOfSingles(u8),
     /// The one list in which versions up to 0.2.0 keep all single elections.
     Earlier,
-    /// One of [`SET_BUCKETS`] for the elections of sets, by their names. Thousands of them are written by a few
-    /// requests, and do not push out the history of single elections.
+    /// One of [`SET_BUCKETS`] lists for the elections of sets, chosen by a hash of the name. A few requests
+    /// can write thousands of elections, without evicting the history of single elections.
     Sets(u8),
 }
 
@@ -25,18 +25,18 @@ impl Bucket {
         Self::Sets(digest(&SHA256, election.as_bytes()).as_ref()[0] % SET_BUCKETS)
     }
 
-    /// Those that may have notes of this election.
+    /// The buckets that may have notes of this election.
     pub(crate) fn of(election: &str) -> [Self; 3] {
         [Self::Singles, Self::Earlier, Self::for_set(election)]
     }
 
-    /// Those that have the whole history.
+    /// The buckets that together have the whole history.
     pub(crate) fn all() -> impl Iterator<Item = Self> {
         let singles = (0..ELECTION_GROUPS).map(Self::GroupOfSingles);
         (0..SET_BUCKETS).map(Self::Sets).chain(singles).chain([Self::Earlier])
     }
 
-    /// How many notes a process may give it, for all its elections together.
+    /// How many notes a process may write to the bucket, for all its elections together.
     pub(crate) fn room(self) -> usize {
         if self == Self::Singles { usize::MAX } else { MAX_NOTES }
     }

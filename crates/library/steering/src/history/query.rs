@@ -16,15 +16,17 @@ use super::retention::in_order;
 use super::{StoredTenure, concluded, gathered, merged, reconcile_gaps};
 use crate::notes::store::{NoteStore, Responses};
 
-/// The same for candidates that only read: the leaders have written by then.
+/// How long a reader of the history waits after a change, so that the leaders have written by then.
 pub(crate) const READ_DELAY: Duration = Duration::from_secs(1);
 /// How many buckets are read or written at a time.
 pub(crate) const MAX_CONCURRENT_BUCKETS: usize = 8;
 /// How many buckets one request reads. A full one takes a server about half a millisecond.
 const BUCKETS_PER_REQUEST: usize = 8;
-/// Up to 3 MB, which have to arrive within one timeout. A silent voter costs a timeout for each of the four parts.
+/// How many buckets are copied concurrently: up to 3 MB, which must arrive within one timeout. A silent voter
+/// costs a timeout for each of the four batches.
 const BUCKETS_COPIED_AT_ONCE: usize = 33;
-/// For how long a failure is shown once another leadership has followed, in microseconds: five minutes, as on the page.
+/// For how long a failure is shown once another leadership has followed, in microseconds: five minutes, as on
+/// the status page.
 const FAILURE_SHOWN_US: u64 = 300_000_000;
 
 /// The latest leaderships of an election, oldest first. `None` if no quorum of voters responds.
@@ -33,8 +35,8 @@ pub async fn read(note_store: &NoteStore, election: &str) -> Option<Vec<Tenure>>
     Some(merged(read_buckets(note_store, &Bucket::of(election), &selection).await?.lists()))
 }
 
-/// The same for all slots of a name, or for the whole key prefix, once a leader that has just ended has had the time to
-/// write down why.
+/// Reads the history of all slots of `name`, or of the whole key prefix. If a term has just ended, waits for
+/// its leader to record why. `None` if no quorum responds.
 pub async fn read_settled(note_store: &NoteStore, name: Option<&str>) -> Option<Vec<Tenure>> {
     let history = read_slots(note_store, name).await?;
     let wall_us = clock::now().wall_us;
@@ -45,7 +47,7 @@ pub async fn read_settled(note_store: &NoteStore, name: Option<&str>) -> Option<
     read_slots(note_store, name).await
 }
 
-/// The last leadership of an election whose work has failed, if that was lately or nobody has led since.
+/// The election's last leadership whose work failed, if the failure is recent or nobody has led since.
 pub async fn read_last_failure(note_store: &NoteStore, election: &str) -> Option<Tenure> {
     let history = read(note_store, election).await?;
     let lately = rfc3339(clock::now().wall_us.saturating_sub(FAILURE_SHOWN_US));
@@ -85,13 +87,13 @@ pub(crate) async fn read_all(note_store: &NoteStore, voters: &mut VoterSet) -> V
     concluded(gathered(responses.iter().flat_map(Responses::notes)))
 }
 
-/// Gives each voter the leaderships that only others have. Candidates do that only for the elections that they lead.
+/// Copies the whole history to the voters that lack a part. Candidates repair only their own elections.
 pub async fn replicate(note_store: &NoteStore) {
     let copy = async |bucket: Bucket| {
         let key = |scope: &Scope| bucket.key(scope, &Selection::All);
         let responses = note_store.exchange(key, &[]).await;
         let mut all = gathered(responses.notes());
-        // Voters drop what was written first.
+        // A full voter evicts the notes that were written first.
         all.sort_by(|one, other| one.from.cmp(&other.from));
         let all: Vec<_> = all.iter().map(Tenure::note).collect();
         note_store.repair(key, &responses, |notes| in_order(&all, notes)).await;
@@ -101,8 +103,8 @@ pub async fn replicate(note_store: &NoteStore) {
     }
 }
 
-/// The notes about these elections in the buckets other than `own`. Which one a process writes depends on its version, and
-/// on how many campaigns it has. `None` if no quorum responds.
+/// The notes about these elections in the buckets other than `own`. Which bucket a process writes depends on
+/// its version, and on how many campaigns it has. `None` if no quorum responds.
 pub(crate) async fn read_elsewhere(
     note_store: &NoteStore,
     own: Bucket,

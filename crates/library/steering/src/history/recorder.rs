@@ -1,4 +1,4 @@
-//! Records the leaderships of all elections of a scheduler, and reads those of others.
+//! Records the leaderships of all elections of a scheduler, and reads those of other processes.
 
 mod bucket_recorder;
 
@@ -22,11 +22,12 @@ use crate::pacing::LAST_NOTES_TIMEOUT;
 
 /// How long to wait after a change before writing: the voters are busy with an election.
 const WRITE_DELAY: Duration = Duration::from_millis(300);
-/// All members of a set read after each change, so for each of so many they wait once more.
+/// All members of a set read after each change, so they wait one more [`READ_DELAY`] per this many members.
 const MEMBERS_PER_READ_DELAY: usize = 10;
-/// About how long the voters need for each of many elections.
+/// The approximate time that voters need per election when many change their leader at once.
 const TIME_PER_ELECTION: Duration = Duration::from_millis(1);
-/// How long a flush waits for the other voters after a quorum. Well below [`LAST_NOTES_TIMEOUT`], which cancels it.
+/// How long a flush waits for the other voters after a quorum. Well below [`LAST_NOTES_TIMEOUT`], which
+/// cancels the flush.
 const FLUSH_GRACE: Duration = Duration::from_millis(50);
 
 /// What the recorder learns about the elections of a scheduler.
@@ -40,16 +41,16 @@ pub(crate) enum Recorded {
     Left(Bucket, SteeringHandle),
 }
 
-/// The way to the future that records leaderships.
+/// A handle for sending events to the future that writes the history.
 pub(crate) struct Recorder {
-    /// Unbounded for the same reason as the commands of the scheduler.
+    /// Unbounded: an election adds only a few entries in its life, and one for each change of leader.
     queue: mpsc::UnboundedSender<Recorded>,
     /// Each sender is dropped when its flush is done.
     flushes: mpsc::UnboundedSender<oneshot::Sender<()>>,
 }
 
 impl Recorder {
-    /// The recorder, and the future that writes for it until it is dropped.
+    /// Returns the recorder, and a future that writes the history until the recorder is dropped.
     pub(crate) fn new(
         note_store: NoteStore,
         admission: Admission,
@@ -64,7 +65,7 @@ impl Recorder {
         let _ = self.queue.send(recorded);
     }
 
-    /// Writes what has been recorded without delay. The future returns when that is done, or its limit has passed.
+    /// Writes the pending history at once. The future completes when the write has finished or timed out.
     pub(crate) fn flush(&self) -> impl Future<Output = ()> + use<> {
         let (done, is_done) = oneshot::channel();
         let _ = self.flushes.send(done);
@@ -103,13 +104,13 @@ struct Buckets {
 }
 
 impl Buckets {
-    /// A wave of elections goes first, for a while.
+    /// When to write next. A burst of election events postpones the write by at most [`READ_DELAY`].
     fn next_write(&self) -> Option<Moment> {
         let due = self.all.values().filter_map(|bucket| bucket.due).reduce(Moment::earliest)?;
         Some(due.latest(self.last_event.plus(WRITE_DELAY).earliest(due.plus(READ_DELAY))))
     }
 
-    /// Takes in what is recorded next, or writes what becomes due before that.
+    /// Handles the next queued events, or writes the buckets that become due first.
     async fn step(
         &mut self,
         note_store: &NoteStore,
@@ -130,7 +131,7 @@ impl Buckets {
         }
     }
 
-    /// While renewals are late, writes only the bucket that has waited longest, and then leaves the time to them.
+    /// Writes the due buckets. While renewals are late, writes only the most overdue bucket, and then sleeps.
     async fn write_due(&mut self, note_store: &NoteStore, load: Load) {
         let now = clock::now().at;
         let Some(backlog) = load.renewal_delay else {
@@ -152,7 +153,8 @@ impl Buckets {
             let wait = TIME_PER_ELECTION.saturating_mul(u32::try_from(unwritten).unwrap_or(u32::MAX));
             tokio::time::sleep(wait.min(READ_DELAY)).await;
         }
-        // All at once: each waits for a silent voter. What is due may have been interrupted by this flush.
+        // Write concurrently, because each bucket may wait for a silent voter. Include due buckets, whose
+        // write this flush may have interrupted.
         let now = clock::now().at;
         let is_meant = |bucket: &BucketRecorder| !bucket.unwritten.is_empty() || bucket.is_due(now);
         let writing = self.write(note_store, usize::MAX, FLUSH_GRACE, is_meant);

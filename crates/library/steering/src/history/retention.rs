@@ -1,4 +1,4 @@
-//! Which leaderships the voters keep, and what a voter needs to have these.
+//! Decides which leaderships the voters keep, and which notes repair a voter's history.
 
 use quorate_redis::Note;
 use quorate_runtime::Tenure;
@@ -21,7 +21,7 @@ pub(crate) fn take_excess(history: &mut Vec<Tenure>, max: usize, room: usize) ->
     surplus.iter().map(Tenure::note).collect()
 }
 
-/// What a voter with these notes needs. The removals come first: they make room for what it dropped before older notes.
+/// The writes that repair a voter that has `notes`. Removals come first, to make room for missing notes.
 pub(crate) fn repairs(known: &[Note], surplus: &[Note], notes: &[Note], room: usize) -> Vec<Note> {
     let removed = removals(surplus, notes);
     let stays = |note: &&Note| removed.iter().all(|gone| gone.name != note.name);
@@ -29,27 +29,27 @@ pub(crate) fn repairs(known: &[Note], surplus: &[Note], notes: &[Note], room: us
     [removed, lacking(known, &left, room)].concat()
 }
 
-/// The notes that remove the surplus from a voter with these notes.
+/// The empty notes that delete `surplus` from a voter that has `notes`.
 pub(crate) fn removals(surplus: &[Note], notes: &[Note]) -> Vec<Note> {
     let present = surplus.iter().filter(|note| notes.iter().any(|present| present.name == note.name));
     present.map(|note| Note { text: String::new(), ..note.clone() }).collect()
 }
 
-/// The known notes that a voter with these notes lacks, or has without their end. None if it has no room: it may have
-/// dropped them itself.
+/// The `known` notes that are missing from a voter's `notes`, or stored without their end. Empty if they
+/// would exceed `room`, because the voter may have evicted them.
 fn lacking(known: &[Note], notes: &[Note], room: usize) -> Vec<Note> {
     let present = |note: &Note| notes.iter().find(|present| present.name == note.name);
     let absent = known.iter().filter(|note| present(note).is_none()).count();
     if notes.len() + absent > room {
         return Vec::new();
     }
-    // A candidate that had not read the end yet may have given the voter its note first.
+    // Another candidate may have repaired the note before it had read the end.
     let is_lacking = |note: &&Note| present(note).is_none_or(|present| has_end(note) && !has_end(present));
     known.iter().filter(is_lacking).cloned().collect()
 }
 
-/// What gives a voter with these notes `all`, in that order; nothing if it lacks none. A leadership without an end is
-/// not written again, because its leader may be adding the end.
+/// The writes that store `all` in order at a voter that has `notes`; empty if no note is missing. A
+/// leadership without an end is not written again, because its leader may be adding the end.
 pub(crate) fn in_order(all: &[Note], notes: &[Note]) -> Vec<Note> {
     let is_absent = |note: &Note| notes.iter().all(|present| present.name != note.name);
     if !all.iter().any(is_absent) {

@@ -19,10 +19,10 @@ const START_BATCH_SIZE: usize = 2500;
 pub struct ElectionSet {
     candidacy: Candidacy,
     template: ElectionSettings,
-    /// What ends each election that was handed out.
+    /// The token that stops each started election, by name.
     started: BTreeMap<String, CancellationToken>,
     waiting: VecDeque<String>,
-    /// How many have started in this batch.
+    /// How many elections have started in this batch.
     batch: usize,
     next_batch: Option<Moment>,
 }
@@ -35,7 +35,7 @@ impl ElectionSet {
         Self { candidacy, template, started: BTreeMap::new(), waiting, batch: 0, next_batch: None }
     }
 
-    /// Replaces the names. Elections in both sets go on undisturbed.
+    /// Replaces the election names. Elections that are in both the old and the new list keep running.
     pub fn set_names(&mut self, names: BTreeSet<String>) {
         renewal_load::warn_if_too_high(&self.template, self.len(), names.len());
         self.started
@@ -72,8 +72,8 @@ impl ElectionSet {
         self.started.len() + self.waiting.len()
     }
 
-    /// Gives up the share of this process, and ends all elections. The future returns when they have ended, and the
-    /// last notes are written.
+    /// Gives up the share of this process, and ends all elections. The future completes when the elections
+    /// have ended, and the last notes are written.
     pub fn end(self) -> impl Future<Output = ()> + Send + use<> {
         self.started.values().for_each(CancellationToken::cancel);
         // A single election reports its end by itself, after its release.

@@ -1,4 +1,4 @@
-//! An election of a node that is ready to run.
+//! Joins elections to a candidacy, and runs them.
 
 use std::collections::BTreeSet;
 use std::pin::pin;
@@ -24,13 +24,13 @@ use crate::pause::PauseRules;
 use crate::placement::EntryId;
 use crate::scheduler::ports::SteeringPort;
 
-/// An election that is ready to [`run`](Self::run). The handles of its task work before that.
+/// An election that is ready to [`run`](Self::run). The handles of its task work before the election runs.
 pub struct JoinedElection {
     /// The election's task.
     pub task: ElectionTask,
-    /// Whose election it is.
+    /// The node that created the election.
     pub node: Node,
-    /// Receives its events for metrics.
+    /// Receives the election's events for metrics.
     pub metrics_sink: Arc<dyn MetricsSink>,
     releases: ReleaseListener,
     notifications: mpsc::Receiver<Box<Notification>>,
@@ -46,7 +46,8 @@ struct Membership {
     entry: Arc<ElectionEntry>,
 }
 
-/// Clones are the same candidacy. When all are dropped, the scheduler writes its last notes.
+/// A handle to a candidacy in its scheduler. When all clones are dropped, the scheduler writes the last
+/// notes.
 #[derive(Clone)]
 pub(super) struct Candidacy {
     shared: Arc<CandidacyState>,
@@ -86,7 +87,7 @@ impl Candidacy {
         let pauses = PauseRules::checked_by(port.pause_check());
         let task =
             ElectionTask::new(settings, pauses).as_member(directory.is_election_set().then_some(*member));
-        // Only the scheduler ends this wait, when it knows who goes first.
+        // Do not campaign until the scheduler has read the pauses and priorities.
         task.control.defer(Duration::MAX);
         let handle = task.steering_handle();
         handle.report_events_to(Box::new(port.events()));
@@ -108,17 +109,17 @@ impl Candidacy {
         &self.shared.directory
     }
 
-    /// Returns if the scheduler has ended although it is needed.
+    /// Completes if the scheduler's task ends while this candidacy still exists.
     async fn broken(&self) {
         self.shared.port.ended.cancelled().await;
     }
 
-    /// Returns when all clones are dropped, and the last notes are written or their limit has passed.
+    /// Completes when all clones are dropped, and the last notes are written or have timed out.
     pub(super) fn ended(&self) -> impl Future<Output = ()> + Send + use<> {
         self.ended_token().cancelled_owned()
     }
 
-    /// The same as a token.
+    /// A token that is cancelled when [`Self::ended`] completes.
     fn ended_token(&self) -> CancellationToken {
         self.shared.port.ended.clone()
     }
@@ -147,27 +148,28 @@ impl JoinedElection {
         }
     }
 
-    /// The directory that lists it; `None` for a lock.
+    /// The directory that lists the election; `None` for a lock.
     #[must_use]
     pub fn directory(&self) -> Option<&Directory> {
         self.membership.as_ref().map(|membership| membership.candidacy.directory())
     }
 
-    /// Is cancelled when the election has ended, and its last notes are written; `None` for a lock, and in a set.
+    /// A token that is cancelled when the election has ended, and its last notes are written; `None` for a
+    /// lock, and in a set.
     #[must_use]
     pub fn candidacy_ended(&self) -> Option<CancellationToken> {
         let candidacy = &self.membership.as_ref()?.candidacy;
         (!candidacy.directory().is_election_set()).then(|| candidacy.ended_token())
     }
 
-    /// Runs the election as [`ElectionTask::run`] does. If the scheduler of its candidacy breaks, it hands over and ends:
-    /// it would not notice a pause.
+    /// Runs the election as [`ElectionTask::run`] does. If the scheduler of its candidacy fails, the election
+    /// hands over and ends, because it would not notice a pause.
     ///
-    /// Must be called within the tokio runtime that runs it.
+    /// Must be called within the tokio runtime that runs the election.
     ///
     /// # Errors
     ///
-    /// Why it could not go on.
+    /// If the election's task or the scheduler fails.
     pub fn run<W: Work>(
         self,
         work: W,

@@ -1,14 +1,15 @@
-//! How many leases a process can keep. Renewals wait for no permit, so only a longer interval makes them fewer.
+//! Warns of more leases than a process can renew. Renewals bypass admission control, so only a longer
+//! interval reduces their rate.
 
 use std::time::Duration;
 
 use quorate_proto::Timing;
 use quorate_runtime::ElectionSettings;
 
-/// Requests a second for renewals that leave a process time for handovers. They take about a third of a core.
+/// The highest rate of renewal requests that leaves time for handovers: about a third of a core.
 const MAX_REQUESTS_PER_SECOND: u32 = 6000;
 
-/// Warns if a set has grown from `before` to so many `elections` that it needs a longer ttl.
+/// Warns if a set has grown from `before` to so many `elections` that it needs a longer TTL.
 pub(super) fn warn_if_too_high(settings: &ElectionSettings, before: usize, elections: usize) {
     let needed = needed_ttl_seconds(settings, elections);
     if let Some(ttl) = needed
@@ -22,7 +23,7 @@ pub(super) fn warn_if_too_high(settings: &ElectionSettings, before: usize, elect
     }
 }
 
-/// The shortest ttl whose default renew interval suits so many elections; `None` if the configured interval does.
+/// The shortest TTL whose default renew interval suits so many elections; `None` if the configured interval does.
 fn needed_ttl_seconds(settings: &ElectionSettings, elections: usize) -> Option<u128> {
     let requests =
         u32::try_from(elections * settings.candidate_info.voters.names().len()).unwrap_or(u32::MAX);

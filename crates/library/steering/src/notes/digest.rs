@@ -1,4 +1,4 @@
-//! Short stand-ins for names, so that several fit into one note.
+//! Short hashes of names, so that several fit into one note.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,7 +11,7 @@ impl Digest {
         Self::of_bytes(name.as_bytes())
     }
 
-    /// 16 of its bits, for uses in which a collision does no harm.
+    /// The low 16 bits of the digest, for uses in which a collision does no harm.
     pub(crate) fn short(self) -> u16 {
         let [.., high, low] = self.0.to_be_bytes();
         u16::from_be_bytes([high, low])

@@ -74,14 +74,13 @@ impl NoteStore {
         self.list().is_quorum(stored.map(|(voter, _)| voter).collect())
     }
 
-    /// Subscribes to hints. Those for a full listener are dropped.
+    /// Subscribes `listener` to the hints of the key prefix. Hints are dropped while its channel is full.
     pub(crate) fn listen(&self, listener: &mpsc::Sender<Box<Notification>>) {
         for (_, place) in self.asked() {
             place.voter.listen(&place.scope.for_prefix(), listener.clone());
         }
     }
 
-    /// Ends the subscriptions.
     pub(crate) fn stop_listening(&self, listener: &mpsc::Sender<Box<Notification>>) {
         for place in self.voters.iter() {
             place.voter.stop_listening(&place.scope.for_prefix(), listener);

@@ -1,6 +1,7 @@
 //! Reads the optional parts of notes, to which a later version may add values.
 //!
-//! Such a value must not hide the whole note: a pause would not wait for that candidate, or a switchover would be ignored.
+//! An unknown value must not hide the whole note: a pause would not wait for that candidate, or a switchover
+//! would be ignored.
 
 use std::sync::Once;
 
@@ -8,11 +9,11 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
-/// A part that cannot be read counts as missing, as in the note of an earlier version.
+/// Deserializes an optional field, and treats a value that cannot be parsed as `None`.
 pub(crate) fn as_missing<'de, D: Deserializer<'de>, T: DeserializeOwned>(
     from: D,
 ) -> Result<Option<T>, D::Error> {
-    /// Notes are read again every few seconds.
+    /// Limits the warning to one, because notes are read every few seconds.
     static WARNING: Once = Once::new();
     Ok(serde_json::from_value(Value::deserialize(from)?).unwrap_or_else(|_| {
         WARNING.call_once(|| {

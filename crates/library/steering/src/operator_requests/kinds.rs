@@ -10,25 +10,25 @@ use serde::{Deserialize, Serialize};
 /// A pause as voters store it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PauseRequest {
-    /// Of several pauses, the one that ends last.
+    /// The author, reason and times. Of several merged pauses, this is the pause that ends last.
     #[serde(flatten)]
     pub pause: Pause,
-    /// The request also stands for a pause with another author or reason, so nobody may shorten it.
+    /// The request was merged with a pause of another author or reason, so a later pause cannot shorten it.
     #[serde(rename = "shared", default, skip_serializing_if = "std::ops::Not::not")]
     is_shared: bool,
-    /// By the clock of this process. Voters store the time that is left.
+    /// When the pause ends, by this process's clock. Voters store the remaining time instead.
     #[serde(skip)]
     pub ends: Moment,
 }
 
 impl PauseRequest {
-    /// A request for this pause alone.
+    /// A request that has not been merged with another pause.
     #[must_use]
     pub fn new(pause: Pause, ends: Moment) -> Self {
         Self { pause, is_shared: false, ends }
     }
 
-    /// The request to store in place of the one that was `found`.
+    /// Merges with the stored request `found`. The later end wins, unless an author corrects their own pause.
     #[must_use]
     pub fn merge(self, found: Self) -> Self {
         let is_correction = self.pause.by == found.pause.by && self.pause.reason == found.pause.reason;
@@ -39,20 +39,20 @@ impl PauseRequest {
         Self { is_shared: true, ..longer }
     }
 
-    /// Whether both are the same request, whenever each was read.
+    /// Whether both requests are equal apart from `ends`, which depends on the time of the read.
     #[must_use]
     pub fn is_same_as(&self, other: &Self) -> bool {
         self.pause == other.pause && self.is_shared == other.is_shared
     }
 
-    /// From the beginning of the pause to its end, by its author's clock.
+    /// The total length of the pause, by its author's clock.
     pub(super) fn duration(&self) -> Option<Duration> {
         let until: Timestamp = self.pause.until.parse().ok()?;
         until.duration_since(self.pause.since.parse().ok()?).try_into().ok()
     }
 }
 
-/// Makes the texts printable, because anybody may have written them.
+/// Makes the texts of a pause printable, because they are untrusted.
 pub(super) fn printable_pause(mut pause: Pause) -> Pause {
     for text in [&mut pause.by, &mut pause.since, &mut pause.until].into_iter().chain(&mut pause.reason) {
         *text = printable(text);
@@ -63,15 +63,16 @@ pub(super) fn printable_pause(mut pause: Pause) -> Pause {
 /// A request to hand a leadership over to a certain candidate.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Switchover {
-    /// The number of that candidate.
+    /// The ID of the target candidate.
     pub to: String,
-    /// Its name.
+    /// The name of the target candidate.
     pub identity: String,
     /// The leadership that is to end. Later ones are not affected.
     pub term: Term,
-    /// Who requested it.
+    /// Who requested the switchover.
     pub by: String,
-    /// Why a candidate requested it; `None` for an operator. Earlier versions take every request for an operator's.
+    /// Why a candidate requested the switchover; `None` for an operator. Earlier versions take every request
+    /// for an operator's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "crate::notes::unknown::as_missing")]
     pub cause: Option<SwitchoverCause>,
@@ -81,8 +82,8 @@ pub struct Switchover {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum SwitchoverCause {
-    /// Its revision has to show that it works.
+    /// The candidate's new revision has to prove that its work gets ready.
     Trial,
-    /// It leads, and its work has not been ready for too long.
+    /// The leader's work has been unready for too long.
     Unready,
 }

@@ -9,7 +9,7 @@ use quorate_runtime::Pause;
 use super::OperatorRequests;
 use crate::notes::store::Responses;
 
-/// The requests, with the responses that each of thousands of elections needs.
+/// The operator requests, with cached results of the lookups that thousands of elections repeat.
 #[derive(Default)]
 pub(crate) struct KnownRequests {
     all: OperatorRequests,
@@ -18,7 +18,7 @@ pub(crate) struct KnownRequests {
     named: BTreeSet<String>,
 }
 
-/// What hints are about, or the requests that were not known before a read.
+/// The elections and sets that hints or new requests concern.
 #[derive(Default)]
 pub(crate) struct Topics {
     is_for_all: bool,
@@ -80,7 +80,7 @@ impl Topics {
         self.is_for_all
     }
 
-    /// As [`KnownRequests::names`].
+    /// Whether the topics include this election, or the name whose slot it is.
     pub(crate) fn names(&self, election: &str) -> bool {
         is_named(&self.named, election)
     }

@@ -14,21 +14,21 @@ use crate::notes::store::{NoteStore, Responses, VoterNotes};
 #[derive(Clone, Copy)]
 pub struct RequestStore<'a>(pub &'a NoteStore);
 
-/// Where a pause is stored.
+/// How widely a pause is stored at the voters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StoredPause {
-    /// Every attempt that begins from now on reads it.
+    /// A quorum has the pause, so every new attempt to lead will see it.
     AtQuorum,
-    /// Voters are silent, or have lost it.
+    /// Fewer than a quorum show the pause: the other voters are silent or have lost it.
     AtFewer,
-    /// Its time is up, or an operator has ended it.
+    /// The pause has expired, or an operator has ended it.
     Ended,
 }
 
 /// The result of [`RequestStore::replace`].
 #[derive(Debug, Default)]
 pub struct Replaced {
-    /// The notes of the same name that the voters had.
+    /// The notes of the same name that the voters had before the write.
     pub before: Vec<Note>,
     /// The voters that have not stored the note, and why.
     pub failed: Vec<(String, VoterError)>,

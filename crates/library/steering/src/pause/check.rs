@@ -1,7 +1,7 @@
 //! Reads the pauses at each voter that is asked to confirm an attempt (protocol.md §8).
 //!
-//! Promise: a confirmation counts only with a read that was sent after the grants, and shows no pause. For the core any
-//! other one is lost, so the attempt fails. Attempts of the same moment share a read.
+//! Promise: a confirmation counts only with a read that was sent after the grants, and shows no pause. The
+//! core sees any other confirmation as lost, so the attempt fails. Concurrent attempts share a read.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -16,14 +16,14 @@ use crate::notes::store::{NoteStore, Responses, VoterNotes};
 use crate::operator_requests::OperatorRequests;
 use crate::operator_requests::store::RequestStore;
 
-/// How long a read waits for the one before. It limits the reads at a slow voter to 200 a second.
+/// How long a read waits for the previous read. Limits the reads at a slow voter to 200 a second.
 const MAX_QUEUE_TIME: Duration = Duration::from_millis(5);
 
-/// Shared by the elections of one scheduler.
+/// Fails attempts to lead a paused election. Shared by the elections of one scheduler.
 pub(crate) struct PauseCheck {
     note_store: NoteStore,
     voters: Vec<VoterReads>,
-    /// What the scheduler has read. It overrules a voter that has missed the end of a pause.
+    /// The requests that the scheduler has read, which overrule a voter that has missed the end of a pause.
     known: Mutex<OperatorRequests>,
     /// Tells the scheduler that a pause has stopped an attempt.
     found: Notify,
@@ -31,9 +31,9 @@ pub(crate) struct PauseCheck {
 
 #[derive(Default)]
 struct VoterReads {
-    /// The read that is not sent yet.
+    /// The next read, which attempts can share until it is sent.
     next: Mutex<Arc<SharedRead>>,
-    /// Held while one is under way.
+    /// Held while a read is under way.
     turn: tokio::sync::Mutex<()>,
 }
 
@@ -86,7 +86,7 @@ impl PauseCheck {
     }
 }
 
-/// Code that holds one of these locks does not panic.
+/// Locks `mutex`, ignoring poisoning: no code panics while holding these locks.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,6 +1,6 @@
-//! Copies the pauses to a voter that has lost its data, before it gets its floor (protocol.md §8).
+//! Copies the pauses to a voter that has lost its data, before the voter rejoins (protocol.md §8).
 //!
-//! Every candidate does that, also a lock: the paused election may have no candidate that runs.
+//! Locks copy pauses, too, because the paused election may have no running candidate.
 
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_host::{clock, task};
@@ -13,17 +13,18 @@ use crate::notes::store::NoteStore;
 use crate::operator_requests::OperatorRequests;
 use crate::operator_requests::store::RequestStore;
 
-/// So many tries, a voter timeout apart, cover at least half of a default ttl.
+/// How often to retry copying from slow voters. A voter timeout apart, the tries cover half a default TTL or
+/// more.
 const LATE_COPIES: u32 = 10;
 
-/// Sends `join` once `target` has the pauses. One election of a process copies them for all.
+/// Sends `join` once `target` has the pauses. One election of a process copies them on behalf of all.
 pub(crate) async fn before(plan: CopyPlan, join: BoxFuture<Reply>, target: Voter, store: NoteStore) -> Reply {
     let Ok(mut restored) = timeout(store.timeout(), target.memory_with_notes().lock()).await else {
         return Reply::unsent();
     };
     if *restored != Some(plan.memory) {
         let Some(responded) = copy(plan, &store).await else {
-            // The core asks again at once.
+            // Wait here, because the core retries at once.
             sleep(store.timeout()).await;
             return Reply::unsent();
         };
@@ -36,7 +37,7 @@ pub(crate) async fn before(plan: CopyPlan, join: BoxFuture<Reply>, target: Voter
     join.await
 }
 
-/// Returns the voters from which it has copied; `None` if it has failed.
+/// Copies the requests to the target voter. Returns the voters that were read, or `None` on failure.
 async fn copy(plan: CopyPlan, store: &NoteStore) -> Option<VoterSet> {
     let read = |voter| async move { (voter, RequestStore(store).exchange_at(voter, &[]).await) };
     let mut reads: FuturesUnordered<_> = plan.sources.iter().map(read).collect();
@@ -56,8 +57,8 @@ async fn copy(plan: CopyPlan, store: &NoteStore) -> Option<VoterSet> {
     write(plan, requests, store).await.then_some(responded)
 }
 
-/// A voter that was slow or failed may be the only one with a pause. The floor does not wait for it, and need not: a
-/// new memory lets nobody lead an election for a ttl.
+/// Copies from the slow or failed voters, one of which may have the only copy of a pause. The rejoin need not
+/// wait, because a voter that has lost its data lets nobody lead an election for a TTL.
 async fn copy_from_the_rest(plan: CopyPlan, responded: VoterSet, store: NoteStore) {
     let mut sources =
         plan.list.asked().without(responded).iter().filter(|&voter| voter != plan.target).collect();
@@ -71,12 +72,12 @@ async fn copy_from_the_rest(plan: CopyPlan, responded: VoterSet, store: NoteStor
     }
 }
 
-/// Returns whether `target` has these requests now.
+/// Writes the `requests` that the target voter lacks. Returns whether the voter has them now.
 async fn write(plan: CopyPlan, mut requests: OperatorRequests, store: &NoteStore) -> bool {
     if requests.lacking(clock::now().at, &[]).is_empty() {
         return true;
     }
-    // An operator may have written a newer request there.
+    // An operator may have written a newer request to the target.
     let Ok(stored) = RequestStore(store).exchange_at(plan.target, &[]).await else { return false };
     let now = clock::now().at;
     requests.learn(now, &stored);

@@ -1,4 +1,4 @@
-//! Logs what decisions have changed, with one line for thousands of elections.
+//! Logs the effects of steering decisions, with one line for the same change in many elections.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use super::rule::{HandoverDelay, HandoverReason, Placement};
 #[derive(Default)]
 pub(crate) struct ChangeLog {
     pauses: Vec<Repeated<Option<ScopedPause>>>,
-    /// The pause of the last warning. Further elections that begin during it are logged only for debugging.
+    /// The pause that was last logged as a warning. Further elections under that pause are logged at `debug`.
     warned: Option<ScopedPause>,
     handovers: Vec<(Term, Repeated<Cause>)>,
     /// The first election whose notes a voter has refused, and the error.
@@ -25,7 +25,7 @@ type ScopedPause = (Pause, Option<String>);
 /// Why a leader hands over, and who has requested that.
 type Cause = (HandoverReason, Option<String>);
 
-/// The same change of several elections in a row.
+/// A change that `count` consecutive elections share, starting with the election `first`.
 struct Repeated<T> {
     change: T,
     first: String,
@@ -33,7 +33,7 @@ struct Repeated<T> {
 }
 
 impl ChangeLog {
-    /// The election is paused now, or no longer.
+    /// Records that the election is paused, or with `None`, that its pause has ended.
     pub(crate) fn pause(&mut self, election: &str, pause: Option<&Pause>, is_for_all: bool) {
         let name = (!is_for_all).then(|| without_slot(election).to_owned());
         let change = pause.map(|pause| (pause.clone(), name));
@@ -52,7 +52,7 @@ impl ChangeLog {
     ) {
         let change = (reason, by);
         match self.handovers.last_mut() {
-            // The rebalancer logs these.
+            // The rebalancer logs its own handovers.
             _ if reason == HandoverReason::Balance => {}
             Some((_, last)) if last.change == change => last.count += 1,
             _ => self.handovers.push((term, Repeated::new(election, change))),

@@ -15,7 +15,7 @@ use crate::operator_requests::Switchover;
 use crate::operator_requests::known::KnownRequests;
 use crate::roster::{CandidateStatus, Roster};
 
-/// The part of the ttl for which nobody else begins the work of a new name. After that a lower priority stands in.
+/// A new election is left to a higher priority for the TTL divided by this value. Then a lower one stands in.
 const NEW_NAME_WAITS_OF_TTL: u32 = 2;
 
 /// What a candidacy knows at one instant.
@@ -29,19 +29,19 @@ pub(crate) struct DecisionInputs<'a> {
     pub(crate) is_election_set: bool,
     /// Whether the roster was read no earlier than the requests for these elections.
     pub(crate) is_roster_current: bool,
-    /// Whether it is not, but may be after the next read.
+    /// Whether the roster is outdated, and a read that may refresh it is due or under way.
     pub(crate) awaits_roster: bool,
-    /// Whether the absence of a pause is known.
+    /// Whether the candidacy may assume that it knows all pauses.
     pub(crate) is_informed: bool,
-    /// How long it leaves a free election to others at least.
+    /// The shortest delay before this candidate campaigns for a free election.
     pub(crate) min_defer: Duration,
     /// Whether there are candidates that the roster lacks.
     pub(crate) has_unlisted: bool,
-    /// After this time all others have read of a pause.
+    /// The time after which all other candidates must have read a new pause.
     pub(crate) max_propagation: Duration,
-    /// Whether it lets candidates of a proven revision go first.
+    /// Whether this candidate lets candidates of a proven revision go first.
     pub(crate) holds_back: bool,
-    /// Whether a leadership that began as a trial still has to stay here.
+    /// Whether a leadership that began as a trial still has to stay with this candidate.
     pub(crate) keeps_trial: bool,
 }
 
@@ -51,38 +51,38 @@ pub(crate) struct DecisionInputs<'a> {
 pub(crate) struct PendingActions {
     /// The next decision may differ although no notes were read, as time passes or leaders change.
     pub(crate) may_change: bool,
-    /// A handover waits until the others have noticed a request.
+    /// A handover waits until the other candidates have noticed a request.
     pub(crate) awaits_propagation: bool,
-    /// The others have to be notified, so that each writes a new note. Only once for a propagation: this candidate is
-    /// notified, too, so a call at each read would never end.
+    /// The next note carries a hint, so that every candidate writes a new note. Set only once per
+    /// propagation: this candidate receives the hint, too, so a hint with every read would loop.
     pub(crate) calls: bool,
-    /// Another candidate is about to report that it cannot lead after all, or that it is there to take over.
+    /// A note is expected soon, in which another candidate reports whether it can take over.
     pub(crate) awaits_others: bool,
 }
 
-/// One decision about all elections.
+/// The working state of one pass over a candidacy's elections.
 pub(super) struct Decision<'a> {
     pub(super) inputs: &'a DecisionInputs<'a>,
     pub(super) contenders: Contenders<'a>,
-    /// The propagation for requests that are new.
+    /// The propagation shared by all elections that first see a request in this pass.
     pub(super) propagation: Option<Arc<Propagation>>,
-    /// `None` while no leader has asked.
+    /// Computed when the first election considers a failback.
     pub(super) responsive: Option<Responsive>,
     pub(super) failback_requested: &'a mut Option<Roster>,
-    /// This candidate can keep its elections, and another of its priority cannot.
+    /// Another candidate of the same priority is overloaded and this one is not, so balancing waits.
     pub(super) spares_overloaded: bool,
     pub(super) handovers_under_way: usize,
     pub(super) pending_actions: PendingActions,
     pub(super) log: &'a mut ChangeLog,
 }
 
-/// What the candidates are that have written a new note since this leader first wanted to hand over. An old note may be
-/// that of a crashed candidate.
+/// A summary of the candidates that have written a note since this leader first wanted to fail back. An older
+/// note may belong to a crashed candidate.
 #[derive(Clone, Copy)]
 pub(super) struct Responsive {
-    /// One has a higher priority.
+    /// A responsive candidate has a higher priority.
     is_preferred: bool,
-    /// Such a one wants the lease back.
+    /// A responsive candidate with a higher priority wants the lease back.
     wants_back: bool,
 }
 
@@ -107,7 +107,8 @@ impl Decision<'_> {
             let seen = handle.leader(now).map(|leader| leader.term);
             entry.seen_terms.record(seen, handle.is_other_expiring(now), ttl, now);
         }
-        // Another leader ends the request itself, unless it dies. What looks like one may be an attempt that is about to fail.
+        // A new leader withdraws the switchover, unless it crashes. Until its term has settled, an apparent
+        // leader may be an attempt that is about to fail.
         let switchover = switchover.filter(|wanted| {
             leads.is_none_or(|term| term <= wanted.term) && entry.seen_terms.settled <= wanted.term
         });
@@ -192,12 +193,13 @@ impl Decision<'_> {
             }
             return (self.handovers_under_way >= MAX_HANDOVERS).then_some(HandoverDelay::TooMany);
         }
-        // Who has noticed a switchover need not know of a pause that followed it.
+        // A candidate that has noticed a switchover need not know of a pause that followed it.
         let is_pause = reason == HandoverReason::Pause;
         if std::mem::replace(&mut entry.propagates_pause, is_pause) != is_pause {
             entry.propagation = None;
         }
-        // Compared with an older roster, a note from before the request would count as a sign that its writer knows of it.
+        // With an outdated roster as the baseline, a note from before the request would count as an
+        // acknowledgement.
         if entry.propagation.is_none() && inputs.awaits_roster {
             return Some(HandoverDelay::Propagation);
         }
@@ -208,12 +210,12 @@ impl Decision<'_> {
             Arc::clone(self.propagation.get_or_insert_with(|| Arc::new(Propagation::new(inputs))))
         });
         let Some(took) = propagation.took(reason, inputs) else {
-            // No note of an unlisted candidate would shorten the propagation of a pause.
+            // With unlisted candidates a pause takes the full propagation time, so more reads would not help.
             self.pending_actions.awaits_propagation |=
                 reason != HandoverReason::Pause || !inputs.has_unlisted;
             return Some(HandoverDelay::Propagation);
         };
-        // If less of the pause is left than the others needed to notice it, the work need not stop.
+        // Keep the work running if the pause ends in less time than its propagation took.
         let is_too_short = pause_ends.is_some_and(|ends| ends.observer_elapsed(inputs.now) < took);
         is_too_short.then_some(HandoverDelay::ShortPause)
     }

@@ -15,27 +15,28 @@ use super::seen_terms::SeenTerms;
 use super::{DecisionInputs, change_log};
 use crate::operator_requests::{Switchover, SwitchoverCause};
 
-/// For how long a new name is meant for a higher priority that has yet to read it. A mounted file takes minutes to reach all nodes.
+/// How long a new election stays reserved for a higher-priority candidate that has not loaded its name yet. A
+/// mounted file takes minutes to reach all nodes.
 const NEW_NAME_RESERVED: Duration = Duration::from_mins(10);
 
 pub(crate) struct SteeringEntry {
     pub(crate) handle: SteeringHandle,
     pub(crate) control: CandidateControl,
-    /// What the balance of the set wants.
+    /// The balancer's order for this election: campaign, watch or hand over.
     pub(crate) order: Order,
-    /// Since when the balance has seen no leader.
+    /// Since when the balancer has seen no leader.
     pub(crate) leaderless_since: Option<Moment>,
     pub(super) propagation: Option<Arc<Propagation>>,
     pub(super) propagates_pause: bool,
     pub(super) last_handover: Option<Handover>,
-    /// It leaves a free election to a chosen or preferred candidate for a while.
+    /// This candidate leaves a free election to a chosen or preferred candidate for a while.
     pub(super) defers: bool,
     /// The leadership that began by a switchover to this candidate: neither a priority nor the balance takes it back.
     chosen: Option<Term>,
-    /// Why that switchover was requested, if not by an operator.
+    /// Why the switchover to this candidate was requested; `None` for an operator's request.
     chosen_for: Option<SwitchoverCause>,
     pub(super) failbacks: Retries,
-    /// Set while a higher priority that should get this name may have read other names, until that has had its chance.
+    /// Since when the election is reserved for a higher-priority candidate whose list of names may differ.
     pub(super) reserved_since: Option<Moment>,
     pub(super) seen_terms: SeenTerms,
     /// The last placement, and what its handover waits for. Only a change is logged.
@@ -69,12 +70,12 @@ impl SteeringEntry {
         }
     }
 
-    /// Whether it leads because an operator has chosen this candidate.
+    /// Whether a switchover has chosen this candidate for its current term.
     pub(crate) fn is_chosen(&self, now: Moment) -> bool {
         self.chosen.is_some() && self.chosen == self.handle.term(now)
     }
 
-    /// Ends the reservation of a new name when its time is up, or a higher priority leads it.
+    /// Ends the election's reservation once it has expired, or a higher-priority candidate leads.
     pub(super) fn update_reservation(&mut self, contenders: &Contenders<'_>, now: Moment) {
         self.reserved_since.take_if(|since| {
             now.observer_elapsed(*since) >= NEW_NAME_RESERVED
@@ -82,7 +83,8 @@ impl SteeringEntry {
         });
     }
 
-    /// Notes whether a switchover has chosen this candidate for its present term, and whether that still counts.
+    /// Records whether a switchover has chosen this candidate for its present term, and whether the choice
+    /// still holds.
     pub(super) fn update_choice(
         &mut self,
         switchover: Option<&Switchover>,

@@ -3,19 +3,19 @@
 use quorate_proto::{Moment, Term};
 use quorate_runtime::SteeringHandle;
 
-/// While so many handovers of a set are under way, the balance begins no further one. With thousands at once, each election
-/// would be without a leader until the successor gets to it. A failback is not limited: it checks only once that its successor lives.
+/// The most concurrent handovers for balancing a set. With thousands at once, elections would stay leaderless
+/// until the successor catches up. Failbacks are exempt: they check only once that the successor is alive.
 pub(crate) const MAX_HANDOVERS: usize = 256;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Handover {
-    /// The leadership that was told to end.
+    /// The term that is being handed over.
     pub(crate) term: Term,
     pub(crate) began: Moment,
 }
 
 impl Handover {
-    /// Until the next leader is seen. At most for a ttl, so that work that hangs holds up no other election.
+    /// True until the next leader is seen, but at most for a TTL, so that hung work blocks no other handover.
     pub(crate) fn is_under_way(self, handle: &SteeringHandle, now: Moment) -> bool {
         now.observer_elapsed(self.began) < handle.candidate_info().ttl
             && handle.leader(now).is_none_or(|leader| leader.term <= self.term)

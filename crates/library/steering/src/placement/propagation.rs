@@ -1,5 +1,5 @@
-//! Propagation: the time that a leader gives the others to read an operator's request before it hands over. A candidate
-//! that has not read it asks for the lease as always.
+//! Propagation: the time that a leader gives the other candidates to read an operator's request before it
+//! hands over. A candidate that has not read the request would campaign as usual.
 
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -16,10 +16,10 @@ pub(crate) const MIN_PROPAGATION: Duration = Duration::from_millis(200);
 /// Shared by all elections that learn of their requests at the same time.
 pub(crate) struct Propagation {
     begun: Moment,
-    /// The candidates as they were then. `None` if they could not be read: then no note shows that its writer knows
-    /// of the request.
+    /// The roster at the start, as the baseline for heartbeats. `None` if it could not be read, in which case
+    /// no note proves that its writer knows the request.
     before: Option<Roster>,
-    /// How long it took until all had read of a pause.
+    /// How long it took until all candidates had read a pause.
     took: OnceLock<Duration>,
 }
 

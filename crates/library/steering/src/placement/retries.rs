@@ -1,22 +1,22 @@
-//! When work may move again to a candidate at which it has not lasted: back to a higher priority, or to a member of a
-//! set whose work only fails. Work that fails there must not keep stopping sound work elsewhere.
+//! Exponential backoff for moving work to a candidate where it has failed: a higher priority, or a member of
+//! a set. Such a candidate must not keep interrupting healthy work elsewhere.
 
 use std::time::Duration;
 
 use quorate_proto::Moment;
 
-/// How many ttls to wait after one try before the next. The wait doubles each time …
+/// The wait after the first try, in TTLs.
 const TTLS_BETWEEN: u32 = 6;
-/// … but no more often than this.
+/// How often the wait doubles at most.
 const MAX_DOUBLINGS: u32 = 6;
 
 #[derive(Debug, Default)]
 pub(crate) struct Retries {
-    /// Tries since the work there last ran for longer than the wait at that time.
+    /// Consecutive tries. Reset when the work runs at the target for longer than `wait`.
     in_a_row: u32,
     wait: Duration,
     next: Moment,
-    /// Since when the work runs there, if it does.
+    /// Since when the work has been running at the target candidate.
     running_since: Option<Moment>,
 }
 
@@ -33,7 +33,7 @@ impl Retries {
         self.wait
     }
 
-    /// Records whether the work runs there from now on.
+    /// Records whether the work runs at the target candidate from now on.
     pub(crate) fn record_success(&mut self, now: Moment, runs: bool) {
         let since = std::mem::replace(&mut self.running_since, runs.then_some(now));
         if since.is_some_and(|since| now.observer_elapsed(since) > self.wait) {
@@ -52,7 +52,7 @@ mod tests {
     fn work_that_fails_in_the_preferred_site_gets_the_lease_less_and_less_often() {
         let mut failbacks = Retries::default();
         let mut now = Moment::default().plus(TTL);
-        // For how many ttls this candidate does not hand over, if the other one leads for `led_for` ttls.
+        // For how many TTLs this candidate does not hand over, if the other one leads for `led_for` TTLs.
         let mut waits_after = |led_for: u32| {
             assert!(failbacks.may_begin(now));
             failbacks.begin(now, TTL);

@@ -11,14 +11,15 @@ use quorate_proto::{Term, words};
 use crate::operator_requests::{Switchover, SwitchoverCause};
 use crate::roster::{CandidateStatus, member_id};
 
-/// The part of the ttl for which a free election is left to each higher priority: two polls, in case the release
-/// notification is lost, and an election with a slow voter.
+/// A free election is left to each higher priority for the TTL divided by this value. That covers two polls,
+/// in case the release notification is lost, and an election with a slow voter.
 const PRIORITY_WAITS_OF_TTL: u32 = 5;
-/// How many levels of priority are waited for at most, so that somebody leads within a ttl.
+/// How many levels of priority are waited for at most, so that somebody leads within a TTL.
 const MAX_LEVELS: u32 = 4;
-/// The part of the ttl for which it is left to the candidate that an operator has chosen.
+/// A free election is left to the target of a switchover for the TTL divided by this value.
 const SWITCHOVER_WAITS_OF_TTL: u32 = 2;
-/// The part of the ttl for which it is also left to a proven revision. Not for ever: their notes outlive a crash.
+/// An unproven revision waits longer by the TTL divided by this value. The wait is bounded, because the note
+/// of a proven candidate outlives its crash.
 const PROVEN_WAITS_OF_TTL: u32 = 2;
 
 words! {
@@ -44,19 +45,19 @@ words! {
     /// What has decided a placement, for the debug log.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum PlacementReason {
-        /// A pause.
+        /// Nobody may lead during a pause.
         Paused = "the election is paused",
         /// A switchover to this candidate.
         ChosenHere = "a switchover has chosen this candidate",
-        /// A switchover to another one.
+        /// A switchover to another candidate.
         ChosenElsewhere = "a switchover has chosen another candidate",
-        /// The balance of a set.
+        /// The balancer has assigned the election to another member.
         OutsideShare = "the election is not in the share of this process",
-        /// Priorities.
+        /// A higher priority goes first.
         LowerPriority = "a candidate with a higher priority is able to lead",
-        /// A rollout.
+        /// A proven revision goes first during a rollout.
         Unproven = "this revision is not proven, so a proven one goes first",
-        /// None of these.
+        /// The candidate may campaign at once.
         Unhindered = "no other candidate goes first",
     }
 }
@@ -65,15 +66,15 @@ words! {
     /// Why a handover has not begun, for the debug log.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum HandoverDelay {
-        /// The propagation is not over.
+        /// The other candidates still need time to read the request.
         Propagation = "the other candidates may not know of the request yet",
         /// The preferred candidate may have crashed.
         Failback = "the preferred candidate has yet to write a new note",
-        /// The successors would get to it late.
+        /// The limit of concurrent handovers is reached.
         TooMany = "too many other elections are being handed over",
-        /// It might be the successor, and would leave the election without a leader.
+        /// An overloaded process might be the successor, and would leave the election without a leader.
         Overloaded = "another process is short of processor time",
-        /// The work need not stop.
+        /// The pause ends too soon to be worth stopping the work.
         ShortPause = "less of the pause is left than the others needed to notice it",
     }
 }
@@ -84,42 +85,41 @@ pub(crate) struct Contenders<'a> {
     me: &'a CandidateStatus,
     unable: Vec<&'a CandidateStatus>,
     able: Vec<&'a CandidateStatus>,
-    /// Those of them with a higher priority.
+    /// The able candidates with a higher priority than `me`.
     preferred: Vec<&'a CandidateStatus>,
     /// How many different higher priorities are waited for.
     levels: u32,
 }
 
-/// All that decides about one election.
+/// The inputs of [`place`] for one election.
 #[derive(Clone, Copy, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
 pub(crate) struct View<'a> {
     pub(crate) ttl: Duration,
     pub(crate) is_paused: bool,
-    /// The requested switchover, if there is one.
     pub(crate) switchover: Option<&'a Switchover>,
     pub(crate) contenders: &'a Contenders<'a>,
-    /// What the balance among the members of this priority wants. Without one: to campaign.
+    /// The balancer's order; [`Order::Campaign`] if the elections are not balanced.
     pub(crate) order: Order,
     /// The term that this candidate leads.
     pub(crate) leads: Option<Term>,
     /// Whether this process has ever handed the election over.
     pub(crate) has_handed_over: bool,
-    /// Whether an operator has chosen it for that term.
+    /// Whether a switchover has chosen this candidate for the term that it leads.
     pub(crate) is_chosen: bool,
     /// Whether the last handover to a higher priority is long enough ago.
     pub(crate) may_fail_back: bool,
-    /// Whether its revision is not proven, and a candidate of a proven one could lead.
+    /// Whether this candidate's revision is unproven, and a candidate of a proven one could lead.
     pub(crate) holds_back: bool,
-    /// Whether it has the name only because a higher priority had read other names.
+    /// Whether the election is reserved for a higher-priority candidate whose list of names differed.
     pub(crate) stands_in: bool,
-    /// Members of a set that have read other names are missing from the contenders.
+    /// In a set, `contenders` lacks the members that have a different list of election names.
     pub(crate) is_election_set: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Placement {
-    /// How long it leaves a free election to others before it asks for the lease; [`Duration::MAX`]: for ever.
+    /// How long the candidate waits before it campaigns for a free election; [`Duration::MAX`]: for ever.
     pub(crate) defer: Duration,
     pub(crate) hand_over: Option<HandoverReason>,
     pub(crate) reason: PlacementReason,
@@ -147,7 +147,7 @@ impl<'a> Contenders<'a> {
         self.preferred.iter().any(|one| member_id(&one.id) == Some(member))
     }
 
-    /// Those with a higher priority that want the lease back.
+    /// The candidates with a higher priority that want the lease back.
     pub(crate) fn wanting_back(&self) -> impl Iterator<Item = &'a CandidateStatus> {
         self.preferred().filter(|one| one.wants_back)
     }
@@ -180,9 +180,9 @@ pub(crate) fn place(view: &View<'_>) -> Placement {
         }
         let is_target = |other: &&CandidateStatus| other.id == *to;
         let is_able = contenders.able.iter().any(is_target);
-        // The target of a trial is more likely to have ended.
+        // An operator's unlisted target may just have other names. A trial's has more likely stopped.
         let may_be_able = is_election_set && cause.is_none() && !contenders.unable.iter().any(is_target);
-        // The target has been restarted, and must not wait for the note of its former process. A trial is for that process.
+        // A restarted target must not defer to the note of its former process. A trial is not inherited.
         let replaces_target = *identity == contenders.me.identity
             && leads.is_none()
             && !has_handed_over
@@ -209,7 +209,7 @@ pub(crate) fn place(view: &View<'_>) -> Placement {
     };
     let defer = ttl / PRIORITY_WAITS_OF_TTL * contenders.levels + for_proven;
     let (defer, reason) = match order {
-        // What is handed over for the balance must not be taken again.
+        // An election that was handed over for balance must not be won again.
         Order::Watch | Order::HandOver => (Duration::MAX, PlacementReason::OutsideShare),
         Order::Campaign if contenders.has_preferred() => (defer, PlacementReason::LowerPriority),
         Order::Campaign if holds_back => (defer, PlacementReason::Unproven),

@@ -1,26 +1,28 @@
-//! What a standby remembers of the leaders during a switchover. Pure.
+//! What a standby remembers of the leaders during a switchover. No I/O.
 //!
-//! It tells a leadership from the grants of an attempt that is about to fail, and a crash from a handover.
+//! The observed terms distinguish a leadership from the grants of an attempt that is about to fail, and a
+//! crash from a handover.
 
 use std::time::Duration;
 
 use quorate_proto::{Moment, Term};
 
-/// A failed attempt is released within this part of the ttl: a few voter timeouts.
+/// A failed attempt is released within the TTL divided by this value: a few voter timeouts.
 const ATTEMPT_OF_TTL: u32 = 2;
 
 #[derive(Default)]
 pub(crate) struct SeenTerms {
     /// The term that is seen now, and since when.
     present: Option<(Term, Moment)>,
-    /// The last term that has outlasted any attempt. Its holder has led, or has died.
+    /// The last term that was seen for longer than a failed attempt lasts. Its holder has led, or has
+    /// crashed.
     pub(crate) settled: Term,
     /// The last term that was seen, if its holder had long stopped renewing then.
     pub(crate) abandoned: Option<Term>,
 }
 
 impl SeenTerms {
-    /// `is_expiring`: the lease of the leader that is seen is about to end.
+    /// Records the term of the observed leader. `is_expiring`: that leader's lease is about to expire.
     pub(crate) fn record(&mut self, seen: Option<Term>, is_expiring: bool, ttl: Duration, now: Moment) {
         if seen.is_some() {
             self.abandoned = if is_expiring { seen } else { None };

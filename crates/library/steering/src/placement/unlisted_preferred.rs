@@ -1,7 +1,7 @@
-//! Notices that a member of a set with a higher priority has read other names. Pure.
+//! Detects that a higher-priority member of a set has a different list of election names. No I/O.
 //!
-//! Candidates are listed under their names, so such a member is missing from the roster. Unlike one that has ended, it
-//! goes on renewing, or is listed again.
+//! Each list of names has its own roster, so such a member vanishes from this member's roster. Unlike a
+//! member that has stopped, it keeps renewing its leases, or reappears.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -13,15 +13,15 @@ use quorate_proto::balance::MemberId;
 pub(crate) struct UnlistedPreferred {
     /// The members with a higher priority in the last roster.
     listed: BTreeSet<MemberId>,
-    /// Those of earlier rosters that still seem to lead.
+    /// Higher-priority members that have left the roster, but still seem to lead.
     unlisted: BTreeSet<MemberId>,
-    /// Since when there are such.
+    /// Since when `unlisted` has not been empty.
     since: Option<Moment>,
 }
 
 impl UnlistedPreferred {
-    /// Takes the priorities of the roster, this member's, and each leader with the instant of its last renewal. Returns
-    /// since when the names have differed, once that is certain: a poll may show a renewal up to `poll_lag` late.
+    /// Returns since when the lists of names have differed, once that is certain. `leaders` has each leader's
+    /// last renewal, which a poll may show up to `poll_lag` late.
     pub(crate) fn update(
         &mut self,
         priorities: &BTreeMap<MemberId, u16>,

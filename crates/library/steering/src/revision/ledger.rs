@@ -12,7 +12,7 @@ use crate::notes::digest::Digest;
 /// How many revisions are remembered. A note has 1,000 bytes for everything, and an entry takes about 30.
 const MAX_REVISIONS: usize = 8;
 
-/// One revision.
+/// The counts of proofs and trials for one revision.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "[u32; 4]", into = "[u32; 4]")]
 pub(crate) struct Record {
@@ -22,7 +22,7 @@ pub(crate) struct Record {
     proofs: u32,
     /// Trials that interrupted ready work.
     pub(crate) trials: u32,
-    /// All trials. At least 1 after any failure without a proof.
+    /// All trials, including those that interrupted no ready work. At least 1 after an unproven failure.
     pub(crate) attempts: u32,
 }
 
@@ -43,12 +43,12 @@ impl Record {
         self.proofs % 2 == 1
     }
 
-    /// Changes when the revision is proven, loses its proof, or is forgotten.
+    /// A value that changes when the revision is proven, loses its proof, or is forgotten.
     pub(crate) fn generation(self) -> [u32; 2] {
         [self.epoch, self.proofs]
     }
 
-    /// Whether it says nothing that a new revision's record would not.
+    /// Whether the record equals a new revision's, apart from its epoch.
     pub(crate) fn is_blank(self) -> bool {
         self == Self { epoch: self.epoch, ..Self::default() }
     }
@@ -57,7 +57,7 @@ impl Record {
         self.proofs = self.proofs.saturating_add(u32::from(self.is_proven() != is_proven));
     }
 
-    /// The revision counts as new from now on.
+    /// Resets the record, so that the revision counts as new.
     pub(crate) fn forget(&mut self) {
         *self = Self { epoch: self.epoch.saturating_add(1), ..Self::default() };
     }
@@ -101,12 +101,12 @@ impl Ledger {
         self.0.iter().map(|(revision, record)| (*revision, *record))
     }
 
-    /// The ledger may be too long until [`Self::trim`].
+    /// The revision's record, created if missing. Call [`Self::trim`] afterwards to restore the size limit.
     pub(crate) fn record_mut(&mut self, revision: Digest) -> &mut Record {
         self.0.entry(revision).or_default()
     }
 
-    /// The ledger may be too long until [`Self::trim`].
+    /// Merges another candidate's ledger. Call [`Self::trim`] afterwards to restore the size limit.
     pub(crate) fn merge(&mut self, other: &Self) {
         for (revision, record) in other.iter() {
             let known = self.record_mut(revision);

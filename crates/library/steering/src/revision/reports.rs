@@ -1,4 +1,4 @@
-//! What the ledger has no room for: where an unproven revision was tried last, and why that failed.
+//! Trial reports: where an unproven revision was tried last, and why the trial failed.
 //!
 //! Version 0.2.0 refuses a ledger with longer records, so reports have a field in the note and a file of their own.
 //! Every candidate passes them on, so that a verdict outlives the broken pod. A lost report never allows a further trial.
@@ -12,27 +12,27 @@ use super::MAX_TRIALS;
 use super::ledger::{Ledger, Record};
 use crate::notes::digest::Digest;
 
-/// A broken release, and its broken fix. A note has 1,000 bytes for everything, and a report takes about 170.
+/// Room for a broken release and its broken fix. A note has 1,000 bytes, and a report takes about 170.
 const MAX_REPORTS: usize = 2;
 
-/// The trials of one revision. Of two reports about it, the greater one is the later.
+/// The outcome of one revision's trials. A later report compares greater than an earlier one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct TrialReport {
-    /// Greater than that of every report that its writer knew.
+    /// A sequence number, greater than in every report that the writer knew.
     pub(crate) serial: u32,
     pub(crate) name: String,
-    /// The report ends with this [generation](Record::generation) of the revision's record.
+    /// The report is valid only for this [generation](Record::generation) of the revision's record.
     pub(crate) generation: [u32; 2],
     /// The candidate that was tried last.
     pub(crate) pod: String,
-    /// Its `--trials`.
+    /// The `--trials` setting of the candidate that was tried last.
     pub(crate) trials: u32,
     /// Counted trials in which the candidate never led.
     pub(crate) missed: u32,
     /// How often an operator has asked for another trial.
     pub(crate) retries: u32,
-    /// `None` during a trial, and after one that was cut short.
+    /// Why the last trial failed. `None` during a trial, and after a trial that was cut short.
     pub(crate) cause: Option<FailureCause>,
 }
 
@@ -41,7 +41,7 @@ impl TrialReport {
         Digest::of(&self.name)
     }
 
-    /// A missed trial may have stopped the old work all the same, so these are limited, too.
+    /// Missed trials are given back only up to [`MAX_TRIALS`], because each may have stopped the old work.
     pub(crate) fn has_trials_left(&self, record: Record) -> bool {
         record.trials < self.trials.saturating_add(self.missed).min(MAX_TRIALS)
     }

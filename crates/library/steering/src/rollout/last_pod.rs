@@ -10,7 +10,7 @@ use quorate_proto::Moment;
 
 use crate::revision::MAX_TRIALS;
 
-/// For the kubelet's probe and the controllers, until an old pod is told to stop.
+/// The time that the kubelet's probe and the controllers need until an old pod is told to stop.
 const DELETION_MARGIN: Duration = Duration::from_secs(30);
 
 /// The time from ready work of a new revision until Kubernetes has deleted the last old pod. `min_ready` passes once
@@ -19,17 +19,17 @@ pub(super) fn deletion_time(min_ready: Duration) -> Duration {
     min_ready.saturating_mul(2).saturating_add(DELETION_MARGIN)
 }
 
-/// Notices that a proven standby waits for a pod that Kubernetes keeps.
+/// Detects a stalled rollout, in which a proven standby waits for an old leader that Kubernetes keeps.
 #[derive(Debug, Default)]
 pub(super) struct Stall {
     since: Option<Moment>,
-    /// Limited, because both revisions of a paused Deployment stay.
+    /// The trials that stalls have caused. Limited, because a paused Deployment keeps both revisions.
     count: u32,
 }
 
 impl Stall {
-    /// Whether the revision needs a new trial. `min_ready` is that of the last pod of another revision, while that pod
-    /// does all the work.
+    /// Whether the revision needs a new trial. `min_ready` is the setting of the last pod of another
+    /// revision, while that pod does all the work.
     pub(super) fn is_due(&mut self, min_ready: Option<Duration>, now: Moment) -> bool {
         self.since = min_ready.and(self.since.or(Some(now)));
         let Some((since, min_ready)) = self.since.zip(min_ready) else { return false };

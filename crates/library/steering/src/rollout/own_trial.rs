@@ -14,9 +14,9 @@ use super::Facts;
 pub(super) enum OwnTrial {
     #[default]
     Idle,
-    /// It is requested, and this process has not led since.
+    /// The trial is requested, and this process has not led since.
     Awaited { election: String, since: Moment },
-    /// This process leads.
+    /// This process leads, so the trial has begun.
     Running,
 }
 
@@ -25,8 +25,8 @@ impl OwnTrial {
         matches!(self, Self::Awaited { .. })
     }
 
-    /// Returns `true` once, when the request is over and this process has not led. A request takes less than a `ttl` to
-    /// show at the voters.
+    /// Returns `true` once if the trial was missed: its request has ended, and this process has not led.
+    /// Assumes that a request appears at the voters within `ttl`.
     pub(super) fn step(&mut self, facts: &Facts<'_>, ttl: Duration) -> bool {
         let leads = !facts.own_work.is_empty();
         match self {
@@ -35,7 +35,7 @@ impl OwnTrial {
             Self::Awaited { .. } if facts.results.has_run => *self = Self::Idle,
             Self::Awaited { election, since } => {
                 let is_settled = facts.now.observer_elapsed(*since) >= ttl;
-                // A process that ends has left its elections.
+                // A stopping process has left its elections, so the lookup may find nothing.
                 let election = facts.other_elections.iter().find(|one| one.election == election);
                 if election.is_none_or(|one| is_settled && !one.has_request && one.leader.is_some()) {
                     *self = Self::Idle;

@@ -10,13 +10,13 @@ use crate::roster::CandidateStatus;
 use crate::roster::cluster_mark::ClusterMark;
 use crate::roster::work::WorkNote;
 
-/// Where this candidate belongs.
+/// The workload, revision and cluster of this candidate's pod.
 #[derive(Debug)]
 pub(super) struct PodOwner {
     pub(super) workload: Digest,
     pub(super) revision: Digest,
     cluster: Option<String>,
-    /// As of the last step. It is not a part of `workload`, which must match that of earlier versions.
+    /// The cluster's fingerprint at the last step. Kept out of `workload`, which must match earlier versions.
     pub(super) cluster_mark: Option<Box<ClusterMark>>,
     namespace: Option<String>,
     /// What the names of the workload's pods begin with.
@@ -51,7 +51,7 @@ impl PodOwner {
             .is_some_and(|(ours, theirs)| ours.differs_from(theirs))
     }
 
-    /// The candidate's revision, if it is one of this workload.
+    /// The candidate's revision, if it belongs to this workload.
     pub(super) fn revision_of<'a>(&self, candidate: &'a CandidateStatus) -> Option<&'a RevisionNote> {
         candidate
             .revision
@@ -59,7 +59,8 @@ impl PodOwner {
             .filter(|note| note.workload == self.workload && !self.is_in_other_cluster(candidate))
     }
 
-    /// The candidate's revision, if it may be [the last old pod](super::last_pod): no other has that revision.
+    /// The candidate's revision, if it may be [the last old pod](super::last_pod): no other pod has that
+    /// revision.
     pub(super) fn last_old_pod<'a>(
         &self,
         candidate: &'a CandidateStatus,
@@ -77,11 +78,11 @@ impl PodOwner {
 pub(super) enum Relation {
     SameRevision,
     OtherRevision,
-    /// It belongs to another workload or cluster.
+    /// The candidate belongs to another workload or cluster.
     Foreign,
 }
 
-/// Classifies other candidates.
+/// Classifies other candidates by workload, revision and proof.
 #[derive(Clone, Copy)]
 pub(super) struct Peers<'a> {
     pub(super) pod_owner: &'a PodOwner,
@@ -89,7 +90,7 @@ pub(super) struct Peers<'a> {
 }
 
 impl Peers<'_> {
-    /// A candidate without a revision, such as a released program, can only be recognised by its name.
+    /// Classifies `candidate`. Without a revision, as in old versions, only its pod name can identify it.
     pub(super) fn relation(self, candidate: &CandidateStatus) -> Relation {
         match self.pod_owner.revision_of(candidate) {
             Some(note) if note.id() == self.pod_owner.revision => Relation::SameRevision,
@@ -103,8 +104,8 @@ impl Peers<'_> {
         }
     }
 
-    /// A leader also says where it runs. One without a revision that may be in another cluster counts as foreign,
-    /// unless the rollout cannot go on without a trial.
+    /// Classifies a leader, also by the cluster and namespace in its lease. A leader without a revision that
+    /// may be in another cluster counts as foreign, unless the rollout cannot go on without a trial.
     pub(super) fn relation_of_leader(self, leader: &Leader, candidate: &CandidateStatus) -> Relation {
         let PodOwner { cluster, namespace, needs_trial, .. } = self.pod_owner;
         if candidate.revision.is_some() {
@@ -130,7 +131,7 @@ impl Peers<'_> {
         self.relation(candidate) == Relation::OtherRevision && Self::is_proven(Some(self), candidate)
     }
 
-    /// A candidate without a revision counts as proven.
+    /// Whether the candidate's revision is proven. A candidate without a revision counts as proven.
     fn is_proven(peers: Option<Self>, candidate: &CandidateStatus) -> bool {
         match peers.and_then(|peers| Some(peers.ledger.get(peers.pod_owner.revision_of(candidate)?.id()))) {
             Some(record) => record.is_proven(),
@@ -138,7 +139,8 @@ impl Peers<'_> {
         }
     }
 
-    /// The proven candidate that should take work over: one of this workload if there is any, and of these the first.
+    /// The proven candidate that should take over. Prefers this workload, then priority, then the given
+    /// order.
     pub(super) fn successor<'a>(
         peers: Option<Self>,
         others: &[&'a CandidateStatus],

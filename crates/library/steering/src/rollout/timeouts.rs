@@ -11,22 +11,22 @@ use crate::roster::work::WorkNote;
 
 /// A start may take this many times as long as the last one.
 const START_FACTOR: u64 = 2;
-/// Each trial on request doubles the default, at most this often: two minutes become two hours.
+/// Each trial that an operator requests doubles the default timeout, at most this often: from 2 min to 2 h.
 const MAX_RETRY_DOUBLINGS: u32 = 6;
 
 /// How long work on trial may take to get ready, and where that time comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TrialTimeout {
-    /// The user has given it, so it never grows.
+    /// The user has set the timeout, so it never grows.
     Explicit(Duration),
-    /// It follows from a startup probe.
+    /// The timeout is derived from a startup probe.
     Probed(Duration),
-    /// It is a guess, so it doubles for a second and for a third attempt.
+    /// The timeout is a default, so it doubles for a second and for a third attempt.
     Guessed(Duration),
 }
 
 impl TrialTimeout {
-    /// The time for the attempt with this number, whatever other work took.
+    /// The timeout for this attempt, counted from 1, regardless of measured start times.
     pub(super) fn of_attempt(self, attempt: u32) -> Duration {
         match self {
             Self::Explicit(time) | Self::Probed(time) => time,
@@ -39,13 +39,15 @@ impl TrialTimeout {
 #[derive(Debug)]
 pub(super) struct Timeouts {
     configured: TrialTimeout,
-    /// With all three trials, a slow start gets its time from the later ones instead.
+    /// Whether timeouts follow measured start times. Off with three trials, whose later attempts allow more
+    /// time.
     is_adaptive: bool,
-    /// Work without a probe is ready at once, which says nothing about a release that adds one.
+    /// Whether start times are meaningful. Work without a probe is ready at once, unlike a release that adds
+    /// one.
     is_measurable: bool,
     /// How long the last start of this revision took.
     own_start_s: Option<u64>,
-    /// The same for the other revisions that are proven.
+    /// The longest start time among the other proven revisions.
     proven_start_s: Option<u64>,
 }
 
@@ -64,7 +66,8 @@ impl Timeouts {
         self.own_start_s
     }
 
-    /// Standbys keep the time of their leader, because Kubernetes may delete that pod before the trial.
+    /// Records start times. Standbys copy their leader's, because Kubernetes may delete that pod before the
+    /// trial.
     pub(super) fn learn(&mut self, facts: &Facts<'_>, peers: Peers<'_>) {
         let start_s = |one: &&CandidateStatus| one.revision.as_ref()?.start_s;
         let measured = facts.own_work.iter().filter_map(|work| work.ready_after).max();
@@ -77,7 +80,7 @@ impl Timeouts {
         self.proven_start_s = proven.filter_map(start_s).max().or(self.proven_start_s);
     }
 
-    /// The time for work on trial.
+    /// How long work on trial may take to get ready.
     pub(super) fn for_trial(&self, attempts: u32, report: &TrialReport) -> Duration {
         if !self.is_adaptive {
             return self.configured.of_attempt(attempts);
@@ -87,12 +90,12 @@ impl Timeouts {
         by_attempt.max(by_start).saturating_mul(1 << report.retries.min(MAX_RETRY_DOUBLINGS))
     }
 
-    /// The time for the work of another revision, before this one is tried a second time in its place.
+    /// How long another revision's work may stay unready before this revision is tried again in its place.
     pub(super) fn for_other_revision(&self) -> Duration {
         self.configured.of_attempt(1).max(self.allowance(self.proven_start_s).unwrap_or_default())
     }
 
-    /// The least time for the work of this revision once it is proven.
+    /// The shortest start timeout for this revision's work once the revision is proven.
     pub(super) fn for_failover(&self) -> Duration {
         self.allowance(self.own_start_s).unwrap_or_default()
     }

@@ -20,21 +20,23 @@ use crate::revision::{RevisionNote, RevisionStanding};
 use crate::roster::CandidateStatus;
 use crate::roster::work::WorkNote;
 
-/// The pause after the first attempt, in ttls. It doubles with each further one …
+/// The backoff after a revision's first attempt, in TTLs.
 const TTLS_BETWEEN: u32 = 3;
-/// … at most this often.
+/// How often the backoff doubles at most, once for each further attempt.
 const MAX_DOUBLINGS: u32 = 6;
-/// How long a candidate publishes that it wants a trial before it asks: others that start with it do the same meanwhile.
+/// How long a candidate announces a trial before requesting it, so that pods that start together see each
+/// other.
 const ANNOUNCEMENT: Duration = Duration::from_millis(400);
 /// A proven revision without candidates is forgotten after this time, so that a rollback has to show that it still
 /// works. An old pod that is recreated during a rollout is back sooner.
 const PROOF_TTL: Duration = Duration::from_mins(1);
-/// The same for a revision that has failed, which may be rolled out again. Twice the kubelet's longest back-off.
+/// A failed revision without candidates is forgotten after this time, so that it can be rolled out again.
+/// Twice the kubelet's longest backoff.
 const FAILURE_TTL: Duration = Duration::from_mins(10);
-/// After a longer time without a step the voters were out of reach, and nobody is known to have been absent.
+/// A longer gap between steps means that the voters were unreachable, so no revision counts as absent for it.
 const MAX_STEP: Duration = Duration::from_secs(5);
 
-/// What the leader of one election means for a trial.
+/// Whether an election allows a trial, given its current leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum TrialEligibility {
     /// Nobody leads, or it is not known yet who does.
@@ -73,7 +75,7 @@ pub(super) struct Trials {
     holds_back: bool,
     /// This revision has been seen to lead without a proof.
     has_led: bool,
-    /// When this revision last led or was tried, or the process began. Pauses count from here.
+    /// When this revision last led or was tried, or the process began. The backoff starts here.
     last_try: Moment,
     /// When the work of another revision was last seen to be ready, or the process began.
     other_ready_at: Moment,
@@ -177,8 +179,9 @@ impl Trials {
         !self.has_trials_left() && self.own_trial != OwnTrial::Running
     }
 
-    /// After the proof it takes a moment until this process has its share of a set. The last old pod may have a higher
-    /// priority, and must not take the work back before it is deleted.
+    /// Whether an election won for a trial must stay with this candidate. After the proof, the process needs
+    /// a moment to get its share of a set. The last old pod may have a higher priority, and must not take the
+    /// work back before it is deleted.
     pub(super) fn keeps_trial(&self, now: Moment) -> bool {
         let deletion = self.last_old_pod.map_or(Duration::ZERO, |_| deletion_time(self.revision.min_ready));
         !self.is_proven() || now.observer_elapsed(self.last_unproven) < self.ttl.max(deletion)
@@ -237,7 +240,8 @@ impl Trials {
         } else if self.has_led
             && eligibilities.iter().any(|eligibility| matches!(eligibility, TrialEligibility::Open { .. }))
         {
-            // An ordinary election was its first attempt. Else it would interrupt its successor's start at once.
+            // Count an ordinary election as the first attempt, or a trial would interrupt the successor at
+            // once.
             let record = self.ledger.record_mut(self.pod_owner.revision);
             record.attempts = record.attempts.max(1);
         }
@@ -285,7 +289,7 @@ impl Trials {
     /// Proves the revision, or withdraws its proof.
     fn record_own_work(&mut self, facts: &Facts<'_>) {
         let mut ready = facts.own_work.iter().filter(|work| work.state == Some(WorkState::Ready));
-        // One broken name of a set says nothing about the revision.
+        // One failing election of a set says nothing about the revision.
         let has_failed = facts.results.has_failed && ready.clone().next().is_none();
         let has_worked =
             facts.results.has_completed || ready.any(|work| work.state_for >= self.revision.min_ready);
@@ -301,7 +305,7 @@ impl Trials {
         }
     }
 
-    /// Merges the reports of this workload, and adds what has become of a trial here.
+    /// Merges the reports of this workload, and adds the outcome of this candidate's trial.
     fn update_reports(&mut self, facts: &Facts<'_>) {
         let notes = facts.others.iter().filter_map(|one| self.pod_owner.revision_of(one));
         self.reports.merge(notes.map(|note| &note.reports), &self.ledger, self.pod_owner.revision);
@@ -325,7 +329,7 @@ impl Trials {
         }
     }
 
-    /// Records why the work of this unproven revision has failed here.
+    /// Records why the work of this unproven revision has failed at this candidate.
     pub(super) fn record_cause(&mut self, facts: &Facts<'_>, cause: FailureCause) {
         self.publish(facts, |report| report.cause = Some(cause));
     }
@@ -370,7 +374,7 @@ impl Trials {
                 && facts.now.observer_elapsed(self.other_ready_at) >= interval(self.ttl) * NOTE_TTL_INTERVALS;
             return if is_unlisted { TrialEligibility::Closed } else { TrialEligibility::Unknown };
         };
-        // A release that lowers the priority would wait for ever.
+        // Ignore the last old pod's priority, or a release that lowers the priority would wait for ever.
         let is_preferred = candidate.priority > facts.me.priority
             && self.pod_owner.last_old_pod(candidate, facts.others).is_none();
         match self.peers().relation_of_leader(leader, candidate) {
@@ -410,7 +414,8 @@ impl Trials {
         }
     }
 
-    /// A trial is counted before it begins. Meanwhile no pod of the revision may report that it has failed.
+    /// Whether a trial is wanted or under way. Trials are counted in advance, so no pod may report failure
+    /// yet.
     fn is_verdict_open(&self, facts: &Facts<'_>) -> bool {
         // A note with this pod's name is that of a process that was killed.
         let is_trying = |one: &&CandidateStatus| {
@@ -425,7 +430,7 @@ impl Trials {
         self.wants_since.is_some() || is_under_way && self.report().cause.is_none()
     }
 
-    /// Asks for a trial if one is due, and no candidate with a lower number wants one.
+    /// Asks for a trial if one is due, and no candidate with a lower ID wants one.
     fn request_trial(&mut self, facts: &Facts<'_>, eligibilities: &[TrialEligibility]) -> Option<Move> {
         let due = self.due_trial(facts, eligibilities);
         self.hindrance = due.err();
@@ -439,8 +444,9 @@ impl Trials {
             self.hindrance = Some("another candidate that wants one may go first");
             return None;
         }
-        // If it has crashed, the standbys would leave its lease to this candidate, which may have watched it for less long.
-        // The limit is the longest ttl that it may have. Rare polls can make a sound leader look late each time.
+        // If the leader has crashed, standbys would defer to this candidate, which may have watched the lease
+        // for less time and so must wait longer. Hold off only for the leader's longest possible TTL, because
+        // rare polls can make a healthy leader look late every time.
         let may_have_crashed = |one: &OtherElection<'_>| one.is_leader_late && one.led_for < 2 * self.ttl;
         if facts.other_elections.iter().any(|one| one.election == election && may_have_crashed(one)) {
             self.hindrance = Some("the leader has missed a renewal");
@@ -497,7 +503,7 @@ impl Trials {
             let is_allowed = if is_ready { has_trials_left } else { is_overdue(election.led_for) };
             is_allowed.then_some((election.election, term, is_ready))
         });
-        // A name whose work is ready under the other revision is a fair test. Each attempt takes another one.
+        // Prefer elections whose work is ready under the other revision, and pick another for each attempt.
         let (ready, unready): (Vec<_>, Vec<_>) = open.partition(|(.., is_ready)| *is_ready);
         let choices = if ready.is_empty() { unready } else { ready };
         let index = usize::try_from(attempts).ok().and_then(|attempts| attempts.checked_rem(choices.len()));

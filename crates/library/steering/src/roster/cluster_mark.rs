@@ -1,7 +1,8 @@
 //! Whether two candidates run in different Kubernetes clusters (ADR 0019).
 //!
-//! Two pods of one cluster must not be taken for different ones, because a broken revision would then get no trial. So
-//! what is missing or unreadable proves nothing, and a collision of digests only makes two clusters look like one.
+//! Two pods of one cluster must not be taken for different ones, because a broken revision would then get no
+//! trial. So missing or unreadable data proves nothing, and a collision of digests only makes two clusters
+//! look like one.
 
 use std::net::IpAddr;
 use std::path::Path;
@@ -11,16 +12,17 @@ use serde::{Deserialize, Serialize};
 
 use crate::notes::digest::Digest;
 
-/// The kubelet keeps these files current in running pods.
+/// The pod's service account directory, which the kubelet keeps current.
 const SERVICE_ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
-/// These take a tenth of a note. A larger bundle counts as unknown, because a part of it may lack the common certificate.
+/// The most CA certificates in a mark; their digests fill a tenth of a note. A larger bundle counts as
+/// unknown, because truncating it could drop the certificate that two pods share.
 const MAX_AUTHORITIES: usize = 16;
 
 /// The warning for candidates of which [`ClusterMark::is_ambiguous`] holds.
 pub const AMBIGUOUS_CLUSTERS: &str = "the candidates seem to run in several clusters, so a rollout in one may take the \
     work from another. Set `cluster` to a different name in each (docs/rollouts.md#several-clusters)";
 
-/// What a candidate publishes about its cluster. None of it comes from a secret.
+/// The fingerprint that a candidate publishes of its Kubernetes cluster. No part comes from a secret.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ClusterMark {
@@ -35,12 +37,13 @@ pub struct ClusterMark {
     signing_key: Option<Digest>,
     #[serde(rename = "api", skip_serializing_if = "Option::is_none")]
     api_address: Option<u16>,
-    /// It reaches no more than a quorum of voters. Only set next to another cluster, so that other notes stay the same.
+    /// The candidate reaches no more than a quorum of voters. Set only while it sees a candidate of another
+    /// cluster, so that notes within a single cluster stay unchanged.
     #[serde(rename = "bare", skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_bare_quorum: bool,
 }
 
-/// A pod of Kubernetes, which may have the files of a service account.
+/// Says that the process runs in a Kubernetes pod, and so may have service account files.
 #[derive(Clone, Copy, Debug)]
 pub struct InCluster {
     /// The address of the API server, unless the pod is given a host name.
@@ -60,8 +63,8 @@ impl ClusterMark {
         (mark != Self::default()).then(|| Box::new(mark))
     }
 
-    /// Whether the clusters are known to differ. Without two names that takes both credentials, because a cluster may
-    /// replace either at once.
+    /// Whether the clusters are known to differ. Unless both are named, the CA and the signing key must both
+    /// differ, because one cluster may replace either without an overlap.
     pub(crate) fn differs_from(&self, other: &Self) -> bool {
         differ(self.name, other.name).unwrap_or_else(|| {
             self.authorities_differ(other) == Some(true)
@@ -76,14 +79,14 @@ impl ClusterMark {
         self.name == other.name && seem_to_differ == Some(true) && !self.differs_from(other)
     }
 
-    /// During a rotation, a bundle has both the old and the new certificate.
+    /// Whether the CA bundles share no certificate. During a rotation, a bundle has both the old and the new.
     fn authorities_differ(&self, other: &Self) -> Option<bool> {
         let are_known = !self.authorities.is_empty() && !other.authorities.is_empty();
         are_known.then(|| !self.authorities.iter().any(|one| other.authorities.contains(one)))
     }
 }
 
-/// `None` unless both are known.
+/// Whether two values differ; `None` if either is unknown.
 fn differ<T: PartialEq>(ours: Option<T>, theirs: Option<T>) -> Option<bool> {
     Some(ours? != theirs?)
 }

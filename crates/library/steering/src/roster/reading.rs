@@ -20,11 +20,11 @@ use crate::operator_requests::store::requests_key;
 pub(crate) struct Announcement {
     pub(crate) list: NotesKey,
     pub(crate) note: Option<Note>,
-    /// Only a single election has one.
+    /// The key of the election's own switchover; `None` for a set.
     pub(crate) switchover_key: Option<NotesKey>,
     /// A switchover to write to `switchover_key`, in case a voter has lost or missed it.
     pub(crate) switchover: Option<Note>,
-    /// Once it is cancelled, the note is not sent any more.
+    /// Cancelled when the candidacy ends, so that a retry cannot rewrite the note after its tombstone.
     pub(crate) withdrawn: Option<CancellationToken>,
 }
 
@@ -35,7 +35,7 @@ impl Announcement {
     }
 }
 
-/// Requests to all voters for their notes about candidates and operator requests. They are sent when it is first awaited.
+/// A read of candidates and operator requests at all voters. Nothing is sent until a method is awaited.
 pub(crate) struct Reading {
     responses: FuturesUnordered<BoxFuture<'static, (usize, Response)>>,
     read: NotesRead,
@@ -45,30 +45,28 @@ pub(crate) struct Reading {
 /// The notes of each voter that responded.
 #[derive(Debug, Default)]
 pub(crate) struct NotesRead {
-    /// For each announcement.
+    /// The list of candidates for each announcement.
     lists: Vec<Responses>,
-    /// By the number of the voter. Those that are stored apart come first.
+    /// Each voter's operator requests. Switchovers from the keys of single elections come first.
     pub(crate) requests: Responses,
-    /// The voters that have shown their operator requests, or deny this user the right to them.
+    /// The voters that have returned their operator requests, or have denied this user permission.
     responded: Vec<usize>,
-    /// They are a quorum.
+    /// The voters in `responded` are a quorum.
     pub(crate) is_informed: bool,
-    /// A voter was asked in parts, so a list may be older than the requests, or missing.
+    /// The request to a voter was split, so a candidate list may be missing, or older than `requests`.
     pub(crate) is_split: bool,
 }
 
-/// The request to one voter.
 struct Request {
     voter: Voter,
     requests_key: NotesKey,
     timeout: Duration,
 }
 
-/// What one voter has responded.
 struct Response {
-    /// For each announcement.
+    /// The list of candidates for each announcement.
     lists: Vec<VoterNotes>,
-    /// Those that are stored apart.
+    /// The switchovers from the keys of single elections.
     switchovers: Vec<Note>,
     requests: VoterNotes,
     is_split: bool,
@@ -91,7 +89,7 @@ impl Reading {
         Self { responses: responses.collect(), read, store: store.clone() }
     }
 
-    /// All notes so far.
+    /// The responses that have arrived so far.
     pub(crate) fn notes(&self) -> &NotesRead {
         &self.read
     }
@@ -113,7 +111,7 @@ impl Reading {
                 break;
             };
             self.read.add(voter, response);
-            // A new process may yet learn that its former voters are retired, and those hear of no pause.
+            // A new process may not know yet that its former voters are retired, and so receive no pauses.
             let list = self.store.list();
             let is_former = list.version().stage == ListStage::Former;
             let strictest = if is_former { list.at(list.version().next()) } else { list };
@@ -124,7 +122,7 @@ impl Reading {
 }
 
 impl NotesRead {
-    /// The list of the announcement with this index, as each voter has it.
+    /// The candidate list for the announcement with this index, as each voter has it.
     pub(crate) fn candidates(&self, index: usize) -> &[Vec<Note>] {
         self.lists.get(index).map_or(&[], Responses::lists)
     }
@@ -167,7 +165,8 @@ impl Response {
 }
 
 impl Request {
-    /// If the voter refuses the request, each part is sent alone: the user may lack the right to the keys of one election.
+    /// Sends one request. If the voter refuses, retries each announcement alone, because the user may lack
+    /// permission for the keys of just one election.
     async fn send(&self, announcements: &[Announcement]) -> Response {
         let together = self.send_together(announcements).await;
         if announcements.is_empty() || !together.requests.as_ref().is_err_and(VoterError::is_refusal) {

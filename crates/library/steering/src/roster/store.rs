@@ -120,14 +120,14 @@ pub(crate) fn set_list_key(scope: &Scope) -> NotesKey {
     scope.notes(NotesAbout::Prefix, "sets")
 }
 
-/// The number of a set of names, in hexadecimal digits.
+/// The ID of a set: a hash of its election names, in hexadecimal.
 pub(crate) fn set_id(names: &BTreeSet<String>) -> String {
     let mut all = Context::new(&SHA256);
     for name in names {
         all.update(name.as_bytes());
         all.update(b"\n");
     }
-    // 64 bits are enough: two sets with the same number would only be spread less evenly.
+    // 64 bits are enough: two sets with the same ID would only be spread less evenly.
     let digits = all.finish().as_ref()[..8].iter().fold(0, |digits, &byte| (digits << 8) | u64::from(byte));
     format!("{digits:016x}")
 }

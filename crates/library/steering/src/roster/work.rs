@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::notes::digest::Digest;
 
-/// How many elections a note lists. It has 1,000 bytes for everything, and an entry takes about 40.
+/// How many elections a note lists. A note has 1,000 bytes in all, and an entry takes about 40.
 const MAX_LISTED: usize = 6;
 
 /// An election that this candidate leads.
@@ -18,13 +18,13 @@ pub(crate) struct OwnWork<'a> {
     pub(crate) election: &'a str,
     pub(crate) term: Term,
     pub(crate) led_for: Duration,
-    /// `None`: the command has completed, and only the lease counts.
+    /// `None` if the command has completed, and the candidate only holds the lease.
     pub(crate) state: Option<WorkState>,
-    /// How long the work has had that state.
+    /// How long the work has had its current state.
     pub(crate) state_for: Duration,
     /// How long after the election the work was first ready.
     pub(crate) ready_after: Option<Duration>,
-    /// A switchover has chosen this candidate, so somebody may be waiting for the state.
+    /// A switchover has chosen this candidate, so an operator may be waiting for the work to get ready.
     pub(crate) is_chosen: bool,
     /// A switchover of this election is under way.
     pub(crate) has_request: bool,
@@ -39,9 +39,9 @@ impl OwnWork<'_> {
 /// The state of a candidate's work.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct WorkNote {
-    /// Election, term and state: first of those that somebody waits for, then of work that is not ready.
+    /// Election, term and work state. Targets of a switchover come first, then work that is not ready.
     leads: Vec<(Digest, Term, Option<WorkState>)>,
-    /// It leads more elections than are listed; `true` if the work of all these is ready.
+    /// Set if the candidate leads more elections than `leads` lists: whether all unlisted work is ready.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     more: Option<bool>,
     /// Work that has been ready in its term is being started again, under `--on-exit restart`.
@@ -54,14 +54,14 @@ pub(crate) struct WorkNote {
 pub(crate) enum Listing {
     /// The note does not name this leadership.
     Missing,
-    /// Its state; `None` if only the lease counts.
+    /// The state of the work; `None` if the command has completed.
     Listed(Option<WorkState>),
 }
 
 impl WorkNote {
     pub(crate) fn new(leads: &[OwnWork<'_>]) -> Self {
         let mut sorted: Vec<_> = leads.iter().collect();
-        // An operator's choice stays for the whole term, so the latest ones go first.
+        // `is_chosen` stays set for the whole term, so list the latest terms first.
         sorted.sort_by_key(|work| (!work.is_chosen, work.is_ready() && !work.is_chosen, Reverse(work.term)));
         let (listed, rest) = sorted.split_at(sorted.len().min(MAX_LISTED));
         Self {
@@ -84,7 +84,7 @@ impl WorkNote {
         entry.map_or(Listing::Missing, |(.., state)| Listing::Listed(*state))
     }
 
-    /// The state of the work of a leadership that this candidate is known to have; `None` if only the lease counts.
+    /// The work state in a term that the candidate is known to lead; `None` if completed or unknown.
     pub(crate) fn state(&self, election: &str, term: Term) -> Option<WorkState> {
         match (self.listing(election, term), self.more) {
             (Listing::Listed(state), _) => state,
@@ -94,7 +94,8 @@ impl WorkNote {
         }
     }
 
-    /// The same for one who waits: work for which there is no room counts as starting until all such work is ready.
+    /// Like [`Self::state`], but work that did not fit into the note counts as starting until all of it is
+    /// ready.
     pub(crate) fn awaited_state(&self, election: &str, term: Term) -> Option<WorkState> {
         let is_unknown = self.listing(election, term) == Listing::Missing && self.more == Some(false);
         if is_unknown { Some(WorkState::Starting) } else { self.state(election, term) }

@@ -18,7 +18,7 @@ use crate::operator_requests::known::{KnownRequests, Topics};
 use crate::pacing::{self, DEBOUNCE};
 use crate::placement::change_log::ChangeLog;
 
-/// Up to so many candidacies, each logs its own lines. With more, one line has the changes of all.
+/// Up to this many candidacies, each logs its own lines. With more, one line has the changes of all.
 const MAX_LOGGED_APART: usize = 100;
 
 pub(super) struct Candidacies {
@@ -26,7 +26,7 @@ pub(super) struct Candidacies {
     pub(super) requests: KnownRequests,
     pub(super) recorder: Recorder,
     pub(super) log: ChangeLog,
-    /// Has no candidacy whose read is under way.
+    /// When each candidacy reads next. Omits candidacies whose read is under way.
     reads: Timetable,
     checks: Timetable,
     /// How many candidacies are recorded in [`Bucket::Singles`].
@@ -37,11 +37,11 @@ pub(super) struct Candidacies {
 struct Entry {
     steering: Box<Steering>,
     read: ReadState,
-    /// When its elections were last gone through.
+    /// When the candidacy's elections were last checked.
     checked: Duration,
     needs_decision: bool,
-    /// Whether it is recorded in [`Bucket::Singles`]. Separate elections for which that has no room are recorded as
-    /// those of sets are.
+    /// Whether the candidacy's history is in [`Bucket::Singles`]. Single elections beyond that bucket's limit
+    /// use the buckets of sets.
     is_in_singles: bool,
 }
 
@@ -49,7 +49,7 @@ struct Entry {
 enum ReadState {
     /// The last read ended at this instant.
     Idle(Duration),
-    /// With the instant at which the next read is due, if something has happened meanwhile.
+    /// A read is running. Holds the time of the next read, if one was requested meanwhile.
     UnderWay(Option<Duration>),
 }
 
@@ -101,7 +101,7 @@ impl Candidacies {
         Some(result)
     }
 
-    /// Only notes what the change makes necessary, so that a burst of changes costs one pass over the elections.
+    /// Applies `change`, but only schedules the follow-up, so that a burst costs one pass over the elections.
     pub(super) fn apply(&mut self, id: CandidacyId, change: Change) {
         let Some(entry) = self.entries.get_mut(&id) else { return };
         if let Some(recorded) = entry.to_record(&change) {
@@ -118,8 +118,8 @@ impl Candidacies {
         }
     }
 
-    /// Adds operator requests to the shared copy, and applies new ones to all candidacies that they concern. The
-    /// `readers` have read their rosters with them, and are left to the caller.
+    /// Adds operator requests to the shared copy, and applies new ones to all candidacies that they concern.
+    /// The `readers` have read their rosters in the same response, so the caller decides for them.
     pub(super) fn learn<'a>(&mut self, responses: impl Iterator<Item = &'a [Note]>, readers: &[CandidacyId]) {
         let now = clock::now().at;
         let new = self.requests.learn(now, responses);
@@ -135,15 +135,15 @@ impl Candidacies {
         }
     }
 
-    /// The end of another election's switchover comes without a hint, and voters may have dropped it by now. That switchover
-    /// must neither be restored nor seem to take room.
+    /// Forgets other elections' switchovers that no voter has any more. Their end comes without a hint, and
+    /// its note may have expired. Such a switchover must neither be restored nor count against the limit.
     pub(super) fn forget_vanished(&mut self, responses: &Responses) {
         let is_own = |topics: &Topics| self.entries.values().any(|entry| entry.steering.is_called_by(topics));
         self.requests.forget_vanished(clock::now().at, responses, is_own);
     }
 
-    /// Makes those that hints name write a new note, which tells the others that they run and know the requests.
-    /// Returns whether there are any.
+    /// Schedules a new note for each hinted candidacy, which shows that it is alive and knows the requests.
+    /// Returns whether any candidacy was hinted.
     pub(super) fn answer(&mut self, hinted: &Topics, now: Duration) -> bool {
         let called = self.entries.iter().filter(|(_, entry)| entry.steering.is_called_by(hinted));
         let called: Vec<_> = called.map(|(id, _)| *id).collect();
@@ -205,7 +205,8 @@ impl Candidacies {
         }
     }
 
-    /// Checks the candidacies for which time may change something, and a share of the others.
+    /// Checks all sets, the candidacies whose decision may change with time, and a rotating share of the
+    /// rest.
     pub(super) fn tick(&mut self, now: Moment) {
         self.ticks += 1;
         let period = pacing::ticks_per_idle_check(self.len());

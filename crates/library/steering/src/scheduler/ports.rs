@@ -23,11 +23,10 @@ use crate::pause::check::PauseCheck;
 use crate::roster::store::RosterStore;
 use crate::switchover::queue::SwitchoverQueue;
 
-/// The schedulers of a node.
 #[derive(Default)]
 pub(crate) struct Schedulers(Mutex<Vec<Weak<SchedulerHandle>>>);
 
-/// The way from a candidacy to its scheduler. Dropping it ends the candidacy.
+/// A candidacy's channel to its scheduler. Dropping the port ends the candidacy.
 pub(crate) struct SteeringPort {
     scheduler: Arc<SchedulerHandle>,
     id: CandidacyId,
@@ -36,13 +35,13 @@ pub(crate) struct SteeringPort {
     pub(crate) ended: CancellationToken,
 }
 
-/// The way for the events of an election. It keeps neither the candidacy nor the scheduler alive.
+/// Sends an election's events to the scheduler. Keeps neither the candidacy nor the scheduler alive.
 pub(crate) struct EventPort {
     commands: mpsc::UnboundedSender<Command>,
     id: CandidacyId,
 }
 
-/// Dropping it stops the scheduler.
+/// A running scheduler, which stops when this handle is dropped.
 struct SchedulerHandle {
     runtime: runtime::Id,
     lane: Lane,
@@ -132,7 +131,7 @@ impl EventSink for EventPort {
 
 impl SchedulerHandle {
     fn send(&self, command: Command) {
-        // If the task is gone, each candidacy notices that by its token.
+        // If the task is gone, each candidacy notices through its `ended` token.
         let _ = self.commands.send(command);
     }
 }

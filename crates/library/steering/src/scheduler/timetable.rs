@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::CandidacyId;
 
-/// Instants are times since the boot.
+/// A priority queue of candidacies by due time, measured since boot.
 #[derive(Default)]
 pub(super) struct Timetable {
     by_instant: BTreeSet<(Duration, CandidacyId)>,
@@ -28,7 +28,7 @@ impl Timetable {
         }
     }
 
-    /// The earliest instant.
+    /// The earliest time at which a candidacy is due.
     pub(super) fn next(&self) -> Option<Duration> {
         self.by_instant.first().map(|(instant, _)| *instant)
     }

@@ -1,4 +1,4 @@
-//! Switchovers that a process is asked for over HTTP. Those of one candidacy are handled one after the other.
+//! Queues the switchovers that a process receives over HTTP. Each candidacy handles one at a time.
 //!
 //! Most candidacies never get such a request, so the first request starts the task that handles them.
 
@@ -22,7 +22,7 @@ const MAX_WAITING: usize = 4;
 #[derive(Clone)]
 pub struct SwitchoverQueue(Arc<SwitcherState>);
 
-/// The requests of a [`SwitchoverQueue`].
+/// The receiving end of a [`SwitchoverQueue`].
 pub struct SwitchoverRequests(mpsc::Receiver<Queued>);
 
 struct SwitcherState {
@@ -34,7 +34,7 @@ struct SwitcherState {
 struct Candidacy {
     /// The runtime that has the connections to the voters.
     runtime: Handle,
-    /// The notes of the present names.
+    /// The roster for the candidacy's current election names.
     roster_store: Mutex<RosterStore>,
     ended: CancellationToken,
 }
@@ -62,7 +62,7 @@ impl SwitchoverQueue {
         Self(Arc::new(SwitcherState { queue: OnceLock::new(), candidacy: Some(candidacy) }))
     }
 
-    /// The notes of the candidacy, in which the next leader publishes the state of its work.
+    /// The candidacy's roster, in which the next leader publishes the state of its work.
     #[must_use]
     pub fn roster_store(&self) -> Option<RosterStore> {
         Some(self.0.candidacy.as_ref()?.roster_store.lock().unwrap_or_else(PoisonError::into_inner).clone())
@@ -78,7 +78,7 @@ impl SwitchoverQueue {
     ///
     /// # Errors
     ///
-    /// Why it is not possible.
+    /// If the queue is full, the candidacy is ending, or the switchover is not possible.
     pub async fn switch(
         &self,
         election: &ElectionHandle,

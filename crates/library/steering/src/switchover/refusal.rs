@@ -12,7 +12,8 @@ pub enum SwitchoverError {
     /// The process that got the request is ending.
     #[error("this candidate is being stopped; ask another one")]
     Ending,
-    /// Fewer than a quorum of voters took the request, so others might not notice it. One that did not, and why.
+    /// Fewer than a quorum of voters stored the request, so it was withdrawn. Holds one voter's name and
+    /// error.
     #[error(
         "fewer than a quorum of voters have taken it, so it was taken back; the leader may have begun to hand over already; {0}"
     )]
@@ -48,9 +49,9 @@ pub enum SwitchoverError {
     /// The chosen candidate is not able to lead.
     #[error("{identity} cannot lead now: {why}")]
     Unable {
-        /// Its name.
+        /// The chosen candidate's name.
         identity: String,
-        /// Why, as a message.
+        /// The reason that the candidate cannot lead.
         why: String,
     },
 }

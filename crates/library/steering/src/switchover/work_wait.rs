@@ -16,11 +16,11 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// What became of the work of a leadership.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WorkOutcome {
-    /// It is ready, or the leader publishes no state.
+    /// The work is ready, or the leader publishes no state.
     Ready,
-    /// It is not ready, or has not been ready for long enough to prove its revision.
+    /// The work is not ready, or has not been ready for long enough to prove its revision.
     NotYet(WorkState),
-    /// It has failed, or its leadership has ended.
+    /// The work has failed, or its leadership has ended.
     Ended,
 }
 
@@ -47,7 +47,7 @@ impl WorkOutcome {
     }
 }
 
-/// The candidate that is this leader, if its work is not ready yet.
+/// The leader's status, if its work is not ready yet.
 pub async fn unready_leader(
     roster_store: &RosterStore,
     election: &str,
@@ -59,18 +59,18 @@ pub async fn unready_leader(
     (WorkOutcome::of(&candidate, state) != WorkOutcome::Ready).then_some(candidate)
 }
 
-/// The work of one leadership.
+/// Identifies the leadership whose work a caller waits for.
 #[derive(Clone, Copy)]
 pub struct AwaitedWork<'a> {
-    /// The notes of the election.
+    /// The roster in which the leader publishes the state of its work.
     pub roster_store: &'a RosterStore,
     /// The name of the election.
     pub election: &'a str,
-    /// The [number](crate::CandidateStatus::id) of the leader.
+    /// The [ID](crate::CandidateStatus::id) of the leader.
     pub candidate: &'a str,
-    /// The term that it leads.
+    /// The leader's term.
     pub term: Term,
-    /// The term has only just begun, so a note that does not list it may be older than it.
+    /// The term has only just begun, so a note that omits the term may predate it.
     pub is_new: bool,
 }
 
@@ -102,7 +102,7 @@ impl AwaitedWork<'_> {
         last
     }
 
-    /// `None` if the leader has not written about this term yet.
+    /// Reads the work's state from the leader's note; `None` if the note does not cover this term yet.
     async fn read(self) -> Option<WorkOutcome> {
         let candidates = self.roster_store.candidates().await;
         let leader = candidates.iter().find(|one| one.id == self.candidate)?;

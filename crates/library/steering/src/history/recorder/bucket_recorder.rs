@@ -17,44 +17,46 @@ use crate::history::{StoredTenure, concluded, gathered, has_end};
 use crate::notes::election_of;
 use crate::notes::store::{NoteStore, Responses};
 
-/// How many times a candidate reads after a change while leaders have yet to write: one on a busy host is late, and one
-/// that has crashed, or is of an earlier version, never writes. Each wait is a [`READ_DELAY`] longer than the one before.
+/// How often a candidate rereads the history while a leader's note is missing. A busy leader writes late, and
+/// a crashed or old one never does. Each wait is one [`READ_DELAY`] longer than the last.
 const MAX_REREADS: u32 = 6;
-/// The same for a bucket of sets, in which some leader has nearly always crashed.
+/// The limit of rereads for a bucket of sets, in which some leader has nearly always crashed.
 const MAX_REREADS_OF_SETS: u32 = 2;
 /// Interval of attempts to write while fewer than a quorum of voters respond.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// How often a leader checks whether the voters still have the history. A voter that has lost its data gets it again.
 const RESYNC_INTERVAL: Duration = Duration::from_mins(1);
-/// The same for every candidate in a pause, when voters may be restarted one soon after the other.
+/// How often every candidate checks the history during a pause, when voters may restart in quick succession.
 const PAUSED_RESYNC_INTERVAL: Duration = Duration::from_secs(15);
 /// How many leaderships are kept of each election of a set, so that one that churns does not push out the others.
 const MAX_PER_ELECTION: usize = 10;
-/// How many leaderships the single elections of a process read together, unless each would have fewer than that.
+/// How many leaderships a process reads for all its single elections. Each gets at least
+/// [`MAX_PER_ELECTION`].
 const MAX_READ_OF_SINGLES: usize = 500;
 
 /// The elections whose history is in one bucket.
 #[derive(Default)]
 pub(super) struct BucketRecorder {
-    /// By name. A process may have several candidates for one.
+    /// The handles by election name. A process may have several candidates in one election.
     pub(super) elections: BTreeMap<String, Vec<SteeringHandle>>,
     /// The present leaderships of this process.
     leads: BTreeMap<(String, Term), Tenure>,
     pub(super) unwritten: Vec<Tenure>,
-    /// The notes that voters have had about these elections, even if they have lost them.
+    /// The history notes of `elections`, kept to repair voters that lose them.
     known: Vec<Note>,
-    /// The names of those that no voter had at the last repair.
+    /// The names of the `known` notes that no voter had at the last repair.
     restored: BTreeSet<String>,
-    /// The notes about them that other processes have written to another bucket.
+    /// The notes about `elections` that other processes have written to another bucket.
     elsewhere: Vec<Note>,
-    /// The single elections whose past has not been looked for there.
+    /// The single elections whose history has not been looked up in other buckets yet.
     unsearched: BTreeSet<String>,
-    /// Such a rival would read its whole list again and again while that lacks the leader.
+    /// A candidate of version 0.2.0 or earlier exists. Leaders then also write [`Bucket::Earlier`], which
+    /// that candidate would otherwise keep rereading.
     has_earlier_rival: bool,
     /// Reads since the last change.
     reads: u32,
     pub(super) due: Option<Moment>,
-    /// How much longer a member of a large group waits before it only reads.
+    /// The extra delay before a read, which grows with the number of members in the set.
     pub(super) further_delay: Duration,
 }
 
@@ -124,7 +126,8 @@ impl BucketRecorder {
         self.changed();
     }
 
-    /// Only a read of a single election is put off without limit: else nothing would be written while leaders churn.
+    /// Schedules the next request. A change postpones only the read of a lone election, or else nothing would
+    /// be written while leaders churn.
     fn changed(&mut self) {
         let only_reads = self.unwritten.is_empty();
         let due =
@@ -136,14 +139,14 @@ impl BucketRecorder {
 
     fn queue(&mut self, tenure: Tenure) {
         self.unwritten.retain(|before| (before.term, &before.election) != (tenure.term, &tenure.election));
-        // Voters may refuse notes for ever. They keep no more than this anyway.
+        // Bound the queue, because voters may refuse notes for ever. A voter keeps no more anyway.
         if self.unwritten.len() == MAX_NOTES {
             self.unwritten.remove(0);
         }
         self.unwritten.push(tenure);
     }
 
-    /// Writes new notes, reads those of others, and notes when to do so again, if at all.
+    /// Writes this process's new notes, reads and repairs the bucket, and schedules the next call.
     pub(super) async fn write(&mut self, note_store: &NoteStore, bucket: Bucket, grace: Duration) {
         let latest = self.latest(bucket);
         let responses = self.exchange(note_store, bucket, grace).await;
@@ -179,7 +182,7 @@ impl BucketRecorder {
         self.reads += 1;
         let max_rereads = if bucket == Bucket::Singles { MAX_REREADS } else { MAX_REREADS_OF_SETS };
         let is_late = self.show(history, &elected) && has_room && self.reads <= max_rereads;
-        // The leader restores what voters have lost; in a pause, everybody does.
+        // The leader restores what voters have lost; in a pause, every candidate does.
         let is_keeper =
             !self.leads.is_empty() || self.elections.values().flatten().any(SteeringHandle::is_paused);
         let review =
@@ -190,7 +193,8 @@ impl BucketRecorder {
             review
         };
         let key = |scope: &Scope| bucket.key(scope, &Selection::All);
-        // After an election the leader before may be writing down its end, which must stay. The next call follows soon.
+        // Right after an election, a repair could overwrite the end that the previous leader is recording.
+        // The next call follows soon.
         if is_keeper && elected.is_empty() {
             note_store
                 .repair(key, &responses, |notes| repairs(&self.known, &surplus, notes, bucket.room()))
@@ -204,14 +208,14 @@ impl BucketRecorder {
         } else if bucket != Bucket::Singles {
             note_store.repair(key, &responses, |notes| removals(&surplus, notes)).await;
         } else if !written.is_empty() {
-            // Others take its note as a sign that the past has been copied.
+            // Other candidates take this leader's note as proof that the older history has been copied.
             let past: Vec<_> = self.elsewhere.iter().filter(|note| has_end(note)).cloned().collect();
             note_store.repair(key, &responses, |notes| repairs(&past, &[], notes, bucket.room())).await;
         }
         self.due = wait.map(|wait| clock::now().at.plus(wait));
     }
 
-    /// How many leaderships of each election it keeps.
+    /// How many leaderships of each election the recorder keeps.
     fn latest(&self, bucket: Bucket) -> usize {
         let share = MAX_READ_OF_SINGLES / self.elections.len().max(1);
         if bucket == Bucket::Singles { share.clamp(MAX_PER_ELECTION, MAX_NOTES) } else { MAX_PER_ELECTION }
@@ -232,9 +236,11 @@ impl BucketRecorder {
         join(write(bucket), OptionFuture::from(for_rival)).await.0
     }
 
-    /// Forgets what needs no further request, given the names of the notes that voters have in [`Bucket::Singles`].
+    /// Drops the notes and lookups that need no further request. `stored` names the notes in
+    /// [`Bucket::Singles`].
     fn forget_settled(&mut self, stored: &BTreeSet<&String>, written: &[Note]) {
-        // What they have not kept after a repair has no room. With fewer than are assured, the repair has failed.
+        // A note that is missing after a repair was evicted, unless its election has fewer notes than voters
+        // guarantee. In that case the repair has failed.
         let restored = std::mem::take(&mut self.restored);
         let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
         for (_, election) in stored.iter().filter_map(|name| name.split_once(' ')) {
@@ -251,7 +257,7 @@ impl BucketRecorder {
             return;
         }
         self.elsewhere.retain(|note| !stored.contains(&note.name));
-        // A leader before this process has copied the past.
+        // A note by another leader proves that the election's older history has been copied.
         let own: BTreeSet<_> = self
             .leads
             .values()
@@ -275,7 +281,7 @@ impl BucketRecorder {
         };
         let mut elsewhere = latest_of(read, &self.elsewhere);
         if bucket == Bucket::Singles {
-            // Nobody else restores what an earlier version has stored.
+            // No other process repairs the notes that an earlier version has stored.
             self.known = latest_of(&self.known, &elsewhere);
             elsewhere.retain(|note| self.known.iter().any(|known| known.name == note.name));
         }
@@ -283,8 +289,8 @@ impl BucketRecorder {
         self.unsearched.clear();
     }
 
-    /// The elections that may have news in another bucket: they are new, had some there and have changed, or this history
-    /// lacks their leader.
+    /// The elections to look up in other buckets: new ones, recently changed ones that had notes there, and
+    /// those whose leader is missing from `history`.
     fn maybe_split(&self, history: &[Tenure]) -> BTreeSet<String> {
         let now = clock::now().at;
         let recorded: BTreeSet<_> = history.iter().map(|tenure| (&tenure.election, tenure.term)).collect();
@@ -298,7 +304,7 @@ impl BucketRecorder {
         split.map(|(election, _)| election.clone()).collect()
     }
 
-    /// Gives each election its history. Returns whether a leader has yet to write.
+    /// Sets the history in each election's status. Returns whether a leader's note is still missing.
     fn show(&self, history: Vec<Tenure>, elected: &[Tenure]) -> bool {
         let mut by_election: BTreeMap<String, Vec<Tenure>> = BTreeMap::new();
         for tenure in concluded(history) {
@@ -307,7 +313,7 @@ impl BucketRecorder {
         let mut is_late = false;
         for (election, handles) in &self.elections {
             let mut history = by_election.remove(election).unwrap_or_default();
-            // The leader before may not have written down yet why it ended.
+            // The previous leader may not have recorded yet why its term ended.
             if let [.., before, _] = &mut history[..]
                 && elected.iter().any(|tenure| tenure.election == *election)
             {
@@ -322,7 +328,7 @@ impl BucketRecorder {
     }
 }
 
-/// Whether a leader has yet to write down its beginning, or why it ended.
+/// Whether `history` lacks the start of the current term, or the end of the previous one.
 fn is_behind(handle: &SteeringHandle, history: &[Tenure]) -> bool {
     let leader = handle.leader(clock::now().at).map(|leader| leader.term);
     let open = history.last().filter(|last| last.to.is_none()).map(|last| last.term);
