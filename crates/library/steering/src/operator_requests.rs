@@ -151,17 +151,10 @@ impl OperatorRequests {
             };
             if self.0.get(name).is_none_or(|known| (number, text) > (known.number, &known.text)) {
                 let request_ends = wish.map(|_| ends.minus(Duration::from_millis(outlives_ms)));
-                self.0.insert(
-                    name.clone(),
-                    Written {
-                        number,
-                        text: text.clone(),
-                        first_read: now,
-                        ends,
-                        request_ends,
-                        storage: Storage::of(text),
-                    },
-                );
+                let storage = Storage::of(text);
+                let text = text.clone();
+                let new = Written { number, text, first_read: now, ends, request_ends, storage };
+                self.0.insert(name.clone(), new);
                 elections.push(election);
             }
         }
@@ -339,13 +332,8 @@ impl OperatorRequests {
     /// The note that pauses an election, or all of them.
     #[must_use]
     pub fn to_pause(&self, now: Now, election: Option<&str>, request: &PauseRequest) -> Note {
-        self.note(
-            now,
-            pause_of(election),
-            Some(request),
-            request.ends.observer_elapsed(now.at),
-            Storage::Shared,
-        )
+        let lasts = request.ends.observer_elapsed(now.at);
+        self.note(now, pause_of(election), Some(request), lasts, Storage::Shared)
     }
 
     /// The note that ends the pause of an election, or the pause of all elections.

@@ -28,7 +28,7 @@ pub(crate) struct Topics {
 impl KnownRequests {
     pub(crate) fn learn<'a>(&mut self, now: Moment, responses: impl Iterator<Item = &'a [Note]>) -> Topics {
         let mut new = Topics::default();
-        for election in responses.flat_map(|notes| self.all.learn(now, notes)) {
+        for election in self.all.learn(now, responses.flatten()) {
             new.add(election);
         }
         self.pause_of_all = self.all.pause_of_all(now);

@@ -185,11 +185,9 @@ impl Request {
 
     async fn send_together(&self, announcements: &[Announcement]) -> Response {
         let mut writes: Vec<_> = announcements.iter().map(|one| (&one.list, one.notes())).collect();
-        writes.extend(
-            announcements
-                .iter()
-                .filter_map(|one| Some((one.switchover_key.as_ref()?, one.switchover.as_slice()))),
-        );
+        for one in announcements {
+            writes.extend(one.switchover_key.as_ref().map(|key| (key, one.switchover.as_slice())));
+        }
         writes.push((&self.requests_key, &[]));
         match self.voter.exchange_notes(&writes, self.timeout).await {
             Ok(mut kinds) => {

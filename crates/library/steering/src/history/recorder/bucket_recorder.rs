@@ -199,12 +199,8 @@ impl BucketRecorder {
             note_store
                 .repair(key, &responses, |notes| repairs(&self.known, &surplus, notes, bucket.room()))
                 .await;
-            self.restored = self
-                .known
-                .iter()
-                .filter(|note| !stored.contains(&note.name))
-                .map(|note| note.name.clone())
-                .collect();
+            let missing = self.known.iter().filter(|note| !stored.contains(&note.name));
+            self.restored = missing.map(|note| note.name.clone()).collect();
         } else if bucket != Bucket::Singles {
             note_store.repair(key, &responses, |notes| removals(&surplus, notes)).await;
         } else if !written.is_empty() {
@@ -258,13 +254,8 @@ impl BucketRecorder {
         }
         self.elsewhere.retain(|note| !stored.contains(&note.name));
         // A note by another leader proves that the election's older history has been copied.
-        let own: BTreeSet<_> = self
-            .leads
-            .values()
-            .map(Tenure::note)
-            .chain(written.iter().cloned())
-            .map(|note| note.name)
-            .collect();
+        let own = self.leads.values().map(Tenure::note).chain(written.iter().cloned());
+        let own: BTreeSet<_> = own.map(|note| note.name).collect();
         for (_, election) in
             stored.iter().filter(|name| !own.contains(**name)).filter_map(|name| name.split_once(' '))
         {
