@@ -1,11 +1,13 @@
 //! The fence kills the command in time when processes of Quorate are stopped, frozen or killed: one of them, or all.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
-use quorate_testkit::candidate::{Agent, Launch, boot, children, count, eventually};
+use quorate_testkit::candidate::{Agent, Launch, boot, children, count, eventually, throughout};
 
 use crate::TTL;
 use crate::freezer::Freezer;
@@ -350,4 +352,23 @@ fn a_candidate_without_a_command_can_be_fenced_as_well() {
     stage.voters.stop(0..2);
     assert_eq!(agent.ended().0, Some(75), "it ends at hard");
     stage.voters.resume(0..2);
+}
+
+#[test]
+#[ignore = "tier 2: slow"]
+fn a_candidate_that_could_not_start_its_command_survives_as_a_standby() {
+    let stage = Stage::new(TTL);
+    // The program starts each command through itself, which fails once its file is not executable.
+    let program = stage.path("quorate");
+    assert!(Command::new("cp").arg(env!("CARGO_BIN_EXE_quorate")).arg(&program).status().unwrap().success());
+    let healthy = stage.exec("healthy", &GROUP, "exec sleep 1000");
+    eventually("the healthy one leads", || healthy.leads());
+    let broken = stage.launch("broken", &GROUP, "exec sleep 1000").by(&program).start();
+    eventually("the broken one stands by", || broken.sees("healthy"));
+    fs::set_permissions(&program, fs::Permissions::from_mode(0o600)).unwrap();
+    healthy.end();
+    eventually("the start fails", || broken.log().contains("the command cannot be started"));
+    stage.operate(&["pause", "--for=1m"]);
+    throughout(TTL, || assert_eq!(broken.code("/livez"), 200));
+    assert_eq!(broken.end().0, Some(0));
 }

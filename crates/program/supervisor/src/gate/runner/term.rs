@@ -60,6 +60,7 @@ impl Leading {
             Ok(child) => child,
             Err(error) => {
                 tracing::error!(%election, term, %error, "the command cannot be started: handing over");
+                fence.disarm_or_log();
                 policy.back_off_from_start(Duration::ZERO);
                 return None;
             }
