@@ -1,18 +1,18 @@
-//! Labels for the metrics of gates that write to the API server: which gate, and the kind of error.
+//! Label values for the metrics of publishers (the `gates` of the configuration), which show the leader in Kubernetes objects.
 
 use quorate_proto::words;
 
 words! {
-    /// A gate that writes to the API server of a cluster.
+    /// A publisher, named after what it writes to the Kubernetes API server.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum GateName {
-        /// The label of this pod.
+        /// The label that marks this pod as the leader.
         PodLabel = "pod_label",
         /// The endpoints of a Service without selector.
         EndpointSlice = "endpoint_slice",
         /// The annotation by which a rollout chooses the pods to delete first.
         PodDeletionCost = "pod_deletion_cost",
-        /// Events about this pod.
+        /// Kubernetes Events about this pod.
         Events = "events",
         /// The Lease that shows who leads.
         LeaseMirror = "lease_mirror",
@@ -20,36 +20,36 @@ words! {
 }
 
 words! {
-    /// Why the API server does not show what a gate wants it to show.
+    /// Why a publisher could not update its Kubernetes object.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum GateErrorKind {
-        /// No response within the time limit.
+        /// The API server did not respond within the timeout.
         Timeout = "timeout",
-        /// No connection, or none that may be trusted.
+        /// The connection to the API server failed, or its certificate is not trusted.
         Unreachable = "unreachable",
         /// The credentials cannot be read.
         Credentials = "credentials",
-        /// 401.
+        /// The API server rejected the credentials (HTTP 401).
         Unauthorized = "unauthorized",
-        /// 403.
+        /// The service account lacks a permission (HTTP 403).
         Forbidden = "forbidden",
         /// A required object does not exist.
         Missing = "missing",
-        /// Others changed the object in between, again and again.
+        /// Every attempt conflicted with another client's change to the object.
         Conflict = "conflict",
-        /// 429.
+        /// The API server limits the request rate (HTTP 429).
         Throttled = "throttled",
-        /// The API server refuses the content.
+        /// The API server rejected the request as invalid.
         Rejected = "rejected",
-        /// 5xx.
+        /// The API server reported an error of its own (HTTP 5xx).
         Server = "server",
-        /// The response is not that of an API server.
+        /// The response is not a valid Kubernetes API response.
         Garbage = "garbage",
         /// A leader with a newer term has written the object.
         Outdated = "outdated",
-        /// The object belongs to somebody else.
+        /// An object of this name exists, but has another owner.
         Foreign = "foreign",
-        /// There were too many events to write.
+        /// A Kubernetes Event was dropped, because there were too many to write.
         Dropped = "dropped",
     }
 }

@@ -1,4 +1,4 @@
-//! All series of `/metrics`. Elections report facts as they happen; the rest is read from their leaderships at each
+//! All series of `/metrics`. Elections report events as they happen. Most gauges are read from the elections' handles at each
 //! scrape, so a stuck election cannot report that it leads.
 //!
 //! Labels other than names have closed lists of values. Every series exists from the start with 0, on standbys, too.
@@ -31,14 +31,14 @@ pub struct Metrics {
     families: Families,
     series: Arc<Series>,
     elections: Mutex<ElectionSeries>,
-    /// Shows the voters while there is no election.
+    /// The source of the voters' state while an agent takes part in no election.
     voters_seen: Option<ElectionHandle>,
     admission: Option<Admission>,
 }
 
 impl Metrics {
-    /// Creates all series with 0, for the one election or for the set. In a set with at most `max_named` elections,
-    /// each also has series of its own.
+    /// Creates all series of a single election or a set, at 0. In a set with at most `max_named` elections,
+    /// each election also has series under its own name.
     ///
     /// # Errors
     ///
@@ -52,11 +52,11 @@ impl Metrics {
         Ok(Self { registry, families, series, elections, voters_seen: None, admission: None })
     }
 
-    /// Adds the series of leases. `voters_seen` shows the voters while there is no election.
+    /// Adds the series of an agent's leases. `voters_seen` supplies the voters' state while the agent has no election.
     ///
     /// # Errors
     ///
-    /// If it is called twice: a bug.
+    /// If the series of leases are already registered, which is a bug.
     pub fn register_leases(
         &mut self,
         voters_seen: ElectionHandle,
@@ -70,12 +70,12 @@ impl Metrics {
         self.admission = Some(admission);
     }
 
-    /// Counts events of all elections of this process.
+    /// Returns the sink that counts the events of all elections of this process.
     pub fn metrics_sink(&self) -> Arc<dyn MetricsSink> {
         Arc::clone(&self.series) as _
     }
 
-    /// All series in the text format, with the present state of these elections.
+    /// Reads the current state of `elections`, and renders all series in Prometheus's text format.
     ///
     /// # Errors
     ///
@@ -98,7 +98,7 @@ impl Metrics {
     }
 }
 
-/// The series of several elections and sets as one text, which has each family and each series once.
+/// Renders the metrics of several elections and sets as one text, without duplicate families or series.
 ///
 /// # Errors
 ///
@@ -120,7 +120,7 @@ pub fn render_together<'a>(
     };
     let value = |series: &Metric| series.get_gauge().get_value();
     for series in families.values_mut().map(MetricFamily::mut_metric) {
-        // Only gauges can repeat: the version, and an election that is in two sets. The largest value stays.
+        // Only gauges have duplicates: the build info, and the gauges of an election in two sets. Keep the largest value.
         series.sort_by(|one, other| value(other).total_cmp(&value(one)));
         series.sort_by_cached_key(labels);
         series.dedup_by_key(|series| labels(series));

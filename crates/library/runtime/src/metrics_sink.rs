@@ -29,7 +29,7 @@ words! {
         Released = "released",
         /// The previous leader's lease expired.
         Expired = "expired",
-        /// No leader had been seen before.
+        /// The candidate had seen no previous leader.
         Vacant = "vacant",
     }
 }
@@ -51,7 +51,7 @@ words! {
     /// The kind of a request to a voter, without its parameters.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum OperationKind {
-        /// Read the record.
+        /// Read the election's record.
         Observe = "observe",
         /// Acquire the lease at a voter, during an attempt or as a leader that does not hold the voter yet.
         Grant = "grant",
@@ -99,7 +99,7 @@ pub enum MetricEvent {
         /// The validity that was left when the renewal completed, as a fraction of the TTL.
         headroom: f64,
     },
-    /// A renewal did not reach a quorum before the next one began, or before the leadership ended.
+    /// A renewal did not reach a quorum before the next renewal began, or before the leadership ended.
     RenewalFailed,
     /// The leader's task was suspended or starved of CPU from before the hard deadline until its validity had
     /// ended.
@@ -117,7 +117,7 @@ pub enum MetricEvent {
     VoterError {
         /// The voter to which the failed request was sent.
         voter: VoterIndex,
-        /// The kind of error.
+        /// Why the request failed.
         kind: VoterErrorKind,
     },
     /// A voter lost its data.
@@ -145,7 +145,7 @@ pub enum MetricEvent {
         /// Whether the revision has failed its trial.
         has_failed: bool,
     },
-    /// A new epoch was begun by this candidate.
+    /// This candidate started a new epoch.
     EpochReset(ResetKind),
     /// The election's task woke up this much later than planned.
     LoopDelay(Duration),

@@ -1,7 +1,7 @@
-//! The series that each election has by its name, and how many elections have a leader.
+//! The gauges that each election has under its own name, and the gauges that sum up a set.
 //!
-//! The number of series is limited: with more elections than the limit, none has its own, and the series of a name that
-//! is gone are removed.
+//! To bound the number of series, a set above the limit has no series per election. The series of an election that
+//! leaves the set are removed.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -22,19 +22,19 @@ pub(super) struct ElectionSeries {
     unable_elsewhere: Gauge,
     leaderless: Gauge,
     leaderless_time: Gauge,
-    /// With more elections than this, none has series of its own.
+    /// The size of the largest set whose elections have series under their own names.
     max_named: usize,
     seen: BTreeMap<String, LastScrape>,
 }
 
-/// What is kept about an election between two scrapes.
+/// The state of an election that is kept between two scrapes.
 #[derive(Default)]
 struct LastScrape {
     named: Option<Named>,
     leaderless_since: Option<Moment>,
 }
 
-/// The series of one name.
+/// The series that an election has under its own name.
 struct Named {
     is_leader: Gauge,
     master_status: Gauge,
@@ -70,7 +70,7 @@ impl ElectionSeries {
         let is_named = elections.len() <= self.max_named;
         let mut before = std::mem::take(&mut self.seen);
         let led = elections.iter().filter(|handle| handle.holds(now.at)).count();
-        // A limit means "at most", so a process that has a slot does not miss a leader for the free ones.
+        // `exec --limit` is an upper bound, so a process that holds a slot does not count free slots as leaderless.
         let has_slot = led > 0 && elections.iter().any(is_further_slot);
         let mut leaderless = 0;
         let mut longest = Duration::ZERO;
@@ -157,7 +157,7 @@ fn is_further_slot(handle: &ElectionHandle) -> bool {
     without_slot(name) != name
 }
 
-/// Whether it leads, or nothing of its own would keep it from taking over. A pause is not its own.
+/// Whether the candidate leads or could take over. A pause is ignored, because it is no fault of the candidate.
 fn can_lead(handle: &ElectionHandle, now: Moment) -> bool {
     let is_campaigning = handle.phase(now) != Phase::Resigned && !handle.has_failed_work(now);
     handle.holds(now)

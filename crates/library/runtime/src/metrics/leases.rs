@@ -1,4 +1,4 @@
-//! The series of the leases that an agent holds for its clients. Names are not labels: there may be any number of them.
+//! The series of the leases that an agent holds for its clients. Lease names are unbounded in number, so they are not labels.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,56 +9,56 @@ use quorate_proto::words;
 use super::families::register;
 use crate::{MetricEvent, MetricsSink};
 
-/// From a free lock within a host to a leadership of a day.
+/// Buckets for wait and hold times: from acquiring a free lock within a host to a leadership of a day.
 const SECONDS: &[f64] = &[0.001, 0.005, 0.025, 0.1, 0.5, 1.0, 5.0, 15.0, 60.0, 300.0, 3600.0, 86_400.0];
 
 words! {
     /// How a lease was requested.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum LeaseKind {
-        /// It takes turns, and ignores operators.
+        /// A lock, whose waiters take turns. Pauses and switchovers do not apply.
         Lock = "lock",
-        /// It is a leadership of an election.
+        /// The leadership of an election.
         Campaign = "campaign",
     }
 }
 
 words! {
-    /// Why a request got no lease, or a lease ended badly.
+    /// Why a request got no lease, or why a lease ended without a release by its client.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum LeaseFailure {
-        /// Somebody else has the name.
+        /// Another client holds the lease.
         Locked = "locked",
         /// Too few voters respond.
         VotersMissing = "voters_missing",
-        /// The voters are too young.
+        /// The voters started too recently to grant a lease.
         VotersStarted = "voters_started",
-        /// The wait was too short to tell.
+        /// The request's wait ended before the outcome was known.
         Undecided = "undecided",
         /// An operator has paused the election, or asked this agent to resign.
         Paused = "paused",
-        /// The voters have another list of voters.
+        /// The voters store a list of voters that differs from the agent's.
         OtherVoters = "other_voters",
-        /// The voters have the data of another version.
+        /// The voters store another record format.
         OtherFormat = "other_format",
-        /// The voters have the data of another `trustServers`.
+        /// The voters' data was written with another setting of `trustServers`.
         OtherTrustServers = "other_trust_servers",
-        /// The limit of leases.
+        /// The agent has reached its limit of leases.
         TooManyLeases = "too_many_leases",
-        /// The limit of waiting requests.
+        /// The agent has reached its limit of waiting requests.
         TooManyWaiting = "too_many_waiting",
-        /// The agent is ending.
+        /// The agent is shutting down.
         ShuttingDown = "shutting_down",
-        /// The client left while it waited.
+        /// The client disconnected while waiting for the lease.
         Abandoned = "abandoned",
-        /// The client did not delete its lease.
+        /// The lease expired, because its client neither renewed nor deleted it.
         Expired = "expired",
         /// The voters did not renew the lease, or the clocks could not be trusted.
         Lost = "lost",
     }
 }
 
-/// Counts leases. Clones count together.
+/// The metrics of an agent's leases. Clones update the same series.
 #[derive(Clone)]
 pub struct LeaseMetrics {
     held: IntGaugeVec,
@@ -68,7 +68,7 @@ pub struct LeaseMetrics {
     failures: IntCounterVec,
 }
 
-/// Passes on what locks learn about the voters and their renewals. Their elections would look like a flapping leader.
+/// Forwards the metric events of locks, except for acquisitions and releases, which would look like a flapping leader.
 pub struct LockSink(pub Arc<dyn MetricsSink>);
 
 impl LeaseMetrics {
@@ -102,24 +102,24 @@ impl LeaseMetrics {
         Ok(metrics)
     }
 
-    /// So many more requests wait, or fewer.
+    /// Adds `change`, which may be negative, to the number of waiting requests.
     pub fn add_waiting(&self, kind: LeaseKind, change: i64) {
         self.waiting.with_label_values(&[kind.word()]).add(change);
     }
 
-    /// A request got its lease.
+    /// Records that a request got its lease, and how long the request waited.
     pub fn granted(&self, kind: LeaseKind, waited: Duration) {
         self.held.with_label_values(&[kind.word()]).inc();
         self.wait_time.with_label_values(&[kind.word()]).observe(waited.as_secs_f64());
     }
 
-    /// A lease is released.
+    /// Records that a lease was released, and how long it was held.
     pub fn released(&self, kind: LeaseKind, held: Duration) {
         self.held.with_label_values(&[kind.word()]).dec();
         self.hold_time.with_label_values(&[kind.word()]).observe(held.as_secs_f64());
     }
 
-    /// A request or a lease has failed.
+    /// Counts a request that got no lease, or a lease that expired or was lost.
     pub fn failed(&self, kind: LeaseKind, failure: LeaseFailure) {
         self.failures.with_label_values(&[kind.word(), failure.word()]).inc();
     }

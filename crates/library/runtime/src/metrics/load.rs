@@ -1,4 +1,4 @@
-//! The series of admission control. They belong to the process, so they have no labels.
+//! The series of admission control, which describe the whole process and so have no labels.
 
 use prometheus::core::Collector;
 use prometheus::proto::MetricFamily;
@@ -6,7 +6,7 @@ use prometheus::{Gauge, IntCounter};
 
 use crate::admission::{Admission, Load};
 
-/// The sums of all. There are no series without any.
+/// Sums the load of all admission controllers. Returns no series if `all` is empty.
 #[expect(clippy::cast_precision_loss, reason = "the numbers are far below 2⁵³")]
 pub(super) fn families(all: &[Admission]) -> prometheus::Result<Vec<MetricFamily>> {
     if all.is_empty() {

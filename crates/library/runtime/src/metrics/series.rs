@@ -1,4 +1,4 @@
-//! The series of one election, or of a set together. They are looked up once, so that counting cannot fail.
+//! The series of a single election, or the shared series of a set. Each is looked up once, so that counting cannot fail.
 
 use std::time::Duration;
 
@@ -129,7 +129,7 @@ impl Series {
         })
     }
 
-    /// Sets the series that are not counters; for several elections, to the worst value.
+    /// Updates the gauges from the state of `elections`. For a set, a gauge shows the worst value of any election.
     pub(super) fn read(&self, elections: &[ElectionHandle], now: Now) {
         self.work.read(elections, now.at);
         self.voter_count.set(count_value(self.info.voters.list().asked().len()));
@@ -148,12 +148,12 @@ impl Series {
         self.paused_until.set(pauses.iter().map(Pause::until_seconds).fold(0.0, f64::max));
     }
 
-    /// The same for the voters, which all elections have in common.
+    /// Updates the voters' gauges from one election, because all elections share the voters.
     pub(super) fn read_voters(&self, families: &Families, handle: &ElectionHandle, now: Now) {
         let shown = handle.snapshot(now).voter;
         let shared = shared_node(self.info.voters.list(), |voter| shown.get(voter)?.node.as_deref());
         self.voters_share_node.set(bool_value(shared.is_some()));
-        // Retired voters come last. Nobody asks them, so no alert should take them for down.
+        // Retired voters come last in the list, and are not polled. Remove their series, or alerts would report them as down.
         for retired in self.info.voters.names().iter().skip(shown.len()) {
             let Families { voter_up, voter_joining, voter_foreign_key, voter_clock_offset, .. } = families;
             let hidden = &families.voter_sentinels_hidden;
@@ -251,9 +251,9 @@ impl MetricsSink for Series {
             MetricEvent::WorkEnded(how) => of(&self.worker_stops, how, IntCounter::inc),
             MetricEvent::EpochReset(kind) => of(&self.epoch_resets, kind, IntCounter::inc),
             MetricEvent::LoopDelay(late) => self.loop_delay.observe(late.as_secs_f64()),
-            // `voter_up` shows this at each scrape, and failed work is counted when it ends.
             MetricEvent::WorkFailed { .. } => self.worker_failures.inc(),
             MetricEvent::Revision { has_failed } => self.work.set_revision(has_failed),
+            // `voter_up` already shows at each scrape whether a quorum responds.
             MetricEvent::Quorum(_) => {}
             MetricEvent::GateWrote(gate) => of(&self.gates, gate, |series| series.writes.inc()),
             MetricEvent::GateFailed { gate, kind } => {
@@ -278,7 +278,7 @@ pub(super) fn bool_value(value: bool) -> f64 {
     f64::from(u8::from(value))
 }
 
-/// For numbers of voters, which are at most 18.
+/// Converts a number of voters, at most 18, to a gauge's value.
 fn count_value(number: usize) -> f64 {
     u32::try_from(number).map_or(f64::NAN, f64::from)
 }
