@@ -240,14 +240,10 @@ impl ElectionHandle {
         self.observations().operator_state.pause.clone()
     }
 
-    /// When leaderships ended because their work failed, in seconds since 1970, the latest first.
+    /// Calls `read` with the history as last read from the voters, oldest first. The election's state is locked meanwhile.
     #[cfg(feature = "metrics")]
-    pub(crate) fn failure_times(&self) -> Vec<f64> {
-        let observations = self.observations();
-        let failed = observations.operator_state.history.iter().rev();
-        let failed = failed.filter(|tenure| tenure.has_failed());
-        let ends = failed.filter_map(|tenure| tenure.to.as_ref()?.parse::<jiff::Timestamp>().ok());
-        ends.map(|end| end.as_duration().as_secs_f64()).collect()
+    pub(crate) fn with_history<T>(&self, read: impl FnOnce(&[crate::Tenure]) -> T) -> T {
+        read(&self.observations().operator_state.history)
     }
 
     /// Whether this candidate can take part in the election. A quorum of voters must have responded at least

@@ -6,6 +6,7 @@
 
 mod elections;
 mod families;
+mod history;
 mod leases;
 mod load;
 mod series;

@@ -17,6 +17,7 @@ use crate::{CandidateInfo, ElectionHandle, Phase};
 pub(super) struct ElectionSeries {
     size: Gauge,
     led: Gauge,
+    highest_term: Gauge,
     able: Gauge,
     able_elsewhere: Gauge,
     unable_elsewhere: Gauge,
@@ -51,6 +52,7 @@ impl ElectionSeries {
         Ok(Self {
             size: gauge(&families.set_size)?,
             led: gauge(&families.set_led)?,
+            highest_term: gauge(&families.set_highest_term)?,
             able: gauge(&families.set_able)?,
             able_elsewhere: elsewhere("able")?,
             unable_elsewhere: elsewhere("unable")?,
@@ -73,6 +75,7 @@ impl ElectionSeries {
         // `exec --limit` is an upper bound, so a process that holds a slot does not count free slots as leaderless.
         let has_slot = led > 0 && elections.iter().any(is_further_slot);
         let mut leaderless = 0;
+        let mut highest_term = None;
         let mut longest = Duration::ZERO;
         for handle in elections {
             let name = &handle.candidate_info().election;
@@ -82,8 +85,9 @@ impl ElectionSeries {
             } else if !is_named && seen.named.take().is_some() {
                 Named::remove(families, name);
             }
-            let leader = handle.leader(now.at);
-            let is_led = leader.is_some() || handle.sees_renewals(now.at);
+            let term = handle.leader(now.at).map(|leader| leader.term);
+            highest_term = highest_term.max(term);
+            let is_led = term.is_some() || handle.sees_renewals(now.at);
             let is_missed = !is_led && handle.pause().is_none() && !has_slot;
             seen.leaderless_since = is_missed.then(|| seen.leaderless_since.unwrap_or(now.at));
             if let Some(since) = seen.leaderless_since {
@@ -91,7 +95,7 @@ impl ElectionSeries {
                 longest = longest.max(now.at.observer_elapsed(since));
             }
             if let Some(named) = &seen.named {
-                named.read(handle, leader.map(|leader| leader.term), now.at);
+                named.read(handle, term, now.at);
                 named.observed_leader.set(bool_value(is_led));
             }
             self.seen.insert(name.clone(), seen);
@@ -101,6 +105,7 @@ impl ElectionSeries {
         }
         self.size.set(count(elections.len()));
         self.led.set(count(led));
+        self.highest_term.set(term_value(highest_term));
         self.able.set(count(elections.iter().filter(|handle| can_lead(handle, now.at)).count()));
         // An agent may also have elections that only its own cluster takes part in.
         let elsewhere = elections.iter().map(ElectionHandle::other_clusters);
@@ -144,12 +149,13 @@ impl Named {
         self.master_status.set(bool_value(claim.is_some()));
         self.leader_tenure
             .set(claim.as_ref().map_or(0.0, |claim| now.leader_elapsed(claim.since).as_secs_f64()));
-        #[expect(
-            clippy::cast_precision_loss,
-            reason = "terms stay below 2^53, which a double carries exactly"
-        )]
-        self.term.set(term.map_or(0.0, |term| term as f64));
+        self.term.set(term_value(term));
     }
+}
+
+#[expect(clippy::cast_precision_loss, reason = "terms stay below 2^53, which a double carries exactly")]
+fn term_value(term: Option<u64>) -> f64 {
+    term.map_or(0.0, |term| term as f64)
 }
 
 fn is_further_slot(handle: &ElectionHandle) -> bool {

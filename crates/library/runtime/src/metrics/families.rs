@@ -49,6 +49,7 @@ families! {
     observed_leader: GaugeVec = gauge("observed_leader", "1 while this candidate leads or sees a live leader anywhere, else 0", &[]);
     set_size: GaugeVec = gauge("set_size", "The number of elections that this candidate takes part in", &[]);
     set_led: GaugeVec = gauge("set_led", "The number of elections that this candidate leads", &[]);
+    set_highest_term: GaugeVec = gauge("set_highest_term", "The highest term of the present leaders that this candidate knows in its elections; 0: none", &[]);
     other_clusters: GaugeVec = gauge("other_cluster_candidates", "The number of candidates that are known to run in other clusters, by whether they could lead", &["state"]);
     set_able: GaugeVec = gauge("set_able", "The number of elections that this candidate leads, or could take over now", &[]);
     set_leaderless: GaugeVec = gauge("set_leaderless", "The number of elections for which this candidate sees no live leader anywhere, except for paused ones", &[]);
@@ -80,6 +81,7 @@ families! {
     work_not_ready: GaugeVec = gauge("work_not_ready_seconds", "How long this candidate has led with work in its present state, if that is not ready; else 0", &[]);
     revision_failed: GaugeVec = gauge("revision_failed", "1 while this candidate's revision has been tried in vain and is not on trial, else 0", &[]);
     recent_failure: GaugeVec = gauge("recent_failure_timestamp_seconds", "When the latest, second latest and so on leadership of a single election ended because its work failed, by the history at the voters; else 0", &["rank"]);
+    unplanned_change: GaugeVec = gauge("unplanned_change_timestamp_seconds", "When the latest, second latest and so on leadership ended by a crash, a lost lease, or failed or unready work, by the history at the voters; else 0", &["rank"]);
     worker_failures: IntCounterVec = counter("worker_failures_total", "Times that the command of exec ended by itself with an error", &[]);
     worker_stops: IntCounterVec = counter("worker_stops_total", "Times that the command of exec ended, by how", &["how"]);
     epoch_resets: IntCounterVec = counter("epoch_resets_total", "Epochs that this candidate began or began with others, by kind", &["kind"]);

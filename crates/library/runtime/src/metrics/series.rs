@@ -7,6 +7,7 @@ use quorate_host::clock;
 use quorate_proto::{EndReason, Now, ResetKind, VoterIndex};
 
 use super::families::Families;
+use super::history::HistorySeries;
 use super::work::WorkSeries;
 use crate::{
     AttemptResult, CandidateInfo, ENDS, ElectionHandle, ElectionReason, ForeignKey, GateErrorKind, GateName,
@@ -46,6 +47,7 @@ pub(super) struct Series {
     failover: Each<ElectionReason, Histogram>,
     voters: Vec<VoterSeries>,
     work: WorkSeries,
+    history: HistorySeries,
     worker_failures: IntCounter,
     worker_stops: Each<WorkEnd, IntCounter>,
     epoch_resets: Each<ResetKind, IntCounter>,
@@ -119,6 +121,7 @@ impl Series {
                 .map(|voter| VoterSeries::new(families, election, voter))
                 .collect::<MetricResult<_>>()?,
             work: WorkSeries::new(families, election)?,
+            history: HistorySeries::new(families, election)?,
             worker_failures: counter(&families.worker_failures)?,
             worker_stops: each(WorkEnd::ALL, |how| by(&families.worker_stops, how.word()))?,
             epoch_resets: each(&RESETS, |kind| by(&families.epoch_resets, reset_word(kind)))?,
@@ -132,6 +135,7 @@ impl Series {
     /// Updates the gauges from the state of `elections`. For a set, a gauge shows the worst value of any election.
     pub(super) fn read(&self, elections: &[ElectionHandle], now: Now) {
         self.work.read(elections, now.at);
+        self.history.read(elections);
         self.voter_count.set(count_value(self.info.voters.list().asked().len()));
         self.quorum.set(count_value(self.info.quorum()));
         let present = voter_change(&self.info.voters).map(|change| change.stage);

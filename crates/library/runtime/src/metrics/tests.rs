@@ -8,7 +8,7 @@ use quorate_proto::{EndReason, Moment, Now};
 
 use super::*;
 use crate::{
-    AttemptResult, CandidateInfo, DriverHandle, ElectionReason, Margins, MetricEvent, VoterErrorKind,
+    AttemptResult, CandidateInfo, DriverHandle, ElectionReason, Margins, MetricEvent, Tenure, VoterErrorKind,
 };
 
 const PAGE: &str = include_str!("../../../../../docs/metrics.md");
@@ -134,6 +134,7 @@ fn several_elections_have_a_few_series_each_up_to_the_limit_and_none_once_their_
         r#"quorate_is_leader{election="b"} 1"#,
         r#"quorate_term{election="b"} 7"#,
         r#"quorate_set_size{election="all"} 2"#,
+        r#"quorate_set_highest_term{election="all"} 7"#,
         r#"quorate_set_led{election="all"} 1"#,
         r#"quorate_set_leaderless{election="all"} 1"#,
         r#"quorate_voters{election="all"} 3"#,
@@ -166,4 +167,56 @@ fn free_slots_lack_a_leader_only_for_a_process_that_holds_no_slot() {
     slots[0].elected(now, 7, now.at.plus(Duration::from_mins(1)), ElectionReason::Vacant);
     assert!(has(r#"quorate_set_leaderless{election="all"} 0"#));
     assert!(has(r#"quorate_set_able{election="all"} 1"#));
+}
+
+/// A leadership that ended at `second` after 1970 began.
+fn ended(second: u8, why: &str) -> Tenure {
+    Tenure {
+        to: Some(format!("1970-01-01T00:00:{second:02}Z")),
+        ended: Some(why.to_owned()),
+        ..Tenure::default()
+    }
+}
+
+/// The exported times of unplanned changes, latest first, for elections with these histories.
+fn unplanned_changes(histories: &[&[Tenure]]) -> Vec<u8> {
+    let with_history = |history: &&[Tenure]| {
+        let handle = handle("a");
+        handle.for_steering().set_history(history.to_vec());
+        handle.for_reading()
+    };
+    let elections: Vec<_> = histories.iter().map(with_history).collect();
+    let text = Metrics::new(handle("all").candidate_info(), 0).unwrap().render(&elections).unwrap();
+    let time = |rank| {
+        let series =
+            format!(r#"quorate_unplanned_change_timestamp_seconds{{election="all",rank="{rank}"}} "#);
+        text.lines().find_map(|line| line.strip_prefix(&series)).unwrap().parse().unwrap()
+    };
+    (1..=10).map(time).filter(|time| *time > 0).collect()
+}
+
+#[test]
+fn faults_are_unplanned_changes_and_handovers_are_not() {
+    for why in ["expired", "failed", "unready", "lapsed", "lost", "clock_diverged", "clock_stood"] {
+        assert_eq!(unplanned_changes(&[&[ended(1, why), ended(2, why)]]), [2, 1], "{why}");
+    }
+    for why in ["shutdown", "resigned", "pause", "switchover", "failback", "balance", "trial", "completed"] {
+        assert!(unplanned_changes(&[&[ended(1, why)]]).is_empty(), "{why}");
+    }
+}
+
+#[test]
+fn a_leadership_without_a_recorded_end_is_unplanned_unless_the_successor_followed_at_once() {
+    let after = |ms| Tenure { nobody_led_ms: Some(ms), ..Tenure::default() };
+    assert!(unplanned_changes(&[&[ended(1, "expired"), after(3.0)]]).is_empty());
+    assert_eq!(unplanned_changes(&[&[ended(1, "expired"), after(10_100.0)]]), [1]);
+    let mut unobserved = ended(1, "expired");
+    unobserved.ended_before = unobserved.to.take();
+    assert_eq!(unplanned_changes(&[&[unobserved, Tenure::default()]]), [1]);
+}
+
+#[test]
+fn a_set_shows_as_many_unplanned_changes_as_its_worst_election() {
+    let twice = [ended(1, "failed"), ended(2, "failed")];
+    assert_eq!(unplanned_changes(&[&[ended(5, "expired")], &twice, &[ended(5, "expired")]]), [5, 1]);
 }

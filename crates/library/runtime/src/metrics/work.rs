@@ -8,15 +8,10 @@ use super::families::Families;
 use super::series::{MetricResult, bool_value};
 use crate::{ElectionHandle, WorkState};
 
-/// How many failed leaderships have a series: the highest threshold of churn that they can show.
-const RANKS: usize = 10;
-
 pub(super) struct WorkSeries {
     states: Vec<(WorkState, Gauge)>,
     not_ready: Gauge,
     revision_failed: Gauge,
-    /// The latest first.
-    recent_failures: Vec<Gauge>,
 }
 
 impl WorkSeries {
@@ -24,14 +19,10 @@ impl WorkSeries {
         let state = |&state: &WorkState| {
             Ok((state, families.work_state.get_metric_with_label_values(&[election, state.word()])?))
         };
-        let rank = |rank: usize| {
-            families.recent_failure.get_metric_with_label_values(&[election, &rank.to_string()])
-        };
         Ok(Self {
             states: WorkState::ALL.iter().map(state).collect::<MetricResult<_>>()?,
             not_ready: families.work_not_ready.get_metric_with_label_values(&[election])?,
             revision_failed: families.revision_failed.get_metric_with_label_values(&[election])?,
-            recent_failures: (1..=RANKS).map(rank).collect::<MetricResult<_>>()?,
         })
     }
 
@@ -48,11 +39,5 @@ impl WorkSeries {
         let not_ready =
             lasting.filter(|(state, _)| *state != WorkState::Ready).map(|(_, lasted)| lasted).max();
         self.not_ready.set(not_ready.unwrap_or_default().as_secs_f64());
-        // A crash may end its process before any scrape, so counters cannot show it.
-        let mut failures = match elections {
-            [only] => only.failure_times().into_iter(),
-            _ => Vec::new().into_iter(),
-        };
-        self.recent_failures.iter().for_each(|series| series.set(failures.next().unwrap_or_default()));
     }
 }

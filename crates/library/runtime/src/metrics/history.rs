@@ -1,0 +1,82 @@
+//! The times of the latest unplanned changes of leader, from which the churn alert counts the changes in its window.
+//!
+//! A counter would lose a crash that ends its process before any scrape. The history at the voters outlasts all
+//! processes, and each candidate already has a copy, so a scrape sends no request.
+
+use std::time::Duration;
+
+use prometheus::{Gauge, GaugeVec};
+
+use super::families::Families;
+use super::series::MetricResult;
+use crate::{ElectionHandle, Tenure};
+
+/// How many changes have a series. The voters keep ten leaderships of each election of a set.
+const RANKS: usize = 10;
+
+/// Times in seconds since 1970, latest first, padded with 0.
+type Times = [f64; RANKS];
+
+pub(super) struct HistorySeries {
+    unplanned_changes: Vec<Gauge>,
+    failures: Vec<Gauge>,
+}
+
+impl HistorySeries {
+    pub(super) fn new(families: &Families, election: &str) -> MetricResult<Self> {
+        let ranks = |family: &GaugeVec| {
+            (1..=RANKS)
+                .map(|rank| family.get_metric_with_label_values(&[election, &rank.to_string()]))
+                .collect::<MetricResult<_>>()
+        };
+        Ok(Self {
+            unplanned_changes: ranks(&families.unplanned_change)?,
+            failures: ranks(&families.recent_failure)?,
+        })
+    }
+
+    /// For a set, each rank shows the latest time of any election. The number of ranks within a window is then the count
+    /// of the election that changed most often, and a crash that moves many elections counts once.
+    pub(super) fn read(&self, elections: &[ElectionHandle]) {
+        let mut latest = Times::default();
+        for handle in elections {
+            let times = handle.with_history(|history| unplanned_ends(history, handle.candidate_info().ttl));
+            for (latest, time) in latest.iter_mut().zip(times) {
+                *latest = latest.max(time);
+            }
+        }
+        set_ranks(&self.unplanned_changes, latest);
+        let failures = match elections {
+            [only] => only.with_history(|history| end_times(history.iter().filter(|led| led.has_failed()))),
+            _ => Times::default(),
+        };
+        set_ranks(&self.failures, failures);
+    }
+}
+
+fn set_ranks(ranks: &[Gauge], times: Times) {
+    for (series, time) in ranks.iter().zip(times) {
+        series.set(time);
+    }
+}
+
+fn unplanned_ends(history: &[Tenure], ttl: Duration) -> Times {
+    let unplanned = history.iter().enumerate().filter(|(index, tenure)| match tenure.ended.as_deref() {
+        Some("failed" | "unready" | "lapsed" | "lost" | "clock_diverged" | "clock_stood") => true,
+        // The history also says `expired` if a leader released its lease, but has not recorded why. In that case the
+        // successor did not have to wait for the lease to expire.
+        Some("expired") => {
+            let gap_ms = history.get(index + 1).and_then(|next| next.nobody_led_ms);
+            gap_ms.is_none_or(|ms| ms / 1e3 >= ttl.as_secs_f64() / 2.0)
+        }
+        _ => false,
+    });
+    end_times(unplanned.map(|(_, tenure)| tenure))
+}
+
+fn end_times<'a>(oldest_first: impl DoubleEndedIterator<Item = &'a Tenure>) -> Times {
+    let mut ends = oldest_first.rev().filter_map(|tenure| {
+        tenure.to.as_ref().or(tenure.ended_before.as_ref())?.parse::<jiff::Timestamp>().ok()
+    });
+    std::array::from_fn(|_| ends.next().map_or(0.0, |end| end.as_duration().as_secs_f64()))
+}
