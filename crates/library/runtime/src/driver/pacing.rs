@@ -84,7 +84,7 @@ mod tests {
         let admission = Admission::default();
         let now = clock::now().at;
         let from = now.minus(Duration::from_secs(1));
-        let due = |number, deadline| Due {
+        let due = |number: u64, deadline| Due {
             at: from.plus(Duration::from_micros(100 + number)),
             deadline,
             renew_interval: Duration::from_hours(1),

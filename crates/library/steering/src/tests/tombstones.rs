@@ -91,7 +91,12 @@ async fn the_retry_of_a_refused_batch_does_not_list_a_candidate_that_has_ended()
     let (commands, queue) = mpsc::unbounded_channel();
     commands.send(voter.start(1)).unwrap();
     commands.send(voter.start(2)).unwrap();
-    tokio::spawn(scheduler::run(voter.note_store.clone(), PauseCheck::new(voter.note_store.clone()), queue));
+    tokio::spawn(scheduler::run(
+        voter.note_store.clone(),
+        PauseCheck::new(voter.note_store.clone()),
+        Admission::default(),
+        queue,
+    ));
     eventually("the batch has come", || voter.calls() == 1).await;
     commands.send(Command::End(1)).unwrap();
     // After the batch and the tombstone, a call for each list and one for the operator requests.
