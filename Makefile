@@ -142,10 +142,11 @@ test-more: ## the Rust tests that take long, or need other servers, a browser or
 	CHAOS_SEED='$(CHAOS_SEED)' $(RUN_TESTS) 3 --tests -- --skip upgrade:: $(TESTS)
 
 .PHONY: test-chart
-test-chart: ## the charts with Helm 3 and 4, and their alerts with Prometheus
+test-chart: ## the charts with Helm 3 and 4, and their alerts with Prometheus (FULL=yes: also for pods of the last release)
 	@scripts/tools.sh rust servers chart
 	$(CARGO_TEST) --test chart --no-run
-	$(BOUNDED) $(CARGO_TEST) --test chart -- --test-threads=4 $(TESTS)
+	$(if $(FULL),@$(BUILD_RELEASED))
+	$(BOUNDED) $(CARGO_TEST) --test chart -- --test-threads=4 $(if $(FULL),--include-ignored) $(TESTS)
 
 .PHONY: test-proof
 test-proof: ## thousands of simulations, exhaustive searches, and a planted bug for each safety rule
@@ -467,7 +468,7 @@ sbom: ## the bill of materials of the program, as CycloneDX: target/quorate.cdx.
 	scripts/sbom.sh target/quorate.cdx.json
 
 .PHONY: chart
-chart: ## regenerate what comes from the chart: tables of values, the library's share, deploy/manifests, deploy/hosts
+chart: ## regenerate what comes from the chart: tables of values, the library's share, deploy/manifests
 	@scripts/tools.sh chart
 	for chart in charts/*; do \
 	    node .tools/chart/node_modules/@bitnami/readme-generator-for-helm/bin/index.js \
@@ -475,7 +476,6 @@ chart: ## regenerate what comes from the chart: tables of values, the library's 
 	done
 	scripts/share-templates.sh
 	scripts/render-manifests.sh
-	scripts/render-host-alerts.sh
 
 .PHONY: pages
 pages: ## write the tables of docs/configuration.md and docs/metrics.md from the code

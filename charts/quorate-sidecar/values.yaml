@@ -172,7 +172,7 @@ extraVolumeMounts: []
 prometheusRule:
   ## @param prometheusRule.labels Additional labels, such as those that your Prometheus selects by
   labels: {}
-  ## @param prometheusRule.runbookUrl Base URL of the runbook links. If empty, alerts have no links
+  ## @param prometheusRule.runbookUrl Base URL of the runbook links. If empty, alerts only name the page of their runbook
   runbookUrl: ""
   ## @param prometheusRule.alertLabels Labels on every alert, by which Alertmanager routes it: `{team: payments}`
   alertLabels: {}

@@ -512,6 +512,8 @@ networkPolicy:
 
 ## @section Metrics, alerts, dashboard
 
+## @param storedSeries Which series the monitors let Prometheus store: `all` (about 600 per pod), or `essential` (at most 130, enough for all alerts and the dashboard's overview)
+storedSeries: all
 podMonitor:
   ## @param podMonitor.enabled Create a PodMonitor of the Prometheus operator
   enabled: false
@@ -543,7 +545,7 @@ prometheusRule:
   enabled: false
   ## @param prometheusRule.labels Additional labels, such as those that your Prometheus selects by
   labels: {}
-  ## @param prometheusRule.runbookUrl Base URL of the runbook links. If empty, alerts have no links
+  ## @param prometheusRule.runbookUrl Base URL of the runbook links. If empty, alerts only name the page of their runbook
   runbookUrl: ""
   ## @param prometheusRule.alertLabels Labels on every alert, by which Alertmanager routes it: `{team: payments}`
   alertLabels: {}

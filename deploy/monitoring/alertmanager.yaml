@@ -1,14 +1,25 @@
-# Merge this into the configuration of your Alertmanager (docs/kubernetes.md#alerts-about-unready-standbys).
+# Merge this into the configuration of your Alertmanager (docs/monitoring.md#one-page-per-outage).
 route:
   receiver: default # stands for your own
   routes:
-    # Put this route first. QuorateStandby, from standbys.yaml, exists only to inhibit other alerts.
+    # Put these routes first. QuorateStandby, from standbys.yaml, exists only to inhibit other alerts.
     - matchers: [alertname = QuorateStandby]
       receiver: quorate-discard
+    # A fault of the voters hits all their elections, in every namespace. Send one notification that lists them.
+    - matchers: [alertname =~ "Quorate(QuorumLost|EpochReset)", severity != warning]
+      receiver: default # stands for your pager
+      group_by: [alertname, cluster]
+      # Prometheus evaluates the rules of different releases up to a minute apart.
+      group_wait: 1m
 receivers:
   - name: default
   - name: quorate-discard
 inhibit_rules:
+  # Without a quorum nobody can lead or stand by.
+  - source_matchers: [alertname = QuorateQuorumLost]
+    target_matchers: [alertname =~ "Quorate(NoLeader|NoStandby|EpochReset)"]
+    equal: [cluster, namespace, election]
+  # Healthy standbys are not Ready under leader readiness (docs/kubernetes.md#alerts-about-unready-standbys).
   - source_matchers: [alertname = QuorateStandby, pod != ""]
     target_matchers: [alertname = KubePodNotReady]
     equal: [cluster, namespace, pod]

@@ -113,6 +113,6 @@ spec:
   endpoints:
     {{- end }}
     - port: quorate
-      {{- include "quorate.scraping" $monitor | nindent 6 }}
+      {{- include "quorate.scraping" (merge (pick $.Values "storedSeries") $monitor) | nindent 6 }}
 {{- end }}
 {{- end }}

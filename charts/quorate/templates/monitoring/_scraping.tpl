@@ -1,4 +1,4 @@
-{{/* An endpoint of a monitor, except for its port. Takes the values of that monitor. */}}
+{{/* An endpoint of a monitor, except for its port. Takes the values of that monitor, and `storedSeries` if the monitor scrapes candidates. */}}
 {{- define "quorate.scraping" -}}
 path: /metrics
 interval: {{ .interval }}
@@ -8,7 +8,8 @@ scrapeTimeout: {{ . }}
 {{- with .relabelings }}
 relabelings: {{- toYaml . | nindent 2 }}
 {{- end }}
-{{- with .metricRelabelings }}
+{{- $dropped := eq (default "all" .storedSeries) "essential" | ternary (include "quorate.essentialSeries" . | fromYamlArray) list }}
+{{- with concat $dropped (default list .metricRelabelings) }}
 metricRelabelings: {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end -}}

@@ -10,5 +10,5 @@ spec:
     matchLabels: {{- include "quorate.candidate" . | nindent 6 }}
   podMetricsEndpoints:
     - port: http
-      {{- include "quorate.scraping" .Values.podMonitor | nindent 6 }}
+      {{- include "quorate.scraping" (merge (pick .Values "storedSeries") .Values.podMonitor) | nindent 6 }}
 {{- end }}

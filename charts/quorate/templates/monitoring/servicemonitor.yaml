@@ -11,5 +11,5 @@ spec:
     matchLabels: {{- include "quorate.candidate" . | nindent 6 }}
   endpoints:
     - port: http
-      {{- include "quorate.scraping" .Values.serviceMonitor | nindent 6 }}
+      {{- include "quorate.scraping" (merge (pick .Values "storedSeries") .Values.serviceMonitor) | nindent 6 }}
 {{- end }}

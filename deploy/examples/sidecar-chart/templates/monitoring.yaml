@@ -8,7 +8,10 @@ spec:
   selector:
     matchLabels: {app.kubernetes.io/name: orders, app.kubernetes.io/instance: {{ .Release.Name }}}
   podMetricsEndpoints:
-    - {port: quorate, path: /metrics, interval: 15s}
+    - port: quorate
+      path: /metrics
+      interval: 15s
+      metricRelabelings: {{- include "quorate-sidecar.essentialSeries" . | nindent 8 }}
 ---
 {{ include "quorate-sidecar.prometheusRule" .Subcharts.quorate }}
 {{- end }}
