@@ -71,7 +71,11 @@ fn the_alerts_are_those_of_several_elections_that_differ_between_pods() {
     let rules = object(&all, "PrometheusRule", "")["spec"]["groups"][0]["rules"].as_array().unwrap();
     let expression = |alert: &str| rules.iter().find(|rule| rule["alert"] == alert)?["expr"].as_str();
     assert_eq!(expression("QuorateMetricsAbsent"), Some(r#"absent(quorate_set_size{election="orders"})"#));
-    assert_eq!(expression("QuorateSplitBrain"), None);
+    assert!(
+        expression("QuorateSplitBrain")
+            .unwrap()
+            .contains("unless ignoring (election, kind) quorate_leases_held")
+    );
 }
 
 #[test]

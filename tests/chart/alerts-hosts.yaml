@@ -18,13 +18,16 @@ tests:
             exp_annotations:
               summary: No candidate is scraped.
               description: No candidate of n/reports can be scraped, so no other alert can fire for it.
+              runbook: docs/troubleshooting.md#quoratemetricsabsent
 
-  - name: each job has its own rule for a missing leader, and only the elections without one are named
+  - name: a missing leader is reported once for an election or a set, with the label of its job
     interval: 15s
     input_series:
       - {series: 'quorate_observed_leader{job="quorate", namespace="n", election="orders", pod="host-1:9797"}', values: 0x40}
       - {series: 'quorate_observed_leader{job="quorate", namespace="n", election="reports", pod="host-1:9798"}', values: 1x40}
       - {series: 'quorate_observed_leader{job="quorate-sets", namespace="n", election="shard-7", pod="host-1:9799"}', values: 0x40}
+      - {series: 'quorate_set_size{job="quorate-sets", namespace="n", election="shards", pod="host-1:9799"}', values: 8x40}
+      - {series: 'quorate_set_leaderless{job="quorate-sets", namespace="n", election="shards", pod="host-1:9799"}', values: 1x40}
       - {series: 'quorate_set_leaderless_seconds{job="quorate-sets", namespace="n", election="shards", pod="host-1:9799"}', values: 0+15x40}
     alert_rule_test:
       - {eval_time: 45s, alertname: QuorateNoLeader, exp_alerts: []}
@@ -35,10 +38,12 @@ tests:
             exp_annotations:
               summary: Nobody leads.
               description: No candidate of n/orders has seen a leader for a minute or longer.
+              runbook: docs/troubleshooting.md#quoratenoleader
           - exp_labels: {job: quorate-sets, namespace: n, election: shards, severity: critical}
             exp_annotations:
-              summary: An election has no leader.
-              description: No candidate of n/shards sees a leader for each election. One has had none for 2m 0s.
+              summary: Nobody leads.
+              description: No candidate of n/shards has seen a leader for every election for a minute or longer.
+              runbook: docs/troubleshooting.md#quoratenoleader
 
   - name: agents expect a program only if one has campaigned for five minutes
     interval: 15s
@@ -68,10 +73,12 @@ tests:
             exp_annotations:
               summary: The programs behind the agents have stopped campaigning.
               description: The agents of n/dead are running, but no program has campaigned through them for a minute or longer.
+              runbook: docs/troubleshooting.md#quorateprogramabsent
           - exp_labels: {job: quorate-sets, namespace: n, service: long-dead, severity: critical}
             exp_annotations:
               summary: The programs behind the agents have stopped campaigning.
               description: The agents of n/long-dead are running, but no program has campaigned through them for a minute or longer.
+              runbook: docs/troubleshooting.md#quorateprogramabsent
 
   - name: agents that lead different names are not a split brain, and an idle agent hides no missing leader
     interval: 15s
@@ -104,6 +111,7 @@ tests:
       - {series: 'quorate_transitions_total{job="quorate-sets", namespace="n", service="deployed", pod="b", election="deployed", reason="resigned"}', values: 0x18 1 1 2x4}
       - {series: 'quorate_term{job="quorate-sets", namespace="n", service="deployed", pod="a", election="work"}', values: 1x17 2 3 4 5x4}
       - {series: 'quorate_start_timestamp_seconds{job="quorate", namespace="n", election="looping", pod="a"}', values: 0x17 1070 1130 1190 1250x4}
+      - {series: 'quorate_quorum{job="quorate", namespace="n", election="looping", pod="a"}', values: 2x25}
       - {series: 'quorate_term{job="quorate", namespace="n", election="looping", pod="a"}', values: 1x17 2 3 4 5x4}
     promql_expr_test:
       - expr: 'group by (election) (count_over_time(ALERTS{alertname="QuorateLeaseChurn"}[1h]))'

@@ -7,6 +7,12 @@ tests:
   - name: leaders of young pods are killed in turn, and their counters restart
     interval: 15s
     input_series:
+      - {series: 'quorate_term{namespace="n",election="l",pod="a"}', values: '1 1 stale 2 3 3 4 4 stale 5 6x59'}
+      - {series: 'quorate_quorum{namespace="n",election="l",pod="a"}', values: '2x170'}
+      - {series: 'quorate_term{namespace="n",election="l",pod="b"}', values: '1 1 2 2 stale 3 4 4 5 5 stale 6x60'}
+      - {series: 'quorate_quorum{namespace="n",election="l",pod="b"}', values: '2x170'}
+      - {series: 'quorate_term{namespace="n",election="l",pod="c"}', values: '1 1 2 2 3 3 stale 4 5 5 6x60'}
+      - {series: 'quorate_quorum{namespace="n",election="l",pod="c"}', values: '2x170'}
       - {series: 'quorate_elections_total{namespace="n",election="l",pod="a",result="won"}', values: '1 1 stale 0 0 0 1 1 stale 0x60'}
       - {series: 'quorate_elections_total{namespace="n",election="l",pod="b",result="won"}', values: '0 0 1 1 stale 0 0 0 1 1 stale 0x60'}
       - {series: 'quorate_elections_total{namespace="n",election="l",pod="c",result="won"}', values: '0 0 0 0 1 1 stale 0 0 0 1x60'}
@@ -23,11 +29,14 @@ tests:
           - exp_labels: {severity: warning, namespace: n, election: l}
             exp_annotations:
               summary: Leadership changes hands too often.
-              description: The leader of n/l changed 6 times in 15 minutes, not counting rollouts.
+              description: The leader of n/l changed 5 times in 15 minutes, not counting rollouts.
+              runbook: docs/troubleshooting.md#quorateleasechurn
 
   - name: the only candidate restarts and wins between two scrapes, so that its counter stays at 1
     interval: 15s
     input_series:
+      - {series: 'quorate_term{namespace="n",election="l",pod="a"}', values: '1x80 2 2 3 3 4 4 5x34'}
+      - {series: 'quorate_quorum{namespace="n",election="l",pod="a"}', values: '2x170'}
       - {series: 'quorate_elections_total{namespace="n",election="l",pod="a",result="won"}', values: '1x120'}
       - {series: 'quorate_start_timestamp_seconds{namespace="n",election="l",pod="a"}', values: '0x80 1205 1205 1235 1235 1265 1265 1295x34'}
     promql_expr_test:
@@ -43,12 +52,14 @@ tests:
             exp_annotations:
               summary: Leadership changes hands too often.
               description: The leader of n/l changed 4 times in 15 minutes, not counting rollouts.
+              runbook: docs/troubleshooting.md#quorateleasechurn
 
   - name: each leader is killed before it is scraped, and only a standby sees the terms
     interval: 15s
     input_series:
       - {series: 'quorate_elections_total{namespace="n",election="l",pod="a",result="won"}', values: '0x120'}
       - {series: 'quorate_term{namespace="n",election="l",pod="a"}', values: '1700000000000x80 0 1700001210000 0 1700001240000 1700001255000 0 1700001285000x33'}
+      - {series: 'quorate_quorum{namespace="n",election="l",pod="a"}', values: '2x170'}
     promql_expr_test:
       - expr: *fired
         eval_time: 30m
@@ -62,10 +73,21 @@ tests:
             exp_annotations:
               summary: Leadership changes hands too often.
               description: The leader of n/l changed 4 times in 15 minutes, not counting rollouts.
+              runbook: docs/troubleshooting.md#quorateleasechurn
 
   - name: each leader is a new pod that is scraped once
     interval: 15s
     input_series:
+      - {series: 'quorate_term{namespace="n",election="l",pod="first"}', values: '1 stale'}
+      - {series: 'quorate_quorum{namespace="n",election="l",pod="first"}', values: '2x170'}
+      - {series: 'quorate_term{namespace="n",election="l",pod="a"}', values: '_x1 2 stale'}
+      - {series: 'quorate_quorum{namespace="n",election="l",pod="a"}', values: '2x170'}
+      - {series: 'quorate_term{namespace="n",election="l",pod="b"}', values: '_x5 3 stale'}
+      - {series: 'quorate_quorum{namespace="n",election="l",pod="b"}', values: '2x170'}
+      - {series: 'quorate_term{namespace="n",election="l",pod="c"}', values: '_x9 4 stale'}
+      - {series: 'quorate_quorum{namespace="n",election="l",pod="c"}', values: '2x170'}
+      - {series: 'quorate_term{namespace="n",election="l",pod="d"}', values: '_x13 5 stale'}
+      - {series: 'quorate_quorum{namespace="n",election="l",pod="d"}', values: '2x170'}
       - {series: 'quorate_elections_total{namespace="n",election="l",pod="a",result="won"}', values: '_x1 1 stale'}
       - {series: 'quorate_elections_total{namespace="n",election="l",pod="b",result="won"}', values: '_x5 1 stale'}
       - {series: 'quorate_elections_total{namespace="n",election="l",pod="c",result="won"}', values: '_x9 1 stale'}
@@ -83,6 +105,7 @@ tests:
             exp_annotations:
               summary: Leadership changes hands too often.
               description: The leader of n/l changed 4 times in 15 minutes, not counting rollouts.
+              runbook: docs/troubleshooting.md#quorateleasechurn
 
   - name: an installation, and at once a rollout that hands over three times
     interval: 15s
@@ -93,9 +116,13 @@ tests:
       - {series: 'quorate_elections_total{namespace="n",election="l",pod="c",result="won"}', values: '0x13 1 1 stale'}
       - {series: 'quorate_elections_total{namespace="n",election="l",pod="x",result="won"}', values: '_x12 0 0 0 0 1x104'}
       - {series: 'quorate_term{namespace="n",election="l",pod="a"}', values: '10x11 stale'}
+      - {series: 'quorate_quorum{namespace="n",election="l",pod="a"}', values: '2x170'}
       - {series: 'quorate_term{namespace="n",election="l",pod="b"}', values: '10x11 20 20 stale'}
+      - {series: 'quorate_quorum{namespace="n",election="l",pod="b"}', values: '2x170'}
       - {series: 'quorate_term{namespace="n",election="l",pod="c"}', values: '10x11 20 20 30 30 stale'}
+      - {series: 'quorate_quorum{namespace="n",election="l",pod="c"}', values: '2x170'}
       - {series: 'quorate_term{namespace="n",election="l",pod="x"}', values: '_x12 20 20 30 30 40x104'}
+      - {series: 'quorate_quorum{namespace="n",election="l",pod="x"}', values: '2x170'}
     promql_expr_test:
       - expr: *fired
         eval_time: 30m
@@ -109,6 +136,7 @@ tests:
       - {series: 'quorate_elections_total{namespace="n",election="l",pod="c",result="won"}', values: '0x80 0 1 stale'}
       - {series: 'quorate_elections_total{namespace="n",election="l",pod="x",result="won"}', values: '0x82 1x90'}
       - {series: 'quorate_term{namespace="n",election="l",pod="x"}', values: '10x80 20 30 40x90'}
+      - {series: 'quorate_quorum{namespace="n",election="l",pod="x"}', values: '2x170'}
     promql_expr_test:
       - expr: *fired
         eval_time: 42m

@@ -50,8 +50,13 @@ fn every_series_of_a_panel_exists() {
     let absent: Vec<_> = named.difference(&exported).collect();
     assert!(absent.is_empty(), "{absent:?}");
     assert!(named.len() > 20, "{named:?}");
-    assert!(recorded().is_subset(&named), "the figure of the churn alert, and its threshold");
-    for name in ["quorate_worker_failures_total", "quorate_work_state", "quorate_revision_failed"] {
+    for name in [
+        "quorate:lease_churn",
+        "quorate:lease_churn_threshold",
+        "quorate_worker_failures_total",
+        "quorate_work_state",
+        "quorate_revision_failed",
+    ] {
         assert!(named.contains(name), "{name}");
     }
 }

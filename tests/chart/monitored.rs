@@ -13,8 +13,9 @@ use super::monitoring::Monitoring;
 const TTL: Duration = Duration::from_secs(4);
 /// How long nothing happens: so many scrapes show what is quiet.
 const QUIET: Duration = Duration::from_secs(5);
-/// On a busy machine renewals are slow, and these are rightly pending. They would fire after five minutes.
-const TRUE_WHEN_BUSY: [&str; 2] = ["QuorateRenewSlow", "QuorateRenewHeadroomLow"];
+/// On a busy machine renewals are slow, and the alerts about that are rightly pending. They would fire after five minutes.
+/// `QuorateNoStandby` is pending until the first standby has stayed for two minutes.
+const RIGHTLY_PENDING: [&str; 3] = ["QuorateNoStandby", "QuorateRenewSlow", "QuorateRenewHeadroomLow"];
 
 /// The candidates of a Deployment: a Pod is replaced by one with another name.
 struct Deployment {
@@ -86,7 +87,7 @@ fn churn_reaches_a_webhook_and_nothing_else_does() {
     eventually("Prometheus has seen it", || !monitoring.query("quorate_is_leader == 1").is_empty());
     std::thread::sleep(QUIET);
     eventually("nothing is about to fire", || {
-        monitoring.alerts("pending").iter().all(|alert| TRUE_WHEN_BUSY.contains(&alert.as_str()))
+        monitoring.alerts("pending").iter().all(|alert| RIGHTLY_PENDING.contains(&alert.as_str()))
     });
     assert_eq!(monitoring.fired(), [""; 0], "a first install, and quiet");
 
