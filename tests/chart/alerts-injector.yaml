@@ -1,4 +1,4 @@
-# Tests of the alert of an injector that serves the namespace `shop`; promtool runs them.
+# Tests of the alerts of an injector that serves the namespace `shop`; promtool runs them.
 rule_files: [rules.yaml]
 evaluation_interval: 1m
 tests:
@@ -16,4 +16,25 @@ tests:
             exp_annotations:
               summary: Pods that are to be a singleton run without a candidate.
               description: deployment/mail in shop has the label quorate.dev/inject, but 2 of its pods have no candidate, so they all work.
+              runbook: docs/troubleshooting.md#quoratepodwithoutcandidate
       - {eval_time: 6m, alertname: QuoratePodWithoutCandidate}
+
+  - name: one replica is down, then both, then their pods are gone, and at last a new pod responds
+    interval: 1m
+    input_series:
+      - {series: 'up{namespace="space",pod="release-quorate-injector-7f5655854b-aaaaa"}', values: '1 0x7 stale'}
+      - {series: 'up{namespace="space",pod="release-quorate-injector-7f5655854b-bbbbb"}', values: '1x4 0x3 stale'}
+      - {series: 'up{namespace="space",pod="release-quorate-injector-7f5655854b-ccccc"}', values: '_x16 1'}
+      - {series: 'up{namespace="space",pod="other-quorate-injector-7f5655854b-ddddd"}', values: '1x16'}
+    alert_rule_test:
+      - {eval_time: 6m, alertname: QuorateInjectorDown}
+      - eval_time: 7m
+        alertname: QuorateInjectorDown
+        exp_alerts: &down
+          - exp_labels: {severity: critical, namespace: space, quorate_dev_release: release}
+            exp_annotations:
+              summary: No replica of the injector responds.
+              description: The injector in space cannot be scraped. While it is down, no pod with the label quorate.dev/inject can be created.
+              runbook: docs/troubleshooting.md#quorateinjectordown
+      - {eval_time: 15m, alertname: QuorateInjectorDown, exp_alerts: *down}
+      - {eval_time: 16m, alertname: QuorateInjectorDown}

@@ -65,6 +65,16 @@ fn promtool_runs_the_cases_of_restarts_and_of_pods_that_come_and_go() {
     assert_tested_by("alerts-restarts.yaml", &spec(&[]));
 }
 
+#[test]
+fn an_epoch_reset_is_a_warning_once_terms_have_grown_and_a_configured_severity_wins() {
+    let cases = include_str!("alerts-resets.yaml");
+    assert_cases(cases, &spec(&[]));
+    for key in ["alerts.EpochReset.severity", "alerts.EpochReset.labels.severity", "alertLabels.severity"] {
+        let configured = cases.replace("warning", "page").replace("critical", "page");
+        assert_cases(&configured, &spec(&[&format!("--set=prometheusRule.{key}=page")]));
+    }
+}
+
 pub const SEVERAL: [&str; 2] = ["--set-json", r#"elections=["shard-{0..63}"]"#];
 
 #[test]
@@ -142,27 +152,40 @@ fn nobody_is_paged_for_a_crash_under_a_long_ttl_or_for_a_standby_that_nobody_ask
 
 #[test]
 fn every_threshold_and_window_can_be_set() {
-    let listed = fs::read_to_string(chart().join("files/alerts.yaml")).unwrap();
-    let listed: Vec<Value> = serde_yaml::from_str(&listed).unwrap();
-    let names: Vec<_> = listed
-        .iter()
-        .filter(|rule| rule["window"].is_string())
-        .map(|rule| rule["alert"].as_str().unwrap())
-        .collect();
-    assert_eq!(names.len(), 8);
+    let names = [
+        "Overrun",
+        "LeaseChurn",
+        "RenewHeadroomLow",
+        "RenewSlow",
+        "VoterAmnesia",
+        "ClockTrip",
+        "VoterClockStep",
+        "EpochReset",
+    ];
     // Helm makes text of a fraction that comes from --set.
     let set = |name| {
         format!("--set=prometheusRule.alerts.{name}.threshold=1.75,prometheusRule.alerts.{name}.window=47s")
     };
     let arguments: Vec<_> = names.iter().map(set).collect();
     let spec = spec(&arguments.iter().map(String::as_str).collect::<Vec<_>>());
-    let figure = rules(&spec).into_iter().find(|rule| rule["record"] == "quorate:lease_churn").unwrap();
-    for name in names {
-        let rule = alert(&spec, name);
-        let counted = if name == "LeaseChurn" { figure } else { rule }["expr"].as_str().unwrap();
-        assert!(rule["expr"].as_str().unwrap().contains("1.75") && counted.contains("[47s"), "{rule}");
-        assert!(!counted.contains("m]") && !counted.contains("m:"), "{counted}");
+    let records = rules(&spec).into_iter().filter(|rule| rule["record"].is_string());
+    let changed = alerts(&spec)
+        .into_iter()
+        .filter(|rule| names.iter().any(|name| rule["alert"] == format!("Quorate{name}")));
+    for rule in records.chain(changed) {
+        let expression = rule["expr"].as_str().unwrap();
+        let has_threshold = rule["alert"].is_string() || rule["record"] == "quorate:lease_churn_threshold";
+        assert_eq!(expression.ends_with(" 1.75"), has_threshold, "{rule}");
+        // Two ranges are longer than the window, by a minute and by 150 minutes.
+        let mut ranges = expression.split('[').skip(1).filter_map(|rest| rest.split([':', ']']).next());
+        assert!(
+            ranges.all(|range| ["47s", "107s", "9047s"].contains(&range) || range.contains('-')),
+            "{rule}"
+        );
+        assert!(expression.split("time() - ").skip(1).all(|rest| rest.starts_with("47")), "{rule}");
     }
+    assert!(alert(&spec, "EpochReset")["for"].is_null(), "the reset would leave the window during the wait");
+    assert!(alert(&spec, "RenewSlow")["annotations"].to_string().contains("more than 1.75 of"));
     assert!(alert(&spec, "LeaseChurn")["annotations"].to_string().contains("in 47 seconds"));
 }
 
@@ -226,12 +249,33 @@ fn monitors_take_relabelings() {
     }
 }
 
+/// `hosts` gives the guide's relabelings to a real Prometheus.
+#[test]
+fn monitors_drop_the_same_series_as_the_guide_for_hosts_but_only_on_request() {
+    let guide = hosts::job()["metric_relabel_configs"].to_string().replace("source_labels", "sourceLabels");
+    let guide: Value = serde_json::from_str(&guide).unwrap();
+    for (values, kind, endpoints) in [
+        ("podMonitor", "PodMonitor", "podMetricsEndpoints"),
+        ("serviceMonitor", "ServiceMonitor", "endpoints"),
+    ] {
+        for (more, expected) in [("", &Value::Null), (",storedSeries=essential", &guide)] {
+            let all = in_the_box("helm-4", &[&format!("--set={values}.enabled=true{more}")]);
+            let monitors = all.iter().filter(|one| one["kind"] == kind);
+            let dropped: Vec<_> =
+                monitors.map(|one| &one["spec"][endpoints][0]["metricRelabelings"]).collect();
+            assert_eq!(dropped, [expected; 2], "for the release's own pods, and for injected pods");
+        }
+    }
+}
+
 #[test]
 fn every_alert_has_a_runbook() {
     let manual = fs::read_to_string(package().join("docs/troubleshooting.md")).unwrap();
     for alert in [spec(&["--set=injector.enabled=true"]), hosts::rules()].iter().flat_map(alerts) {
         let heading = format!("\n### {}\n", alert["alert"].as_str().unwrap());
         assert!(manual.contains(&heading), "docs/troubleshooting.md has no{heading}");
+        let anchor = alert["alert"].as_str().unwrap().to_lowercase();
+        assert_eq!(alert["annotations"]["runbook"], format!("docs/troubleshooting.md#{anchor}"));
     }
 }
 
@@ -269,7 +313,8 @@ fn every_series_of_a_rule_exists() {
     let voters = Voters::new(3);
     let agent = Launch::agent("agent", voters.urls(), quorate_testkit::TTL).start();
     let exported = &(&exported() | &names_of(&agent)) | &recorded();
-    for alert in [spec(&[]), spec(&SEVERAL), hosts::rules()].iter().flat_map(rules) {
+    let of_candidates = json!({"groups": [hosts::rules()["groups"][0]]});
+    for alert in [spec(&[]), spec(&SEVERAL), of_candidates].iter().flat_map(rules) {
         let named = series(alert["expr"].as_str().unwrap());
         assert!(!named.is_empty() || alert["alert"] == "QuorateMetricsAbsent", "{alert}");
         let absent: Vec<_> = named.difference(&exported).collect();

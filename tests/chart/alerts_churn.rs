@@ -32,7 +32,11 @@ fn fires(name: &str, workload: Workload) -> Value {
 fn assert_all(values: &[&str], cases: &[Value]) {
     let mut rules = spec(values);
     for group in rules["groups"].as_array_mut().unwrap() {
-        group["rules"].as_array_mut().unwrap().retain(|rule| rule.to_string().contains("lease_churn"));
+        group["rules"].as_array_mut().unwrap().retain(|rule| {
+            ["lease_churn", "_changes", "replaced_candidates"]
+                .iter()
+                .any(|name| rule.to_string().contains(name))
+        });
     }
     let file = json!({"rule_files": ["rules.yaml"], "evaluation_interval": "15s", "tests": cases});
     assert_cases(&file.to_string(), &rules);
@@ -98,18 +102,52 @@ fn a_crash_loop_is_churn_although_no_crashing_process_is_scraped() {
 }
 
 #[test]
+fn a_threshold_may_exceed_the_ten_changes_that_candidates_export() {
+    assert_all(
+        &["--set=prometheusRule.alerts.LeaseChurn.threshold=12"],
+        &[quiet("eleven crashes", of(2).leader_killed(11)), fires("twelve crashes", of(2).leader_killed(12))],
+    );
+}
+
+#[test]
+fn pods_that_export_no_unplanned_changes_still_show_churn() {
+    let of_earlier_release = |mut case: Value| {
+        case["input_series"]
+            .as_array_mut()
+            .unwrap()
+            .retain(|one| !one["series"].to_string().contains("unplanned"));
+        case
+    };
+    let cases = [fires("killed", of(3).leader_killed(4)), fires("never scraped", of(3).crashing(4))];
+    assert_all(&[], &cases.map(of_earlier_release));
+}
+
+#[test]
 fn the_alert_of_a_set_names_the_shard() {
     let set = |replicas| Workload::set(4).installed(replicas);
     assert_all(
         &SEVERAL,
         &[
             quiet("an installation of ten, and a rollout", set(10).rolled_out()),
-            case("one shard fails", vec![set(3).failing(1, 7)], 2, &[r#"{election="l",shard="shard-1"}"#]),
+            // The set's own count fires first, while the installation still excuses changes of a shard.
+            case(
+                "one shard fails",
+                vec![set(3).failing(1, 7)],
+                2,
+                &[r#"{election="l"}"#, r#"{election="l",shard="shard-1"}"#],
+            ),
+            case(
+                "one shard of a single pod fails",
+                vec![set(1).failing(1, 4)],
+                2,
+                &[r#"{election="l",shard="shard-1"}"#],
+            ),
             case(
                 "the leader is killed in a loop",
                 vec![set(2).leader_killed(6)],
                 0,
                 &[
+                    r#"{election="l"}"#,
                     r#"{election="l",shard="shard-0"}"#,
                     r#"{election="l",shard="shard-1"}"#,
                     r#"{election="l",shard="shard-2"}"#,

@@ -32,6 +32,8 @@ pub struct Workload {
     leaders: Vec<(usize, usize)>,
     /// When the work crashed, as the history at the voters has it.
     failures: Vec<usize>,
+    /// When the work or its candidate crashed.
+    unplanned: Vec<usize>,
     made: usize,
     pub scrapes: usize,
     series: BTreeMap<String, BTreeMap<usize, usize>>,
@@ -104,6 +106,7 @@ impl Workload {
             let Pod { name, address, .. } = self.pods.remove(self.leader());
             self.pods.push(Pod { name, address, started: self.now(), ..Pod::default() });
             self.pods[0].won_after_expiry += self.hand_over(address);
+            self.unplanned.push(self.now());
             self.scrape();
         }
         self
@@ -113,6 +116,7 @@ impl Workload {
     pub fn failing(mut self, election: usize, times: usize) -> Self {
         for time in 0..times {
             self.elect(election, time % self.pods.len());
+            self.unplanned.push(self.now());
             self.scrape();
         }
         self
@@ -128,6 +132,7 @@ impl Workload {
             (pod.started, pod.won, pod.down_until) = (now, 0, scrapes + 2);
             self.leaders[0].1 = 0;
             self.failures.push(now);
+            self.unplanned.push(now);
             self.scrape();
         }
         self
@@ -194,12 +199,19 @@ impl Workload {
                 self.series.entry(series).or_default().insert(self.scrapes, value);
             };
             note("start_timestamp_seconds", self.election, "", pod.started);
+            note("quorum", self.election, "", 2);
             note("set_size", self.election, "", self.leaders.len());
             note("elections_total", self.election, r#",result="won""#, pod.won);
             note("transitions_total", self.election, r#",reason="elected_expired""#, pod.won_after_expiry);
-            for rank in 1..=5 {
-                let time = self.failures.iter().rev().nth(rank - 1).copied().unwrap_or(0);
-                note("recent_failure_timestamp_seconds", self.election, &format!(r#",rank="{rank}""#), time);
+            for (name, times) in [("recent_failure", &self.failures), ("unplanned_change", &self.unplanned)] {
+                for (rank, time) in (1..=10).zip(times.iter().rev()) {
+                    note(
+                        &format!("{name}_timestamp_seconds"),
+                        self.election,
+                        &format!(r#",rank="{rank}""#),
+                        *time,
+                    );
+                }
             }
             for (number, (_, term)) in self.leaders.iter().enumerate() {
                 note("term", self.shards.get(number).map_or(self.election, String::as_str), "", *term);

@@ -11,10 +11,10 @@ use quorate_testkit::manual::{Shown, blocks};
 use quorate_testkit::process::said;
 use serde_json::{Value, json};
 
-use super::alerts::assert_cases;
+use super::alerts::{assert_cases, series};
 use super::dashboard::{dashboard, expressions};
 use super::harness::{package, tool};
-use super::monitoring::Monitoring;
+use super::monitoring::{Monitoring, shipped};
 
 const TTL: Duration = Duration::from_secs(10);
 
@@ -22,13 +22,9 @@ pub fn rules() -> Value {
     serde_yaml::from_str(&fs::read_to_string(package().join("deploy/hosts/alerts.yaml")).unwrap()).unwrap()
 }
 
-#[test]
-fn the_rules_for_hosts_are_what_the_chart_renders() {
-    let file = tempfile::NamedTempFile::new().unwrap();
-    said(Command::new(package().join("scripts/render-host-alerts.sh")).arg(file.path()));
-    let is_same =
-        fs::read(file.path()).unwrap() == fs::read(package().join("deploy/hosts/alerts.yaml")).unwrap();
-    assert!(is_same, "deploy/hosts/alerts.yaml is not what the chart renders: run make chart");
+/// The page's scrape configuration.
+pub fn job() -> Value {
+    serde_yaml::from_str::<Value>(&blocks("monitoring.md", "yaml")[0]).unwrap()["scrape_configs"][0].take()
 }
 
 #[test]
@@ -36,17 +32,7 @@ fn promtool_runs_the_cases_of_hosts() {
     assert_cases(include_str!("alerts-hosts.yaml"), &rules());
 }
 
-#[test]
-fn the_jobs_of_the_page_are_those_that_the_rules_select() {
-    let config: Value = serde_yaml::from_str(&blocks("monitoring.md", "yaml").concat()).unwrap();
-    let jobs: Vec<_> =
-        config["scrape_configs"].as_array().unwrap().iter().map(|job| &job["job_name"]).collect();
-    let rules = rules();
-    let groups: Vec<_> = rules["groups"].as_array().unwrap().iter().map(|group| &group["name"]).collect();
-    assert_eq!(jobs, groups);
-}
-
-/// The page's first job, with the addresses of these candidates and without its long interval.
+/// The page's job, with the addresses of these candidates and without its long interval.
 fn scrape_configs(hosts: &[Agent]) -> Value {
     let with_address = |text: String, host: &Agent| {
         text.replace(&format!("{}:9797", host.identity), &host.address.to_string())
@@ -86,7 +72,10 @@ fn by_the_page_prometheus_shows_the_leader_alerts_on_churn_and_fills_the_dashboa
     let first = Launch::new("host-1", voters.urls(), TTL).start();
     eventually("the first one leads", || first.leads());
     let hosts = [first, Launch::new("host-2", voters.urls(), TTL).start()];
-    let monitoring = Monitoring::with_jobs(&rules(), &scrape_configs(&hosts));
+    // As the page says for the dashboard's detailed panels.
+    let mut jobs = scrape_configs(&hosts);
+    jobs[0]["metric_relabel_configs"] = json!([]);
+    let monitoring = Monitoring::with_jobs(&rules(), &jobs);
 
     let leaders = Shown::on("monitoring.md", "query");
     leaders.assert_becomes(|| query(&leaders, &monitoring, &hosts));
@@ -113,4 +102,30 @@ fn by_the_page_prometheus_shows_the_leader_alerts_on_churn_and_fills_the_dashboa
     {
         assert!(filled.iter().any(|expression| expression.contains(series)), "{series}");
     }
+}
+
+#[test]
+fn by_the_page_prometheus_stores_at_most_130_series_per_pod_and_all_that_alerts_and_overview_read() {
+    let voters = Voters::experienced(3, TTL);
+    let hosts = [
+        Launch::new("host-1", voters.urls(), TTL).start(),
+        Launch::agent("host-2", voters.urls(), TTL).start(),
+    ];
+    let monitoring = Monitoring::with_jobs(&rules(), &scrape_configs(&hosts));
+    eventually("both are scraped", || monitoring.query("up == 1").len() == 2);
+    let stored = monitoring.query(r#"count by (pod) ({pod!=""})"#);
+    println!("measured: {stored:?}");
+    assert!(stored.iter().all(|(_, count)| *count <= 130.0), "{stored:?}");
+
+    let dashboard = dashboard();
+    let overview: Vec<_> = dashboard["panels"].as_array().unwrap()[1..]
+        .iter()
+        .take_while(|panel| panel["type"] != "row")
+        .collect();
+    let readers = json!([rules()["groups"][0], shipped("standbys.yaml"), overview]);
+    let mut needed = series(&readers.to_string().replace("\\n", " "));
+    needed.retain(|name| name.starts_with("quorate_"));
+    needed.insert(r#"quorate_renew_headroom_ratio_bucket{le="0.3"}"#.to_owned());
+    needed.retain(|name| monitoring.query(name).is_empty());
+    assert!(needed.is_empty(), "{needed:?}");
 }

@@ -1,12 +1,15 @@
 //! End to end, all real: three candidates, voters, Prometheus with the rendered rules, Alertmanager. Nothing fires at a
 //! first install, in a quiet run or in a clean rolling restart; frequent leader changes reach a webhook.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use quorate_local_redis::ReservedPort;
+use quorate_local_redis::{LocalServer, ReservedPort, RestartData};
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
+use serde_json::{Value, json};
 
 use super::alerts::spec;
+use super::hosts;
 use super::monitoring::Monitoring;
 
 /// Long enough for a machine that is busy with other tests.
@@ -156,4 +159,49 @@ fn crashes_that_were_never_scraped_are_churn() {
     monitoring.scrape(&[("orders-1", pod.address)]);
     eventually("the alert fires", || monitoring.fired().iter().any(|alert| alert == "QuorateLeaseChurn"));
     assert!(!monitoring.query("quorate:lease_churn == 4").is_empty());
+}
+
+#[test]
+fn losing_two_voters_is_one_page_for_all_elections_and_their_return_is_a_warning() {
+    let mut voters = Voters::experienced(3, TTL);
+    let pods =
+        ["billing", "mail", "shop"].map(|name| Launch::new(name, voters.urls(), TTL).election(name).start());
+    eventually("all lead", || pods.iter().all(Agent::leads));
+    // Shorter waits, in the same order.
+    let mut rules = hosts::rules();
+    for rule in rules["groups"][0]["rules"].as_array_mut().unwrap() {
+        match rule["alert"].as_str() {
+            Some("QuorateQuorumLost") => rule["for"] = json!("2s"),
+            Some("QuorateNoLeader") => rule["for"] = json!("6s"),
+            _ => {}
+        }
+    }
+    let targets = pods
+        .each_ref()
+        .map(|pod| json!({"targets": [pod.address.to_string()], "labels": {"namespace": pod.identity}}));
+    let monitoring =
+        Monitoring::with_jobs(&rules, &json!([{"job_name": "quorate", "static_configs": targets}]));
+    eventually("the terms are recorded", || monitoring.query("quorate:highest_term").len() == pods.len());
+    let heard = |name: &str, field: &str| -> BTreeSet<String> {
+        let alerts = monitoring.heard().into_iter().filter(|alert| alert["labels"]["alertname"] == name);
+        alerts.map(|alert| alert.pointer(field).unwrap().as_str().unwrap().to_owned()).collect()
+    };
+
+    voters.servers[..2].iter_mut().for_each(LocalServer::kill);
+    let inhibited = format!("http://{}/api/v2/alerts?active=false", monitoring.alertmanager);
+    eventually("QuorateNoLeader fires for each election, and is inhibited", || {
+        let listed = ureq::get(&inhibited).call().unwrap().body_mut().read_to_string().unwrap();
+        serde_json::from_str::<Vec<Value>>(&listed).unwrap().len() == pods.len()
+    });
+    eventually("the page lists all elections", || {
+        heard("QuorateQuorumLost", "/labels/election").len() == pods.len()
+    });
+    assert_eq!(heard("QuorateQuorumLost", "/groupKey").len(), 1);
+    assert!(heard("QuorateNoLeader", "/groupKey").is_empty());
+
+    for server in &mut voters.servers[..2] {
+        server.restart(RestartData::Empty).unwrap();
+    }
+    eventually("the reset is reported", || !heard("QuorateEpochReset", "/groupKey").is_empty());
+    assert_eq!(heard("QuorateEpochReset", "/labels/severity"), ["warning".to_owned()].into());
 }

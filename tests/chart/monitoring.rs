@@ -142,7 +142,7 @@ impl Monitoring {
         rules.iter().map(|(labels, _)| labels["alertname"].as_str().unwrap().to_owned()).collect()
     }
 
-    /// What the webhook was told, an alert each.
+    /// The alerts that the webhook received, each with the `groupKey` by which a pager tells incidents apart.
     pub fn heard(&self) -> Vec<Value> {
         self.heard.lock().unwrap().clone()
     }
@@ -157,9 +157,10 @@ pub fn shipped(name: &str) -> Value {
 fn shipped_routing(webhook: SocketAddr) -> Value {
     let mut routing = shipped("alertmanager.yaml");
     routing["receivers"][0]["webhook_configs"] = json!([{"url": format!("http://{webhook}/")}]);
-    routing["route"]["group_by"] = json!(["alertname"]);
+    routing["route"]["group_by"] = json!(["alertname", "namespace", "election"]);
     routing["route"]["group_wait"] = json!("0s");
     routing["route"]["group_interval"] = json!("1s");
+    routing["route"]["routes"][1]["group_wait"] = json!("0s");
     routing
 }
 
@@ -172,7 +173,10 @@ fn webhook() -> (SocketAddr, Arc<Mutex<Vec<Value>>>) {
     std::thread::spawn(move || {
         for stream in listener.incoming() {
             let posted = posted(stream.unwrap());
-            reported.lock().unwrap().extend(posted["alerts"].as_array().unwrap().iter().cloned());
+            for mut alert in posted["alerts"].as_array().unwrap().clone() {
+                alert["groupKey"] = posted["groupKey"].clone();
+                reported.lock().unwrap().push(alert);
+            }
         }
     });
     (address, heard)

@@ -5,6 +5,8 @@ mod service;
 mod stories;
 mod timeline;
 
+use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::sync::Mutex;
 use std::{fs, iter, thread};
 
@@ -12,10 +14,10 @@ use quorate_testkit::manual::page;
 use quorate_testkit::process::outcome;
 use serde_json::{Value, json};
 
-use self::service::Way;
+use self::service::{Setup, Way};
 use self::timeline::{Place, Timeline};
 use super::alerts::{series, spec};
-use super::harness::{object, objects, tool};
+use super::harness::{object, objects, package, tool};
 use super::hosts;
 use super::sidecar::Consumer;
 
@@ -66,9 +68,11 @@ fn chart_rules() -> Vec<(Way, Place, Value)> {
     let own = "--set=election=orders,prometheusRule.injected=true";
     let agent = ["--set=quorate.mode=agent,quorate.health.command=,monitoring=true"];
     let sidecar = objects(&Consumer::new("helm-4").rendered("helm-4", &agent));
+    let injected = spec(&["--set=replicas=0,prometheusRule.injected=auto"]);
     vec![
         (Way::Run, Place::Release, spec(&[own])),
-        (Way::Exec, Place::Injected, spec(&["--set=replicas=0,prometheusRule.injected=auto"])),
+        (Way::Exec, Place::Injected, injected.clone()),
+        (Way::Agent, Place::Injected, injected),
         (Way::Set, Place::Release, spec(&[own, r#"--set-json=elections=["work-{0..1}"]"#])),
         (Way::Agent, Place::Release, object(&sidecar, "PrometheusRule", "")["spec"].clone()),
     ]
@@ -76,21 +80,18 @@ fn chart_rules() -> Vec<(Way, Place, Value)> {
 
 /// Leaves out the rules that select none of these series, because promtool takes almost as long for them as for the others.
 fn applicable(rules: &Value, input: &Value) -> Value {
-    const MATCHERS: [&str; 5] = [
-        r#"job="quorate""#,
-        r#"job="quorate-sets""#,
-        r#"quorate_dev_release="release""#,
-        r#"election="l""#,
-        r#"election="orders""#,
-    ];
+    const MATCHERS: [&str; 3] =
+        [r#"quorate_dev_release="release""#, r#"election="l""#, r#"election="orders""#];
     let input: String = input.as_array().unwrap().iter().filter_map(|one| one["series"].as_str()).collect();
     // A rule with several of these needs only one.
     let has_any = |needed: Vec<&str>| needed.is_empty() || needed.iter().any(|one| input.contains(one));
     let is_applicable = |rule: &Value| {
         let expression = rule["expr"].as_str().unwrap();
         let names = series(expression);
+        let counters = names.iter().map(String::as_str).filter(|name| name.ends_with("_total"));
+        let is_part_of_churn = rule["labels"]["source"].is_string();
         has_any(MATCHERS.into_iter().filter(|matcher| expression.contains(matcher)).collect())
-            && has_any(names.iter().map(String::as_str).filter(|name| name.ends_with("_total")).collect())
+            && (is_part_of_churn || has_any(counters.collect()))
     };
     let mut rules = rules.clone();
     for group in rules["groups"].as_array_mut().unwrap() {
@@ -141,10 +142,26 @@ fn evaluate(cell: &Cell, timeline: &Timeline, place: Place, rules: &Value) -> Re
 
 #[test]
 fn each_cell_of_the_table_holds_for_the_metrics_of_real_processes() {
+    assert_table(None);
+}
+
+#[test]
+#[ignore = "takes long"]
+fn each_cell_of_the_table_holds_for_processes_of_0_3_0() {
+    let built = Command::new(package().join("scripts/released.sh")).arg("00119d87").output().unwrap();
+    if built.status.code() == Some(3) {
+        quorate_testkit::not_tested(&format!("upgrades: {}", String::from_utf8_lossy(&built.stderr)));
+        return;
+    }
+    let program = PathBuf::from(outcome(built).unwrap().trim_end());
+    assert_table(Some(Box::leak(program.into_boxed_path())));
+}
+
+fn assert_table(released: Option<&'static Path>) {
     let mut rules = chart_rules();
     rules.extend(WAYS.map(|(_, way)| (way, Place::Hosts, hosts::rules())));
     let errors = |cell: Cell| {
-        let timeline = stories::play(&cell.situation, cell.way);
+        let timeline = stories::play(&cell.situation, Setup { way: cell.way, released });
         let errors = rules.iter().filter(|(way, ..)| *way == cell.way).filter_map(|(way, place, rules)| {
             let error = evaluate(&cell, &timeline, *place, rules).err()?;
             Some(format!("{} ({way:?}, {place:?}): {error}", cell.situation))

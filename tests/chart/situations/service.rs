@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::net::TcpListener;
+use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
@@ -42,6 +43,13 @@ pub enum Way {
     Agent,
 }
 
+#[derive(Clone, Copy)]
+pub struct Setup {
+    pub way: Way,
+    /// The program of an earlier release, to run in place of the present one.
+    pub released: Option<&'static Path>,
+}
+
 struct Machine {
     /// The client of an agent.
     program: Option<Process>,
@@ -54,6 +62,7 @@ struct Machine {
 
 pub struct Service {
     pub way: Way,
+    released: Option<&'static Path>,
     machines: [Machine; 2],
     /// The candidate of another service on the same voters.
     pub neighbour: Option<Agent>,
@@ -76,7 +85,7 @@ impl Way {
 
 impl Service {
     /// Machine 0 leads.
-    pub fn new(way: Way, ttl: Duration) -> Self {
+    pub fn new(Setup { way, released }: Setup, ttl: Duration) -> Self {
         let machine = || Machine {
             program: None,
             process: None,
@@ -86,6 +95,7 @@ impl Service {
         };
         let mut service = Self {
             way,
+            released,
             machines: [machine(), machine()],
             neighbour: None,
             links: Vec::new(),
@@ -106,7 +116,7 @@ impl Service {
         let socket = self.folder.path().join(&name);
         let machine = &mut self.machines[index];
         let exec = |options: &[&str]| Launch::exec(&name, urls.clone(), self.ttl, options, &WORK);
-        let launch = match self.way {
+        let mut launch = match self.way {
             Way::Run => {
                 // A child that another thread has just forked keeps the former listener open until it runs its program.
                 eventually("the worker listens", || {
@@ -126,6 +136,9 @@ impl Service {
                 Launch::agent(&name, urls.clone(), self.ttl).flag("--socket", socket.to_str().unwrap())
             }
         };
+        if let Some(program) = self.released {
+            launch = launch.by(program);
+        }
         machine.process = Some(launch.environment("QUORATE_METRICS_SET_NAME", "orders").start());
         if self.way == Way::Agent {
             let mut python = tool("python");
@@ -226,7 +239,12 @@ impl Service {
             found.is_some()
         });
         let (earlier, later) = found.unwrap();
-        let job = if matches!(self.way, Way::Run | Way::Exec) { "quorate" } else { "quorate-sets" };
+        // The guide of 0.3.0 had a second job for sets.
+        let job = if self.released.is_none() || matches!(self.way, Way::Run | Way::Exec) {
+            "quorate"
+        } else {
+            "quorate-sets"
+        };
         let own = earlier.into_iter().zip(later).enumerate().map(|(machine, (earlier, later))| {
             let scrapes = earlier.zip(later).map(Into::into);
             Target { service: "orders", job, machine, revision: self.machines[machine].revision, scrapes }

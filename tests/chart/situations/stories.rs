@@ -8,7 +8,7 @@ use quorate_testkit::candidate::eventually;
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::process::{quorate, said};
 
-use super::service::{Service, Way};
+use super::service::{Service, Setup};
 use super::timeline::{Scrape, Timeline};
 
 /// For rows that wait until a lease has expired. It is long enough for a machine that is busy with other tests.
@@ -18,13 +18,13 @@ const ESTABLISHED: usize = 5;
 /// After so many minutes, the installation has left the window of the churn alert, and excuses no change.
 const PAST_INSTALLATION: usize = 16;
 
-pub fn play(situation: &str, way: Way) -> Timeline {
-    let story: fn(Way) -> Timeline = match situation {
-        "Everything works." => |way| begin(&Service::new(way, TTL), 0),
+pub fn play(situation: &str, setup: Setup) -> Timeline {
+    let story: fn(Setup) -> Timeline = match situation {
+        "Everything works." => |setup| begin(&Service::new(setup, TTL), 0),
         "The work is paused." => paused,
         "You deploy twice, and restart everything." => deployed_twice,
-        "The leader crashes once." => |way| crashes(way, 1),
-        "The leader crashes every minute." => |way| crashes(way, 4),
+        "The leader crashes once." => |setup| crashes(setup, 1),
+        "The leader crashes every minute." => |setup| crashes(setup, 4),
         "The command fails every minute." => failing_command,
         "The standby is stopped." => standby_stopped,
         "The standby reaches no voter." => standby_cut_off,
@@ -37,7 +37,7 @@ pub fn play(situation: &str, way: Way) -> Timeline {
         "Two voters are down." => two_voters_down,
         _ => panic!("no story for the row {situation:?}"),
     };
-    story(way)
+    story(setup)
 }
 
 fn all_show(scrapes: &[&Scrape], series: &str, value: u64) -> bool {
@@ -59,10 +59,10 @@ fn begin(service: &Service, quiet_minutes: usize) -> Timeline {
     Timeline::new(quiet_minutes, service.wait("all is well", is_healthy))
 }
 
-fn paused(way: Way) -> Timeline {
-    let service = Service::new(way, TTL);
+fn paused(setup: Setup) -> Timeline {
+    let service = Service::new(setup, TTL);
     let mut timeline = begin(&service, ESTABLISHED);
-    for election in way.elections() {
+    for election in setup.way.elections() {
         let mut pause = quorate(&["pause", "--for=1h", "--election", election], service.voters.urls());
         said(pause.env("QUORATE_TIMING_VOTER_TIMEOUT", "1s"));
     }
@@ -74,8 +74,8 @@ fn paused(way: Way) -> Timeline {
 }
 
 /// The leader is restarted first, so that each restart moves the work.
-fn deployed_twice(way: Way) -> Timeline {
-    let mut service = Service::new(way, TTL);
+fn deployed_twice(setup: Setup) -> Timeline {
+    let mut service = Service::new(setup, TTL);
     let mut timeline = begin(&service, PAST_INSTALLATION);
     for (seconds, machine) in [(0, 0), (60, 1), (120, 0), (180, 1)] {
         service.stop(machine);
@@ -86,8 +86,8 @@ fn deployed_twice(way: Way) -> Timeline {
     timeline
 }
 
-fn crashes(way: Way, times: u32) -> Timeline {
-    let mut service = Service::new(way, SHORT_TTL);
+fn crashes(setup: Setup, times: u32) -> Timeline {
+    let mut service = Service::new(setup, SHORT_TTL);
     let mut timeline = begin(&service, PAST_INSTALLATION);
     for minute in 0..times {
         let leader = service.leader();
@@ -99,10 +99,10 @@ fn crashes(way: Way, times: u32) -> Timeline {
     timeline
 }
 
-fn failing_command(way: Way) -> Timeline {
-    let service = Service::new(way, TTL);
+fn failing_command(setup: Setup) -> Timeline {
+    let service = Service::new(setup, TTL);
     let mut timeline = begin(&service, PAST_INSTALLATION);
-    let series = format!(r#"term{{election="{}"}}"#, way.elections()[0]);
+    let series = format!(r#"term{{election="{}"}}"#, setup.way.elections()[0]);
     for minute in 0..4 {
         let before = service.wait("it works", Service::works);
         let term = before[0].scrapes.as_ref().unwrap()[1].sum(&series);
@@ -115,16 +115,16 @@ fn failing_command(way: Way) -> Timeline {
     timeline
 }
 
-fn standby_stopped(way: Way) -> Timeline {
-    let mut service = Service::new(way, TTL);
+fn standby_stopped(setup: Setup) -> Timeline {
+    let mut service = Service::new(setup, TTL);
     let mut timeline = begin(&service, ESTABLISHED);
     service.stop(1);
     timeline.push(0, service.wait("the other one works", is_healthy));
     timeline
 }
 
-fn standby_cut_off(way: Way) -> Timeline {
-    let mut service = Service::new(way, SHORT_TTL);
+fn standby_cut_off(setup: Setup) -> Timeline {
+    let mut service = Service::new(setup, SHORT_TTL);
     service.wait("all is well", is_healthy);
     service.stop(1);
     service.links = service.voters.servers.iter().map(|server| Forwarder::to(server.port())).collect();
@@ -139,8 +139,8 @@ fn standby_cut_off(way: Way) -> Timeline {
     timeline
 }
 
-fn standby_worker_dead(way: Way) -> Timeline {
-    let mut service = Service::new(way, TTL);
+fn standby_worker_dead(setup: Setup) -> Timeline {
+    let mut service = Service::new(setup, TTL);
     let mut timeline = begin(&service, ESTABLISHED);
     service.kill_worker(1);
     let is_noticed =
@@ -149,8 +149,8 @@ fn standby_worker_dead(way: Way) -> Timeline {
     timeline
 }
 
-fn all_workers_dead(way: Way) -> Timeline {
-    let mut service = Service::new(way, SHORT_TTL);
+fn all_workers_dead(setup: Setup) -> Timeline {
+    let mut service = Service::new(setup, SHORT_TTL);
     let mut timeline = begin(&service, ESTABLISHED);
     service.kill_worker(1);
     service.kill_worker(0);
@@ -161,8 +161,8 @@ fn all_workers_dead(way: Way) -> Timeline {
 }
 
 /// The former leader is never scraped again. The other one is, for 30 s in every two minutes, before it has reached a voter.
-fn crash_loop(way: Way) -> Timeline {
-    let mut service = Service::new(way, TTL);
+fn crash_loop(setup: Setup) -> Timeline {
+    let mut service = Service::new(setup, TTL);
     let mut timeline = begin(&service, ESTABLISHED);
     service.crash(0);
     service.voters.servers.iter_mut().for_each(LocalServer::kill);
@@ -177,8 +177,8 @@ fn crash_loop(way: Way) -> Timeline {
     timeline
 }
 
-fn all_down(way: Way) -> Timeline {
-    let mut service = Service::new(way, TTL);
+fn all_down(setup: Setup) -> Timeline {
+    let mut service = Service::new(setup, TTL);
     let mut timeline = begin(&service, ESTABLISHED);
     service.crash(1);
     service.crash(0);
@@ -186,8 +186,8 @@ fn all_down(way: Way) -> Timeline {
     timeline
 }
 
-fn voter_restarts(way: Way) -> Timeline {
-    let mut service = Service::new(way, TTL);
+fn voter_restarts(setup: Setup) -> Timeline {
+    let mut service = Service::new(setup, TTL);
     service.start_neighbour();
     let mut timeline = begin(&service, 0);
     service.voters.servers[0].restart(RestartData::Empty).unwrap();
@@ -201,8 +201,8 @@ fn voter_restarts(way: Way) -> Timeline {
     timeline
 }
 
-fn one_voter_down(way: Way) -> Timeline {
-    let mut service = Service::new(way, TTL);
+fn one_voter_down(setup: Setup) -> Timeline {
+    let mut service = Service::new(setup, TTL);
     service.start_neighbour();
     let mut timeline = begin(&service, 0);
     service.voters.servers[0].kill();
@@ -216,8 +216,8 @@ fn one_voter_down(way: Way) -> Timeline {
     timeline
 }
 
-fn two_voters_down(way: Way) -> Timeline {
-    let mut service = Service::new(way, SHORT_TTL);
+fn two_voters_down(setup: Setup) -> Timeline {
+    let mut service = Service::new(setup, SHORT_TTL);
     let mut timeline = begin(&service, ESTABLISHED);
     service.voters.servers[..2].iter_mut().for_each(LocalServer::kill);
     timeline

@@ -119,9 +119,10 @@ impl Timeline {
                 }
             }
         }
-        // Counters of events that never happened would take most of promtool's time.
+        // Counters and times of events that never happened would take most of promtool's time.
         all.retain(|series, samples| {
-            !series.contains("_total{") || samples.values().any(|value| *value > 0.0)
+            let is_later_rank = series.contains("rank=") && !series.contains(r#"rank="1""#);
+            !(series.contains("_total{") || is_later_rank) || samples.values().any(|value| *value > 0.0)
         });
         all.iter().map(|(series, samples)| json!({"series": series, "values": words(samples, end)})).collect()
     }

@@ -1,0 +1,39 @@
+# Tests of the alerts for the election `l` while its voters recover; promtool runs them.
+rule_files: [rules.yaml]
+evaluation_interval: 1m
+tests:
+  - name: an epoch reset is a warning only if a leader is back with a higher term
+    interval: 1m
+    input_series:
+      - {series: 'quorate_epoch_resets_total{namespace="grown",election="l",kind="forgotten"}', values: '0 0 1x4'}
+      - {series: 'quorate_set_highest_term{namespace="grown",election="l"}', values: '7 7 0 9x3'}
+      - {series: 'quorate_epoch_resets_total{namespace="earlier-release",election="l",kind="forgotten"}', values: '0 0 1x4'}
+      - {series: 'quorate_term{namespace="earlier-release",election="l"}', values: '7 7 0 9x3'}
+      - {series: 'quorate_epoch_resets_total{namespace="fallen",election="l",kind="forgotten"}', values: '0 0 1x4'}
+      - {series: 'quorate_set_highest_term{namespace="fallen",election="l"}', values: '7 7 0 3 4x2'}
+      - {series: 'quorate_epoch_resets_total{namespace="leaderless",election="l",kind="forgotten"}', values: '0 0 1x4'}
+      - {series: 'quorate_set_highest_term{namespace="leaderless",election="l"}', values: '6 7 0x4'}
+      - {series: 'quorate_epoch_resets_total{namespace="unknown",election="l",kind="forgotten"}', values: '0 0 1x4'}
+      - {series: 'quorate_set_highest_term{namespace="unknown",election="l"}', values: '0 0 0 9x3'}
+    promql_expr_test:
+      - expr: 'count by (namespace, severity) (count_over_time(ALERTS{alertname="QuorateEpochReset",alertstate="firing"}[1h]))'
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{namespace="grown",severity="warning"}', value: 1}
+          - {labels: '{namespace="earlier-release",severity="warning"}', value: 1}
+          - {labels: '{namespace="fallen",severity="critical"}', value: 1}
+          - {labels: '{namespace="leaderless",severity="critical"}', value: 1}
+          - {labels: '{namespace="unknown",severity="critical"}', value: 1}
+
+  - name: the alert about the quorum lasts until a leader is elected, and a short loss fires nothing
+    interval: 1m
+    input_series:
+      - {series: 'quorate_quorum{namespace="long",election="l"}', values: '1x4'}
+      - {series: 'quorate_voter_up{namespace="long",election="l",voter="r1"}', values: '1 0 0 1 1'}
+      - {series: 'quorate_quorum{namespace="short",election="l"}', values: '1x4'}
+      - {series: 'quorate_voter_up{namespace="short",election="l",voter="r1"}', values: '1 1 0 1 1'}
+    promql_expr_test:
+      - expr: &lost 'count by (namespace) (ALERTS{alertname="QuorateQuorumLost"})'
+        eval_time: 3m
+        exp_samples: [{labels: '{namespace="long"}', value: 1}]
+      - {expr: *lost, eval_time: 4m, exp_samples: []}
