@@ -562,7 +562,7 @@ groups:
             have no candidate, so they all work.
           runbook: docs/troubleshooting.md#quoratepodwithoutcandidate
 
-      # Pods that are deleted or cannot be scheduled are no targets, so Prometheus remembers the injector for a day.
+      # Pods that are deleted or cannot be scheduled are not targets, so Prometheus remembers the injector for a day.
       - alert: QuorateInjectorDown
         expr: |
           group by (namespace) (last_over_time(up{job="quorate-injector"}[1d]))

@@ -163,7 +163,7 @@ fn is_further_slot(handle: &ElectionHandle) -> bool {
     without_slot(name) != name
 }
 
-/// Whether the candidate leads or could take over. A pause is ignored, because it is no fault of the candidate.
+/// Whether the candidate leads or could take over. A pause is ignored, because it is not a fault of the candidate.
 fn can_lead(handle: &ElectionHandle, now: Moment) -> bool {
     let is_campaigning = handle.phase(now) != Phase::Resigned && !handle.has_failed_work(now);
     handle.holds(now)
