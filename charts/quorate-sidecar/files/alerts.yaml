@@ -1,543 +1,577 @@
-# The alerts. `threshold`, `window`, `for` and `severity` are defaults that prometheusRule.alerts replaces.
+# Quorate's alerts, for single elections, sets and agents. Prometheus loads this file as it stands (docs/monitoring.md).
+# The Helm charts fill in their own selectors, thresholds and labels.
 #
-# forTtls      wait for at least so many ttls
-# needs        left out unless the release has `pods`, `standbys`, `agents`, the `injector`, or bundled voters with a `capacity`
-# ofVoters     it is about the voters, so it fires once for all elections that share them, and keeps only these labels
-# uncounted    a further condition where the chart does not know the number of candidates
-# figure       the name and expression of a series that is recorded, with its threshold, for the alert and the dashboard
-# parts        pieces of an expression, each used as $NAME on a line of its own
-# several      what differs for a set of elections
-# injected     what differs for the pods of `quorate inject`
-# hosts        what differs outside Kubernetes, in deploy/hosts/alerts.yaml
-#
-# $scope       the matchers of the election, of the set, or of the injected pods
-# $perPod      a series that each candidate has once
-# $capacity    how many injected pods with a ttl of 10 s the bundled voters carry
-# $service     the label that the agents of one program have in common
-# $whose       " of NAMESPACE/ELECTION", as far as the alert has these labels
-# $window      also in $words, in $seconds, and a minute $longer
-# $gracePeriod a minute in seconds, or three ttls if they are longer; $gracePeriods has the unit
-# $outage      300 s more, the longest that Kubernetes waits before it restarts a container; $outages has the unit
-# $increase(COUNTER[$window])    an increase() that is exact also if processes restart: see the template "increase"
-- alert: NoLeader
-  # While no candidate is scraped, the last scrape of any of them counts: otherwise a crash loop of all candidates would reset this
-  # alert and MetricsAbsent in turn. The last scrape of each would not do, because one may be from before the outage. In a pause
-  # nobody is to lead.
-  expr: |
-    (
-        max by (namespace, election) (quorate_observed_leader{$scope})
-      or
-        last_over_time(max by (namespace, election) (quorate_observed_leader{$scope})[6m:5s])
-    ) == 0
-    unless on (namespace, election)
-    (
-        max by (namespace, election) (quorate_paused{$scope})
-      or
-        last_over_time(max by (namespace, election) (quorate_paused{$scope})[6m:5s])
-    ) == 1
-  for: 1m
-  forTtls: 3
-  severity: critical
-  summary: Nobody leads.
-  description: No candidate of {{ $labels.namespace }}/{{ $labels.election }} has seen a leader for a minute or longer.
-  several:
-    # The seconds begin at 0 in each process. So the other two parts are for crash loops: no scrape has shown a leader for each
-    # election, or for any. The first of these waits longer, because a rollout of a large set looks the same for a while.
-    expr: |
-      min by (namespace, election) (quorate_set_leaderless_seconds{$scope} unless quorate_set_size{$scope} == 0) > $gracePeriod
-      or
-      (
-          $outage * sgn(min by (namespace, election) (min_over_time(quorate_set_leaderless{$scope}[$outages]))) > 0
-        and
-          min by (namespace, election) (last_over_time(quorate_set_leaderless{$scope}[$outages] offset $outages))
-      )
-      or
-      (
-          $gracePeriod * last_over_time(
-            $allLeaderless
-          [6m:5s] offset $gracePeriods) > 0
-        unless
-          min_over_time(
-            $allLeaderless
-          [$gracePeriods:5s]) == 0
-      )
-    parts:
-      allLeaderless: |
-        min by (namespace, election) (quorate_set_leaderless{$scope} >= bool clamp_min(quorate_set_size{$scope}, 1))
-    for: ""
-    forTtls: 0
-    summary: An election has no leader.
-    description: No candidate of {{ $labels.namespace }}/{{ $labels.election }} sees a leader for each election. One has had none for {{ $value | humanizeDuration }}.
-- alert: ProgramAbsent
-  # An agent knows an election only while a program campaigns for it, so NoLeader cannot fire. Agents that serve only locks, or one
-  # short campaign, expect no program. Each agent remembers how long its programs have led, and Prometheus covers its restarts.
-  expr: |
-    sum by (namespace, $service) (quorate_set_size{$scope} and ignoring (election, kind) quorate_leases_held) == 0
-    and
-    (
-        count by (namespace, $service) (
-          quorate_set_size{$scope} and ignoring (election, kind) quorate_lease_hold_seconds_sum{kind="campaign"} >= 300
-        )
-      or
-        count_over_time((sum by (namespace, $service) (quorate_set_size{$scope}) > 0)[6h:1m]) >= 5
-    )
-  for: 1m
-  forTtls: 3
-  severity: critical
-  needs: agents
-  summary: The programs behind the agents have stopped campaigning.
-  description: The agents of {{ $labels.namespace }}/{{ $labels.$service }} are running, but no program has campaigned through them for a minute or longer.
-- alert: WorkNotReady
-  # The leader measures the time, because `for` would add up the short starts of different elections of a set. Work that is stopping
-  # may use all of timing.drainTimeout.
-  expr: |
-    max by (namespace, election, pod, state) (
-        sgn(quorate_work_state{$scope,state=~"starting|unready"} > 0)
-      * ignoring (state) group_left ()
-        quorate_work_not_ready_seconds{$scope}
-    ) > $threshold
-  threshold: 120
-  severity: critical
-  summary: A candidate leads, but its work is not ready.
-  description: '{{ $labels.pod }} leads {{ $labels.namespace }}/{{ $labels.election }}, but its work has been {{ $labels.state }} for {{ $value | humanizeDuration }}.'
-- alert: RevisionFailed
-  # Kubernetes reports a stalled rollout later, and never with `readiness: leader`. Each further trial begins the wait again.
-  expr: max by (namespace, election) (quorate_revision_failed{$scope}) == 1
-  for: 5m
-  severity: warning
-  summary: A new revision does not work, and its rollout has stalled.
-  description: A revision of {{ $labels.namespace }}/{{ $labels.election }} has failed its trial. `quorate status` names it, the cause, and the command that tries it again.
-- alert: SplitBrain
-  # A candidate counts only if it was scraped as leader after the newest leader took over (the scrape's time less its
-  # tenure): a clean handover between two scrapes never fires, and no candidate's wall clock is trusted. One second is
-  # for the latency of scrapes.
-  expr: |
-    count by (namespace, election) (
-        (timestamp(quorate_is_leader{$scope}) and quorate_is_leader{$scope} == 1)
-      > on (namespace, election) group_left ()
-        (
-          max by (namespace, election) (
-              (timestamp(quorate_leader_tenure_seconds{$scope}) - quorate_leader_tenure_seconds{$scope})
-            and
-              quorate_is_leader{$scope} == 1
-          ) + 1
-        )
-    ) > 1
-  severity: critical
-  summary: More than one candidate leads.
-  description: '{{ $value }} candidates of {{ $labels.namespace }}/{{ $labels.election }} were seen leading after the newest of them took over.'
-  several:
-    # A handover between two scrapes is counted twice, and a long rollout has one after the other. So only what a candidate has
-    # led for a whole minute counts. Agents are left out, because each may have other names.
-    expr: |
-      sum by (namespace, election) (
-          min_over_time(quorate_set_led{$scope}[1m])
-        and
-          quorate_set_led{$scope}
-        and
-          quorate_set_led{$scope} offset 1m
-      )
-        > on (namespace, election)
-      max by (namespace, election) (quorate_set_size{$scope} unless ignoring (election, kind) quorate_leases_held)
-    for: 2m
-    summary: There are more leaders than elections.
-    description: 'The candidates of {{ $labels.namespace }}/{{ $labels.election }} lead {{ $value }} elections, more than there are.'
-- alert: Overrun
-  expr: |
-    sum by (namespace, election) (
-      $increase(quorate_overruns_total{$scope}[$window])
-    ) >= $threshold
-  threshold: 1
-  window: 15m
-  severity: critical
-  summary: A leader was suspended past the end of its lease.
-  description: A leader of {{ $labels.namespace }}/{{ $labels.election }} was suspended or starved of CPU past the end of its lease. Work that does not check terms may have overlapped with that of the next leader.
-- alert: LeaseChurn
-  # A passive cluster sees the terms of the active one, but not the rollouts that excuse them. So it leaves the alert to that one.
-  expr: |
-    quorate:lease_churn{$scope} >= $threshold
-    unless on (namespace, election)
-    (
-        max_over_time(quorate_other_cluster_candidates{$scope}[$window]) > 0
-      and on (namespace, election)
-        quantile_over_time(0.5, quorate_set_leaderless{$scope}[$window]) == 0
-      unless on (namespace, election)
-        max_over_time(quorate_set_led{$scope}[$window]) > 0
-    )
-  threshold: 4
-  window: 15m
-  severity: warning
-  summary: Leadership changes hands too often.
-  description: The leader of {{ $labels.namespace }}/{{ $labels.election }} changed {{ $value | humanize }} times in $words, not counting rollouts.
-  # The changes of leader, less one for each pod that a rollout replaced. Leases that expired, and failures of the work, always count.
-  # Changes are counted in two ways, and the larger count is taken: the winners' counters miss a leader that is killed before it
-  # is scraped, and the terms that any candidate has seen miss a leadership between two scrapes. The first election is not a change.
-  figure:
-    name: quorate:lease_churn
-    expr: |
-      clamp_min(max by (namespace, election) (
-          sum by (namespace, election) (
-              max by (namespace, election) (
-                  label_replace(sum by (namespace, election) (
-                      $won
-                    or
-                      -1 * group by (namespace, election) (
-                          max_over_time(quorate_term{$scope}[$window]) > 0
-                        unless on (namespace, election)
-                          max_over_time(quorate_term{$scope}[1h] offset $longer) > 0
-                      )
-                  ), "part", "won", "", "")
-                or
-                  count by (namespace, election) (
-                    count_over_time(count_values by (namespace, election) ("term", last_over_time(quorate_term{$scope}[5s]) > 0)[$window:5s])
-                  ) - 1
-              )
+# A threshold is the number at the end of an expression. Recording rules belong to the alert that follows them.
+groups:
+  - name: quorate
+    rules:
+      # The three parts find: no leader at all; one election of a set without a leader; and such an election while the
+      # candidates restart too often to measure the time. Paused elections do not count. The last scrape stays valid for 6m,
+      # because Kubernetes waits up to 5m before it restarts a crashing container.
+      - alert: QuorateNoLeader
+        expr: |
+          last_over_time(max by (job, namespace, election) (
+              quorate_set_leaderless{job=~"quorate(-sets)?"} < bool clamp_min(quorate_set_size{job=~"quorate(-sets)?"}, 1)
+            or ignoring (election)
+              (quorate_paused{job=~"quorate(-sets)?"} == 1 or quorate_observed_leader{job=~"quorate(-sets)?"})
+          )[6m:5s]) == 0
+          or
+          min by (job, namespace, election) (
+            quorate_set_leaderless_seconds{job=~"quorate(-sets)?"} unless quorate_set_size{job=~"quorate(-sets)?"} == 0
+          ) >= 10
+          or
+          min by (job, namespace, election) (min_over_time(quorate_set_leaderless{job=~"quorate(-sets)?"}[6m])) > 0
+            and on (job, namespace, election) last_over_time(quorate_set_leaderless{job=~"quorate(-sets)?"}[6m] offset 5m)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Nobody leads.
+          description: >-
+            No candidate of {{ $labels.namespace }}/{{ $labels.election }} has seen a leader{{ if $value }} for every
+            election{{ end }} for a minute or longer.
+          runbook: docs/troubleshooting.md#quoratenoleader
+
+      # An agent knows an election only while a program campaigns, so QuorateNoLeader cannot fire. A program is expected after
+      # five minutes of campaigning, as remembered by the agent or by Prometheus. Only agents export quorate_leases_held.
+      - alert: QuorateProgramAbsent
+        expr: |
+          sum by (job, namespace, service) (quorate_set_size{job=~"quorate(-sets)?"} and ignoring (election, kind) quorate_leases_held) == 0
+          and on (job, namespace, service) (
+              quorate_set_size{job=~"quorate(-sets)?"} and ignoring (election, kind) quorate_lease_hold_seconds_sum{kind="campaign"} >= 300
             or
-              -1 * label_replace(
-                $replaced
-              , "part", "replaced", "", "")
+              count_over_time((sum by (job, namespace, service) (quorate_set_size{job=~"quorate(-sets)?"}) > 0)[6h:1m]) >= 5
           )
-        or
-          sum by (namespace, election, reason) (
-            $increase(quorate_transitions_total{$scope,reason="elected_expired"}[$window])
-          )
-        or
-          label_replace(
-            $failed
-          , "part", "failed", "", "")
-      ), 0)
-  parts:
-    # A crash may end its container before any scrape. Every candidate has the times of the last ten, so one scrape shows them all.
-    failed: |
-      count by (namespace, election) (
-        max by (namespace, election, rank) (max_over_time(quorate_recent_failure_timestamp_seconds{$scope}[$window]) > 0)
-          > time() - $seconds
-      )
-    won: |
-      sum by (namespace, election, result) (
-        $increase(quorate_elections_total{$scope,result="won"}[$window])
-      )
-    # The pods of a Deployment have their ReplicaSet in their names: all but those of the newest pod's count as replaced. So do
-    # the earlier runs of a CronJob. Of other workloads, the pods that are gone do, but no more than ran at one time.
-    replaced: |
-      count by (namespace, election) (
-          $ofDeployment
-        unless on (namespace, election, replica_set)
-          topk by (namespace, election) (1,
-            $ofDeployment
-          )
-      )
-      or
-      min by (namespace, election) (
-          label_replace(count by (namespace, election) (
-            $gone
-          ), "part", "gone", "", "")
-        or
-          max_over_time(count by (namespace, election) (quorate_start_timestamp_seconds{$scope})[$longer:15s])
-      ) and on (namespace, election) (
-        $gone
-      )
-    gone: |
-      last_over_time(quorate_start_timestamp_seconds{$scope,pod!~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[$longer])
-        unless
-      quorate_start_timestamp_seconds{$scope}
-    ofDeployment: |
-      label_replace(
-        last_over_time(quorate_start_timestamp_seconds{$scope,pod=~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[$longer]),
-        "replica_set", "$1", "pod", "(.+)-.+"
-      )
-    # On hosts, a deployment restarts a process under the same name. More than three restarts are a loop, and excuse nothing.
-    restarts: |
-      changes(quorate_start_timestamp_seconds{$scope}[$longer]) <= 3
-  hosts:
-    parts:
-      replaced: |
-        sum by (namespace, election) (
-            label_replace(count by (namespace, election) (
-              $gone
-            ), "part", "gone", "", "")
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The programs behind the agents have stopped campaigning.
+          description: >-
+            The agents of {{ $labels.namespace }}/{{ $labels.service }} are running, but no program has campaigned through them
+            for a minute or longer.
+          runbook: docs/troubleshooting.md#quorateprogramabsent
+
+      # The leader measures the time, because `for` would add up the short starts of different elections of a set.
+      - alert: QuorateWorkNotReady
+        expr: |
+          max by (job, namespace, election, pod, state) (
+              sgn(quorate_work_state{job=~"quorate(-sets)?",state=~"starting|unready"} > 0)
+            * ignoring (state) group_left ()
+              quorate_work_not_ready_seconds{job=~"quorate(-sets)?"}
+          ) > 120
+        labels: {severity: critical}
+        annotations:
+          summary: A candidate leads, but its work is not ready.
+          description: >-
+            {{ $labels.pod }} leads {{ $labels.namespace }}/{{ $labels.election }}, but its work has been {{ $labels.state }}
+            for {{ $value | humanizeDuration }}.
+          runbook: docs/troubleshooting.md#quorateworknotready
+
+      # Kubernetes reports a stalled rollout later, and never with `readiness: leader`. Each further trial restarts the wait.
+      - alert: QuorateRevisionFailed
+        expr: max by (job, namespace, election) (quorate_revision_failed{job=~"quorate(-sets)?"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A new revision does not work, and its rollout has stalled.
+          description: >-
+            A revision of {{ $labels.namespace }}/{{ $labels.election }} has failed its trial. `quorate status` names it, the
+            cause, and the command that tries it again.
+          runbook: docs/troubleshooting.md#quoraterevisionfailed
+
+      # A handover between two scrapes shows two leaders. So the first part counts a leader only if it was scraped more than a
+      # second after the newest leader took over, and trusts no candidate's clock. The second part finds a set that has had
+      # more leaders than elections for 3m. Agents are left out there, because each agent may have different elections.
+      - alert: QuorateSplitBrain
+        expr: |
+          count by (job, namespace, election) (
+              (timestamp(quorate_is_leader{job="quorate"}) and quorate_is_leader{job="quorate"} == 1)
+            > on (job, namespace, election) group_left ()
+              1 + max by (job, namespace, election) (
+                timestamp(quorate_leader_tenure_seconds{job="quorate"}) - quorate_leader_tenure_seconds{job="quorate"}
+                  and quorate_is_leader{job="quorate"} == 1
+              )
+          ) > 1
           or
-            $restarts
-        )
-  several:
-    parts:
-      # A program behind an agent is deployed without a restart of the agent, and ends its leadership itself. That moves a name once,
-      # not twice. A set does not count its expired leases by shard, so nothing is excused after a crash.
-      restarts: |
-        (
-            changes(quorate_start_timestamp_seconds{$scope}[$longer]) <= 3
+          sum by (job, namespace, election) (
+            min_over_time(quorate_set_led{job=~"quorate(-sets)?"}[3m])
+              and quorate_set_led{job=~"quorate(-sets)?"} and quorate_set_led{job=~"quorate(-sets)?"} offset 3m
+          ) > max by (job, namespace, election) (quorate_set_size{job=~"quorate(-sets)?"} unless ignoring (election, kind) quorate_leases_held)
+        labels: {severity: critical}
+        annotations:
+          summary: More than one candidate leads.
+          description: >-
+            {{ $value }} leaders of {{ $labels.namespace }}/{{ $labels.election }} were seen at the same time, more than one per
+            election.
+          runbook: docs/troubleshooting.md#quoratesplitbrain
+
+      # increase() misses events before the first scrape of a process. The second part finds them in the counters of processes
+      # that started within the window. The other alerts that count events have the same form.
+      - alert: QuorateOverrun
+        expr: |
+          sum by (job, namespace, election) (
+              increase(quorate_overruns_total{job=~"quorate(-sets)?"}[15m]) > 0
+            or
+              max_over_time((
+                quorate_overruns_total{job=~"quorate(-sets)?"} > 0
+                  and quorate_start_timestamp_seconds{job=~"quorate(-sets)?"} > time() - 900
+              )[15m:5s])
+                and last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
+          ) >= 1
+        labels: {severity: critical}
+        annotations:
+          summary: A leader was suspended past the end of its lease.
+          description: >-
+            A leader of {{ $labels.namespace }}/{{ $labels.election }} was suspended or starved of CPU past the end of its
+            lease. Work that does not check terms may have overlapped with that of the next leader.
+          runbook: docs/troubleshooting.md#quorateoverrun
+
+      # Crashes, lost leases and failed work always count as churn. Every candidate exports the times of the last ten, so one
+      # scrape shows them all. Candidates before 0.4.0 export only the failures of the work.
+      - record: quorate:unplanned_changes
+        expr: |
+          count by (job, namespace, election) (max by (job, namespace, election, rank) (
+              max_over_time(quorate_unplanned_change_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0
+            or
+              max_over_time(quorate_recent_failure_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0
+          ) > time() - 900)
+      # A candidate cannot tell a rollout from a loop of evictions or restarts. So Prometheus also counts all changes of
+      # leader, and subtracts the candidates that rollouts replaced. For a single election, the terms show the changes.
+      - record: quorate:leader_changes
+        expr: |
+          changes(max by (job, namespace, election) (
+            quorate_term{job=~"quorate(-sets)?"} > 0 and quorate_quorum{job=~"quorate(-sets)?"} unless quorate_set_size{job=~"quorate(-sets)?"} > 1
+          )[15m:5s])
+        labels: {source: terms}
+      # The winners' counters also show several changes between two scrapes.
+      - record: quorate:leader_changes
+        expr: |
+          sum by (job, namespace, election) (
+              last_over_time(quorate_transitions_total{job=~"quorate(-sets)?",reason=~"elected_(released|expired)"}[15m])
+            - min_over_time(quorate_transitions_total{job=~"quorate(-sets)?",reason=~"elected_(released|expired)"}[15m])
+          ) and on (job, namespace, election) quorate:leader_changes{job=~"quorate(-sets)?",source="terms"}
+        labels: {source: winners}
+      # For a set, each election is counted as a `shard`. A large set has no series per election, and gets the average.
+      - record: quorate:leader_changes
+        expr: |
+          changes(max by (job, namespace, election, shard) (
+              label_replace(quorate_term{job=~"quorate(-sets)?"} > 0 unless quorate_set_size{job=~"quorate(-sets)?"} == 1, "shard", "$1", "election", "(.*)")
+            * ignoring (election, shard) group_left (election)
+              sgn(topk without (election) (1, quorate_set_size{job=~"quorate(-sets)?"} > 0))
+          )[15m:5s])
+          or on (job, namespace, election)
+          sum by (job, namespace, election) (
+              increase(quorate_elections_total{job=~"quorate(-sets)?",result="won"}[15m]) > 0
+            or
+              min_over_time(quorate_elections_total{job=~"quorate(-sets)?",result="won"}[15m])
+                * ignoring (result) group_left () changes(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m])
+          ) / max by (job, namespace, election) (max_over_time(quorate_set_size{job=~"quorate(-sets)?"}[15m]) > 1)
+        labels: {source: set}
+      # The name of a pod shows its ReplicaSet or Job, and all but the newest of those were replaced. In other workloads, the
+      # candidates that are gone count as replaced, but no more than ran at one time.
+      - record: quorate:replaced_candidates
+        expr: |
+          count by (job, namespace, election) (
+            label_replace(
+              last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?",pod=~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[16m]),
+              "replica_set", "$1", "pod", "(.+)-.+"
+            ) unless on (job, namespace, election, replica_set) topk by (job, namespace, election) (1, label_replace(
+              last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?",pod=~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[16m]),
+              "replica_set", "$1", "pod", "(.+)-.+"
+            ))
+          )
           or
-            (changes(quorate_transitions_total{$scope,reason="resigned"}[$longer]) <= 3) / 2
-              and ignoring (election, kind, reason)
-            quorate_leases_held
-        )
-        unless on (namespace, election)
-        increase(quorate_transitions_total{$scope,reason="elected_expired"}[$longer]) > 0
-    description: >-
-      {{ with $labels.shard }}The leader of {{ . }} in{{ else }}On average, the leader of each election of{{ end }}
-      {{ $labels.namespace }}/{{ $labels.election }} changed {{ $value | humanize }} times in $words, not counting rollouts.
-    # By shard, where shards have series of their own; otherwise the average. A shard may move when a pod joins, and when one leaves:
-    # twice for each replaced pod, and once for each pod by which the set grew or shrank, an installation included.
-    figure:
-      expr: |
-        clamp_min(
-            (
-                count by (namespace, election, shard) (
-                  count_over_time(count_values by (namespace, election, shard) ("term",
-                      label_replace(last_over_time(quorate_term[5s]) > 0, "shard", "$1", "election", "(.*)")
-                    * ignoring (election, shard) group_left (election)
-                      sgn(last_over_time(quorate_set_size{$scope}[5s]))
-                  )[$window:5s])
-                ) - 1
-              or on (namespace, election)
-                  $won
-                / on (namespace, election)
-                  (max by (namespace, election) (max_over_time(quorate_set_size{$scope}[$window])) > 0)
+          min by (job, namespace, election) (
+              label_replace(
+                  count by (job, namespace, election) (last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[16m]))
+                - count by (job, namespace, election) (quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}), "limit", "gone", "", "")
+            or
+              max_over_time(count by (job, namespace, election) (quorate_start_timestamp_seconds{job=~"quorate(-sets)?"})[16m:15s])
+          ) and on (job, namespace, election) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?",pod!~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[16m])
+          or 0 * group by (job, namespace, election) (quorate:leader_changes{job=~"quorate(-sets)?"})
+        labels: {source: pods}
+      # On hosts, a rollout restarts a candidate, or the program behind an agent. More than three restarts are a loop.
+      # Candidates before 0.4.0 do not report crashes, so their restarts are not excused after a lease has expired.
+      - record: quorate:replaced_candidates
+        expr: |
+          sum by (job, namespace, election) (
+              changes(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[16m]) <= 3
+            or
+              (changes(quorate_transitions_total{job=~"quorate(-sets)?",reason="resigned"}[16m]) <= 3) / 2
+                and ignoring (election, kind, reason) quorate_leases_held
+          ) unless on (job, namespace, election) (
+            increase(quorate_transitions_total{job=~"quorate(-sets)?",reason="elected_expired"}[16m]) > 0
+              unless ignoring (reason, rank) quorate_unplanned_change_timestamp_seconds{job=~"quorate(-sets)?"}
+          )
+        labels: {source: hosts}
+      # The highest count wins. A shard may move twice for each replaced candidate, and once for each added or removed
+      # candidate.
+      - record: quorate:lease_churn
+        expr: |
+          clamp_min(max by (job, namespace, election, shard) (
+              quorate:unplanned_changes{job=~"quorate(-sets)?"}
+            or
+              quorate:leader_changes{job=~"quorate(-sets)?",source!="set"} - on (job, namespace, election) group_left ()
+                sum by (job, namespace, election) (quorate:replaced_candidates{job=~"quorate(-sets)?"})
+            or
+              quorate:leader_changes{job=~"quorate(-sets)?",source="set"} - on (job, namespace, election) group_left () (
+                  2 * sum by (job, namespace, election) (quorate:replaced_candidates{job=~"quorate(-sets)?"})
+                + max_over_time(count by (job, namespace, election) (quorate_set_size{job=~"quorate(-sets)?"})[16m:15s])
+                - min_over_time(count by (job, namespace, election) (quorate_set_size{job=~"quorate(-sets)?"})[16m:15s])
+              )
+          ), 0)
+      # The dashboard draws this line. Keep the number equal to the threshold of the alert.
+      - record: quorate:lease_churn_threshold
+        expr: 0 * quorate:lease_churn{job=~"quorate(-sets)?"} + 4
+      # An alert for a shard replaces the alert for its whole set. A passive cluster does not see the rollouts of the active
+      # cluster, and so leaves the alert to that cluster.
+      - alert: QuorateLeaseChurn
+        expr: |
+          (
+            quorate:lease_churn{job=~"quorate(-sets)?"}
+            unless on (job, namespace, election, shard)
+              max without (shard) (quorate:lease_churn{job=~"quorate(-sets)?",shard!=""} >= quorate:lease_churn_threshold{job=~"quorate(-sets)?"})
+            unless on (job, namespace, election) (
+              max_over_time(quorate_other_cluster_candidates{job=~"quorate(-sets)?"}[15m]) > 0
+                and on (job, namespace, election) quantile_over_time(0.5, quorate_set_leaderless{job=~"quorate(-sets)?"}[15m]) == 0
+                unless on (job, namespace, election) max_over_time(quorate_set_led{job=~"quorate(-sets)?"}[15m]) > 0
             )
-          - on (namespace, election) group_left ()
-            sum by (namespace, election) (
-                2 * label_replace(
-                  $replaced
-                , "part", "replaced", "", "")
-              or
-                label_replace(max_over_time(count by (namespace, election) (quorate_set_size{$scope})[$longer:15s]), "part", "most", "", "")
-              or
-                -1 * min_over_time(count by (namespace, election) (quorate_set_size{$scope})[$longer:15s])
-                  and on (namespace, election)
-                quorate_set_size{$scope} offset $longer
+          ) >= 4
+        labels: {severity: warning}
+        annotations:
+          summary: Leadership changes hands too often.
+          description: >-
+            The leader of {{ with $labels.shard }}{{ . }} in {{ end }}{{ $labels.namespace }}/{{ $labels.election }} changed
+            {{ $value | humanize }} times in 15 minutes, not counting rollouts.
+          runbook: docs/troubleshooting.md#quorateleasechurn
+
+      # The second part keeps the alert firing for another minute, so that it inhibits QuorateNoLeader until a leader is
+      # elected.
+      - alert: QuorateQuorumLost
+        expr: |
+          max by (job, namespace, election) (
+            sum without (voter) (quorate_voter_up{job=~"quorate(-sets)?"}) - quorate_quorum{job=~"quorate(-sets)?"}
+          ) < 0
+          or
+          max by (job, namespace, election) (
+            sum without (voter) (quorate_voter_up{job=~"quorate(-sets)?"} offset 1m) - quorate_quorum{job=~"quorate(-sets)?"} offset 1m
+          ) < 0 and on (job, namespace, election) ALERTS{alertname="QuorateQuorumLost",alertstate="firing"}
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: No candidate reaches a quorum of voters.
+          description: >-
+            Every candidate of {{ $labels.namespace }}/{{ $labels.election }} reaches fewer voters than a leader needs. `quorate
+            status` names the missing voters. If one is a pod on a dead node, do not delete it with --force
+            (docs/troubleshooting.md#a-voter-is-stuck-on-a-dead-node).
+          runbook: docs/troubleshooting.md#quoratequorumlost
+
+      # Alerts about voters fire once for all jobs and elections, so they set the label `job`. A single voter never has a
+      # margin.
+      - alert: QuorateQuorumMarginLow
+        expr: |
+          max by (namespace) (
+            sum without (voter) (quorate_voter_up{job=~"quorate(-sets)?"}) - quorate_quorum{job=~"quorate(-sets)?"} == 0
+              and quorate_voters{job=~"quorate(-sets)?"} > 1
+          )
+        for: 5m
+        labels: {severity: warning, job: quorate}
+        annotations:
+          summary: If one more voter fails, nobody can lead.
+          description: >-
+            A candidate{{ with $labels.namespace }} of {{ . }}{{ end }}{{ with $labels.election }}/{{ . }}{{ end }} reaches
+            exactly a quorum of voters. `quorate status` names the missing voters. If one is a pod on a dead node, do not delete
+            it with --force (docs/troubleshooting.md#a-voter-is-stuck-on-a-dead-node).
+          runbook: docs/troubleshooting.md#quoratequorummarginlow
+
+      # A drain puts voters on one node for a while.
+      - alert: QuorateVotersShareNode
+        expr: max by (namespace) (quorate_voters_share_node{job=~"quorate(-sets)?"}) == 1
+        for: 15m
+        labels: {severity: warning, job: quorate}
+        annotations:
+          summary: If one node fails, nobody can lead.
+          description: >-
+            So many voters{{ with $labels.namespace }} of {{ . }}{{ end }}{{ with $labels.election }}/{{ . }}{{ end }} run on
+            one node that its loss would end the quorum.
+          runbook: docs/troubleshooting.md#quoratevoterssharenode
+
+      - alert: QuorateRenewHeadroomLow
+        expr: |
+          sum by (job, namespace, election) (rate(quorate_renew_headroom_ratio_bucket{job=~"quorate(-sets)?",le="0.3"}[10m]))
+            /
+          sum by (job, namespace, election) (rate(quorate_renew_headroom_ratio_count{job=~"quorate(-sets)?"}[10m]))
+            > 0.05
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Renewals succeed only shortly before the end of the lease.
+          description: >-
+            {{ $value | humanizePercentage }} of the renewals of {{ $labels.namespace }}/{{ $labels.election }} succeeded with
+            less than 30 % of the ttl left.
+          runbook: docs/troubleshooting.md#quoraterenewheadroomlow
+
+      # The threshold is half of a voter's timeout, which is a twentieth of the TTL.
+      - alert: QuorateRenewSlow
+        expr: |
+          histogram_quantile(0.99, sum by (job, namespace, election, le) (rate(quorate_renew_duration_seconds_bucket{job=~"quorate(-sets)?"}[5m])))
+            > min by (job, namespace, election) (quorate_ttl_seconds{job=~"quorate(-sets)?"}) * 0.025
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Renewals take long.
+          description: >-
+            The p99 of renewals of {{ $labels.namespace }}/{{ $labels.election }} is {{ $value | humanizeDuration }}, more than
+            0.025 of the ttl.
+          runbook: docs/troubleshooting.md#quoraterenewslow
+
+      - alert: QuorateVoterAmnesia
+        expr: |
+          max by (namespace, voter) (
+              increase(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[15m]) > 0
+            or
+              max_over_time((
+                quorate_voter_amnesia_total{job=~"quorate(-sets)?"} > 0
+                  and ignoring (voter) quorate_start_timestamp_seconds{job=~"quorate(-sets)?"} > time() - 900
+              )[15m:5s])
+                and ignoring (voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
+          ) >= 1
+        labels: {severity: warning, job: quorate}
+        annotations:
+          summary: A voter lost its data.
+          description: >-
+            Voter {{ $labels.voter }}{{ with $labels.namespace }} of
+            {{ . }}{{ end }}{{ with $labels.election }}/{{ . }}{{ end }} restarted, was flushed, or lost its data. It rejoins by
+            itself. If a majority loses its data at once, nobody leads for a ttl.
+          runbook: docs/troubleshooting.md#quoratevoteramnesia
+
+      - alert: QuorateClockTrip
+        expr: |
+          sum by (job, namespace, election, pod) (
+              increase(quorate_clock_trips_total{job=~"quorate(-sets)?"}[15m]) > 0
+            or
+              max_over_time((
+                quorate_clock_trips_total{job=~"quorate(-sets)?"} > 0
+                  and ignoring (kind) quorate_start_timestamp_seconds{job=~"quorate(-sets)?"} > time() - 900
+              )[15m:5s])
+                and ignoring (kind) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
+          ) >= 1
+        labels: {severity: warning}
+        annotations:
+          summary: A leader gave up because its clocks could not be trusted.
+          description: >-
+            Candidate {{ $labels.pod }} of {{ $labels.namespace }}/{{ $labels.election }} found that its clocks disagree or
+            stopped.
+          runbook: docs/troubleshooting.md#quorateclocktrip
+
+      # The offset is 0 until a new process has reached the voter. delta() would extrapolate the samples of a young series.
+      - alert: QuorateVoterClockStep
+        expr: |
+          max by (namespace, voter) (
+              max_over_time((quorate_voter_clock_offset_seconds{job=~"quorate(-sets)?"} unless quorate_voter_up{job=~"quorate(-sets)?"} == 0)[5m:15s])
+            -
+              min_over_time((quorate_voter_clock_offset_seconds{job=~"quorate(-sets)?"} unless quorate_voter_up{job=~"quorate(-sets)?"} == 0)[5m:15s])
+          ) > 1
+        labels: {severity: warning, job: quorate}
+        annotations:
+          summary: A voter's clock was stepped.
+          description: >-
+            The clock of voter {{ $labels.voter }}{{ with $labels.namespace }} of
+            {{ . }}{{ end }}{{ with $labels.election }}/{{ . }}{{ end }} moved by {{ $value | humanizeDuration }} in 5 minutes,
+            or that of the candidate did.
+          runbook: docs/troubleshooting.md#quoratevoterclockstep
+
+      # The first part counts the candidates that could lead, or gives 0 if only a leader elsewhere is seen. A standby has to
+      # stay for 2m. Candidates before 0.3.0 lack quorate_set_able, and show some of its causes in the other series. The
+      # second part accepts a standby in another cluster. One replica may be intended, so the last part demands that there was
+      # a standby for 5m.
+      - alert: QuorateNoStandby
+        expr: |
+          min_over_time((
+            count by (job, namespace, election) (
+              (quorate_set_size{job=~"quorate(-sets)?"} or ignoring (election) quorate_is_leader{job=~"quorate(-sets)?"})
+                unless quorate_set_able{job=~"quorate(-sets)?"} == 0
+                unless quorate_set_size{job=~"quorate(-sets)?"} == 0
+                unless ignoring (reason) quorate_inert{job=~"quorate(-sets)?"} == 1
+                unless sum without (voter) (quorate_voter_up{job=~"quorate(-sets)?"}) < quorate_quorum{job=~"quorate(-sets)?"}
             )
-        , 0)
-- alert: QuorumLost
-  # By target, not by pod: for a moment a pod and its replacement may have the same name.
-  expr: |
-    max by (namespace, election) (
-      sum without (voter) (quorate_voter_up{$scope}) - quorate_quorum{$scope}
-    ) < 0
-  for: 30s
-  severity: critical
-  summary: No candidate reaches a quorum of voters.
-  description: Every candidate of {{ $labels.namespace }}/{{ $labels.election }} reaches fewer voters than a leader needs. `quorate status` names the missing voters. If one is a pod on a dead node, do not delete it with --force (docs/troubleshooting.md#a-voter-is-stuck-on-a-dead-node).
-- alert: QuorumMarginLow
-  # One voter alone never has any margin. A candidate that has just started reaches no voter, and must not hide the others.
-  expr: |
-    min by (namespace, election) (
-      sum without (voter) (quorate_voter_up{$scope}) - quorate_quorum{$scope} == 0
-    )
-    and
-    max by (namespace, election) (quorate_voters{$scope}) > 1
-  for: 5m
-  severity: warning
-  ofVoters: []
-  summary: If one more voter fails, nobody can lead.
-  description: A candidate$whose reaches exactly a quorum of voters. `quorate status` names the missing voters. If one is a pod on a dead node, do not delete it with --force (docs/troubleshooting.md#a-voter-is-stuck-on-a-dead-node).
-- alert: VotersShareNode
-  # A drain puts voters on one node for a while.
-  expr: max by (namespace, election) (quorate_voters_share_node{$scope}) == 1
-  for: 15m
-  severity: warning
-  ofVoters: []
-  summary: If one node fails, nobody can lead.
-  description: So many voters$whose run on one node that its loss would end the quorum.
-- alert: VotersNearCapacity
-  # A pod with half the ttl asks twice as often. A rollout adds pods for a while.
-  expr: sum(max by (namespace, pod) (10 / quorate_ttl_seconds{$scope})) / $capacity > $threshold
-  for: 30m
-  threshold: 1
-  severity: warning
-  needs: capacity
-  summary: The voters have little room left for rollouts.
-  description: The injected pods are {{ $value | humanizePercentage }} of the $capacity that the voters' processor time and memory carry.
-- alert: RenewHeadroomLow
-  expr: |
-    sum by (namespace, election) (rate(quorate_renew_headroom_ratio_bucket{$scope,le="0.3"}[$window]))
-      /
-    sum by (namespace, election) (rate(quorate_renew_headroom_ratio_count{$scope}[$window]))
-      > $threshold
-  for: 5m
-  threshold: 0.05
-  window: 10m
-  severity: warning
-  summary: Renewals succeed only shortly before the end of the lease.
-  description: '{{ $value | humanizePercentage }} of the renewals of {{ $labels.namespace }}/{{ $labels.election }} succeeded with less than 30 % of the ttl left.'
-- alert: RenewSlow
-  # Voters are waited for a twentieth of the ttl: half of that is slow.
-  expr: |
-    histogram_quantile(0.99, sum by (namespace, election, le) (rate(quorate_renew_duration_seconds_bucket{$scope}[$window])))
-      > on (namespace, election)
-    $threshold * min by (namespace, election) (quorate_ttl_seconds{$scope})
-  for: 5m
-  threshold: 0.025
-  window: 5m
-  severity: warning
-  summary: Renewals take long.
-  description: The p99 of renewals of {{ $labels.namespace }}/{{ $labels.election }} is {{ $value | humanizeDuration }}, more than $threshold of the ttl.
-- alert: VoterAmnesia
-  # The first value of a candidate that does not export its start may be from the first start of the voters, which is not a loss.
-  expr: |
-    max by (namespace, election, voter) (
-        $increase(quorate_voter_amnesia_total{$scope}[$window])
-      and ignoring (voter)
-        last_over_time(quorate_start_timestamp_seconds{$scope}[$window])
-      or
-        increase(quorate_voter_amnesia_total{$scope}[$window])
-    ) >= $threshold
-  threshold: 1
-  window: 15m
-  severity: warning
-  ofVoters: [voter]
-  summary: A voter lost its data.
-  description: Voter {{ $labels.voter }}$whose restarted, was flushed, or lost its data. It rejoins by itself. If a majority loses its data at once, nobody leads for a ttl.
-- alert: ClockTrip
-  expr: |
-    sum by (namespace, election, pod) (
-      $increase(quorate_clock_trips_total{$scope}[$window])
-    ) >= $threshold
-  threshold: 1
-  window: 15m
-  severity: warning
-  summary: A leader gave up because its clocks could not be trusted.
-  description: Candidate {{ $labels.pod }} of {{ $labels.namespace }}/{{ $labels.election }} found that its clocks disagree or stopped.
-- alert: VoterClockStep
-  # The offset is 0 until a new process has reached the voter. Not delta(), which extrapolates what a young series shows.
-  expr: |
-    max by (namespace, election, voter) (
-        max_over_time((quorate_voter_clock_offset_seconds{$scope} unless quorate_voter_up{$scope} == 0)[$window:15s])
-      -
-        min_over_time((quorate_voter_clock_offset_seconds{$scope} unless quorate_voter_up{$scope} == 0)[$window:15s])
-    ) > $threshold
-  threshold: 1
-  window: 5m
-  severity: warning
-  ofVoters: [voter]
-  summary: A voter's clock was stepped.
-  description: The clock of voter {{ $labels.voter }}$whose moved by {{ $value | humanizeDuration }} in $words, or that of the candidate did.
-- alert: NoStandby
-  # A standby that never stays for two minutes does not reset the alert, except in the first minutes of an installation.
-  expr: |
-    (
-      $able
-    ) < 2
-    unless on (namespace, election) (
-      $hasPartner
-    )
-    or
-    (
-        min_over_time((
-          $able
-        )[2m:15s]) < 2
-      and
-        count by (namespace, election) ($perPod{$scope} offset 5m)
-    )
-    unless on (namespace, election) (
-      $hasPartner
-    )
-  parts:
-    # One able candidate here and one in another cluster are a leader and a standby.
-    hasPartner: |
-      min_over_time(quorate_other_cluster_candidates{$scope,state="able"}[2m]) > 0
-        and ignoring (state)
-      min_over_time(quorate_set_able{$scope}[2m]) > 0
-    # The candidates that could lead. Version 0.2.0 lacks quorate_set_able, and shows some of its causes in the other series. If
-    # no candidate is able, the result is 0 while a leader is seen elsewhere. Without a leader, another alert fires.
-    able: |
-      count by (namespace, election) (
-        $perPod{$scope}
-          unless quorate_set_able{$scope} == 0
-          unless quorate_set_size{$scope} == 0
-          unless ignoring (reason) quorate_inert{$scope} == 1
-          unless sum without (voter) (quorate_voter_up{$scope}) < quorate_quorum{$scope}
-      )
-      or
-      max by (namespace, election) (
-        quorate_set_leaderless{$scope} == 0 and quorate_set_size{$scope} > 0 and quorate_paused{$scope} == 0
-      )
-  for: 10m
-  severity: warning
-  needs: standbys
-  # One replica may be all that is wanted. So there must have been a standby lately, for longer than a rollout adds one.
-  uncounted: |
-    max_over_time((sum_over_time((
-      count by (namespace, election) ($perPod{$scope} unless quorate_set_size{$scope} == 0) > bool 1
-    )[5m:1m]))[6h:1m]) >= 5
-  summary: There is no standby.
-  description: At most one candidate of {{ $labels.namespace }}/{{ $labels.election }} is running and able to lead. If the leader ends, nobody may take over.
-- alert: NoStandbyCluster
-  # Another cluster is expected once it was seen for five minutes: a rollout that renames a cluster looks like two for a while.
-  # From then on the alert is its own memory, which outlasts all pods. Candidates that reach no quorum know nothing of the others.
-  # Neither a restart here, nor a candidate there that never stays for two minutes, resets the alert.
-  expr: |
-    (
-        min_over_time(max by (namespace, election) (quorate_other_cluster_candidates{$scope,state="able"})[2m:15s])
-      or
-        max by (namespace, election) (last_over_time(quorate_other_cluster_candidates{$scope,state="able"}[6m]))
-    ) == 0
-    and on (namespace, election)
-    max_over_time(quorate_set_able{$scope}[6m]) > 0
-    and on (namespace, election)
-    (
-        max_over_time(count_over_time((max by (namespace, election) (quorate_other_cluster_candidates{$scope}) > 0)[5m:1m])[1h:1m]) >= 5
-      or
-        last_over_time(ALERTS{alertname="QuorateNoStandbyCluster"}[1h])
-    )
-  for: 10m
-  severity: warning
-  summary: No other cluster can take over.
-  description: No candidate of {{ $labels.namespace }}/{{ $labels.election }} in another cluster is able to lead. If this cluster fails, the work stops.
-- alert: CandidateInert
-  expr: max by (namespace, pod, election, reason) (quorate_inert{$scope}) == 1
-  for: 5m
-  severity: warning
-  summary: A candidate cannot be elected.
-  description: '{{ $labels.pod }} of {{ $labels.namespace }}/{{ $labels.election }} stays inert ({{ $labels.reason }}). If the others end, nobody takes over.'
-- alert: GateFailing
-  expr: max by (namespace, pod, election, gate) (quorate_gate_failing{$scope}) == 1
-  for: 5m
-  severity: warning
-  summary: The cluster does not show who leads.
-  description: '{{ $labels.pod }} of {{ $labels.namespace }}/{{ $labels.election }} cannot write the Kubernetes object of its gate {{ $labels.gate }}. Leadership does not depend on it, but routing by that object does.'
-- alert: EpochReset
-  expr: |
-    sum by (namespace, election, kind) (
-      $increase(quorate_epoch_resets_total{$scope,kind!="first"}[$window])
-    ) >= $threshold
-  threshold: 1
-  window: 30m
-  severity: critical
-  summary: A majority of the voters lost their data.
-  description: The election {{ $labels.namespace }}/{{ $labels.election }} began a new epoch ({{ $labels.kind }}). Terms still grow, unless wall clocks were set back meanwhile.
-- alert: VoterChangeUnfinished
-  # Not by stage or pod: neither the next stage nor a rollout begins the wait again.
-  expr: max by (namespace, election) (quorate_voter_change{$scope}) == 1
-  for: 1h
-  severity: warning
-  summary: A change of voters has not been completed.
-  description: Candidates of {{ $labels.namespace }}/{{ $labels.election }} still have former voters. `quorate status` shows the stage of the change, and what is left to do.
-- alert: MetricsAbsent
-  expr: absent($perPod{$scope})
-  for: 5m
-  severity: critical
-  needs: pods
-  summary: No candidate is scraped.
-  description: There are no metrics of election {{ $labels.election }}, so no other alert of this group can fire.
-  injected:
-    # Their elections are not known here, and there may be none. So this looks for workloads whose pods exist and do not respond.
-    expr: |
-      max by (namespace, workload) (
-        label_replace(up{$scope}, "workload", "$1", "pod", "(.+?)(-[0-9bcdf]{5,10})?(-[a-z0-9]+)?")
-      ) == 0
-    description: No pod of {{ $labels.namespace }}/{{ $labels.workload }} can be scraped, so no other alert can fire for its election.
-  hosts:
-    # A target that does not respond has only the labels that its configuration gives it.
-    expr: max by (namespace, service) (up{$scope}) == 0
-    description: No candidate of {{ $labels.namespace }}/{{ $labels.service }} can be scraped, so no other alert can fire for it.
-- alert: PodWithoutCandidate
-  # Each replica of the injector counts the same pods. The alert goes to the namespace of those.
-  expr: |
-    max by (namespace, workload) (
-      label_replace(quorate_injector_pods_without_candidate{$scope}, "namespace", "$1", "pod_namespace", "(.*)")
-    ) > 0
-  for: 2m
-  severity: critical
-  needs: injector
-  summary: Pods that are to be a singleton run without a candidate.
-  description: '{{ $labels.workload }} in {{ $labels.namespace }} has the label quorate.dev/inject, but {{ $value }} of its pods have no candidate, so they all work.'
+            or max by (job, namespace, election) (
+              quorate_set_leaderless{job=~"quorate(-sets)?"} == 0
+                and quorate_set_size{job=~"quorate(-sets)?"} > 0 and quorate_paused{job=~"quorate(-sets)?"} == 0
+            )
+          )[2m:15s]) < 2
+          unless on (job, namespace, election) (
+            min_over_time(quorate_other_cluster_candidates{job=~"quorate(-sets)?",state="able"}[2m]) > 0
+              and ignoring (state) min_over_time(quorate_set_able{job=~"quorate(-sets)?"}[2m]) > 0
+          )
+          and
+          max_over_time(sum_over_time((count by (job, namespace, election) (
+            quorate_set_size{job=~"quorate(-sets)?"} > 0 or ignoring (election) quorate_is_leader{job=~"quorate(-sets)?"}
+          ) > bool 1)[5m:1m])[6h:1m]) >= 5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: There is no standby.
+          description: >-
+            At most one candidate of {{ $labels.namespace }}/{{ $labels.election }} is running and able to lead. If the leader
+            ends, nobody may take over.
+          runbook: docs/troubleshooting.md#quoratenostandby
+
+      # Another cluster is expected once it was seen for 5m, because a rollout that renames a cluster looks like two clusters.
+      # From then on, ALERTS remembers the cluster. Candidates without a quorum know nothing of other clusters. Neither a
+      # restart here, nor a candidate there that stays for less than 2m, resets the alert.
+      - alert: QuorateNoStandbyCluster
+        expr: |
+          (
+              min_over_time(max by (job, namespace, election) (quorate_other_cluster_candidates{job=~"quorate(-sets)?",state="able"})[2m:15s])
+            or
+              max by (job, namespace, election) (last_over_time(quorate_other_cluster_candidates{job=~"quorate(-sets)?",state="able"}[6m]))
+          ) == 0
+          and on (job, namespace, election)
+          max_over_time(quorate_set_able{job=~"quorate(-sets)?"}[6m]) > 0
+          and on (job, namespace, election)
+          (
+              max_over_time(count_over_time((max by (job, namespace, election) (quorate_other_cluster_candidates{job=~"quorate(-sets)?"}) > 0)[5m:1m])[1h:1m]) >= 5
+            or
+              last_over_time(ALERTS{alertname="QuorateNoStandbyCluster"}[1h])
+          )
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: No other cluster can take over.
+          description: >-
+            No candidate of {{ $labels.namespace }}/{{ $labels.election }} in another cluster is able to lead. If this cluster
+            fails, the work stops.
+          runbook: docs/troubleshooting.md#quoratenostandbycluster
+
+      - alert: QuorateCandidateInert
+        expr: max by (job, namespace, pod, election, reason) (quorate_inert{job=~"quorate(-sets)?"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A candidate cannot be elected.
+          description: >-
+            {{ $labels.pod }} of {{ $labels.namespace }}/{{ $labels.election }} stays inert ({{ $labels.reason }}). If the
+            others end, nobody takes over.
+          runbook: docs/troubleshooting.md#quoratecandidateinert
+
+      - alert: QuorateGateFailing
+        expr: max by (job, namespace, pod, election, gate) (quorate_gate_failing{job=~"quorate(-sets)?"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The cluster does not show who leads.
+          description: >-
+            {{ $labels.pod }} of {{ $labels.namespace }}/{{ $labels.election }} cannot write the Kubernetes object of its gate
+            {{ $labels.gate }}. Leadership does not depend on it, but routing by that object does.
+          runbook: docs/troubleshooting.md#quorategatefailing
+
+      - record: quorate:epoch_resets
+        expr: |
+          sum by (job, namespace, election, kind) (
+              increase(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
+            or
+              max_over_time((
+                quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"} > 0
+                  and ignoring (kind) quorate_start_timestamp_seconds{job=~"quorate(-sets)?"} > time() - 1800
+              )[30m:5s])
+                and ignoring (kind) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[30m]) > time() - 1800
+          )
+      - record: quorate:highest_term
+        expr: |
+          max by (job, namespace, election) (
+            quorate_set_highest_term{job=~"quorate(-sets)?"} or ignoring (election) quorate_term{job=~"quorate(-sets)?"}
+          ) > 0
+      # This series exists while there is a leader, Prometheus knows an earlier term, and the leader's term is the highest.
+      - record: quorate:grown_term
+        expr: |
+          quorate:highest_term{job=~"quorate(-sets)?"}
+            == max_over_time(quorate:highest_term{job=~"quorate(-sets)?"}[3h])
+            > min_over_time(quorate:highest_term{job=~"quorate(-sets)?"}[3h])
+      # An epoch reset pages only if no leader with a higher term follows.
+      - alert: QuorateEpochReset
+        expr: (quorate:epoch_resets{job=~"quorate(-sets)?"} unless ignoring (kind) quorate:grown_term{job=~"quorate(-sets)?"}) >= 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: A majority of the voters lost their data.
+          description: >-
+            The election {{ $labels.namespace }}/{{ $labels.election }} began a new epoch ({{ $labels.kind }}). Check that it
+            has a leader, and that its term has grown.
+          runbook: docs/troubleshooting.md#quorateepochreset
+
+      - alert: QuorateEpochReset
+        expr: (quorate:epoch_resets{job=~"quorate(-sets)?"} and ignoring (kind) quorate:grown_term{job=~"quorate(-sets)?"}) >= 1
+        labels: {severity: warning}
+        annotations:
+          summary: A majority of the voters lost their data.
+          description: >-
+            The election {{ $labels.namespace }}/{{ $labels.election }} began a new epoch ({{ $labels.kind }}). A leader is back
+            with a higher term. Find out why the voters lost their data.
+          runbook: docs/troubleshooting.md#quorateepochreset
+
+      # The labels `stage` and `pod` are dropped, so that neither the next stage nor a rollout restarts the wait.
+      - alert: QuorateVoterChangeUnfinished
+        expr: max by (job, namespace, election) (quorate_voter_change{job=~"quorate(-sets)?"}) == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: A change of voters has not been completed.
+          description: >-
+            Candidates of {{ $labels.namespace }}/{{ $labels.election }} still have former voters. `quorate status` shows the
+            stage of the change, and what is left to do.
+          runbook: docs/troubleshooting.md#quoratevoterchangeunfinished
+
+      # A target that does not respond has only the labels of its scrape configuration.
+      - alert: QuorateMetricsAbsent
+        expr: max by (job, namespace, service) (up{job=~"quorate(-sets)?"}) == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: No candidate is scraped.
+          description: >-
+            No candidate of {{ $labels.namespace }}/{{ $labels.service }} can be scraped, so no other alert can fire for it.
+          runbook: docs/troubleshooting.md#quoratemetricsabsent
+
+  # These alerts select nothing on hosts.
+  - name: quorate-kubernetes
+    rules:
+      # The divisor is the number of pods with a TTL of 10 s that the bundled voters carry. Half the TTL means twice the
+      # requests.
+      - alert: QuorateVotersNearCapacity
+        expr: sum(max by (namespace, pod) (10 / quorate_ttl_seconds{job="quorate-injected"})) / 200 > 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: The voters have little room left for rollouts.
+          description: >-
+            The injected pods are {{ $value | humanizePercentage }} of the 200 that the voters' processor time and memory carry.
+          runbook: docs/troubleshooting.md#quoratevotersnearcapacity
+
+      # Each replica of the injector counts the same pods. The alert goes to the pods' namespace.
+      - alert: QuoratePodWithoutCandidate
+        expr: |
+          max by (namespace, workload) (
+            label_replace(quorate_injector_pods_without_candidate{job="quorate-injector"}, "namespace", "$1", "pod_namespace", "(.*)")
+          ) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Pods that are to be a singleton run without a candidate.
+          description: >-
+            {{ $labels.workload }} in {{ $labels.namespace }} has the label quorate.dev/inject, but {{ $value }} of its pods
+            have no candidate, so they all work.
+          runbook: docs/troubleshooting.md#quoratepodwithoutcandidate
+
+      # Pods that are deleted or cannot be scheduled are not targets, so Prometheus remembers the injector for a day.
+      - alert: QuorateInjectorDown
+        expr: |
+          group by (namespace) (last_over_time(up{job="quorate-injector"}[1d]))
+            unless on (namespace) up{job="quorate-injector"} == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: No replica of the injector responds.
+          description: >-
+            The injector in {{ $labels.namespace }} cannot be scraped. While it is down, no pod with the label
+            quorate.dev/inject can be created.
+          runbook: docs/troubleshooting.md#quorateinjectordown

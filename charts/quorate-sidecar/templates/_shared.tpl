@@ -836,222 +836,202 @@ data:
 {{- end }}
 {{- end -}}
 
-{{/* By how much the counter ${2} has grown in the window, as the replacement of a regular expression; ${1} is the indentation.
-increase() misses the first value of a series, misses a restart after which the counter is as high as before, and extrapolates.
-This adds up steps of five seconds. From each sample it subtracts the first of these that exists:
-- the sample before, if that is of the same process
-- the sample itself, if the process is older than the window: it is scraped for the first time, and its events may be old
-- nothing. */}}
-{{- define "quorate-sidecar.increase" -}}
-{{- $start := `quorate_start_timestamp_seconds{$$scope}` -}}
-${1}sum_over_time((
-${1}  last_over_time(${2}[5s]) - (
-${1}      last_over_time(${2}[1h] offset 5s) <= last_over_time(${2}[5s])
-${1}        unless ignoring (kind, reason, result, voter)
-${1}      last_over_time({{ $start }}[1h] offset 5s) != last_over_time({{ $start }}[5s])
-${1}    or
-${1}      last_over_time(${2}[5s])
-${1}        and ignoring (kind, reason, result, voter)
-${1}      time() - last_over_time({{ $start }}[5s]) > $$seconds
-${1}    or
-${1}      0 * last_over_time(${2}[5s])
-${1}  )
-${1})[$$window:5s])
-{{- end -}}
+{{/* Adapts the plain rule file files/alerts.yaml to a release. */}}
 
-{{/* A text of files/alerts.yaml with its placeholders filled. Takes the text, the rule and the group. */}}
-{{- define "quorate-sidecar.ruleText" -}}
-{{- $text := index . 0 -}}
-{{- $rule := index . 1 -}}
-{{- $group := index . 2 -}}
-{{/* Twice, because parts have parts. */}}
-{{- range until 2 -}}
-{{- range $line := regexFindAll `(?m)^ *\$[a-zA-Z]+$` $text -1 -}}
-{{- $part := get $rule.parts (trim $line | trimPrefix "$") | trim | indent (sub (len $line) (len (trim $line)) | int) -}}
-{{- $text = replace (printf "\n%s\n" $line) (printf "\n%s\n" $part) $text -}}
-{{- end -}}
-{{- end -}}
-{{- $text = regexReplaceAll `( *)\$increase\((.+)\[\$window\]\)` $text (include "quorate-sidecar.increase" .) -}}
-{{- with $rule.window -}}
-{{- $seconds := div (include "quorate-sidecar.milliseconds" .) 1000 -}}
-{{- $number := regexFind "[0-9]+" . -}}
-{{- $unit := get (dict "s" "second" "m" "minute" "h" "hour") (trimPrefix $number .) -}}
-{{- $text = $text | replace "$window" . | replace "$seconds" (toString $seconds) | replace "$longer" (printf "%ds" (add $seconds 60)) -}}
-{{- $text = $text | replace "$words" (printf "%s %s%s" $number $unit (eq $number "1" | ternary "" "s")) -}}
-{{- end -}}
-{{- $gracePeriod := max 60 (div (mul 3 $group.ttl) 1000) -}}
-{{- $text = $text | replace "$gracePeriod" (toString $gracePeriod) | replace "$outage" (add $gracePeriod 300 | toString) -}}
-{{- $text = $text | replace "$perPod" (eq $group.variant "several" | ternary "quorate_set_size" "quorate_is_leader") -}}
-{{- $text = $text | replace "$capacity" (toString $group.capacity) -}}
-{{- $text = $text | replace "$service" (eq (default "" $group.place) "hosts" | ternary "service" "election") -}}
-{{- $text = $text | replace "$whose" "{{ with $labels.namespace }} of {{ . }}{{ end }}{{ with $labels.election }}/{{ . }}{{ end }}" -}}
-{{/* The scope last: the name of an election may look like a placeholder. */}}
-{{- $text | replace "$threshold" (toString $rule.threshold) | replace "$scope" $group.scope | trim -}}
-{{- end -}}
-
-{{/* The expression of an alert about voters, with one result for the elections of several scopes. Takes the rule and the group. */}}
-{{- define "quorate-sidecar.votersExpression" -}}
-{{- $rule := index . 0 -}}
-{{- $group := index . 1 -}}
-{{- $each := list -}}
-{{- range $group.voters.scopes -}}
-{{- $text := include "quorate-sidecar.ruleText" (list $rule.expr $rule (set (deepCopy $group) "scope" .)) -}}
-{{- $each = append $each (printf "(\n%s\n)" (indent 2 $text)) -}}
-{{- end -}}
-max by ({{ concat $group.voters.by $rule.ofVoters | join ", " }}) (
-{{ join "\nor\n" $each | indent 2 }}
-)
-{{- end -}}
-
-{{/* One alert, after the series that it records. Takes the values of prometheusRule, the rule and the group. */}}
-{{- define "quorate-sidecar.rule" -}}
-{{- $values := index . 0 -}}
-{{- $rule := index . 1 -}}
-{{- $group := index . 2 -}}
-{{- with $rule.figure }}
-{{- $threshold := printf "0 * %s{$scope} + $threshold" .name }}
-{{- range $name, $expr := dict .name .expr (printf "%s_threshold" .name) $threshold }}
-- record: {{ $name }}
-  expr: |-
-    {{- include "quorate-sidecar.ruleText" (list $expr $rule $group) | nindent 4 }}
-  {{- with $group.labels }}
-  labels: {{- toYaml . | nindent 4 }}
-  {{- end }}
-{{- end }}
-{{- end }}
-{{- $expr := $rule.expr }}
-{{- if and $rule.uncounted (not $group.replicas) }}
-{{- $expr = printf "(\n%s\n)\nand\n%s" (trim $expr | indent 2) $rule.uncounted }}
-{{- end }}
-{{- $expr = include "quorate-sidecar.ruleText" (list $expr $rule $group) }}
-{{- $groupLabels := $group.labels }}
-{{- if and (hasKey $rule "ofVoters") $group.voters }}
-{{- $expr = include "quorate-sidecar.votersExpression" (list $rule $group) }}
-{{- $groupLabels = merge (dict) $group.labels (default dict $group.voters.labels) }}
-{{- end }}
-{{- if eq (default "" $rule.needs) "capacity" }}
-{{- $groupLabels = merge (dict "namespace" $group.votersNamespace) $group.labels }}
-{{- end }}
-- alert: Quorate{{ $rule.alert }}
-  expr: |-
-    {{- $expr | nindent 4 }}
-  {{- $least := mul (int (default 0 $rule.forTtls)) $group.ttl }}
-  {{- if gt $least (include "quorate-sidecar.milliseconds" (default "0s" $rule.for) | int64) }}
-  for: {{ $least }}ms
-  {{- else if $rule.for }}
-  for: {{ $rule.for }}
-  {{- end }}
-  {{- $annotations := dict "summary" $rule.summary "description" (include "quorate-sidecar.ruleText" (list $rule.description $rule $group)) }}
-  {{- with $values.runbookUrl }}
-  {{- $_ := set $annotations "runbook_url" (printf "%s#quorate%s" . (lower $rule.alert)) }}
-  {{- end }}
-  {{- $own := get $values.alerts $rule.alert | default dict }}
-  {{- $labels := mergeOverwrite (dict "severity" $rule.severity) (default dict $values.alertLabels) (pick $own "severity") }}
-  labels: {{- mergeOverwrite $labels (default dict $own.labels) $groupLabels | toYaml | nindent 4 }}
-  annotations:
-    {{- range $name, $text := mergeOverwrite $annotations (default dict $values.alertAnnotations) (default dict $own.annotations) }}
-    {{ quote $name }}: {{ quote $text }}
-    {{- end }}
-{{- end -}}
-
-{{/* Refuses settings of alerts that would be ignored, or never let an alert clear. Takes prometheusRule.alerts and the rules. */}}
-{{- define "quorate-sidecar.guardAlerts" -}}
-{{- $known := dict -}}
-{{- range index . 1 }}{{ $_ := set $known .alert . }}{{ end -}}
-{{- range $name, $own := index . 0 -}}
-{{- if not (hasKey $known $name) -}}
-{{- fail (printf "quorate: prometheusRule.alerts has %s, and there is no such alert: there are %s" $name (keys $known | sortAlpha | join ", ")) -}}
-{{- end -}}
-{{- range $key, $value := pick (default dict $own) "threshold" "window" -}}
-{{- $setting := printf "quorate: prometheusRule.alerts.%s.%s=%v" $name $key $value -}}
-{{- $milliseconds := include "quorate-sidecar.milliseconds" (toString $value) | int64 -}}
-{{- if not (hasKey (get $known $name) $key) -}}
-{{- fail (printf "%s: this alert has no %s; `for` sets how long it waits" $setting $key) -}}
-{{- else if and (eq $key "threshold") (le (float64 $value) 0.0) -}}
-{{- fail (printf "%s: the alert would never clear; take a number above 0" $setting) -}}
-{{- else if and (eq $key "window") (or (lt $milliseconds 10000) (gt $milliseconds 86400000)) -}}
-{{- fail (printf "%s: events are counted in steps of 5s; take 10s to 24h" $setting) -}}
-{{- end -}}
-{{- end -}}
-{{- end -}}
-{{- end -}}
-
-{{/* One group of rules. Takes the values of prometheusRule, the rules and the group. If several groups share their voters, one of
-them has the alerts about voters for all `voters.scopes`, and the others are `withoutVoters`. */}}
-{{- define "quorate-sidecar.ruleGroup" -}}
-{{- $values := index . 0 -}}
-{{- $group := index . 2 -}}
-{{- $isOnHosts := eq (default "" $group.place) "hosts" -}}
-{{- $isSet := eq $group.variant "several" -}}
-{{- if $isOnHosts -}}
-{{- /* The job for sets has the name of the other one, and a suffix. Each namespace has its own voters. */ -}}
-{{- $_ := set $group "voters" (dict "scopes" (list (printf `job=~"%s(-sets)?"` $group.name)) "by" (list "namespace")) -}}
-{{- $_ := set $group "withoutVoters" $isSet -}}
-{{- end -}}
-- name: {{ quote $group.name }}
-  rules:
-    {{- range $rule := index . 1 }}
-    {{- $own := get $values.alerts $rule.alert | default dict }}
-    {{- $variant := get $rule $group.variant | default dict | deepCopy }}
-    {{- $place := get $rule (default "" $group.place) | default dict | deepCopy }}
-    {{- $rule = mergeOverwrite (deepCopy $rule) $variant $place (pick $own "threshold" "window" "for") }}
-    {{- if $own.for }}{{ $_ := unset $rule "forTtls" }}{{ end }}
-    {{- $least := get (dict "pods" 1 "standbys" 2) (default "" $rule.needs) | int }}
-    {{- /* It compares the leaders with the number of names, and the agents of a release may have different names. */}}
-    {{- $isMisled := and $group.isAgent (eq $rule.alert "SplitBrain") }}
-    {{- $lacksAgents := and (eq (default "" $rule.needs) "agents") (not (and $isSet (or $group.isAgent $isOnHosts))) }}
-    {{- $isOfOtherGroup := ne (eq (default "" $rule.needs) "injector") (eq $group.variant "injector") }}
-    {{- $lacksCapacity := and (eq (default "" $rule.needs) "capacity") (not $group.capacity) }}
-    {{- $isLeftOut := or $lacksAgents $lacksCapacity $isOfOtherGroup (and (hasKey $rule "ofVoters") $group.withoutVoters) }}
-    {{- $isEnabled := dig "enabled" (and (not $isMisled) (or (not $group.replicas) (ge (int $group.replicas) $least))) $own }}
-    {{- if and $isEnabled (not $isLeftOut) }}
-    {{- include "quorate-sidecar.rule" (list $values $rule $group) | trim | nindent 4 }}
-    {{- end }}
-    {{- end }}
-{{- end -}}
-
-{{/* The alerts of the release's election or set, of the pods that `quorate inject` made its candidates, and of its injector. */}}
+{{/* A group of rules each for the release's own election or set, for its injected pods, and for its injector. */}}
 {{- define "quorate-sidecar.ruleGroups" -}}
 {{- $values := .Values.prometheusRule -}}
-{{- $rules := .Files.Get "files/alerts.yaml" | fromYamlArray -}}
-{{- include "quorate-sidecar.guardAlerts" (list $values.alerts $rules) -}}
+
+{{- /* The rules of each alert, including the recording rules before it. */ -}}
+{{- $names := list -}}
+{{- $rules := dict -}}
+{{- $pending := list -}}
+{{- range (.Files.Get "files/alerts.yaml" | fromYaml).groups -}}
+  {{- range .rules -}}
+    {{- if ne (dig "labels" "source" "" .) "hosts" }}{{ $pending = append $pending . }}{{ end -}}
+    {{- with default "" .alert | trimPrefix "Quorate" -}}
+      {{- $names = append $names . | uniq -}}
+      {{- $_ := set $rules . (concat (get $rules . | default list) $pending) -}}
+      {{- $pending = list -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+
+{{- /* The window that each alert has in the file, and a longer range that has to grow with the window. */ -}}
+{{- $windows := dict "LeaseChurn" (list "15m" "16m") "EpochReset" (list "30m" "3h") "Overrun" (list "15m") "VoterAmnesia" (list "15m")
+      "ClockTrip" (list "15m") "RenewHeadroomLow" (list "10m") "RenewSlow" (list "5m") "VoterClockStep" (list "5m") -}}
+{{- $adjustable := dict "window" (keys $windows) "threshold" (concat (keys $windows) (list "WorkNotReady" "VotersNearCapacity")) -}}
+{{- range $name, $own := $values.alerts -}}
+  {{- if not (has $name $names) -}}
+    {{- fail (printf "quorate: prometheusRule.alerts has %s, and there is no such alert: there are %s" $name (sortAlpha $names | join ", ")) -}}
+  {{- end -}}
+  {{- range $key, $value := pick (default dict $own) "threshold" "window" -}}
+    {{- $setting := printf "quorate: prometheusRule.alerts.%s.%s=%v" $name $key $value -}}
+    {{- $milliseconds := include "quorate-sidecar.milliseconds" (toString $value) | int64 -}}
+    {{- if not (has $name (get $adjustable $key)) -}}
+      {{- fail (printf "%s: this alert has no %s; `for` sets how long it waits" $setting $key) -}}
+    {{- else if and (eq $key "threshold") (le (float64 $value) 0.0) -}}
+      {{- fail (printf "%s: the alert would never clear; take a number above 0" $setting) -}}
+    {{- else if and (eq $key "window") (or (lt $milliseconds 10000) (gt $milliseconds 86400000)) -}}
+      {{- fail (printf "%s: events are counted in steps of 5s; take 10s to 24h" $setting) -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+
+{{- $ofCandidates := without $names "VotersNearCapacity" "PodWithoutCandidate" "InjectorDown" -}}
 {{- $election := include "quorate-sidecar.election" . -}}
 {{- $matched := $election | replace "\\" "\\\\" | replace "\"" "\\\"" -}}
-{{/* Empty if the number is not known. */}}
+{{- $isAgent := include "quorate-sidecar.isAgent" . | empty | not -}}
+{{- $isSet := or $isAgent (not (empty .Values.elections)) -}}
+{{- /* Empty if the number is not known. */ -}}
 {{- $replicas := include "quorate-sidecar.replicas" . -}}
-{{- $isAgent := include "quorate-sidecar.isAgent" . -}}
-{{- $groups := list (dict "name" (printf "quorate.%s" $election) "scope" (printf `election="%s"` $matched) "labels" dict
-      "variant" (or .Values.elections $isAgent | empty | ternary "" "several") "replicas" $replicas) -}}
-{{- $injected := dig "injected" "auto" $values | toString -}}
+{{- $selector := printf `election="%s"` $matched -}}
+{{- $release := dict "name" (printf "quorate.%s" $election) "selector" $selector "isSet" $isSet "replicas" $replicas
+      "alerts" (ternary $ofCandidates (without $ofCandidates "ProgramAbsent") $isAgent)
+      "offByDefault" (get (dict "0" (list "MetricsAbsent" "NoStandby") "1" (list "NoStandby")) $replicas)
+      "voters" (dict "selectors" (list $selector) "by" (list "namespace" "election"))
+      "absent" (printf `absent(%s{job="quorate"})` (ternary "quorate_set_size" "quorate_is_leader" $isSet))
+      "absentText" "There are no metrics of election {{ $labels.election }}, so no other alert of this group can fire." -}}
+{{- $groups := list $release -}}
+
+{{- $labels := dict "quorate_dev_release" .Release.Name -}}
 {{- $served := include "quorate-sidecar.namespaces" . | fromJsonArray -}}
 {{- $isShared := gt (len $served) 1 -}}
-{{- $isForInjected := or (eq $injected "true") (eq $replicas "0") $isShared (.Values.injector).enabled -}}
-{{- /* The library chart serves no injected pods. */ -}}
-{{- if and (ne $injected "false") (or $isForInjected (hasKey .Values "bundledVoters")) -}}
-{{- $scope := printf `namespace%s"%s",quorate_dev_release="%s",election!="%s"` (ternary "=~" "=" $isShared) (join "|" $served) .Release.Name $matched -}}
-{{- $group := dict "name" (printf "quorate-injected.%s" .Release.Name) "scope" $scope
-      "labels" (dict "quorate_dev_release" .Release.Name) "variant" "injected" "replicas" "" -}}
-{{- if hasKey .Values "bundledVoters" -}}
-{{- $_ := set $group "capacity" (include "quorate-sidecar.bundledCapacity" . | int) -}}
-{{- $_ := set $group "votersNamespace" .Release.Namespace -}}
+{{- $coverage := dig "injected" "auto" $values | toString -}}
+{{- /* The library chart has no bundled voters, and serves no injected pods. */ -}}
+{{- if and (ne $coverage "false") (hasKey .Values "bundledVoters") -}}
+  {{- $capacity := include "quorate-sidecar.bundledCapacity" . | int -}}
+  {{- $injected := dict "name" (printf "quorate-injected.%s" .Release.Name) "labels" $labels "capacity" $capacity
+        "selector" (printf `namespace%s"%s",quorate_dev_release="%s",election!="%s"` (ternary "=~" "=" $isShared) (join "|" $served) .Release.Name $matched)
+        "alerts" (ternary (append $ofCandidates "VotersNearCapacity") $ofCandidates (gt $capacity 0))
+        "absent" `max by (namespace, workload) (label_replace(up{job="quorate"}, "workload", "$1", "pod", "(.+?)(-[0-9bcdf]{5,10})?(-[a-z0-9]+)?")) == 0`
+        "absentText" "No pod of {{ $labels.namespace }}/{{ $labels.workload }} can be scraped, so no other alert can fire for its election." -}}
+  {{- /* Only one group has the alerts about the voters. */ -}}
+  {{- if or (eq $coverage "true") (eq $replicas "0") $isShared (.Values.injector).enabled -}}
+    {{- $_ := unset $release "voters" -}}
+    {{- $_ := set $injected "voters" (dict "selectors" (list $selector $injected.selector) "by" list "labels" (dict "namespace" .Release.Namespace)) -}}
+  {{- end -}}
+  {{- $groups = append $groups $injected -}}
 {{- end -}}
-{{- if $isForInjected -}}
-{{- $first := set (first $groups) "withoutVoters" true -}}
-{{- $_ := set $group "voters" (dict "scopes" (list $first.scope $scope) "by" list "labels" (dict "namespace" .Release.Namespace)) -}}
-{{- else -}}
-{{- /* The release's own candidates watch the voters. */ -}}
-{{- $_ := set $group "withoutVoters" true -}}
+{{- if (.Values.injector).enabled -}}
+  {{- $groups = append $groups (dict "name" (printf "quorate-injector.%s" .Release.Name) "labels" $labels
+        "selector" (printf `pod_namespace=~"%s"` (join "|" $served)) "alerts" (list "PodWithoutCandidate" "InjectorDown")) -}}
 {{- end -}}
-{{- $groups = append $groups $group -}}
+
+{{- $ttl := include "quorate-sidecar.ttl" . | int64 -}}
+{{- $rendered := list -}}
+{{- range $group := $groups -}}
+  {{- $adapted := list -}}
+  {{- range $name := $group.alerts -}}
+    {{- $own := get $values.alerts $name | default dict -}}
+    {{- if dig "enabled" (not (has $name (default list $group.offByDefault))) $own -}}
+      {{- range get $rules $name -}}
+        {{- $context := dict "root" $ "group" $group "name" $name "rule" . "own" $own "ranges" (get $windows $name) "ttl" $ttl -}}
+        {{- with include "quorate-sidecar.rule" $context }}{{ $adapted = append $adapted (fromJson .) }}{{ end -}}
+      {{- end -}}
+    {{- end -}}
+  {{- end -}}
+  {{- if $adapted }}{{ $rendered = append $rendered (dict "name" $group.name "rules" $adapted) }}{{ end -}}
 {{- end -}}
-{{- if and (.Values.injector).enabled (dig "PodWithoutCandidate" "enabled" true $values.alerts) -}}
-{{- $groups = append $groups (dict "name" (printf "quorate-injector.%s" .Release.Name) "scope" (printf `pod_namespace=~"%s"` (join "|" $served))
-      "labels" (dict "quorate_dev_release" .Release.Name) "variant" "injector" "replicas" "") -}}
+{{- toYaml $rendered -}}
 {{- end -}}
-{{- range $index, $group := $groups }}
-{{- $_ := set $group "ttl" (include "quorate-sidecar.ttl" $ | int64) }}
-{{- $_ := set $group "isAgent" $isAgent }}
-{{- if $index }}{{ "\n" }}{{ end -}}
-{{- include "quorate-sidecar.ruleGroup" (list $values $rules $group) }}
-{{- end }}
+
+{{/* A `rule` of the alert `name` as JSON, adapted to its `group` and to the alert's `own` values. Empty if the group omits the rule. */}}
+{{- define "quorate-sidecar.rule" -}}
+{{- $values := .root.Values.prometheusRule -}}
+{{- $rule := deepCopy .rule -}}
+{{- $expr := trim $rule.expr -}}
+{{- $text := dig "annotations" "description" "" $rule -}}
+{{- $selectors := list .group.selector -}}
+{{- $groupLabels := default dict .group.labels | deepCopy -}}
+{{- $userLabels := mergeOverwrite (dict) (default dict $values.alertLabels) (pick .own "severity") (default dict .own.labels) -}}
+{{- /* Alerts that wait for a new leader have to outlast an ordinary failover. */ -}}
+{{- $failover := max 60000 (mul 3 .ttl) -}}
+{{- if and $rule.for (has .name (list "NoLeader" "ProgramAbsent" "EpochReset")) (gt $failover 60000) -}}
+  {{- $_ := set $rule "for" (printf "%dms" $failover) -}}
+{{- end -}}
+
+{{- with .own.window -}}
+  {{- $default := first $.ranges -}}
+  {{- $before := div (include "quorate-sidecar.milliseconds" $default) 1000 -}}
+  {{- $seconds := div (include "quorate-sidecar.milliseconds" .) 1000 -}}
+  {{- range rest $.ranges -}}
+    {{- $longer := div (include "quorate-sidecar.milliseconds" .) 1000 | add (sub $seconds $before) -}}
+    {{- $expr = replace (printf "[%s" .) (printf "[%ds" $longer) $expr -}}
+  {{- end -}}
+  {{- $expr = $expr | replace (printf "[%s" $default) (printf "[%s" .) | replace (printf "time() - %d" $before) (printf "time() - %d" $seconds) -}}
+  {{- $number := regexFind "[0-9]+" . -}}
+  {{- $unit := get (dict "s" "second" "m" "minute" "h" "hour") (trimPrefix $number .) -}}
+  {{- $text = replace (replace "m" " minutes" $default) (printf "%s %s%s" $number $unit (eq $number "1" | ternary "" "s")) $text -}}
+  {{- /* A reset must not leave a short window before the alert's wait is over. */ -}}
+  {{- if and (eq $.name "EpochReset") (le (mul $seconds 1000) (mul 2 $failover)) }}{{ $_ := unset $rule "for" }}{{ end -}}
+{{- end -}}
+{{- if and .own.threshold (or $rule.alert (hasSuffix "_threshold" (default "" $rule.record))) -}}
+  {{- $default := splitList " " $expr | last -}}
+  {{- $expr = printf "%s%v" (trimSuffix $default $expr) .own.threshold -}}
+  {{- $text = replace (printf "more than %s " $default) (printf "more than %v " .own.threshold) $text -}}
+{{- end -}}
+
+{{- if dig "labels" "job" "" $rule -}}
+  {{- /* An alert about the voters. */ -}}
+  {{- $voters := default dict .group.voters -}}
+  {{- $selectors = $voters.selectors -}}
+  {{- $by := default list $voters.by -}}
+  {{- $expr = $expr | replace "by (namespace)" (printf "by (%s)" (join ", " $by)) | replace "by (namespace, voter)" (printf "by (%s)" (append $by "voter" | join ", ")) -}}
+  {{- $groupLabels = merge $groupLabels (default dict $voters.labels) -}}
+{{- else if eq .name "MetricsAbsent" -}}
+  {{- $expr = .group.absent -}}
+  {{- $text = .group.absentText -}}
+{{- else if eq .name "ProgramAbsent" -}}
+  {{- $expr = replace "service" "election" $expr -}}
+  {{- $text = replace "service" "election" $text -}}
+{{- else if and (eq .name "LeaseChurn") .group.isSet -}}
+  {{- /* The term of a shard has the shard's name as its `election`, which the group's selector would not match. */ -}}
+  {{- $expr = replace `label_replace(quorate_term{job=~"quorate(-sets)?"}` "label_replace(quorate_term" $expr -}}
+{{- else if and (eq .name "NoStandby") .group.replicas -}}
+  {{- /* The last part only guesses whether a standby is intended. */ -}}
+  {{- $expr = splitList "\nand\n" $expr | first -}}
+{{- else if and (eq .name "EpochReset") $userLabels.severity -}}
+  {{- /* With a configured severity, one rule reports every reset at once. */ -}}
+  {{- $expr = replace ` unless ignoring (kind) quorate:grown_term{job=~"quorate(-sets)?"}` "" $expr -}}
+  {{- $_ := unset $rule "for" -}}
+  {{- if contains "_term{" $expr }}{{ $selectors = list }}{{ end -}}
+{{- else if eq .name "VotersNearCapacity" -}}
+  {{- $expr = replace " 200 " (printf " %d " .group.capacity) $expr -}}
+  {{- $text = replace " 200 " (printf " %d " .group.capacity) $text -}}
+  {{- $_ := set $groupLabels "namespace" .root.Release.Namespace -}}
+{{- else if eq .name "InjectorDown" -}}
+  {{- /* Kubernetes keeps 58 characters of the prefix of a generated name. */ -}}
+  {{- $prefix := include "quorate-sidecar.injectorName" .root | printf "%s-" | trunc 58 -}}
+  {{- $selectors = list (printf `namespace="%s",pod=~"%s.+"` .root.Release.Namespace $prefix) -}}
+{{- end -}}
+
+{{- /* The selector comes last, because the name of an election may contain any text. */ -}}
+{{- $selected := list -}}
+{{- range $selectors -}}
+  {{- $selected = append $selected (regexReplaceAllLiteral `job=~?"quorate[^"]*"` (replace "(job, " "(" $expr) .) -}}
+{{- end -}}
+{{- $_ := set $rule "expr" (join "\nor\n" $selected) -}}
+{{- $labels := omit (default dict $rule.labels) "job" -}}
+{{- if $rule.alert -}}
+  {{- $labels = mergeOverwrite $labels $userLabels -}}
+  {{- with .own.for }}{{ $_ := set $rule "for" . }}{{ end -}}
+  {{- $_ := set $rule.annotations "description" $text -}}
+  {{- with $values.runbookUrl }}{{ $_ := set $rule.annotations "runbook_url" (printf "%s#%s" . (lower $rule.alert)) }}{{ end -}}
+  {{- range $key, $value := mergeOverwrite (dict) (default dict $values.alertAnnotations) (default dict .own.annotations) -}}
+    {{- $_ := set $rule.annotations $key (toString $value) -}}
+  {{- end -}}
+{{- end -}}
+{{- with mergeOverwrite $labels $groupLabels }}{{ $_ := set $rule "labels" . }}{{ end -}}
+{{- if $selected }}{{ toJson $rule }}{{ end -}}
+{{- end -}}
+
+{{/* The `metricRelabelings` that drop the series which no alert and no panel of the dashboard's overview reads. */}}
+{{- define "quorate-sidecar.essentialSeries" -}}
+- action: drop
+  sourceLabels: [__name__]
+  regex: quorate_(voter_(request|errors|joining|foreign|sentinels)|gate_(writes|failures)|failover|loop|admission|worker|renewals).*
+- action: drop
+  sourceLabels: [__name__, le]
+  regex: quorate_(lease_(wait|failures|hold_seconds_bucket).*|renew_headroom_ratio_bucket;(0\.[^3].*|0\.35|1.*))
 {{- end -}}
