@@ -119,6 +119,7 @@ async fn a_request_waits_behind_only_a_part_of_a_thousand_tombstones() {
     let mut scheduler = pin!(unconstrained(scheduler::run(
         voter.note_store.clone(),
         PauseCheck::new(voter.note_store.clone()),
+        Admission::default(),
         queue
     )));
     for _ in 0..20 {
