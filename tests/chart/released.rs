@@ -92,5 +92,5 @@ fn the_wrapping_0_1_passes_a_newer_option_on_with_a_warning() {
     let work = json!({"wrapping": "0.1", "options": ["--on-exit=restart"]});
     let release = WorkRelease::new(&json!({"image": {"tag": "own"}, "work": work}));
     assert_eq!(release.options(), ["--on-exit=restart"]);
-    assert!(release.notes().contains("needs a newer image than 0.1.0"));
+    assert!(release.notes().contains("needs an image that knows it"));
 }

@@ -131,5 +131,5 @@ fn the_wrapping_0_1_passes_a_newer_option_on_with_a_warning() {
     let output =
         run(&deployment("a", 2), &["--wrapping=0.1", "--image=quorate:own", "--options=--on-exit=restart"]);
     assert!(String::from_utf8_lossy(&output.stdout).contains("--on-exit=restart"));
-    assert!(reported(&output).contains("needs a newer image than 0.1.0"), "{}", reported(&output));
+    assert!(reported(&output).contains("needs an image that knows it"), "{}", reported(&output));
 }

@@ -89,8 +89,8 @@ impl WrappingFlags {
     pub(super) fn warning(&self) -> Option<String> {
         Some(format!(
             "warning: because of {}, these are the manifests of Quorate 0.1.0. A broken release can replace all good \
-             pods, a crash does not restart the container, and probes and hooks do not keep their meaning. A newer \
-             flag in --options needs a newer image than 0.1.0, or no pod starts (docs/upgrading.md)",
+             pods, a crash does not restart the container, and probes and hooks do not keep their meaning. Each \
+             flag in --options needs an image that knows it, or no pod starts (docs/upgrading.md)",
             self.cause_of_0_1()?
         ))
     }
