@@ -1,9 +1,11 @@
-# Benchmarks and test tools stay pinned, so that their results remain comparable.
+# The rivals of the benchmarks and the test tools are left out, so that results remain comparable.
 version: 2
 updates:
   - package-ecosystem: cargo
     directory: /
     schedule: {interval: weekly}
+    # A version in Cargo.toml is a minimum for users of the library.
+    versioning-strategy: lockfile-only
     groups:
       crates:
         update-types: [minor, patch]
